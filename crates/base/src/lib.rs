@@ -10,6 +10,7 @@ pub mod json;
 pub mod limits;
 pub mod log;
 pub mod node_id;
+pub mod options;
 pub mod paths;
 pub mod processes;
 pub mod score;

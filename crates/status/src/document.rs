@@ -8,8 +8,7 @@ use xml::{Element, Node};
 /// The version of the XML interface that documents claim.
 pub const API_VERSION: &str = "2.38";
 
-/// The version of Pacemaker that commands claim to be of.
-pub const VERSION: &str = "2.1.5";
+pub use base::options::VERSION;
 
 /// The document that answers a request: what was found, how it ended, and what is to be said of it.
 pub fn result(request: &str, elements: &[Element], exit: CrmExit, messages: &[String]) -> String {

@@ -7,12 +7,12 @@ use pacemaker_client::attrd::{Attrd, Update, Which};
 use regex_lite::Regex;
 use xml::Element;
 
-use crate::options::{Arg, Parsed, Table, flag, old, value};
 use crate::output::{self, Fail, Out};
 use admin::attributes;
 use admin::nvpairs::Trouble;
 use admin::rc::Rc;
 use admin::source::PATIENCE;
+use base::options::{Arg, Parsed, Table, flag, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

@@ -12,8 +12,8 @@ use cib::journal::{Journal, Walk};
 use cib::store::{DIRECTORY, Store};
 use xml::Element;
 
-use crate::options::{Parsed, Table, flag, value};
 use crate::output::{self, Fail, Out};
+use base::options::{Parsed, Table, flag, value};
 
 /// The journal is written up to three seconds after the change.
 const TRIES: u32 = 25;

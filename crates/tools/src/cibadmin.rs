@@ -7,10 +7,10 @@ mod data;
 use base::CrmExit;
 use xml::Element;
 
-use crate::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use crate::output::{self, Fail, Out, text_element};
 use admin::rc::Rc;
 use admin::source::{self, Call, Source, call};
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 const SCOPES: &[&str] = &[
     "all",

@@ -17,8 +17,8 @@ use base::CrmExit;
 
 use self::store::Store;
 use self::world::{Real, World};
-use crate::options::{Table, flag, version_text};
 use crate::output::print_best_effort;
+use base::options::{Table, flag, version_text};
 
 /// What stands in the CIB for a secret.
 const PLACEHOLDER: &str = "lrm://";

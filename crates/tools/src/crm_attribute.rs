@@ -7,12 +7,12 @@ use base::CrmExit;
 use base::text::shown;
 use xml::Element;
 
-use crate::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use crate::output::{self, Fail, Out};
 use admin::attributes::{self, Until};
 use admin::nvpairs::{self, Section, Selector, Trouble};
 use admin::rc::Rc;
 use admin::source::{self, Source, call};
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// As the cluster records it.
 const TOOL: &str = "crm_attribute";

@@ -3,9 +3,9 @@
 use base::CrmExit;
 use xml::Element;
 
-use crate::options::{Parsed, Table, flag, value};
 use crate::output::{self, Fail, Out, text_element};
 use admin::source;
+use base::options::{Parsed, Table, flag, value};
 use cib::FeatureSet;
 
 /// The command line.

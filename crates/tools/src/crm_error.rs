@@ -6,9 +6,9 @@ mod explain;
 use base::CrmExit;
 use xml::Element;
 
-use crate::options::{Parsed, Table, flag};
 use crate::output::{self, Fail, Out};
 use admin::rc::{ERRNO, LEGACY, PCMK, Rc};
+use base::options::{Parsed, Table, flag};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

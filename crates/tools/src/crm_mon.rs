@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use base::CrmExit;
 
-use crate::options::{Arg, Outcome, Parsed, Table, flag, maybe, old, value};
 use crate::output::{self, Fail, Format, Out};
+use base::options::{Arg, Outcome, Parsed, Table, flag, maybe, old, value};
 use status::html::{self, Page};
 use status::{Sections, Show, View, document, text};
 

@@ -7,12 +7,12 @@ use pacemaker_client::client::ClientError;
 use pacemaker_client::controld::Controld;
 use xml::Element;
 
-use crate::options::{Arg, Parsed, Table, flag, old, value};
 use crate::output::{self, Fail, Out};
 use admin::nodes;
 use admin::rc::Rc;
 use admin::source::PATIENCE;
 use admin::trouble::Trouble;
+use base::options::{Arg, Parsed, Table, flag, old, value};
 
 /// How long a daemon may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(30);

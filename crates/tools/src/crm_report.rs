@@ -19,8 +19,8 @@ use admin::history::{archive, logs, times};
 use base::CrmExit;
 use jiff::tz::TimeZone;
 
-use crate::options::{Arg, Opt, Outcome, Parsed, Table, VERSION, flag, old, value};
 use crate::output::{complain, print_best_effort};
+use base::options::{Arg, Opt, Outcome, Parsed, Table, VERSION, flag, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

@@ -12,7 +12,6 @@ use base::CrmExit;
 use scheduler::ids::{NodeIx, RscIx};
 
 use crate::list_options;
-use crate::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use crate::output::{self, Fail, Out};
 use admin::cluster::Cluster;
 use admin::forget::{self, History};
@@ -20,6 +19,7 @@ use admin::moves::{self, Move, Which};
 use admin::rc::Rc;
 use admin::told::{Tell, Told};
 use admin::trouble::Trouble;
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

@@ -4,11 +4,11 @@ use base::CrmExit;
 use base::dates::{DateTime, Duration};
 use xml::Element;
 
-use crate::options::{Arg, Parsed, Table, flag, old, value};
 use crate::output::{self, Fail, Out};
 use crate::xml_input;
 use admin::rc::Rc;
 use admin::source::{self, Source, Wish};
+use base::options::{Arg, Parsed, Table, flag, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

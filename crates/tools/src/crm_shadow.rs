@@ -6,11 +6,11 @@ use std::process::Command;
 use base::CrmExit;
 use xml::Element;
 
-use crate::options::{Parsed, Table, flag, maybe, value};
 use crate::output::{self, Fail, Out, text_element};
 use crate::patch_text;
 use admin::shadow::{self, ShadowError};
 use admin::source::{self, Source, Wish};
+use base::options::{Parsed, Table, flag, maybe, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

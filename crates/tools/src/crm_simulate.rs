@@ -12,8 +12,8 @@ mod run;
 
 use base::CrmExit;
 
-use crate::options::{Arg, Parsed, Table, flag, old, value};
 use crate::output::{self, Fail, Out};
+use base::options::{Arg, Parsed, Table, flag, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

@@ -3,10 +3,10 @@
 use base::CrmExit;
 use xml::Element;
 
-use crate::options::{Arg, Parsed, Table, flag, old, value};
 use crate::output::{self, Fail, Out};
 use admin::rc::Rc;
 use admin::source::{Call, Source, Wish, call};
+use base::options::{Arg, Parsed, Table, flag, old, value};
 use status::clock::ctime;
 use status::tickets::awaited;
 

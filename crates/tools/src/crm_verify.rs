@@ -5,10 +5,10 @@ use base::CrmExit;
 use scheduler::model::Severity;
 use xml::Element;
 
-use crate::options::{Parsed, Table, flag, value};
 use crate::output::{self, Fail, Out};
 use admin::source::{self, Source, Wish};
 use admin::verify::{Findings, verify};
+use base::options::{Parsed, Table, flag, value};
 use status::Words;
 
 /// The command line.

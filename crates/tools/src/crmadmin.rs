@@ -7,12 +7,12 @@ use pacemaker_client::controld::Controld;
 use pacemaker_client::pacemakerd::Pacemakerd;
 use xml::Element;
 
-use crate::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use crate::output::{self, Fail, Out};
 use admin::nodes::{self, Kind};
 use admin::rc::Rc;
 use admin::source::PATIENCE;
 use admin::source::{self, Call, Source};
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

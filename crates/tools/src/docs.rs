@@ -12,7 +12,7 @@ use std::path::Path;
 
 use base::CrmExit;
 
-use crate::options::Table;
+use base::options::Table;
 
 /// The command lines of all tools.
 pub fn tables() -> [&'static Table; 21] {

@@ -15,9 +15,9 @@ use base::CrmExit;
 use scheduler::Input;
 use xml::Element;
 
-use crate::options::{Opt, Parsed, flag, value};
 use crate::output::Fail;
 use admin::source::{self, Source, Wish};
+use base::options::{Opt, Parsed, flag, value};
 use status::clock;
 
 /// `--xml-file`, which all of them have.

@@ -4,8 +4,8 @@ use base::CrmExit;
 use base::dates::{DateError, DateTime, Duration, Period, days_from_civil};
 use xml::Element;
 
-use crate::options::{Parsed, Table, flag, value};
 use crate::output::{self, Fail, Out, text_element};
+use base::options::{Parsed, Table, flag, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

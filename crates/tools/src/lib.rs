@@ -1,6 +1,6 @@
 //! The command line tools of pacemaker.
 //!
-//! A tool is an applet: it reads its command line by a table of options ([`options`]), asks the
+//! A tool is an applet: it reads its command line by a table of options ([`base::options`]), asks the
 //! cluster (or works on `CIB_file`), and says what it found in the format it was asked for
 //! ([`output`]). Start reading at a small one, [`crm_error`].
 
@@ -30,7 +30,6 @@ pub mod fence_agents;
 pub mod insight;
 pub mod iso8601;
 pub mod list_options;
-pub mod options;
 pub mod output;
 pub mod patch_text;
 pub mod plan;

@@ -48,7 +48,7 @@ pub static FENCING: List = List {
 pub fn show(list: &List, all: bool, out: &mut Out) -> CrmExit {
     out.text(&settings::list_text(list.title, list.description, list.table, all));
     out.xml(|| {
-        let version = crate::options::VERSION;
+        let version = base::options::VERSION;
         settings::list_xml(list.name, version, list.title, list.description, list.table)
     });
     CrmExit::Ok

@@ -19,7 +19,7 @@ use status::document;
 pub use status::document::API_VERSION;
 use xml::Element;
 
-use crate::options::{Outcome, Parsed, Table};
+use base::options::{Outcome, Parsed, Table};
 
 /// Output formats.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

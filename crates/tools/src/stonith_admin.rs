@@ -14,9 +14,9 @@ use pacemaker_client::ClientError;
 use pacemaker_client::fenced::{Fenced, Outcome, options};
 use xml::Element;
 
-use crate::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use crate::output::{self, Fail, Out, text_element};
 use admin::rc::Rc;
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

@@ -3,10 +3,10 @@
 
 use base::{CrmExit, Score};
 
-use crate::options::{Arg, Outcome, Parsed, Table, flag, old, value};
 use crate::output::{complain, print_best_effort, print_shown};
 use admin::nodes;
 use admin::source::{Call, Source, Wish};
+use base::options::{Arg, Outcome, Parsed, Table, flag, old, value};
 
 /// The command line of `crm_standby`.
 pub(crate) const STANDBY: Table = Table {

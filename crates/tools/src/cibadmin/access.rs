@@ -10,8 +10,8 @@ use cib::acl::{self, Access, AccessMap};
 use pacemaker_client::account;
 use xml::{Element, NodePath};
 
-use crate::options::Parsed;
 use crate::output::{Fail, Out, text_element};
+use base::options::Parsed;
 
 /// How rights are shown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

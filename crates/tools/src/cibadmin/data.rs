@@ -3,9 +3,9 @@
 use base::CrmExit;
 use xml::Element;
 
-use crate::options::Parsed;
 use crate::output::Fail;
 use admin::source;
+use base::options::Parsed;
 
 /// Reads the XML of `-X`, `-x` or `-p`; nothing when none of them was given.
 pub(super) fn read(parsed: &Parsed, _command: &str) -> Result<Option<Element>, Fail> {

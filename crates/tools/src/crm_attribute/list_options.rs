@@ -3,8 +3,8 @@
 use base::CrmExit;
 
 use crate::list_options;
-use crate::options::Parsed;
 use crate::output::{Fail, Out};
+use base::options::Parsed;
 
 /// Lists the cluster's options.
 pub(super) fn run(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {

@@ -20,9 +20,9 @@ use rustix::process::{Pid, Signal};
 use xml::Element;
 
 use super::screen::{self, Known};
-use crate::options::Parsed;
 use crate::output::{Fail, Format};
 use admin::rc::Rc;
+use base::options::Parsed;
 use status::html::{self, Page};
 use status::{Show, View, text};
 

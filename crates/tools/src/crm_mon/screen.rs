@@ -16,9 +16,9 @@ use rustix::termios::{self, OptionalActions, Termios};
 
 use super::keys;
 use super::watch::Watch;
-use crate::options::Parsed;
 use crate::output::{Fail, print_best_effort};
 use admin::rc::Rc;
+use base::options::Parsed;
 use status::{Show, text};
 
 /// Changes come in bursts: the screen is drawn at most this often.

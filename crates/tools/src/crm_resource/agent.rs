@@ -11,9 +11,9 @@ use base::CrmExit;
 use xml::Element;
 
 use super::{Job, failing, performing};
-use crate::options::Parsed;
 use crate::output::{Fail, Out, text_element};
 use admin::rc::Rc;
+use base::options::Parsed;
 use status::Words;
 
 fn list(out: &mut Out, tag: &str, item: &str, names: &[String]) -> CrmExit {

@@ -6,11 +6,11 @@ use base::CrmExit;
 use qb::mainloop::Signals;
 
 use super::{Job, say};
-use crate::options::Parsed;
 use crate::output::{Fail, Out};
 use admin::restart::{self, Restart};
 use admin::settle;
 use admin::trouble::Trouble;
+use base::options::Parsed;
 
 fn timeout(parsed: &Parsed) -> Result<Option<Duration>, Fail> {
     match parsed.value("timeout") {

@@ -1,7 +1,7 @@
 //! Options for events that can be made to happen, as `crm_simulate` and `quorate whatif` both take
 //! them.
 
-use crate::options::{Opt, value};
+use base::options::{Opt, value};
 
 /// A node leaves.
 pub(crate) const NODE_DOWN: Opt =

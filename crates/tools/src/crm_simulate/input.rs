@@ -9,10 +9,10 @@ use base::dates::DateTime;
 use cib::schema::{self, Version};
 use xml::Element;
 
-use crate::options::Parsed;
 use crate::output::{Fail, complain};
 use admin::file_cib;
 use admin::source::{self, Source, Wish};
+use base::options::Parsed;
 use status::Words;
 use status::clock;
 

@@ -12,8 +12,8 @@ use xml::Element;
 
 use super::document;
 use super::input::{self, Store, effective_time, write_file};
-use crate::options::Parsed;
 use crate::output::{Fail, Out};
+use base::options::Parsed;
 use status::clock;
 use status::text::Block;
 use status::{Sections, Show, View};

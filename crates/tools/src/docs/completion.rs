@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use cib::settings;
 
-use crate::options::{Arg, Opt, Table};
+use base::options::{Arg, Opt, Table};
 
 /// What can stand for an option's argument.
 enum Values {

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use agents::Metadata;
 use cib::settings::{self, Kind, Setting};
 
-use crate::options::{Arg, Opt, Table};
+use base::options::{Arg, Opt, Table};
 
 /// Text as roff takes it.
 fn escaped(text: &str) -> String {

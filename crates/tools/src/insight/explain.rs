@@ -5,8 +5,8 @@ use scheduler::explain::{Subject, json, text};
 use scheduler::{Input, PlanOptions};
 
 use super::{FILE, JSON, State, node_named};
-use crate::options::{Parsed, Table, value};
 use crate::output::{self, Fail, Out};
+use base::options::{Parsed, Table, value};
 
 const TABLE: Table = Table {
     tool: "quorate explain",

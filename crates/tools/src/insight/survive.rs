@@ -12,8 +12,8 @@ use scheduler::ids::NodeIx;
 use scheduler::survive::{Quorum, Study, Verdict};
 
 use super::{FILE, JSON, State, placement_json};
-use crate::options::{Parsed, Table, flag, value};
 use crate::output::{self, Fail, Out};
+use base::options::{Parsed, Table, flag, value};
 
 const TABLE: Table = Table {
     tool: "quorate survive",

@@ -11,8 +11,8 @@ use xml::Element;
 
 use super::{FILE, JSON, State, read_document};
 use crate::crm_simulate::events;
-use crate::options::{Arg, Parsed, Table, flag, old, value};
 use crate::output::{self, Fail, Out};
+use base::options::{Arg, Parsed, Table, flag, old, value};
 
 const TABLE: Table = Table {
     tool: "quorate whatif",

@@ -6,9 +6,9 @@ use pacemaker_client::fenced::{Fenced, options};
 use xml::Element;
 
 use super::went;
-use crate::options::Parsed;
 use crate::output::{Fail, Out};
 use admin::rc::Rc;
+use base::options::Parsed;
 use status::clock::{ctime, iso_local};
 use status::xml_view::fence_event_xml;
 use status::{FenceEvent, FenceState};

@@ -4,8 +4,8 @@ use base::CrmExit;
 use pacemaker_client::fenced::{Fence, Fenced, options};
 
 use super::{refused, seconds, went};
-use crate::options::Parsed;
 use crate::output::Fail;
+use base::options::Parsed;
 
 pub(super) fn fence(
     parsed: &Parsed,

@@ -7,8 +7,8 @@ use pacemaker_client::fenced::{Fenced, Outcome};
 use xml::Element;
 
 use super::{misused, refused, went};
-use crate::options::Parsed;
 use crate::output::{Fail, Out};
+use base::options::Parsed;
 
 pub(super) fn register(parsed: &Parsed, fencer: &mut Fenced, id: &str) -> Result<CrmExit, Fail> {
     let Some(agent) = parsed.value("agent") else {

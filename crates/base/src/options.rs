@@ -232,98 +232,33 @@ impl Table {
         if self.options.iter().any(|option| option.short == Some('h')) { '?' } else { 'h' }
     }
 
-    /// Reads a command line (`args[0]` is the tool's name).
+    /// Parses a command line (`args[0]` is the tool's name).
     pub fn parse(&self, args: &[String]) -> Outcome {
-        match self.try_parse(args) {
-            Ok(outcome) => outcome,
-            Err(message) => Outcome::Wrong(format!("{}: {message}", self.tool)),
+        let error = match parse(&self.all(), args.get(1..).unwrap_or_default()) {
+            Ok(parsed) if parsed.has("version") => return Outcome::Print(version_text()),
+            Ok(parsed) => return Outcome::Run(parsed),
+            Err(error) => error,
+        };
+        // Help options are not rows of the table, so parsing stops at the first one.
+        if let UsageError::Unknown(option) = &error
+            && let Some(page) = self.help_page(option)
+        {
+            return Outcome::Print(page);
         }
+        Outcome::Wrong(format!("{}: {error}", self.tool))
     }
 
-    fn try_parse(&self, args: &[String]) -> Result<Outcome, String> {
-        let options = self.all();
-        let mut parsed = Parsed::default();
-        let mut words = args.iter().skip(1).map(String::as_str).peekable();
-        while let Some(word) = words.next() {
-            if word == "--" {
-                parsed.rest.extend(words.by_ref().map(str::to_owned));
-                break;
-            }
-            if let Some(long) = word.strip_prefix("--") {
-                let (name, inline) = match long.split_once('=') {
-                    Some((name, value)) => (name, Some(value.to_owned())),
-                    None => (long, None),
-                };
-                if name == "help" || name == "help-all" {
-                    return Ok(Outcome::Print(self.help(name == "help-all", None)));
-                }
-                if let Some(group) = name.strip_prefix("help-")
-                    && self.groups_with_output().iter().any(|(key, _)| *key == group)
-                {
-                    return Ok(Outcome::Print(self.help(false, Some(group))));
-                }
-                let Some(option) = options.iter().find(|option| option.long == name) else {
-                    return Err(format!("Unknown option --{name}"));
-                };
-                let value = match (option.arg, inline) {
-                    (Arg::No, Some(_)) => {
-                        return Err(format!(
-                            "Error parsing option --{name}: no argument is expected"
-                        ));
-                    }
-                    (Arg::No, None) => None,
-                    (_, Some(value)) => Some(value),
-                    (Arg::Yes(_), None) => match words.next() {
-                        Some(value) => Some(value.to_owned()),
-                        None => return Err(format!("Missing argument for --{name}")),
-                    },
-                    (Arg::Maybe(_), None) => {
-                        words.next_if(|next| !next.starts_with('-')).map(str::to_owned)
-                    }
-                };
-                push(&mut parsed, option, format!("--{name}"), value);
-            } else if word.len() > 1 && word.starts_with('-') {
-                let mut letters = word[1..].chars();
-                while let Some(letter) = letters.next() {
-                    if letter == self.help_letter()
-                        && !options.iter().any(|o| o.short == Some(letter))
-                    {
-                        return Ok(Outcome::Print(self.help(false, None)));
-                    }
-                    let Some(option) = options.iter().find(|option| option.short == Some(letter))
-                    else {
-                        return Err(format!("Unknown option -{letter}"));
-                    };
-                    let glued = letters.as_str();
-                    let value = match option.arg {
-                        Arg::No => None,
-                        Arg::Yes(_) if !glued.is_empty() => {
-                            Some(glued.trim_start_matches('=').to_owned())
-                        }
-                        Arg::Maybe(_) if !glued.is_empty() => {
-                            Some(glued.trim_start_matches('=').to_owned())
-                        }
-                        Arg::Yes(_) => match words.next() {
-                            Some(value) => Some(value.to_owned()),
-                            None => return Err(format!("Missing argument for -{letter}")),
-                        },
-                        Arg::Maybe(_) => {
-                            words.next_if(|next| !next.starts_with('-')).map(str::to_owned)
-                        }
-                    };
-                    if option.arg != Arg::No {
-                        letters = "".chars();
-                    }
-                    push(&mut parsed, option, format!("-{letter}"), value);
-                }
-            } else {
-                parsed.rest.push(word.to_owned());
+    fn help_page(&self, option: &str) -> Option<String> {
+        if option == "--help" || option == format!("-{}", self.help_letter()) {
+            return Some(self.help(false, None));
+        }
+        match option.strip_prefix("--help-")? {
+            "all" => Some(self.help(true, None)),
+            group => {
+                let exists = self.groups_with_output().iter().any(|(key, _)| *key == group);
+                exists.then(|| self.help(false, Some(group)))
             }
         }
-        if parsed.has("version") {
-            return Ok(Outcome::Print(version_text()));
-        }
-        Ok(Outcome::Run(parsed))
     }
 
     /// The options that are advertised: all but old spellings.
@@ -424,6 +359,88 @@ impl Table {
     }
 }
 
+/// An invalid command line. Each variant has the option as it was typed.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum UsageError {
+    /// The command has no such option.
+    #[error("Unknown option {0}")]
+    Unknown(String),
+    /// The command line ends where an argument must follow.
+    #[error("Missing argument for {0}")]
+    MissingArgument(String),
+    /// A flag was typed as `--name=VALUE`.
+    #[error("Error parsing option {0}: no argument is expected")]
+    UnexpectedArgument(String),
+}
+
+/// Parses the words after a command's name. Unlike [`Table::parse`], it adds no common options.
+pub fn parse(options: &[Opt], words: &[impl AsRef<str>]) -> Result<Parsed, UsageError> {
+    let mut parsed = Parsed::default();
+    let mut words = words.iter().map(AsRef::as_ref).peekable();
+    while let Some(word) = words.next() {
+        if word == "--" {
+            parsed.rest.extend(words.by_ref().map(str::to_owned));
+            break;
+        }
+        if let Some(long) = word.strip_prefix("--") {
+            let (name, inline) = match long.split_once('=') {
+                Some((name, value)) => (name, Some(value.to_owned())),
+                None => (long, None),
+            };
+            let Some(option) = options.iter().find(|option| option.long == name) else {
+                return Err(UsageError::Unknown(format!("--{name}")));
+            };
+            let value = match (option.arg, inline) {
+                (Arg::No, Some(_)) => {
+                    return Err(UsageError::UnexpectedArgument(format!("--{name}")));
+                }
+                (Arg::No, None) => None,
+                (_, Some(value)) => Some(value),
+                (Arg::Yes(_), None) => match words.next() {
+                    Some(value) => Some(value.to_owned()),
+                    None => return Err(UsageError::MissingArgument(format!("--{name}"))),
+                },
+                (Arg::Maybe(_), None) => {
+                    words.next_if(|next| !next.starts_with('-')).map(str::to_owned)
+                }
+            };
+            push(&mut parsed, option, format!("--{name}"), value);
+        } else if word.len() > 1 && word.starts_with('-') {
+            let mut letters = word[1..].chars();
+            while let Some(letter) = letters.next() {
+                let Some(option) = options.iter().find(|option| option.short == Some(letter))
+                else {
+                    return Err(UsageError::Unknown(format!("-{letter}")));
+                };
+                let glued = letters.as_str();
+                let value = match option.arg {
+                    Arg::No => None,
+                    Arg::Yes(_) if !glued.is_empty() => {
+                        Some(glued.trim_start_matches('=').to_owned())
+                    }
+                    Arg::Maybe(_) if !glued.is_empty() => {
+                        Some(glued.trim_start_matches('=').to_owned())
+                    }
+                    Arg::Yes(_) => match words.next() {
+                        Some(value) => Some(value.to_owned()),
+                        None => return Err(UsageError::MissingArgument(format!("-{letter}"))),
+                    },
+                    Arg::Maybe(_) => {
+                        words.next_if(|next| !next.starts_with('-')).map(str::to_owned)
+                    }
+                };
+                if option.arg != Arg::No {
+                    letters = "".chars();
+                }
+                push(&mut parsed, option, format!("-{letter}"), value);
+            }
+        } else {
+            parsed.rest.push(word.to_owned());
+        }
+    }
+    Ok(parsed)
+}
+
 fn push(parsed: &mut Parsed, option: &Opt, typed: String, value: Option<String>) {
     let name = option.alias_of.unwrap_or(option.long);
     parsed.items.push(Item { name, typed, value });
@@ -466,7 +483,8 @@ fn wrap(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-pub use status::document::VERSION;
+/// The version of Pacemaker that commands claim to be of.
+pub const VERSION: &str = "2.1.5";
 
 /// What `--version` prints. The first line is what scripts parse.
 pub fn version_text() -> String {
