@@ -23,7 +23,7 @@ pub use exit::{CrmExit, agent_word};
 pub use json::Json;
 pub use node_id::NodeId;
 pub use score::Score;
-pub use time::Time;
+pub use time::{Now, Time};
 
 /// The TCP port of Pacemaker Remote, unless somebody says otherwise.
 pub const REMOTE_PORT: u16 = 3121;

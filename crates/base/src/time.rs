@@ -4,6 +4,15 @@ use std::fmt;
 use std::ops::{Add, Sub};
 use std::time::Duration;
 
+/// The current time on both clocks, for cores that also write time stamps.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Now {
+    /// Monotonic time, for deadlines.
+    pub mono: Time,
+    /// Seconds since 1970, for records.
+    pub epoch: i64,
+}
+
 /// A point on a monotonic clock, in nanoseconds since that clock's own zero (for daemons
 /// `CLOCK_MONOTONIC`, for the simulator the start of the run).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use agents::Outcome;
 use agents::judge::{ExecStatus, ocf};
-use base::Time;
+use base::{Now, Time};
 use xml::Element;
 
 use super::wire;
@@ -13,15 +13,6 @@ use super::wire;
 /// Names a running action between core and shell. Never used twice.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct JobId(pub u64);
-
-/// The time on both clocks: monotonic for spans, seconds since 1970 for records.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Now {
-    /// For deadlines.
-    pub mono: Time,
-    /// For `lrmd_run_time` and the like.
-    pub epoch: i64,
-}
 
 /// An action somebody asked for. A recurring one lives on after each run.
 #[derive(Clone, Debug)]

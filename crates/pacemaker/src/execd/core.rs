@@ -10,13 +10,13 @@ use std::time::Duration;
 
 use agents::class::{AgentName, Class};
 use agents::{Call, Outcome};
-use base::Time;
+use base::{Now, Time};
 use pacemaker_client::remote::proxy::FORWARD;
 use qb::access::Door;
 use xml::Element;
 
 use super::clients::{Clients, Line, Place};
-use super::command::{Cmd, JobId, Now};
+use super::command::{Cmd, JobId};
 use super::queue::expire;
 use super::resources::{Resource, Resources};
 use super::wire::{self, EACCES, EINPROGRESS, EINVAL, ENODEV, EOPNOTSUPP};

@@ -2,10 +2,10 @@
 
 use agents::Outcome;
 use agents::judge::ExecStatus;
-use base::Time;
+use base::{Now, Time};
 use xml::Element;
 
-use super::command::{JobId, Now};
+use super::command::JobId;
 use super::core::{Core, Input, Output};
 
 fn at(ms: u64) -> Now {

@@ -8,9 +8,9 @@ use std::time::Duration;
 use agents::class::Class;
 use agents::judge::{ExecStatus, ocf};
 use agents::{Call, Outcome};
-use base::Time;
+use base::{Now, Time};
 
-use super::command::{Cmd, JobId, Now};
+use super::command::{Cmd, JobId};
 use super::core::{Core, Output};
 use super::resources::{DeviceState, Resource};
 

@@ -11,12 +11,13 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use agents::call::{Command, Step};
 use agents::judge::{ExecStatus, Rules, ocf};
 use agents::{Call, Outcome, Places, Plan};
+use base::Now;
 use base::log::Priority;
 use base::{CrmExit, Time};
 use qb::mainloop::{Interest, Loop, Token};
 use xml::Element;
 
-use super::command::{JobId, Now};
+use super::command::JobId;
 use super::core::{Core, Input, Output};
 use super::fencer::{self, Fencer};
 use super::job::Job;

@@ -8,8 +8,8 @@ use std::time::Duration;
 use agents::Outcome;
 use agents::fence::{Abilities, FenceCall};
 use agents::judge::Ended;
-use base::Time;
 use base::log::Priority;
+use base::{Now, Time};
 use xml::Element;
 
 use super::config::{Config, Level};
@@ -22,15 +22,6 @@ use super::told::Told;
 use super::watchdog::{self, Watchdog};
 use super::wire::{self, options};
 use crate::service::acknowledgement;
-
-/// The time on both clocks.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Now {
-    /// For deadlines.
-    pub mono: Time,
-    /// Seconds since 1970, for records.
-    pub epoch: i64,
-}
 
 /// What can happen to the fencer.
 #[derive(Debug)]

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use agents::fence::Abilities;
 use agents::judge::Ended;
-use base::Time;
+use base::{Now, Time};
 use xml::Element;
 
-use super::core::{Core, Input, Now, Output};
+use super::core::{Core, Input, Output};
 
 fn at(seconds: u64) -> Now {
     Now { mono: Time::from_millis(seconds * 1000), epoch: 1_700_000_000 + seconds as i64 }

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use agents::fence::{self, FenceCall};
 use agents::judge::{Ended, ExecStatus, Outcome};
-use base::Time;
 use base::log::Priority;
+use base::{Now, Time};
 use xml::Element;
 
-use super::core::{Core, Now, Output, ReplyTo};
+use super::core::{Core, Output, ReplyTo};
 use super::offer::{self, Delays};
 use super::operation::is_good;
 use super::{watchdog, wire};

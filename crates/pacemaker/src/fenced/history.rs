@@ -3,9 +3,10 @@
 //! Source: `spec/pacemaker-cluster.md` §15.7, `spec/pacemaker-ipc.md` §9.7.
 
 use agents::judge::ExecStatus;
+use base::Now;
 use xml::Element;
 
-use super::core::{Core, Now, ReplyTo};
+use super::core::{Core, ReplyTo};
 use super::operation::{Asker, Operation, State};
 use super::wire::{self, options};
 

@@ -11,10 +11,11 @@ mod patience;
 mod peers;
 mod steps;
 
+use base::Now;
 use base::log::Priority;
 use xml::Element;
 
-use super::core::{Core, Now, ReplyTo};
+use super::core::{Core, ReplyTo};
 use super::lead::{Lead, patience};
 use super::offer::Offer;
 use super::operation::{Asker, Operation, Role, State};

@@ -11,7 +11,7 @@ use base::log::Priority;
 use xml::Element;
 
 use super::config::{Config, Level, Selector};
-use super::core::{Core, Now, Output, ReplyTo};
+use super::core::{Core, Output, ReplyTo};
 use super::device::{Device, HostCheck};
 use super::wire;
 
@@ -78,7 +78,7 @@ impl Core {
         }
     }
 
-    pub(super) fn on_learned(&mut self, now: Now, agent: &str, abilities: Option<Abilities>) {
+    pub(super) fn on_learned(&mut self, now: base::Now, agent: &str, abilities: Option<Abilities>) {
         self.learning.remove(agent);
         match abilities {
             Some(abilities) => {
@@ -212,7 +212,7 @@ impl Core {
 mod tests {
     use super::super::core::Input;
     use super::*;
-    use base::Time;
+    use base::{Now, Time};
 
     const NOW: Now = Now { mono: Time::from_millis(1000), epoch: 1000 };
 

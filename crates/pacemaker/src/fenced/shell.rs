@@ -13,6 +13,7 @@ use agents::fence::{Abilities, FenceCall};
 use agents::judge::Ended;
 use agents::process::Process;
 use agents::{Metadata, Places};
+use base::Now;
 use base::log::Priority;
 use base::{CrmExit, Time};
 use pacemaker_client::cib::{self, Live};
@@ -21,7 +22,7 @@ use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
 
 use super::config;
-use super::core::{Core, Input, Now, Output};
+use super::core::{Core, Input, Output};
 use super::watchdog::{Settings, Watchdog};
 use crate::cluster::group::{Event as GroupEvent, Group};
 use crate::cluster::message::{Kind, To};

@@ -12,12 +12,13 @@ use std::time::Duration;
 use agents::Outcome;
 use agents::fence::{Abilities, host_map, targets};
 use agents::judge::ExecStatus;
+use base::Now;
 use base::log::Priority;
 use cib::document::primitives;
 use cib::settings::{FENCING_WATCHDOG_TIMEOUT, Timeout, Values};
 use xml::Element;
 
-use super::core::{Core, Now, Output, ReplyTo};
+use super::core::{Core, Output, ReplyTo};
 use super::device::Device;
 use super::lead::Doing;
 use super::operation::{Operation, State};

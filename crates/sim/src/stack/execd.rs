@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use agents::judge::{ExecStatus, ocf};
 use agents::{Call, Outcome};
-use pacemaker::execd::command::{JobId, Now};
+use base::Now;
+use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::{Input, Output};
 use pacemaker::execd::fencer::{Next, Requests, not_connected};
 use rand::RngExt;

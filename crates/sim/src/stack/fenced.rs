@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agents::judge::Ended;
-use base::Time;
+use base::{Now, Time};
 use pacemaker::cluster::group::{Event as GroupEvent, Group};
 use pacemaker::cluster::message::Kind;
 use pacemaker::cluster::peers::Change;
 use pacemaker::fenced::config;
-use pacemaker::fenced::core::{Core, Input, Now, Output};
+use pacemaker::fenced::core::{Core, Input, Output};
 use pacemaker_client::cib::calls::{Event, read_event};
 use pacemaker_client::fenced::options;
 use rand::RngExt;

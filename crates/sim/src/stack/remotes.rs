@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use agents::Call;
-use base::Time;
+use base::{Now, Time};
 use pacemaker::controld::core::{Attempt, Order};
 use pacemaker::controld::executor::connection::Failure;
-use pacemaker::execd::command::{JobId, Now};
+use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::{Core as Executor, Input, Output};
 use pacemaker_client::remote::executor::Report;
 use rand::RngExt;

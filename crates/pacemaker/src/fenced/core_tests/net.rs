@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use agents::fence::Abilities;
 use agents::judge::Ended;
-use base::Time;
+use base::{Now, Time};
 use xml::Element;
 
-use super::super::core::{Core, Input, Now, Output};
+use super::super::core::{Core, Input, Output};
 use super::super::wire::attr;
 
 /// Milliseconds after which the others see that a host is gone.

@@ -5,9 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use base::Now;
 use xml::Element;
 
-use super::super::core::{Core, Now, ReplyTo};
+use super::super::core::{Core, ReplyTo};
 use super::super::device::Can;
 use super::super::offer::{self, Place};
 use super::super::wire::{self, options};

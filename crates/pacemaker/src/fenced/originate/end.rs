@@ -1,10 +1,11 @@
 //! The end of an operation: who is told, and what is remembered.
 
 use agents::Outcome;
+use base::Now;
 use base::log::Priority;
 use xml::Element;
 
-use super::super::core::{Core, Now};
+use super::super::core::Core;
 use super::super::operation::{Asker, Operation, Role, State, is_good};
 use super::super::wire;
 

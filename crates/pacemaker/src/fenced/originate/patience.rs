@@ -3,9 +3,10 @@
 //!
 //! Source: `spec/remote-and-fencing.md` §10.5.
 
+use base::Now;
 use xml::Element;
 
-use super::super::core::{Core, Now, Output, ReplyTo};
+use super::super::core::{Core, Output, ReplyTo};
 use super::super::operation::Role;
 use super::super::wire;
 

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use agents::Outcome;
 use agents::judge::ExecStatus;
+use base::Now;
 use base::log::Priority;
 use xml::Element;
 
-use super::super::core::{Core, Now, ReplyTo};
+use super::super::core::{Core, ReplyTo};
 use super::super::execute::{Job, Purpose};
 use super::super::operation::{Operation, Role};
 

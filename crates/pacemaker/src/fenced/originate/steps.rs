@@ -2,10 +2,11 @@
 
 use agents::Outcome;
 use agents::judge::ExecStatus;
+use base::Now;
 use base::log::Priority;
 use xml::Element;
 
-use super::super::core::{Core, Now};
+use super::super::core::Core;
 use super::super::lead::{Choice, Doing, Phase, patience};
 use super::super::operation::{Operation, State, is_good};
 use super::super::watchdog;
