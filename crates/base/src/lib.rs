@@ -2,6 +2,8 @@
 //! and where a host has its files. No policy; every other crate may use this one, and it uses none of
 //! them.
 
+#![warn(missing_docs)]
+
 pub mod applet;
 pub mod dates;
 pub mod exit;

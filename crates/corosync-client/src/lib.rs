@@ -10,6 +10,8 @@
 //!
 //! Source: `spec/corosync-services.md` §2, §5.1–5.2, §6.1, §7.1, §8.1, §9.1.
 
+#![warn(missing_docs)]
+
 mod call;
 pub mod cfg;
 pub mod cmap;

@@ -10,6 +10,8 @@
 //!
 //! Source: `spec/knet.md`.
 
+#![warn(missing_docs)]
+
 pub mod compress;
 pub mod crypto;
 pub mod dedupe;

@@ -7,6 +7,8 @@
 //!
 //! Source: `spec/pacemaker-ipc.md`.
 
+#![warn(missing_docs)]
+
 pub mod account;
 pub mod attrd;
 pub mod brake;

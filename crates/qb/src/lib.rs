@@ -38,6 +38,8 @@
 //!
 //! A first change you could make here: count bytes beside messages in [`ipc::ConnStats`].
 
+#![warn(missing_docs)]
+
 pub mod access;
 pub mod host;
 pub mod ipc;

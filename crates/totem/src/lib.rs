@@ -13,6 +13,8 @@
 //!
 //! Source: `spec/totem.md`.
 
+#![warn(missing_docs)]
+
 pub mod bytes;
 pub mod config;
 pub mod pg;

@@ -9,6 +9,8 @@
 //! What the tree does not keep: DTDs (refused: entities are how XML attacks), processing
 //! instructions, and text that is only white space between elements.
 
+#![warn(missing_docs)]
+
 mod attrs;
 mod element;
 mod input;
