@@ -317,11 +317,13 @@ impl Attrd {
                 return Vec::new();
             }
             request.unset("attr_regex");
-            let ops = names.into_iter().map(|name| request.clone().with("attr_name", name));
-            let list = Element::new(request.name());
-            let mut list = request.attrs().fold(list, |list, (name, value)| list.with(name, value));
-            ops.for_each(|op| list.push(op));
-            return self.updates(list);
+            // Pacemaker ignores children that are not named `op`.
+            let op =
+                request.attrs().fold(Element::new("op"), |op, (name, value)| op.with(name, value));
+            for name in names {
+                request.push(op.clone().with("attr_name", name));
+            }
+            return self.updates(request);
         }
         self.fill_host(&mut request);
         let known = request.get("attr_name").is_some_and(|name| self.attributes.contains_key(name));
