@@ -6,20 +6,42 @@ use std::process::{Output, Stdio};
 use std::sync::Mutex;
 
 use super::score::Score;
+use super::versions;
 use crate::sandbox::again;
+
+/// A scenario, or one part of `versions`, which would take an hour in one piece.
+struct Job {
+    scenario: String,
+    part: Option<String>,
+}
+
+impl Job {
+    fn split(scenario: String) -> Vec<Job> {
+        if scenario != "versions" {
+            return vec![Job { scenario, part: None }];
+        }
+        let job = |part| Job { scenario: scenario.clone(), part: Some(part) };
+        versions::selected_parts().into_iter().map(job).collect()
+    }
+
+    fn run(&self) -> io::Result<Output> {
+        let selection = self.part.iter().map(|part| (versions::SELECTION, part));
+        again("acceptance").arg(&self.scenario).envs(selection).stdin(Stdio::null()).output()
+    }
+}
 
 /// Runs each scenario in a lab of its own, at most `jobs` at a time. Prints the output of each when it has
 /// ended, and the sum at the end. `true`: every step passed.
 pub(crate) fn run(names: Vec<String>, jobs: usize) -> io::Result<bool> {
-    let waiting = Mutex::new(VecDeque::from(names));
+    let waiting = Mutex::new(names.into_iter().flat_map(Job::split).collect());
     let sum = Mutex::new(Score::default());
     std::thread::scope(|scope| {
         for _ in 0..jobs {
             scope.spawn(|| {
-                while let Some(name) = next(&waiting) {
-                    let ended = again("acceptance").arg(&name).stdin(Stdio::null()).output();
+                while let Some(job) = next(&waiting) {
+                    let ended = job.run();
                     let mut sum = sum.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-                    add(&mut sum, &name, ended);
+                    add(&mut sum, job.part.as_ref().unwrap_or(&job.scenario), ended);
                 }
             });
         }
@@ -29,7 +51,7 @@ pub(crate) fn run(names: Vec<String>, jobs: usize) -> io::Result<bool> {
     Ok(sum.is_good())
 }
 
-fn next(waiting: &Mutex<VecDeque<String>>) -> Option<String> {
+fn next(waiting: &Mutex<VecDeque<Job>>) -> Option<Job> {
     waiting.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).pop_front()
 }
 
@@ -43,15 +65,16 @@ fn add(sum: &mut Score, name: &str, ended: io::Result<Output>) {
             return;
         }
     };
-    let failed_before = sum.failed.len();
+    let reported = |sum: &Score| sum.failed.len() + sum.skipped.len();
+    let reported_before = reported(sum);
     for line in String::from_utf8_lossy(&output.stdout).lines() {
         if !sum.take_line(line) {
             println!("{line}");
         }
     }
     let _ = io::stderr().write_all(&output.stderr);
-    // It ended before it could count.
-    if !output.status.success() && sum.failed.len() == failed_before {
+    // It crashed before it printed its score.
+    if !output.status.success() && reported(sum) == reported_before {
         println!("FAIL {name} ended with {}", output.status);
         sum.failed.push(name.to_owned());
     }

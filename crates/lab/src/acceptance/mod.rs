@@ -147,7 +147,7 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
     let mut walk = Walk {
         lab: Lab::new(3, tree, HANDBOOK_CONF)?,
         tree: tree.to_owned(),
-        scenario: "",
+        log_folder: String::new(),
         on_links: false,
         score: Score::default(),
     };
@@ -160,7 +160,7 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
             continue;
         }
         println!("== {name}: {about}");
-        walk.scenario = name;
+        walk.log_folder = (*name).to_owned();
         let begun = Instant::now();
         for n in 1..=3 {
             walk.lab.reset(n, HANDBOOK_CONF)?;
@@ -191,8 +191,8 @@ pub(crate) struct Walk {
     pub on_links: bool,
     /// What is tested. Logs are kept beside it.
     tree: PathBuf,
-    /// The one that runs.
-    scenario: &'static str,
+    /// The folder below `acceptance-logs` for the logs of failed steps.
+    log_folder: String,
     score: Score,
 }
 
@@ -261,7 +261,7 @@ impl Walk {
     /// for whoever reads the output of a machine that is gone.
     fn keep_logs(&self, failed: &str) {
         let folder =
-            self.tree.parent().unwrap_or(&self.tree).join("acceptance-logs").join(self.scenario);
+            self.tree.parent().unwrap_or(&self.tree).join("acceptance-logs").join(&self.log_folder);
         let _ = std::fs::create_dir_all(&folder);
         for n in 1..=self.lab.hosts().len() {
             for log in ["pacemaker/pacemaker.log", "cluster/corosync.log"] {
@@ -376,7 +376,10 @@ impl Step<'_> {
                 self.walk.verdict(&self.name, result);
                 return said.text;
             }
-            std::thread::sleep(Duration::from_millis(100));
+            // Each attempt starts processes: poll less often in a long wait.
+            std::thread::sleep(
+                (begun.elapsed() / 8).clamp(Duration::from_millis(100), Duration::from_secs(1)),
+            );
         }
     }
 

@@ -7,7 +7,7 @@ use std::fmt;
 pub(crate) struct Score {
     pub passed: usize,
     pub failed: Vec<String>,
-    /// What plain hosts cannot do, and why.
+    /// Each entry includes the reason.
     pub skipped: Vec<String>,
 }
 
@@ -46,7 +46,7 @@ impl fmt::Display for Score {
         write!(f, "{} passed, {} failed", self.passed, self.failed.len())?;
         match self.skipped.len() {
             0 => Ok(()),
-            n => write!(f, "; {n} skipped, as hosts have no namespaces"),
+            n => write!(f, ", {n} skipped"),
         }
     }
 }

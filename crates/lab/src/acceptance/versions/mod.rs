@@ -13,6 +13,7 @@ mod parts;
 mod programs;
 mod remote;
 mod rolling;
+mod sbd;
 mod systems;
 
 use std::fs;
@@ -35,11 +36,24 @@ const PATIENCE: u64 = 120;
 const STOP: &str = "kill $(pidof pacemakerd); while pidof pacemakerd >/dev/null; do sleep 0.1; done; \
                     kill $(pidof corosync); while pidof corosync >/dev/null; do sleep 0.1; done";
 
+/// The environment variable that selects parts by a piece of their name.
+pub(super) const SELECTION: &str = "QUORATE_VERSIONS_ONLY";
+
+/// The names of the parts to run, such as `trixie: join`.
+pub(super) fn selected_parts() -> Vec<String> {
+    let selection = std::env::var(SELECTION).unwrap_or_default();
+    systems::EXPECTED
+        .iter()
+        .flat_map(|release| release.parts.iter().map(|part| format!("{}: {part}", release.folder)))
+        .filter(|name| name.contains(&selection))
+        .collect()
+}
+
 pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     let ours = walk.lab.tree(1).to_owned();
     let folder = std::env::var_os("QUORATE_SYSTEMS")
         .map_or_else(|| ours.parent().unwrap_or(Path::new("/")).join("systems"), PathBuf::from);
-    let only = std::env::var("QUORATE_VERSIONS_ONLY").unwrap_or_default();
+    let selected = selected_parts();
     let bare = walk.lab.shared().join("bare");
     fs::create_dir_all(bare.join("usr"))?;
     walk.lab.share("switch", include_str!("../../../agents/switch"))?;
@@ -47,23 +61,21 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
         Found::System(system) => Some(system),
         Found::Missing(_) => None,
     };
-    let mut skipped = 0;
     for expected in systems::EXPECTED {
-        let system = match systems::look(&folder, expected.folder) {
-            Found::System(system) => system,
-            Found::Missing(why) => {
-                println!("SKIPPED: {}: {why}", expected.folder);
-                skipped += 1;
-                continue;
-            }
-        };
-        println!("   {}: {} {}", expected.folder, expected.about, system.set);
         for (title, part) in parts::ALL {
             let name = format!("{}: {title}", expected.folder);
-            if !name.contains(&only) || !expected.parts.contains(title) {
+            if !selected.contains(&name) {
                 continue;
             }
-            println!("   {name}");
+            let system = match systems::look(&folder, expected.folder) {
+                Found::System(system) => system,
+                Found::Missing(why) => {
+                    walk.score.skipped.push(format!("{name}: {why}"));
+                    continue;
+                }
+            };
+            println!("   {name} ({}, feature set {})", expected.about, system.set);
+            walk.log_folder = format!("versions-{}-{title}", expected.folder);
             // What was asked of the switch before is of another part.
             let _ = fs::remove_file(walk.lab.shared().join("fence.log"));
             let _ = fs::remove_dir_all(walk.lab.shared().join("orders"));
@@ -80,7 +92,6 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
             }
         }
     }
-    println!("   {skipped} skipped");
     for n in 1..=3 {
         walk.lab.power_off(n)?;
         walk.lab.set_tree(n, &ours, true);
@@ -214,6 +225,7 @@ impl Cluster<'_> {
             let other = documents.windows(2).position(|two| two[0] != two[1] || two[0].is_err());
             if let Some(at) = other {
                 difference = document::difference(&documents[at], &documents[at + 1]);
+                std::thread::sleep(Duration::from_millis(500));
             }
             other.is_none()
         });

@@ -16,7 +16,8 @@ pub(super) const ALL: &[(&str, Part)] = &[
     ("found", found),
     ("fencing", fencing),
     ("programs", programs::run),
-    ("remote", remote::run),
+    ("remote", remote::with_key),
+    ("certificates", remote::with_certificates),
     ("rolling", rolling::run),
 ];
 
@@ -112,7 +113,15 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
         .lacks(&["name=\"private\""])
         .within(20)
         .check();
-    let delete = "for a in now late private; do attrd_updater -n $a -D || exit; done";
+    // Pacemaker 2.1.5 has neither --utilization nor --pattern.
+    let delete = if cluster.system.is_pacemaker_3() {
+        walk.step("  a utilization attribute is set", n, "attrd_updater -n slots -U 4 -z").check();
+        let query = "cibadmin --query --xpath //transient_attributes/utilization/nvpair";
+        walk.step("  the CIB has it", n, query).has(&["name=\"slots\""]).within(20).check();
+        "attrd_updater -n slots -D -z && attrd_updater -P '^(now|late|private)$' -D"
+    } else {
+        "for a in now late private; do attrd_updater -n $a -D || exit; done"
+    };
     walk.step("  they are deleted", n, delete).check();
     walk.step("  also from the CIB", n, &line)
         .lacks(&["name=\"now\"", "name=\"late\""])
@@ -212,14 +221,23 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
 }
 
 fn fence(cluster: &mut Cluster<'_>, target: usize, asker: Option<usize>) -> Result<(), String> {
-    let said = |error: io::Error| error.to_string();
-    let order = cluster.walk.lab.shared().join("orders").join(name(target));
     let line = match asker {
         None => "kill -9 $(pidof corosync)".to_owned(),
         Some(_) => format!("stonith_admin --reboot {} --timeout 60", name(target)),
     };
-    let host = asker.unwrap_or(target);
-    cluster.walk.lab.start(host, &["/bin/sh", "-c", &line], "/var/log/fence.out").map_err(said)?;
+    fence_by(cluster, target, asker.unwrap_or(target), &line)
+}
+
+/// Runs `line` on `host`, waits until the fence agent is called for `target`, and powers that off.
+pub(super) fn fence_by(
+    cluster: &mut Cluster<'_>,
+    target: usize,
+    host: usize,
+    line: &str,
+) -> Result<(), String> {
+    let said = |error: io::Error| error.to_string();
+    let order = cluster.walk.lab.shared().join("orders").join(name(target));
+    cluster.walk.lab.start(host, &["/bin/sh", "-c", line], "/var/log/fence.out").map_err(said)?;
     wait_until(Duration::from_secs(PATIENCE), || order.exists())
         .ok_or("no agent asks for it to be switched off")?;
     cluster.walk.lab.power_off(target).map_err(said)?;

@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{Cluster, PATIENCE, Role};
+use super::{Cluster, PATIENCE, Role, parts, sbd};
 use crate::lab::Lab;
 
 /// Commands whose answer does not depend on the host.
@@ -24,7 +24,8 @@ const LINES: &[&str] = &[
     "stonith_admin --history '*'",
     "crm_verify --live-check",
     "crm_simulate --live-check",
-    "attrd_updater -Q -A -n '#feature-set'",
+    // Pacemaker lists the nodes in no defined order.
+    "attrd_updater -Q -A -n '#feature-set' | sort",
 ];
 
 /// Of our tree, the daemons alone.
@@ -57,6 +58,8 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     cluster.configure(1)?;
     cluster.walk.step("it comes to rest", 1, "crm_resource --wait --timeout=60").check();
     same_answers(cluster, "commands print the same on both");
+    let line = "pcs resource disable quote --wait=60 && pcs resource enable quote --wait=60 && pcs status resources";
+    cluster.walk.step("pcs stops and starts a resource", 3, line).has(&["quote*Started"]).check();
     // Far more than fits into one message.
     let attributes: String = (0..4000)
         .map(|n| {
@@ -66,11 +69,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     let text = format!("<cluster_property_set id=\"bulk\">{attributes}</cluster_property_set>");
     fs::write(cluster.walk.lab.shared().join("bulk.xml"), &text)?;
     let line = "cibadmin --create --scope crm_config --xml-file /run/lab/bulk.xml";
-    cluster
-        .walk
-        .step(&format!("a write of {} KiB arrives", text.len() / 1024), 3, line)
-        .within(30)
-        .check();
+    cluster.walk.step(&format!("a write of {} KiB arrives", text.len() / 1024), 3, line).check();
     cluster
         .walk
         .step("  on the other daemons", 1, "cibadmin --query | grep -c 'id=\"bulk-'")
@@ -88,8 +87,26 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
         .within(PATIENCE)
         .check();
     cluster.same_document(&[1, 2, 3]);
+    sbd::watch(cluster, 3)?;
+    fence_for_dlm(cluster);
     cluster.nothing_fenced();
     Ok(())
+}
+
+/// `dlm_controld` needs the kernel's lock manager. It reaches Pacemaker only through `dlm_stonith`,
+/// which runs anywhere.
+fn fence_for_dlm(cluster: &mut Cluster<'_>) {
+    // Debian 13's program loads the library under the name that it had in Pacemaker 2.
+    let line = "ln -sf /usr/lib/*/libstonithd.so.*.*.* /tmp/libstonithd.so.26; \
+                LD_LIBRARY_PATH=/tmp dlm_stonith -n 2 -t $(date +%s); echo status $?";
+    let result = parts::fence_by(cluster, 2, 3, line);
+    cluster.walk.verdict("dlm_stonith requests fencing from our fencer", result);
+    cluster
+        .walk
+        .step("  and receives the result", 3, "cat /var/log/fence.out")
+        .has(&["status 0"])
+        .within(PATIENCE)
+        .check();
 }
 
 fn same_answers(cluster: &mut Cluster<'_>, what: &str) {

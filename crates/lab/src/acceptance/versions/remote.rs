@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io;
+use std::process::Command;
 
 use super::{CONF, Cluster, PATIENCE, Role};
 use crate::lab::name;
@@ -10,45 +11,100 @@ use crate::lab::name;
 const FAR: usize = 3;
 
 /// Where `.ci/systems` puts the other release's daemon, whose package excludes that of cluster nodes.
-const THEIRS: &str = "usr/local/lib/remoted/usr/sbin/pacemaker-remoted";
+const THEIRS: &str = "/usr/local/lib/remoted/usr/sbin/pacemaker-remoted";
 
 const REMOTE: &str = "<primitive id=\"far\" class=\"ocf\" provider=\"pacemaker\" type=\"remote\">\
     <instance_attributes id=\"far-i\"><nvpair id=\"far-s\" name=\"server\" value=\"192.168.100.12\"/>\
     </instance_attributes><operations><op id=\"far-m\" name=\"monitor\" interval=\"10s\" timeout=\"20s\"/>\
     </operations></primitive>";
 
-pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
-    together(
-        cluster,
-        "ours is a remote node of theirs",
-        Role::Theirs,
-        "/usr/sbin/pacemaker-remoted",
-    )?;
-    let theirs = cluster.system.path.join(THEIRS);
-    if !theirs.exists() {
-        println!("SKIPPED: there is no {}: THEIR REMOTE DAEMON IS NOT TESTED", theirs.display());
-        return Ok(());
-    }
-    together(cluster, "theirs is a remote node of ours", Role::Ours, &format!("/{THEIRS}"))
+/// Creates a certificate authority and one certificate for all hosts.
+const CERTIFICATES: &str = "key='openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes' && \
+    $key -x509 -days 2 -subj /CN=authority -keyout ca.key -out ca.pem && \
+    $key -subj /CN=node -keyout node.key -out node.csr && \
+    openssl x509 -req -in node.csr -CA ca.pem -CAkey ca.key -CAcreateserial -days 2 -out node.pem && \
+    chmod 644 node.key";
+
+#[derive(Clone, Copy, PartialEq)]
+enum Credentials {
+    Key,
+    Certificates,
 }
 
-fn together(cluster: &mut Cluster<'_>, what: &str, members: Role, daemon: &str) -> io::Result<()> {
+impl Credentials {
+    /// A command line that runs `command` with these credentials.
+    fn command<'a>(self, command: &[&'a str]) -> Vec<&'a str> {
+        let settings: &[&str] = match self {
+            Credentials::Key => &[],
+            Credentials::Certificates => &[
+                "PCMK_ca_file=/run/lab/ca.pem",
+                "PCMK_cert_file=/run/lab/node.pem",
+                "PCMK_key_file=/run/lab/node.key",
+            ],
+        };
+        [&["env"], settings, command].concat()
+    }
+}
+
+pub(super) fn with_key(cluster: &mut Cluster<'_>) -> io::Result<()> {
+    both_ways(cluster, Credentials::Key)
+}
+
+pub(super) fn with_certificates(cluster: &mut Cluster<'_>) -> io::Result<()> {
+    let folder = cluster.walk.lab.shared();
+    let output = Command::new("sh").args(["-c", CERTIFICATES]).current_dir(folder).output()?;
+    if !output.status.success() {
+        let reason = String::from_utf8_lossy(&output.stderr);
+        return Err(io::Error::other(format!("cannot create certificates: {reason}")));
+    }
+    both_ways(cluster, Credentials::Certificates)
+}
+
+fn both_ways(cluster: &mut Cluster<'_>, credentials: Credentials) -> io::Result<()> {
+    let ours = "/usr/sbin/pacemaker-remoted";
+    together(cluster, "ours is a remote node of theirs", Role::Theirs, ours, credentials)?;
+    together(cluster, "theirs is a remote node of ours", Role::Ours, THEIRS, credentials)
+}
+
+fn together(
+    cluster: &mut Cluster<'_>,
+    what: &str,
+    members: Role,
+    daemon: &str,
+    credentials: Credentials,
+) -> io::Result<()> {
     let outside = if members == Role::Ours { Role::Theirs } else { Role::Ours };
     for n in 1..=3 {
         cluster.set(n, if n == FAR { outside } else { members }, true)?;
         let etc = cluster.walk.lab.host(n).disk().join("etc");
         fs::write(etc.join("corosync/corosync.conf"), two_nodes())?;
-        fs::write(etc.join("pacemaker/authkey"), "a key for tests, of no secrecy at all")?;
+        if credentials == Credentials::Key {
+            fs::write(etc.join("pacemaker/authkey"), "a key for tests, of no secrecy at all")?;
+        }
     }
     for n in [1, 2] {
-        cluster.start(n)?;
+        let lab = &mut cluster.walk.lab;
+        lab.power_on(n)?;
+        lab.start_engine(n)?;
+        lab.start(n, &credentials.command(&["pacemakerd", "-f"]), "/var/log/pacemakerd.out")?;
     }
     cluster.walk.lab.power_on(FAR)?;
-    cluster.walk.lab.start(FAR, &[daemon], "/var/log/pacemaker-remoted.out")?;
+    let command = credentials.command(&["PCMK_node_start_state=standby", daemon]);
+    cluster.walk.lab.start(FAR, &command, "/var/log/pacemaker-remoted.out")?;
     cluster.online(what, &[1, 2])?;
     cluster.configure(1)?;
     let line = format!("cibadmin --create --scope resources --xml-text '{REMOTE}'");
     cluster.walk.step("  it is configured", 1, &line).check();
+    // Pacemaker 2.1.5 neither sends nor reads the start state.
+    if cluster.system.is_pacemaker_3() {
+        cluster
+            .walk
+            .step("  it starts in standby", 1, "crm_mon -1")
+            .has(&["RemoteNode far: standby"])
+            .within(PATIENCE)
+            .check();
+        cluster.walk.step("  it leaves standby", 1, "crm_attribute -N far -n standby -D").check();
+    }
     let online = "RemoteOnline: [ far ]";
     cluster.walk.step("  it is online", 1, "crm_mon -1").has(&[online]).within(PATIENCE).check();
     cluster

@@ -43,6 +43,14 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
             let other = if n == 1 { 2 } else { 1 };
             cluster.walk.lab.start(other, &["/bin/sh", "-c", LOAD], "/var/log/load.out")?;
             replace(cluster, what, n, role)?;
+            if role == Role::Ours {
+                let set = format!("crm_feature_set=\"{}\"", cluster.system.set);
+                cluster
+                    .walk
+                    .step("  the old release could still return", n, "cibadmin --query | head -n 1")
+                    .has(&[&set, "pacemaker-3.9"])
+                    .check();
+            }
             let line = "crm_resource --move -r quote && crm_resource --wait --timeout=60 && \
                         crm_resource --clear -r quote";
             cluster.walk.step("  a resource moves", other, line).check();

@@ -13,16 +13,16 @@ pub(super) struct Expected {
     pub parts: &'static [&'static str],
 }
 
-const EVERY: &[&str] = &["join", "found", "fencing", "programs", "remote"];
-const OLDEST: &[&str] = &["join", "found", "fencing", "programs", "remote", "rolling"];
+const PACEMAKER_3: &[&str] = &["join", "found", "fencing", "programs", "remote", "certificates"];
+const PACEMAKER_2: &[&str] = &["rolling", "join", "found", "fencing", "programs", "remote"];
 
 /// The folder of the newest release.
 pub(super) const NEWEST: &str = "sid";
 
 pub(super) const EXPECTED: &[Expected] = &[
-    Expected { folder: "bookworm", about: "Debian 12", parts: OLDEST },
-    Expected { folder: "trixie", about: "Debian 13", parts: EVERY },
-    Expected { folder: NEWEST, about: "Debian unstable", parts: EVERY },
+    Expected { folder: "bookworm", about: "Debian 12", parts: PACEMAKER_2 },
+    Expected { folder: "trixie", about: "Debian 13", parts: PACEMAKER_3 },
+    Expected { folder: NEWEST, about: "Debian unstable", parts: PACEMAKER_3 },
     Expected {
         folder: "243ba4c",
         about: "our first release",
@@ -51,6 +51,13 @@ pub(super) struct System {
     pub kind: Kind,
     /// Its feature set.
     pub set: String,
+}
+
+impl System {
+    pub fn is_pacemaker_3(&self) -> bool {
+        let numbers: Vec<u32> = self.set.split('.').flat_map(str::parse).collect();
+        numbers[..] >= [3, 20][..]
+    }
 }
 
 /// What is in a folder.
