@@ -94,6 +94,10 @@ pub(super) fn operations(lab: &Lab, asked: usize, hosts: &[usize]) -> Vec<String
             continue;
         }
         for resource in state.descendants().filter(|element| element.name() == "lrm_resource") {
+            // The entry of a cancelled monitor remains after a stop, until the next join.
+            if resource.children().any(|operation| operation.get("operation") == Some("stop")) {
+                continue;
+            }
             for operation in resource.children_named("lrm_rsc_op") {
                 let get = |name: &str| operation.get(name).unwrap_or_default().to_owned();
                 if get("rc-code") == "0"

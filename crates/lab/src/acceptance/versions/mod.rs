@@ -187,9 +187,17 @@ impl Cluster<'_> {
                 return Err(io::Error::other("the nodes are not one cluster"));
             }
         }
-        let last = hosts[hosts.len() - 1];
-        self.walk.step("  and it comes to rest", last, "crm_resource --wait --timeout=60").check();
+        self.wait_until_idle(hosts[hosts.len() - 1]);
         Ok(())
+    }
+
+    /// Waits on the DC. `crm_resource --wait` plans by itself, and that of Pacemaker 3 takes the
+    /// digests of an older DC for changed parameters.
+    fn wait_until_idle(&mut self, host: usize) {
+        let dc = self.walk.dc(host).unwrap_or(host);
+        self.walk
+            .step("  the cluster becomes idle", dc, "crm_resource --wait --timeout=60")
+            .check();
     }
 
     /// Resources, and a switch that would tell of any fencing.

@@ -207,7 +207,10 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
         cluster.online("  it is back", &[1, 2, 3])?;
     }
     cluster.nothing_fenced();
-    let line = "stonith_admin --history '*' --verbose --output-as=xml | grep -c '<fence_event.*status=\"success\"'";
+    // The DC may also request the fencing that an administrator has begun. That request is merged,
+    // and has an entry of its own: count the distinct pairs of target and client.
+    let line = r#"stonith_admin --history '*' --verbose --output-as=xml | grep '<fence_event.*status="success"' |
+        grep -oE ' (target|client)="[^."]*' | paste - - | sort -u | wc -l"#;
     for n in 1..=3 {
         cluster
             .walk

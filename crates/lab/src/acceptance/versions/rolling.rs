@@ -51,9 +51,12 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
                     .has(&[&set, "pacemaker-3.9"])
                     .check();
             }
-            let line = "crm_resource --move -r quote && crm_resource --wait --timeout=60 && \
-                        crm_resource --clear -r quote";
-            cluster.walk.step("  a resource moves", other, line).check();
+            cluster.walk.step("  a resource moves", other, "crm_resource --move -r quote").check();
+            cluster.wait_until_idle(other);
+            cluster
+                .walk
+                .step("  its ban is cleared", other, "crm_resource --clear -r quote")
+                .check();
         }
     }
     cluster.nothing_fenced();
