@@ -12,11 +12,12 @@ install_packages() {
     can_be_root || { skip 'neither root nor sudo without a password'; return; }
     command -v apt-get >/dev/null || { skip 'no apt-get: what is missing has to be installed by hand'; return; }
     install_all resource-agents fence-agents apache2 iproute2 iputils-arping procps curl python3 bzip2 libxml2-utils \
-        shellcheck openssl zsh fish gcc libc6-dev libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev ||
+        shellcheck flake8 mypy openssl zsh fish gcc libc6-dev libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev ||
         return
     # Debian's stack, for rings and clusters mixed of both.
     install_all corosync || skip 'no Debian corosync for mixed rings'
     install_all pacemaker pacemaker-cli-utils cluster-glue pcs || skip 'no Debian pacemaker for mixed clusters'
+    install_all postgresql python3-psycopg2 || skip 'no PostgreSQL for the database failover'
     install_all debootstrap systemd-container || skip 'no debootstrap and systemd-container for machines'
     unpack_remoted || skip 'no Debian pacemaker-remote for mixed remote nodes'
     return 0

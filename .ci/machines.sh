@@ -37,7 +37,12 @@ machines_apart() { # SCRIPT ARGS…
     exec env MACHINES_APART=1 unshare --mount --net --pid --fork --kill-child --mount-proc bash "$@"
 }
 
+# Tests that run in parallel share the system.
 machines_base() {
+    mkdir -p "$(dirname "$1")" && { flock 9 && create_base "$1"; } 9>"$1.lock"
+}
+
+create_base() {
     local base=$1
     [ -e "$base/.whole" ] && return 0
     rm -rf "$base" && mkdir -p "$base" || return
@@ -80,6 +85,7 @@ machines_end() {
         power_off "$(basename "$(dirname "$root")")"
         umount --recursive "$root"
     done
+    find "/sys/fs/cgroup/${MACHINES##*/}" -depth -type d -delete 2>/dev/null
     rm -rf "$MACHINES"
 }
 
@@ -98,7 +104,7 @@ power_on() {
 
 # One machine's life: a system that reboots ends with 133.
 machine() {
-    local name=$1 group=/sys/fs/cgroup/$1
+    local name=$1 group=/sys/fs/cgroup/${MACHINES##*/}/$1
     while
         mkdir -p "$group/system"
         (
@@ -115,7 +121,7 @@ machine() {
 first_process() {
     local pid
     for pid in $(pgrep -f "^/(usr/)?(lib/systemd/systemd|sbin/init)"); do
-        grep -q "^0::/$1/" "/proc/$pid/cgroup" 2>/dev/null &&
+        grep -q "^0::/${MACHINES##*/}/$1/" "/proc/$pid/cgroup" 2>/dev/null &&
             grep -q '^NSpid:.*[[:space:]]1$' "/proc/$pid/status" && echo "$pid" && return
     done
     return 1

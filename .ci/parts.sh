@@ -9,26 +9,21 @@ optimized=target/packed/usr/bin/quorate
 # ---- building
 
 # All shell scripts: tests, agents and samples.
-scripts() {
+shell_scripts() {
     command -v shellcheck >/dev/null || { skip 'no shellcheck'; return; }
     git rev-parse --git-dir >/dev/null || { skip 'no git repository that lists the scripts'; return; }
     mapfile -t files < <(git ls-files | xargs grep -lE '^#!(/usr)?/bin/(ba)?sh|^# shellcheck shell=')
     [ ${#files[@]} -gt 10 ] && shellcheck -x "${files[@]}"
 }
 
-# The last step of the optimized build takes one processor for minutes. Other parts take the rest meanwhile.
-begin_optimized() {
-    make --no-print-directory PROFILE=release packed >target/packed.log 2>&1 &
-    building=$!
-    # An interrupt does not reach what a script runs in the background.
-    trap 'kill "$building"' EXIT
+python_scripts() {
+    hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
+    flake8 --max-line-length 120 .ci/wording && mypy --strict --cache-dir target/mypy .ci/wording
 }
 
-finish_optimized() {
-    trap - EXIT
-    wait "$building" && return
-    tail -n 60 target/packed.log
-    return 1
+wording() {
+    command -v python3 >/dev/null || { skip 'no python3'; return; }
+    .ci/wording
 }
 
 # ---- on this machine
@@ -64,7 +59,7 @@ demo() { # OPTION…
 
 # Side by side with Debian's commands. Not where our own tree lies over /usr: that would compare us with
 # ourselves.
-beside_debian() {
+compare_with_debian() {
     if ! dpkg -s pacemaker-cli-utils 2>/dev/null | grep -q '^Version: 2\.1\.5' ||
         [ "$(basename "$(readlink -f /usr/sbin/cibadmin)")" != cibadmin ]; then
         skip 'no pacemaker-cli-utils 2.1.5 of Debian'
@@ -76,10 +71,32 @@ beside_debian() {
         skip 'no corosync 3.1.7 of Debian'
         without=(--skip engine::)
     fi
-    QUORATE_DOCUMENTS=${documents:-40} QUORATE_ROUNDS=${FULL:+2000} cargo test -p cib -p quorate --test debian -- --ignored "${without[@]}"
+    QUORATE_DOCUMENTS=${documents:-40} QUORATE_ROUNDS=${FULL:+2000} cargo test --workspace --test debian -- --ignored "${without[@]}"
 }
 
-acceptance() {
+other_releases() {
+    can_be_root || { skip 'no root'; return; }
+    as_root unshare --mount --pid --fork true 2>/dev/null || { skip 'no namespaces'; return; }
+    as_root sh -c 'command -v debootstrap' >/dev/null || { skip 'no debootstrap'; return; }
+    as_root .ci/systems
+}
+
+# All but `versions`, which runs with more jobs.
+scenarios() {
+    local names
+    mapfile -t names < <($quorate acceptance --help | sed -nE 's/^ [ *+]([a-z-]+) .*/\1/p' | grep -vx versions)
+    acceptance --jobs 2 "${names[@]}"
+}
+
+service_test() { # SCRIPT EVENT…
+    local script=${QUORATE_SHARED:-../shared}/lab/services/$1
+    [ -x "$script" ] || { skip "no $script"; return; }
+    as_root unshare --mount --pid --net --fork true 2>/dev/null || { skip 'no namespaces, or no root'; return; }
+    [ "$1" != pgsql ] || [ -d /usr/lib/postgresql/15 ] || { skip 'no PostgreSQL 15'; return; }
+    as_root env PYTHONDONTWRITEBYTECODE=1 "$script" --tree "$PWD/target/tree" "${@:2}"
+}
+
+acceptance() { # ARGUMENT…
     local settings=(
         QUORATE_CLIENTS_DEBIAN=0
         QUORATE_REMOTED="$PWD/target/remoted/usr/sbin/pacemaker-remoted"
@@ -89,15 +106,16 @@ acceptance() {
         settings+=(QUORATE_NOISE_SECONDS=600 QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=300)
     local log=target/acceptance.log status reason
     # Without root the hosts have one user only, which some scenarios say.
-    if can_be_root; then as_root env "${settings[@]}" $quorate acceptance --jobs 2; else env "${settings[@]}" $quorate acceptance --jobs 2; fi |
+    if can_be_root; then as_root env "${settings[@]}" $quorate acceptance "$@"; else env "${settings[@]}" $quorate acceptance "$@"; fi |
         tee $log
     status=${PIPESTATUS[0]}
     while read -r reason; do skip "$reason"; done < <(sed -nE 's/^(skipped|SKIPPED): //p' $log)
+    grep -q '^0 passed, 0 failed, [0-9]* skipped' $log && return 77
     return "$status"
 }
 
 # As somebody without rights, from an empty folder, with nothing but the executable.
-demo_of_a_user() {
+demo_without_root() {
     local folder
     as_root setpriv --reuid 65534 --regid 65534 --clear-groups true 2>/dev/null ||
         { skip 'no root that may become another user'; return; }
@@ -126,29 +144,28 @@ interrupted_demo() { # OPTION…
 # ---- machines
 
 # Runs a script that boots machines, if this one can.
-on_machines() { # SCRIPT ARGUMENTS…
+on_machines() { # SUITE SCRIPT ARGUMENT…
     local why
     can_be_root || { skip 'no root'; return; }
     why=$(as_root bash -c '. .ci/machines.sh && machines_possible' 2>&1) || { skip "machines cannot be booted: $why"; return; }
-    as_root "$@"
+    as_root env SUITE="$1" "${@:2}"
 }
 
 # Packages of two versions.
-packages() {
+build_packages() {
     local kind revision
     for kind in deb rpm; do
         for revision in 1 2; do
             make --no-print-directory $kind REVISION=$revision PACKAGES=target/packages/$revision || return
         done
     done
-    on_machines .ci/packages target/packages/{1,2}/deb target/packages/{1,2}/rpm
 }
 
-upgrade() {
+upgrade() { # SUITE
     local release
     release=$(sed -n 's/^release=//p' .ci/upgrade)
     git cat-file -e "$release:Makefile" 2>/dev/null || { skip "this clone does not reach back to $release"; return; }
-    on_machines .ci/upgrade $optimized
+    on_machines "$1" .ci/upgrade $optimized
 }
 
 # ---- more
