@@ -29,6 +29,8 @@ pub mod message;
 mod nodes;
 pub mod pact;
 mod porter;
+#[cfg(test)]
+mod recorded_tests;
 mod remote;
 pub mod remove;
 pub mod rename;

@@ -1,0 +1,101 @@
+//! Messages and files as released versions write them. Different versions meet during a rolling
+//! upgrade, so these formats must not change when a type or a field is renamed.
+
+use std::fmt::Debug;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::code::{Fingerprint, JoinCode, Secret};
+use crate::layout::{self, Transport};
+use crate::message::{self, Address, Answer, Files, Joiner, PROTOCOL, Question};
+use crate::pact::{GROUP, Say};
+
+const SECRET: [u8; 8] = [1, 2, 3, 4, 5, 6, 7, 8];
+
+#[track_caller]
+fn assert_json<T: Serialize + DeserializeOwned + Debug>(value: &T, recorded: &str) {
+    assert_eq!(serde_json::to_string(value).unwrap(), recorded);
+    let decoded: T = serde_json::from_str(recorded).unwrap();
+    assert_eq!(serde_json::to_string(&decoded).unwrap(), recorded, "{decoded:?}");
+}
+
+#[test]
+fn join_requests() {
+    let joiner = Joiner {
+        protocol: PROTOCOL,
+        secret: Secret::new(SECRET),
+        name: "m2".into(),
+        addresses: vec![Address { ip: [10, 0, 0, 2].into(), netmask: [255, 0, 0, 0].into() }],
+        links: vec!["fd00::2".parse().unwrap()],
+    };
+    let body = concat!(
+        r#"{"protocol":1,"secret":[1,2,3,4,5,6,7,8],"name":"m2","#,
+        r#""addresses":[{"ip":"10.0.0.2","netmask":"255.0.0.0"}],"links":["fd00::2"]}"#
+    );
+    assert_json(&Question::Join(joiner.clone()), &format!(r#"{{"join":{body}}}"#));
+    assert_json(&Question::JoinRemote(joiner), &format!(r#"{{"join-remote":{body}}}"#));
+    assert_json(&Question::Ready, r#""ready""#);
+    assert_json(&Question::Cannot("x".into()), r#"{"cannot":"x"}"#);
+    assert_json(&Question::Online, r#""online""#);
+    assert_json(&Question::Failed("x".into()), r#"{"failed":"x"}"#);
+}
+
+#[test]
+fn join_replies() {
+    let files = Files { conf: vec![1], ring_key: vec![2], remote_key: Some(vec![3]), sbd: None };
+    let recorded = r#"{"take":{"conf":[1],"ring_key":[2],"remote_key":[3],"sbd":null}}"#;
+    assert_json(&Answer::Take(files), recorded);
+    assert_json(&Answer::Start, r#""start""#);
+    assert_json(&Answer::Welcome { next: "x".into() }, r#"{"welcome":{"next":"x"}}"#);
+    assert_json(&Answer::Wait("m2".into()), r#"{"wait":"m2"}"#);
+    assert_json(&Answer::Refused("x".into()), r#"{"refused":"x"}"#);
+}
+
+#[test]
+fn length_prefix() {
+    let mut wire = Vec::new();
+    message::send(&mut wire, &Question::Ready).unwrap();
+    assert_eq!(wire, b"\0\0\0\x07\"ready\"");
+}
+
+#[test]
+fn group_messages() {
+    assert_eq!(GROUP, b"quorate-setup");
+    let propose = Say::Propose { old: vec![1], new: vec![2], but: Some(3) };
+    for (message, recorded) in [
+        (propose, r#"{"propose":{"old":[1],"new":[2],"but":3}}"#),
+        (Say::Vote(Ok(())), r#"{"vote":{"Ok":null}}"#),
+        (Say::Vote(Err("x".into())), r#"{"vote":{"Err":"x"}}"#),
+        (Say::Take, r#""take""#),
+        (Say::Taken(Ok(())), r#"{"taken":{"Ok":null}}"#),
+        (Say::Taken(Err("x".into())), r#"{"taken":{"Err":"x"}}"#),
+        (Say::Drop, r#""drop""#),
+        (Say::Leave(2), r#"{"leave":2}"#),
+        (Say::Left(2), r#"{"left":2}"#),
+        (Say::Stays(2, "x".into()), r#"{"stays":[2,"x"]}"#),
+        (Say::Remove { by: 1, name: "m2".into() }, r#"{"remove":{"by":1,"name":"m2"}}"#),
+    ] {
+        assert_json(&message, recorded);
+    }
+}
+
+#[test]
+fn join_code() {
+    let fingerprint = Fingerprint::of(b"a certificate");
+    let code = JoinCode { fingerprint, secret: Secret::new(SECRET) };
+    assert_eq!(code.to_string(), "G6PDE-RGM1Y-K958A-2G8PJ-ZFJDR-R0G40-R40M3-0E22Y");
+}
+
+#[test]
+fn initial_corosync_conf() {
+    let conf = layout::first("web", "m1", &[[10, 0, 0, 1].into()], Transport::Knet).unwrap();
+    let lines = conf.lines().filter(|line| !line.starts_with('#'));
+    assert_eq!(
+        lines.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" "),
+        "totem { version: 2 cluster_name: web transport: knet crypto_cipher: aes256 \
+         crypto_hash: sha256 } nodelist { node { ring0_addr: 10.0.0.1 name: m1 nodeid: 1 } } \
+         quorum { provider: corosync_votequorum } logging { to_syslog: yes to_logfile: yes \
+         logfile: /var/log/corosync/corosync.log timestamp: hires }"
+    );
+}
