@@ -12,6 +12,8 @@ pub mod facts;
 pub mod finding;
 mod gather;
 pub mod packet;
+#[cfg(test)]
+mod recorded_tests;
 pub mod session;
 mod sys;
 mod talk;

@@ -1,0 +1,60 @@
+//! Packets and `--json` output as released versions write them. Other nodes and scripts depend on
+//! these formats, so they must not change when a type or a field is renamed.
+
+use crate::finding::{self, Finding};
+use crate::packet::{Packet, Proof, hash};
+
+const REQUEST: &str = "\
+    51444f4301000500070000000000000008000000000000000000000000000000030000000000000000000000\
+    000000000000000000000000000000000000000000000000020158006e3356338090a176eeb3000000000000";
+const SIGNED_REPLY: &str = "\
+    51444f4301010e0007000000000000000800000000000000090000000000000003000000d77fb10274f99400\
+    40615f19e570e8ea065eb098d6f4130c61b7d6b4e9ce8f4c020158006e3356338090a176eeb3000000000000";
+
+#[test]
+fn packets() {
+    let request = Packet {
+        answer: false,
+        heard: true,
+        multicast: false,
+        engine: true,
+        nonce: 7,
+        sent: 8,
+        echoed: 0,
+        node: 3,
+        name: "n3".into(),
+        settings: vec![(hash("totem.token"), hash("3000"))],
+        length: 88,
+    };
+    let reply =
+        Packet { answer: true, heard: false, multicast: true, echoed: 9, ..request.clone() };
+    for (packet, key, expected, recorded) in [
+        (request, None, Proof::None, REQUEST),
+        (reply, Some(&b"secret"[..]), Proof::Ours, SIGNED_REPLY),
+    ] {
+        let bytes = packet.encode(key);
+        let hex: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+        assert_eq!(hex.concat(), recorded);
+        assert_eq!(Packet::decode(&bytes, key), Some((packet, expected)));
+    }
+}
+
+#[test]
+fn json_output() {
+    let findings = [
+        Finding::good("key", "a"),
+        Finding::note("ring", "b"),
+        Finding::warning("votes", "c", "d"),
+        Finding::problem("names", "e", "f"),
+    ];
+    assert_eq!(
+        finding::json("n1", &findings).to_string().replace([' ', '\n'], ""),
+        concat!(
+            r#"{"format":"quorate-doctor","version":1,"node":"n1","findings":["#,
+            r#"{"level":"ok","check":"key","what":"a","advice":""},"#,
+            r#"{"level":"note","check":"ring","what":"b","advice":""},"#,
+            r#"{"level":"warning","check":"votes","what":"c","advice":"d"},"#,
+            r#"{"level":"problem","check":"names","what":"e","advice":"f"}]}"#
+        )
+    );
+}
