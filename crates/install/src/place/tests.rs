@@ -120,3 +120,15 @@ fn settings_go_where_the_system_has_them() {
     assert_eq!(made.changed, [Path::new("/etc/sysconfig/corosync")]);
     assert!(!root.0.join("etc/default").exists() && !root.0.join("usr").exists());
 }
+
+/// Later versions read this file to update or remove the installation.
+#[test]
+fn the_manifest_keeps_its_released_format() {
+    let root = Root::new("manifest");
+    root.put("/usr", &some()[..2]);
+    assert_eq!(
+        root.read("usr/share/quorate/installed").unwrap(),
+        "e9221b876bf1e70aa3b06fbd6914f57b  /usr/bin/quorate\n\
+         ->fcb666ea56a4a42678f6090bf557ecf0  /usr/sbin/corosync\n"
+    );
+}
