@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use base::Time;
 use libfuzzer_sys::fuzz_target;
 use setup::code::{JoinCode, Secret};
-use setup::door::{Deed, Door, Obstacle, Plan};
+use setup::door::{Deed, Door, Input, Obstacle, Plan};
 use setup::layout::{self, Here, Transport};
 use setup::message::{Address, Files, Joiner, QUESTION_MAX, Question, Role, receive};
 
@@ -31,15 +31,15 @@ fuzz_target!(|data: &[u8]| {
     let is_invited = first & 1 == 1;
     let mut door = Door::default();
     let secret = Secret::new([7; 8]);
-    door.open(secret, Time::ZERO);
+    door.handle_input(Time::ZERO, Input::NewCode(secret));
     for turn in 0.. {
         let Ok(mut question) = receive::<Question>(&mut bytes, QUESTION_MAX) else { return };
         if let Question::Join(joiner) | Question::JoinRemote(joiner) = &mut question {
             joiner.secret = if is_invited { secret } else { Secret::new([8; 8]) };
         }
         let now = Time::from_millis(turn * u64::from(*first) * 100);
-        let deeds = door.asked(turn % 3, HERE, question, now, &plan);
-        for deed in deeds {
+        door.handle_input(now, Input::Request { caller: turn % 3, from: HERE, question, plan: &plan });
+        while let Some(deed) = door.poll_output() {
             let lets_in = matches!(deed, Deed::Add { .. } | Deed::Connect(..) | Deed::Welcome(_));
             assert!(is_invited || !lets_in);
             match deed {
@@ -48,9 +48,9 @@ fuzz_target!(|data: &[u8]| {
                         corosync_conf::text::Conf::parse(&new)
                             .is_ok_and(|conf| conf.nodes().len() == 2)
                     );
-                    door.changed(Ok(()), now);
+                    door.handle_input(now, Input::NodeAdded(Ok(())));
                 }
-                Deed::Connect(..) => drop(door.connected(Ok(()))),
+                Deed::Connect(..) => door.handle_input(now, Input::RemoteConnected(Ok(()))),
                 _ => {}
             }
         }

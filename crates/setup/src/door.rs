@@ -13,6 +13,7 @@
 //! A machine that gives up, or is not heard of, after `Ready` is taken out again. A remote node takes
 //! the same way; no node changes a file for it, and the cluster connects to it once it is `Online`.
 
+use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -34,6 +35,25 @@ const SPENT_MAX: usize = 32;
 
 /// A connection, by a number that does not come again.
 pub type Caller = u64;
+
+/// Computes the files for a host that presented a valid code from the given address.
+pub type Planner<'a> = &'a dyn Fn(&Joiner, Role, IpAddr) -> Result<Plan, Obstacle>;
+
+pub enum Input<'a> {
+    /// Replaces the join code. The new one admits one host.
+    NewCode(Secret),
+    Request {
+        caller: Caller,
+        from: IpAddr,
+        question: Question,
+        plan: Planner<'a>,
+    },
+    /// The result of [`Output::AddNode`].
+    NodeAdded(Result<(), Obstacle>),
+    /// The result of [`Output::ConnectRemote`].
+    RemoteConnected(Result<(), String>),
+    Disconnected(Caller),
+}
 
 /// What the shell has to do.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -137,13 +157,34 @@ pub struct Door {
     spent: Vec<(Secret, String)>,
     wrong: u32,
     guest: Option<Guest>,
+    outputs: VecDeque<Deed>,
 }
 
 impl Door {
-    /// From now on this secret opens it, once.
-    pub fn open(&mut self, secret: Secret, now: Time) {
-        self.code = Some((secret, now + LIFETIME));
-        self.wrong = 0;
+    pub fn handle_input(&mut self, now: Time, input: Input<'_>) {
+        let outputs = match input {
+            Input::NewCode(secret) => {
+                self.code = Some((secret, now + LIFETIME));
+                self.wrong = 0;
+                return;
+            }
+            Input::Request { caller, from, question, plan } => {
+                self.on_request(caller, from, question, now, plan)
+            }
+            Input::NodeAdded(result) => self.on_node_added(result, now),
+            Input::RemoteConnected(result) => self.on_remote_connected(result),
+            Input::Disconnected(caller) => self.on_disconnected(caller),
+        };
+        self.outputs.extend(outputs);
+    }
+
+    pub fn handle_timeout(&mut self, now: Time) {
+        let outputs = self.expire(now);
+        self.outputs.extend(outputs);
+    }
+
+    pub fn poll_output(&mut self) -> Option<Deed> {
+        self.outputs.pop_front()
     }
 
     /// Who is coming in.
@@ -152,21 +193,21 @@ impl Door {
     }
 
     /// A question. `plan` works out the files of a machine that may come in.
-    pub fn asked(
+    fn on_request(
         &mut self,
         caller: Caller,
         from: IpAddr,
         question: Question,
         now: Time,
-        plan: &dyn Fn(&Joiner, Role, IpAddr) -> Result<Plan, Obstacle>,
+        plan: Planner<'_>,
     ) -> Vec<Deed> {
         let refuse = |why: &str| vec![Deed::Answer(caller, Answer::Refused(why.to_owned()))];
         match &question {
             Question::Join(joiner) => {
-                return self.join(caller, from, joiner, Role::Node, now, plan);
+                return self.on_join(caller, from, joiner, Role::Node, now, plan);
             }
             Question::JoinRemote(joiner) => {
-                return self.join(caller, from, joiner, Role::Remote, now, plan);
+                return self.on_join(caller, from, joiner, Role::Remote, now, plan);
             }
             _ => {}
         }
@@ -218,17 +259,17 @@ impl Door {
         vec![note, Deed::Welcome(guest.caller)]
     }
 
-    fn join(
+    fn on_join(
         &mut self,
         caller: Caller,
         from: IpAddr,
         joiner: &Joiner,
         role: Role,
         now: Time,
-        plan: &dyn Fn(&Joiner, Role, IpAddr) -> Result<Plan, Obstacle>,
+        plan: Planner<'_>,
     ) -> Vec<Deed> {
         let refuse = |why: String| vec![Deed::Answer(caller, Answer::Refused(why))];
-        let mut deeds = self.tick(now);
+        let mut deeds = self.expire(now);
         if let Some((_, by)) = self.spent.iter().find(|(secret, _)| secret.is(&joiner.secret)) {
             deeds.extend(refuse(format!(
                 "this code let {by} in, and works once; {by} printed the next one, and `quorate \
@@ -284,7 +325,7 @@ impl Door {
     }
 
     /// [`Deed::Add`] has ended.
-    pub fn changed(&mut self, result: Result<(), Obstacle>, now: Time) -> Vec<Deed> {
+    fn on_node_added(&mut self, result: Result<(), Obstacle>, now: Time) -> Vec<Deed> {
         let Some(guest) = &mut self.guest else { return Vec::new() };
         let (caller, name) = (guest.caller, guest.name.clone());
         match result {
@@ -305,7 +346,7 @@ impl Door {
     }
 
     /// [`Deed::Connect`] has ended.
-    pub fn connected(&mut self, result: Result<(), String>) -> Vec<Deed> {
+    fn on_remote_connected(&mut self, result: Result<(), String>) -> Vec<Deed> {
         let Some(guest) = self.guest.as_ref().filter(|guest| guest.step == Step::Connecting) else {
             return Vec::new();
         };
@@ -317,7 +358,7 @@ impl Door {
     }
 
     /// A connection ended.
-    pub fn gone(&mut self, caller: Caller) -> Vec<Deed> {
+    fn on_disconnected(&mut self, caller: Caller) -> Vec<Deed> {
         let Some(guest) = self.guest.as_mut().filter(|guest| guest.caller == caller) else {
             return Vec::new();
         };
@@ -345,10 +386,10 @@ impl Door {
     }
 
     /// Time passes: what is too old goes.
-    pub fn tick(&mut self, now: Time) -> Vec<Deed> {
+    fn expire(&mut self, now: Time) -> Vec<Deed> {
         let mut deeds = Vec::new();
         if let Some(guest) = self.guest.as_ref().filter(|guest| guest.until <= now) {
-            deeds = self.gone(guest.caller);
+            deeds = self.on_disconnected(guest.caller);
         }
         // A code does not grow old while somebody comes in with it.
         if self.guest.is_none() && self.code.as_ref().is_some_and(|(_, until)| *until <= now) {

@@ -8,7 +8,7 @@ fn at(seconds: u64) -> Time {
 
 fn door() -> Door {
     let mut door = Door::default();
-    door.open(Secret::new(SECRET), at(0));
+    door.handle_input(at(0), Input::NewCode(Secret::new(SECRET)));
     door
 }
 
@@ -27,9 +27,24 @@ fn files() -> Files {
 }
 
 fn ask(door: &mut Door, caller: Caller, question: Question, now: Time) -> Vec<Deed> {
-    door.asked(caller, [10, 0, 0, 2].into(), question, now, &|_, _, _| {
-        Ok(Plan { old: b"old".to_vec(), files: files() })
-    })
+    let plan = |_: &Joiner, _, _| Ok(Plan { old: b"old".to_vec(), files: files() });
+    door.feed(now, request_input(caller, question, &plan))
+}
+
+fn request_input(caller: Caller, question: Question, plan: Planner<'_>) -> Input<'_> {
+    Input::Request { caller, from: [10, 0, 0, 2].into(), question, plan }
+}
+
+impl Door {
+    fn feed(&mut self, now: Time, input: Input<'_>) -> Vec<Deed> {
+        self.handle_input(now, input);
+        std::iter::from_fn(|| self.poll_output()).collect()
+    }
+
+    fn advance_to(&mut self, now: Time) -> Vec<Deed> {
+        self.handle_timeout(now);
+        std::iter::from_fn(|| self.poll_output()).collect()
+    }
 }
 
 /// `m2` in as far as the nodes' files.
@@ -55,10 +70,10 @@ fn refused(deeds: &[Deed]) -> &str {
 #[test]
 fn a_machine_comes_in_and_its_code_is_spent() {
     let mut door = adding();
-    assert_eq!(door.changed(Ok(()), at(3)), [Deed::Answer(1, Answer::Start)]);
+    assert_eq!(door.feed(at(3), Input::NodeAdded(Ok(()))), [Deed::Answer(1, Answer::Start)]);
     let deeds = ask(&mut door, 1, Question::Online, at(9));
     assert_eq!(deeds, [Deed::Note("m2 has joined".into()), Deed::Welcome(1)]);
-    door.open(Secret::new([8; 8]), at(9));
+    door.handle_input(at(9), Input::NewCode(Secret::new([8; 8])));
     // The same words again, heard by somebody on the way or typed twice.
     let deeds = ask(&mut door, 2, joiner("m3", SECRET), at(10));
     assert!(refused(&deeds).starts_with("this code let m2 in"), "{deeds:?}");
@@ -78,13 +93,16 @@ fn a_remote_node_changes_no_file() {
     let mut came = door();
     remote(&mut came);
     assert_eq!(ask(&mut came, 1, Question::Online, at(3)), [connect]);
-    let deeds = came.connected(Ok(()));
+    let deeds = came.feed(at(4), Input::RemoteConnected(Ok(())));
     assert_eq!(deeds, [Deed::Note("far has joined".into()), Deed::Welcome(1)]);
 
     let mut unheard = door();
     remote(&mut unheard);
     ask(&mut unheard, 1, Question::Online, at(3));
-    assert_eq!(refused(&unheard.connected(Err("port 3121".into()))), "port 3121");
+    assert_eq!(
+        refused(&unheard.feed(at(4), Input::RemoteConnected(Err("port 3121".into())))),
+        "port 3121"
+    );
 
     let mut failed = door();
     remote(&mut failed);
@@ -93,7 +111,7 @@ fn a_remote_node_changes_no_file() {
 
     let mut gone = door();
     remote(&mut gone);
-    assert_eq!(gone.gone(1).len(), 1, "nothing is to be removed");
+    assert_eq!(gone.feed(at(3), Input::Disconnected(1)).len(), 1, "nothing is to be removed");
     for door in [&mut unheard, &mut failed, &mut gone] {
         remote(door);
     }
@@ -114,7 +132,7 @@ fn ten_wrong_codes_close_the_door() {
 fn a_code_grows_old() {
     let mut door = door();
     assert_eq!(door.next_deadline(), Some(at(600)));
-    assert_eq!(door.tick(at(599)), []);
+    assert_eq!(door.advance_to(at(599)), []);
     let deeds = ask(&mut door, 1, joiner("m2", SECRET), at(600));
     assert_eq!(deeds[0], Deed::Close);
     refused(&deeds);
@@ -128,27 +146,28 @@ fn one_after_the_other() {
     // A stranger cannot speak for the one who is coming in.
     refused(&ask(&mut door, 2, Question::Online, at(3)));
     refused(&ask(&mut door, 3, Question::Failed("x".into()), at(3)));
-    assert_eq!(door.changed(Ok(()), at(4)), [Deed::Answer(1, Answer::Start)]);
+    assert_eq!(door.feed(at(4), Input::NodeAdded(Ok(()))), [Deed::Answer(1, Answer::Start)]);
 }
 
 #[test]
 fn whoever_gives_up_is_taken_out_and_may_try_again() {
     let removed = Deed::Remove("m2".into(), Some(1));
     let mut failed = adding();
-    failed.changed(Ok(()), at(3));
+    failed.feed(at(3), Input::NodeAdded(Ok(())));
     assert_eq!(ask(&mut failed, 1, Question::Failed("no".into()), at(4))[1], removed);
 
     let mut gone = adding();
-    assert_eq!(gone.gone(1), []);
-    assert_eq!(gone.changed(Ok(()), at(3)), [Deed::Remove("m2".into(), None)]);
+    assert_eq!(gone.feed(at(3), Input::Disconnected(1)), []);
+    assert_eq!(gone.feed(at(3), Input::NodeAdded(Ok(()))), [Deed::Remove("m2".into(), None)]);
 
     let mut silent = adding();
-    silent.changed(Ok(()), at(3));
-    assert_eq!(silent.tick(at(242)), []);
-    assert_eq!(silent.tick(at(243))[1], Deed::Remove("m2".into(), None));
+    silent.feed(at(3), Input::NodeAdded(Ok(())));
+    assert_eq!(silent.advance_to(at(242)), []);
+    assert_eq!(silent.advance_to(at(243))[1], Deed::Remove("m2".into(), None));
 
     let mut refused_by_a_node = adding();
-    let deeds = refused_by_a_node.changed(Err(Obstacle::Refused("m3: disk full".into())), at(3));
+    let deeds = refused_by_a_node
+        .feed(at(3), Input::NodeAdded(Err(Obstacle::Refused("m3: disk full".into()))));
     assert_eq!(refused(&deeds), "m3: disk full");
 
     let mut cannot = door();
@@ -164,7 +183,7 @@ fn whoever_gives_up_is_taken_out_and_may_try_again() {
 fn a_machine_that_cannot_be_a_node_hears_why_and_may_try_again() {
     let mut door = door();
     let plan = |_: &Joiner, _, _| Err(Obstacle::Refused("no link".to_owned()));
-    let deeds = door.asked(1, [10, 0, 0, 2].into(), joiner("m2", SECRET), at(1), &plan);
+    let deeds = door.feed(at(1), request_input(1, joiner("m2", SECRET), &plan));
     assert_eq!(refused(&deeds), "no link");
     assert_eq!(ask(&mut door, 2, joiner("m2", SECRET), at(2)).len(), 1);
 }
@@ -174,11 +193,11 @@ fn a_machine_waits_for_one_that_joins_at_another_node() {
     let wait = Deed::Answer(1, Answer::Wait("m3".into()));
     let mut door = door();
     let plan = |_: &Joiner, _, _| Err(Obstacle::Joining("m3".to_owned()));
-    let deeds = door.asked(1, [10, 0, 0, 2].into(), joiner("m2", SECRET), at(1), &plan);
+    let deeds = door.feed(at(1), request_input(1, joiner("m2", SECRET), &plan));
     assert_eq!(deeds, std::slice::from_ref(&wait));
     // The other node was faster while this one asked all nodes.
     let mut door = adding();
-    let deeds = door.changed(Err(Obstacle::Joining("m3".into())), at(3));
+    let deeds = door.feed(at(3), Input::NodeAdded(Err(Obstacle::Joining("m3".into()))));
     assert_eq!(deeds, [Deed::Note("m2 waits until m3 has joined".into()), wait]);
     assert_eq!(door.guest(), None);
 }
@@ -207,18 +226,22 @@ fn any_order_of_questions_leaves_a_working_door() {
             3 => ask(&mut door, caller, Question::Ready, now),
             4 => ask(&mut door, caller, Question::Online, now),
             5 => ask(&mut door, caller, Question::Failed("x".into()), now),
-            6 => door.gone(caller),
-            7 => door.changed(
-                if next(2) == 0 { Ok(()) } else { Err(Obstacle::Refused("x".into())) },
+            6 => door.feed(now, Input::Disconnected(caller)),
+            7 => door.feed(
                 now,
+                Input::NodeAdded(if next(2) == 0 {
+                    Ok(())
+                } else {
+                    Err(Obstacle::Refused("x".into()))
+                }),
             ),
-            _ => door.tick(now),
+            _ => door.advance_to(now),
         };
-        deeds.extend(door.tick(now));
+        deeds.extend(door.advance_to(now));
         // Whoever is welcome was let in by all before; a closed door is opened with a new code.
         if deeds.iter().any(|deed| matches!(deed, Deed::Close | Deed::Welcome(_))) {
             door.spent.clear();
-            door.open(Secret::new(SECRET), now);
+            door.handle_input(now, Input::NewCode(Secret::new(SECRET)));
         }
         assert!(deeds.len() <= 5, "{deeds:?}");
         assert!(door.next_deadline().is_some());

@@ -7,10 +7,11 @@ use base::NodeId;
 use corosync_client::cfg::Cfg;
 use corosync_client::cpg::{Cpg, DELIVER_INITIAL_TOTEM_CONF, Event};
 use corosync_client::{CsError, retry};
+use qb::mainloop::now;
 use ring::hmac;
 
 use crate::machine;
-use crate::pact::{GROUP, Peer, Round, Say, Step};
+use crate::pact::{CoordinatorInput, GROUP, Peer, Round, Say, Step};
 
 /// How long the nodes may take to answer.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -150,15 +151,15 @@ impl Group {
     ) -> Result<(), String> {
         let nodes = crate::nodes::of(old, but)?;
         self.all_there(&nodes)?;
-        let mut round = Round::new(nodes);
         let propose =
             Say::Propose { old: old.to_vec(), new: new.to_vec(), but: but.map(|id| id.0) };
         self.say(&propose)?;
-        let result = self.until(&mut round, &Step::Agreed).and_then(|()| {
+        let mut round = Round::new(now(), nodes);
+        let result = self.await_phase(&mut round).and_then(|()| {
             between(self)?;
-            round.taking();
             self.say(&Say::Take)?;
-            self.until(&mut round, &Step::Done)
+            round.handle_input(now(), CoordinatorInput::ApplySent);
+            self.await_phase(&mut round)
         });
         if result.is_err() {
             self.say(&Say::Drop)?;
@@ -188,22 +189,25 @@ impl Group {
         Ok(())
     }
 
-    fn until(&mut self, round: &mut Round, wanted: &Step) -> Result<(), String> {
-        let until = Instant::now() + PATIENCE;
+    fn await_phase(&mut self, round: &mut Round) -> Result<(), String> {
         loop {
-            let step = match self.next(Some(until))? {
-                Some(News::Said(from, say)) => round.heard(from, &say),
-                Some(News::Gone(peers)) => {
-                    let lost = peers.iter().find(|peer| !self.has_keeper(peer.node));
-                    lost.and_then(|peer| round.gone(peer.node))
+            let until = round.next_deadline().map(|at| Instant::now() + at.since(now()));
+            match self.next(until)? {
+                Some(News::Said(from, say)) => {
+                    round.handle_input(now(), CoordinatorInput::Message(from, say));
                 }
-                Some(News::Other) => None,
-                None => Some(round.late()),
-            };
-            match step {
+                Some(News::Gone(peers)) => {
+                    if let Some(lost) = peers.iter().find(|peer| !self.has_keeper(peer.node)) {
+                        round.handle_input(now(), CoordinatorInput::NodeLeft(lost.node));
+                    }
+                }
+                Some(News::Other) => {}
+                None => round.handle_timeout(now()),
+            }
+            match round.poll_output() {
                 Some(Step::Off(why)) => return Err(why),
-                Some(step) if step == *wanted => return Ok(()),
-                _ => {}
+                Some(Step::Agreed | Step::Done) => return Ok(()),
+                None => {}
             }
         }
     }

@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 
 use base::NodeId;
 use corosync_conf::file;
+use qb::mainloop::now;
 
 use crate::files::{Change, Wish};
 use crate::group::{Group, News};
 use crate::machine;
 use crate::message::Files;
-use crate::pact::{Deed, Keeper, Say};
+use crate::pact::{Deed, Input, Keeper, Say};
 
 /// How often what was done beside the group is looked for.
 const TURN: Duration = Duration::from_secs(1);
@@ -50,13 +51,16 @@ fn perform(
     group: &mut Group,
     keeper: &mut Keeper,
     draft: &mut Draft,
-    first: Option<Deed>,
+    input: Input,
 ) -> Result<(), String> {
-    let mut next = first;
-    while let Some(deed) = next.take() {
+    keeper.handle_input(now(), input);
+    while let Some(deed) = keeper.poll_output() {
         match deed {
-            Deed::Stage { old, new } => next = keeper.staged(draft.stage(&old, new)),
-            Deed::Take => next = keeper.taken(draft.take()),
+            Deed::Stage { old, new } => {
+                let result = draft.stage(&old, new);
+                keeper.handle_input(now(), Input::Staged(result));
+            }
+            Deed::Take => keeper.handle_input(now(), Input::Taken(draft.take())),
             Deed::Undo => draft.0 = None,
             Deed::Settle => {
                 if let Some(change) = draft.0.take() {
@@ -124,13 +128,13 @@ pub(crate) fn run() -> Result<(), String> {
                 take_out(name, failed.clone());
             }
             Some(News::Said(from, say)) => {
-                let deed = keeper.heard(from, say);
-                perform(&mut group, &mut keeper, &mut draft, deed)?;
+                let input = Input::Message(from, say);
+                perform(&mut group, &mut keeper, &mut draft, input)?;
             }
             Some(News::Gone(peers)) => {
                 for peer in peers {
-                    let deed = keeper.gone(peer);
-                    perform(&mut group, &mut keeper, &mut draft, deed)?;
+                    let input = Input::PeerLeft(peer);
+                    perform(&mut group, &mut keeper, &mut draft, input)?;
                 }
             }
             Some(News::Other) | None => {}

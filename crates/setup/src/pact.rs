@@ -10,13 +10,16 @@
 //! The group orders its messages and its membership alike, so a proposer that dies is seen to be
 //! gone by all at the same point: before `Take` nothing happened, after it everything did.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
 
-use base::NodeId;
+use base::{NodeId, Time};
 use serde::{Deserialize, Serialize};
 
 /// The group's name.
 pub const GROUP: &[u8] = b"quorate-setup";
+/// How long the coordinator waits for the replies of one phase.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A process of the group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -63,6 +66,17 @@ pub enum Say {
     },
 }
 
+/// An input of a [`Participant`].
+#[derive(Debug)]
+pub enum Input {
+    Message(Peer, Say),
+    /// The result of [`Output::Stage`].
+    Staged(Result<(), String>),
+    /// The result of [`Output::Apply`].
+    Taken(Result<(), String>),
+    PeerLeft(Peer),
+}
+
 /// What a node has to do.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Deed {
@@ -97,33 +111,48 @@ enum Phase {
 pub struct Keeper {
     own: NodeId,
     /// Whose change it is, and how far.
-    now: Option<(Peer, Phase)>,
+    current: Option<(Peer, Phase)>,
+    outputs: VecDeque<Deed>,
 }
 
 impl Keeper {
     /// The part of this node.
     pub fn new(own: NodeId) -> Keeper {
-        Keeper { own, now: None }
+        Keeper { own, current: None, outputs: VecDeque::new() }
+    }
+
+    pub fn handle_input(&mut self, _now: Time, input: Input) {
+        let output = match input {
+            Input::Message(from, say) => self.on_message(from, say),
+            Input::Staged(result) => self.on_staged(result),
+            Input::Taken(result) => self.on_applied(result),
+            Input::PeerLeft(peer) => self.on_peer_left(peer),
+        };
+        self.outputs.extend(output);
+    }
+
+    pub fn poll_output(&mut self) -> Option<Deed> {
+        self.outputs.pop_front()
     }
 
     /// Somebody said something.
-    pub fn heard(&mut self, from: Peer, say: Say) -> Option<Deed> {
-        match (say, self.now) {
+    fn on_message(&mut self, from: Peer, say: Say) -> Option<Deed> {
+        match (say, self.current) {
             (Say::Propose { but, .. }, _) if but == Some(self.own.0) => None,
             (Say::Propose { .. }, Some((by, phase))) if by != from && phase != Phase::Taken => {
                 let why = format!("another change is under way, from node {}", by.node);
                 Some(Deed::Say(Say::Vote(Err(why))))
             }
             (Say::Propose { old, new, .. }, _) => {
-                self.now = Some((from, Phase::Staging));
+                self.current = Some((from, Phase::Staging));
                 Some(Deed::Stage { old, new })
             }
             (Say::Take, Some((by, Phase::Staged))) if by == from => {
-                self.now = Some((by, Phase::Taking));
+                self.current = Some((by, Phase::Taking));
                 Some(Deed::Take)
             }
             (Say::Drop, Some((by, _))) if by == from => {
-                self.now = None;
+                self.current = None;
                 Some(Deed::Undo)
             }
             _ => None,
@@ -131,25 +160,34 @@ impl Keeper {
     }
 
     /// [`Deed::Stage`] is done.
-    pub fn staged(&mut self, result: Result<(), String>) -> Option<Deed> {
-        let (by, _) = self.now?;
-        self.now = result.is_ok().then_some((by, Phase::Staged));
+    fn on_staged(&mut self, result: Result<(), String>) -> Option<Deed> {
+        let (by, _) = self.current?;
+        self.current = result.is_ok().then_some((by, Phase::Staged));
         Some(Deed::Say(Say::Vote(result)))
     }
 
     /// [`Deed::Take`] is done.
-    pub fn taken(&mut self, result: Result<(), String>) -> Option<Deed> {
-        let (by, _) = self.now?;
-        self.now = Some((by, Phase::Taken));
+    fn on_applied(&mut self, result: Result<(), String>) -> Option<Deed> {
+        let (by, _) = self.current?;
+        self.current = Some((by, Phase::Taken));
         Some(Deed::Say(Say::Taken(result)))
     }
 
     /// A process left the group. What it had not decided is off, what it had is for good.
-    pub fn gone(&mut self, peer: Peer) -> Option<Deed> {
-        let (_, phase) = self.now.filter(|(by, _)| *by == peer)?;
-        self.now = None;
+    fn on_peer_left(&mut self, peer: Peer) -> Option<Deed> {
+        let (_, phase) = self.current.filter(|(by, _)| *by == peer)?;
+        self.current = None;
         Some(if phase == Phase::Taken { Deed::Settle } else { Deed::Undo })
     }
+}
+
+#[derive(Debug)]
+pub enum CoordinatorInput {
+    Message(Peer, Say),
+    /// [`CommitMessage::Apply`] was sent, which starts the second phase.
+    ApplySent,
+    /// The node no longer has a participant in the group.
+    NodeLeft(NodeId),
 }
 
 /// How far a change is.
@@ -170,21 +208,58 @@ pub struct Round {
     missing: BTreeMap<NodeId, String>,
     all: BTreeMap<NodeId, String>,
     is_taking: bool,
+    deadline: Option<Time>,
+    outputs: VecDeque<Step>,
 }
 
 impl Round {
     /// A change that these nodes must agree to.
-    pub fn new(nodes: BTreeMap<NodeId, String>) -> Round {
-        Round { missing: nodes.clone(), all: nodes, is_taking: false }
+    pub fn new(now: Time, nodes: BTreeMap<NodeId, String>) -> Round {
+        Round {
+            missing: nodes.clone(),
+            all: nodes,
+            is_taking: false,
+            deadline: Some(now + REPLY_TIMEOUT),
+            outputs: VecDeque::new(),
+        }
     }
 
-    /// [`Say::Take`] was said.
-    pub fn taking(&mut self) {
-        (self.is_taking, self.missing) = (true, self.all.clone());
+    pub fn handle_input(&mut self, now: Time, input: CoordinatorInput) {
+        let output = match input {
+            CoordinatorInput::Message(from, say) => self.on_message(from, &say),
+            CoordinatorInput::NodeLeft(node) => self.on_node_left(node),
+            CoordinatorInput::ApplySent => {
+                (self.is_taking, self.missing) = (true, self.all.clone());
+                self.deadline = Some(now + REPLY_TIMEOUT);
+                None
+            }
+        };
+        if let Some(output) = output {
+            self.end_phase(output);
+        }
+    }
+
+    pub fn handle_timeout(&mut self, now: Time) {
+        if self.deadline.is_some_and(|deadline| deadline <= now) {
+            self.end_phase(self.on_timeout());
+        }
+    }
+
+    pub fn poll_output(&mut self) -> Option<Step> {
+        self.outputs.pop_front()
+    }
+
+    pub fn next_deadline(&self) -> Option<Time> {
+        self.deadline
+    }
+
+    fn end_phase(&mut self, output: Step) {
+        self.deadline = None;
+        self.outputs.push_back(output);
     }
 
     /// Somebody said something.
-    pub fn heard(&mut self, from: Peer, say: &Say) -> Option<Step> {
+    fn on_message(&mut self, from: Peer, say: &Say) -> Option<Step> {
         let result = match say {
             Say::Vote(result) if !self.is_taking => result,
             Say::Taken(result) if self.is_taking => result,
@@ -199,13 +274,13 @@ impl Round {
     }
 
     /// A node has no process in the group any more.
-    pub fn gone(&mut self, node: NodeId) -> Option<Step> {
+    fn on_node_left(&self, node: NodeId) -> Option<Step> {
         let name = self.all.get(&node)?;
         Some(Step::Off(format!("{name} went away meanwhile")))
     }
 
     /// Nobody says anything any more.
-    pub fn late(&self) -> Step {
+    fn on_timeout(&self) -> Step {
         let names: Vec<&str> = self.missing.values().map(String::as_str).collect();
         Step::Off(format!(
             "no answer from {}: `systemctl status quorate-member` tells more there",

@@ -2,6 +2,7 @@
 //! `quorate-join.service` runs it for as long as a code is good.
 
 use std::collections::BTreeMap;
+use std::io::Write as _;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
@@ -15,7 +16,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
 use crate::code::{Fingerprint, JoinCode, Secret};
-use crate::door::{Caller, Deed, Door, Obstacle, Plan, STARTING};
+use crate::door::{Caller, Deed, Door, Input, Obstacle, Plan, STARTING};
 use crate::group::Group;
 use crate::message::{self, Address, Answer, Files, Joiner, QUESTION_MAX, Question, Role};
 use crate::{layout, machine, remote, remove, tls};
@@ -74,7 +75,6 @@ pub(crate) fn run() -> Result<(), String> {
 }
 
 fn write_code(code: &str) -> std::io::Result<()> {
-    use std::io::Write as _;
     use std::os::unix::fs::OpenOptionsExt as _;
     let mut options = std::fs::OpenOptions::new();
     options.write(true).create(true).truncate(true).mode(0o600);
@@ -130,53 +130,52 @@ fn converse(
     }
 }
 
-use std::io::Write as _;
-
 impl Porter {
     fn now(&self) -> Time {
         Time::ZERO + self.zero.elapsed()
+    }
+
+    fn feed(&mut self, input: Input<'_>) {
+        self.door.handle_input(self.now(), input);
     }
 
     fn new_code(&mut self) -> Result<JoinCode, String> {
         let mut random = [0; 8];
         SystemRandom::new().fill(&mut random).map_err(|_| "the system has no random numbers")?;
         let secret = Secret::new(random);
-        self.door.open(secret, self.now());
+        self.feed(Input::NewCode(secret));
         Ok(JoinCode { fingerprint: self.fingerprint, secret })
     }
 
     fn serve(&mut self, heard: &Receiver<Call>) -> Result<(), String> {
         loop {
-            let deeds = match heard.recv_timeout(Duration::from_secs(1)) {
+            match heard.recv_timeout(Duration::from_secs(1)) {
                 Ok(Call::Came(caller, stream)) => {
                     self.waiting.insert(caller, (stream, Instant::now()));
-                    Vec::new()
                 }
                 Ok(Call::Asked(caller, from, question, answer)) => {
                     self.waiting.remove(&caller);
                     self.answers.insert(caller, answer);
-                    let now = self.now();
-                    self.door.asked(caller, from, question, now, &plan)
+                    self.feed(Input::Request { caller, from, question, plan: &plan });
                 }
                 Ok(Call::Gone(caller)) => {
                     self.waiting.remove(&caller);
                     self.answers.remove(&caller);
-                    self.door.gone(caller)
+                    self.feed(Input::Disconnected(caller));
                 }
-                Err(RecvTimeoutError::Timeout) => Vec::new(),
+                Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return Err("nobody listens".into()),
-            };
+            }
             let late = |since: &Instant| since.elapsed() > SHYNESS;
             for (stream, _) in self.waiting.values().filter(|(_, since)| late(since)) {
                 // It may be gone already.
                 let _ = stream.shutdown(Shutdown::Both);
             }
             self.waiting.retain(|_, (_, since)| !late(since));
-            let mut closed = self.perform(deeds)?;
+            let mut closed = self.perform()?;
             self.show_guest();
-            let now = self.now();
-            let deeds = self.door.tick(now);
-            closed |= self.perform(deeds)?;
+            self.door.handle_timeout(self.now());
+            closed |= self.perform()?;
             if closed {
                 // Whoever was answered last should hear it.
                 std::thread::sleep(Duration::from_millis(500));
@@ -202,10 +201,9 @@ impl Porter {
     }
 
     /// Whether the door is closed now.
-    fn perform(&mut self, deeds: Vec<Deed>) -> Result<bool, String> {
-        let mut left = std::collections::VecDeque::from(deeds);
+    fn perform(&mut self) -> Result<bool, String> {
         let mut closed = false;
-        while let Some(deed) = left.pop_front() {
+        while let Some(deed) = self.door.poll_output() {
             match deed {
                 Deed::Answer(caller, answer) => self.answer(caller, answer),
                 Deed::Add { name, old, new } => {
@@ -220,11 +218,10 @@ impl Porter {
                     if result.is_ok() {
                         eprintln!("{name} is in corosync.conf");
                     }
-                    let now = self.now();
-                    left.extend(self.door.changed(result, now));
+                    self.feed(Input::NodeAdded(result));
                 }
                 Deed::Connect(name, address) => {
-                    left.extend(self.door.connected(remote::connect(&name, address)));
+                    self.feed(Input::RemoteConnected(remote::connect(&name, address)));
                 }
                 Deed::Remove(name, caller) => {
                     let text = match remove::take_out(&name, false) {
