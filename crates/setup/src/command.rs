@@ -3,6 +3,7 @@
 use std::io::{IsTerminal as _, Write as _};
 use std::ops::RangeInclusive;
 
+use base::options::{self, Arg, Opt, UsageError, flag, value};
 use doctor::finding::{self, Finding, Level};
 
 use crate::code::{self, JoinCode};
@@ -66,49 +67,54 @@ struct Wish {
     help: bool,
 }
 
-fn parse(args: &[String]) -> Result<Wish, String> {
-    let mut wish = Wish::default();
-    let mut args = args.iter();
-    let mut only_words = false;
-    while let Some(arg) = args.next() {
-        let (name, value) = match arg.split_once('=') {
-            Some((name, value)) if name.starts_with("--") => (name, Some(value.to_owned())),
-            _ => (arg.as_str(), None),
-        };
-        match name {
-            _ if only_words || !arg.starts_with('-') => {
-                if wish.command.is_empty() {
-                    wish.command.clone_from(arg);
-                } else {
-                    wish.words.push(arg.clone());
-                }
-            }
-            "--" => only_words = true,
-            "-y" | "--yes" => wish.yes = true,
-            "-f" | "--force" => wish.force = true,
-            "-q" | "--quiet" => wish.quiet = true,
-            "--remote" => wish.remote = true,
-            "-h" | "--help" => wish.help = true,
-            "-l" | "--link" | "-n" | "--node" | "--name" | "--from" => {
-                let text = value.or_else(|| args.next().cloned());
-                let text = text.ok_or_else(|| format!("`{name}` needs a value"))?;
-                match name {
-                    "--name" => wish.name = Some(text),
-                    "--from" => wish.from = Some(text),
-                    "-l" | "--link" => wish.links.push(text),
-                    _ => wish.nodes.push(text),
-                }
-            }
-            _ => return Err(format!("no option `{arg}`; --help lists them")),
-        }
+/// The help text describes these, so the rows have no help of their own.
+const OPTIONS: &[Opt] = &[
+    value("link", 'l', "ADDRESS", "", ""),
+    value("from", ' ', "DIR", "", ""),
+    flag("remote", ' ', "", ""),
+    value("node", 'n', "NODE", "", ""),
+    value("name", ' ', "ID", "", ""),
+    flag("yes", 'y', "", ""),
+    flag("force", 'f', "", ""),
+    flag("quiet", 'q', "", ""),
+    flag("help", 'h', "", ""),
+];
+
+/// Released versions accept `--yes=ANYTHING` and ignore the value.
+fn without_flag_value(word: &str) -> &str {
+    let is_flag = |long| OPTIONS.iter().any(|row| row.long == long && row.arg == Arg::No);
+    match word.split_once('=') {
+        Some((name, _)) if name.strip_prefix("--").is_some_and(is_flag) => name,
+        _ => word,
     }
-    Ok(wish)
+}
+
+fn parse(argv: &[String]) -> Result<Wish, UsageError> {
+    let words: Vec<&str> = argv.iter().map(|word| without_flag_value(word)).collect();
+    let parsed = options::parse(OPTIONS, &words)?;
+    if parsed.rest.iter().any(|word| word == "-") && !words.contains(&"--") {
+        return Err(UsageError::Unknown("-".into()));
+    }
+    let mut operands = parsed.rest.iter().skip_while(|word| word.is_empty()).cloned();
+    Ok(Wish {
+        command: operands.next().unwrap_or_default(),
+        words: operands.collect(),
+        links: parsed.values("link").map(str::to_owned).collect(),
+        yes: parsed.has("yes"),
+        force: parsed.has("force"),
+        quiet: parsed.has("quiet"),
+        nodes: parsed.values("node").map(str::to_owned).collect(),
+        name: parsed.value("name").map(str::to_owned),
+        remote: parsed.has("remote"),
+        from: parsed.value("from").map(str::to_owned),
+        help: parsed.has("help"),
+    })
 }
 
 pub(crate) fn run(args: &[String]) -> i32 {
     let wish = match parse(args.get(1..).unwrap_or_default()) {
         Ok(wish) => wish,
-        Err(why) => return wrong(&why),
+        Err(error) => return wrong(&format!("{error}; see --help")),
     };
     if wish.help {
         print!("{USAGE}");
@@ -399,7 +405,8 @@ mod tests {
         };
         assert_eq!(parse("create web -l 10.0.0.1 --link=eth1 -y"), Ok(expected));
         assert_eq!(parse("remove --yes -- -x").unwrap().words, ["-x"]);
-        for bad in ["create x --link", "--what"] {
+        assert!(parse("leave --yes=1").unwrap().yes);
+        for bad in ["create -", "create x --link", "--what"] {
             assert!(parse(bad).is_err(), "{bad}");
         }
     }
