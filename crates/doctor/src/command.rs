@@ -3,6 +3,7 @@
 use crate::finding::{self, Level};
 use crate::talk::Talk;
 use crate::{checks, gather};
+use base::options::{self, Opt, flag, value};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -46,28 +47,38 @@ struct Wish {
     help: bool,
 }
 
-fn parse(args: &[String]) -> Result<Wish, String> {
-    let mut wish = Wish::default();
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        let mut value = || words.next().ok_or_else(|| format!("`{word}` needs a value"));
-        match word.as_str() {
-            "-p" | "--peers" => wish.peers = true,
-            "-a" | "--answer" => wish.answer = true,
-            "-v" | "--verbose" => wish.verbose = true,
-            "--json" => wish.json = true,
-            "-h" | "--help" => wish.help = true,
-            "-c" | "--config" => wish.config = Some(value()?.into()),
-            "-s" | "--seconds" => {
-                let text = value()?;
-                let seconds = text.parse::<u32>().ok().filter(|seconds| *seconds > 0);
-                let seconds = seconds
-                    .ok_or_else(|| format!("`{word} {text}`: expected a number of seconds"))?;
-                wish.seconds = Some(seconds.into());
-            }
-            _ => return Err(format!("no option `{word}`; --help lists them")),
+/// The help text describes these, so the rows have no help of their own.
+const OPTIONS: &[Opt] = &[
+    flag("peers", 'p', "", ""),
+    flag("answer", 'a', "", ""),
+    value("seconds", 's', "S", "", ""),
+    value("config", 'c', "FILE", "", ""),
+    flag("verbose", 'v', "", ""),
+    flag("json", ' ', "", ""),
+    flag("help", 'h', "", ""),
+];
+
+fn parse(argv: &[String]) -> Result<Wish, String> {
+    let parsed = options::parse(OPTIONS, argv).map_err(|error| format!("{error}; see --help"))?;
+    if let Some(word) = parsed.rest.first() {
+        return Err(format!("unexpected argument `{word}`; see --help"));
+    }
+    let mut seconds = None;
+    for text in parsed.values("seconds") {
+        match text.parse::<u32>() {
+            Ok(number @ 1..) => seconds = Some(number.into()),
+            _ => return Err(format!("invalid --seconds `{text}`: expected a positive number")),
         }
     }
+    let wish = Wish {
+        peers: parsed.has("peers"),
+        answer: parsed.has("answer"),
+        seconds,
+        config: parsed.value("config").map(PathBuf::from),
+        verbose: parsed.has("verbose"),
+        json: parsed.has("json"),
+        help: parsed.has("help"),
+    };
     if wish.peers && wish.answer {
         return Err("--peers and --answer are for different nodes".into());
     }
