@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use base::CrmExit;
+use base::options::{self, Opt, flag, value};
 
 use crate::contents::{Entry, What};
 use crate::machine::Machine;
@@ -46,40 +47,45 @@ struct Asked {
     help: bool,
 }
 
-fn read(args: &[String]) -> Result<Asked, String> {
-    let mut asked = Asked { root: "/".into(), ..Asked::default() };
-    let mut words = args.iter().map(String::as_str).peekable();
-    while let Some(word) = words.next() {
-        let (option, mut value) = match word.split_once('=') {
-            Some((option, value)) if option.starts_with("--") => (option, Some(value)),
-            _ => (word, None),
-        };
-        let mut value_of = |what: &str| {
-            value.take().or_else(|| words.next()).ok_or(format!("{option} wants {what}"))
-        };
-        match option {
-            "--root" => {
-                let root = value_of("the folder that holds the system")?;
-                if !root.is_empty() {
-                    asked.root = root.into();
-                }
-            }
-            "--prefix" => asked.prefix = Some(Prefix::parse(value_of("a path, such as /usr")?)?),
-            "--enable" => {
-                asked.enable.push(value_of("a service, such as corosync")?.to_owned());
-                while let Some(more) = words.next_if(|word| !word.starts_with('-')) {
-                    asked.enable.push(more.to_owned());
-                }
-            }
-            "--now" => asked.now = true,
-            "--no-files" => asked.no_files = true,
-            "--help" | "-h" => asked.help = true,
-            other => return Err(format!("`{other}` is not expected here")),
+/// The help text describes these, so the rows have no help of their own.
+const OPTIONS: &[Opt] = &[
+    value("root", ' ', "DIR", "", ""),
+    value("prefix", ' ', "PREFIX", "", ""),
+    value("enable", ' ', "SERVICE", "", ""),
+    flag("now", ' ', "", ""),
+    flag("no-files", ' ', "", ""),
+    flag("help", 'h', "", ""),
+];
+
+/// Rewrites `--enable A B` as `--enable A --enable B`: the parser takes one value per option.
+fn expand_service_lists(argv: &[String]) -> Vec<&str> {
+    let mut words = Vec::new();
+    let mut in_list = false;
+    for word in argv {
+        if word.starts_with('-') {
+            in_list = word.starts_with("--enable");
+        } else if in_list && words.last() != Some(&"--enable") {
+            words.push("--enable");
         }
-        if value.is_some() {
-            return Err(format!("{option} takes no value"));
-        }
+        words.push(word.as_str());
     }
+    words
+}
+
+fn parse(argv: &[String]) -> Result<Asked, String> {
+    let parsed =
+        options::parse(OPTIONS, &expand_service_lists(argv)).map_err(|error| error.to_string())?;
+    if let Some(word) = parsed.rest.first() {
+        return Err(format!("unexpected argument `{word}`"));
+    }
+    let asked = Asked {
+        root: parsed.values("root").filter(|root| !root.is_empty()).last().unwrap_or("/").into(),
+        prefix: parsed.values("prefix").map(Prefix::parse).collect::<Result<Vec<_>, _>>()?.pop(),
+        enable: parsed.values("enable").map(str::to_owned).collect(),
+        now: parsed.has("now"),
+        no_files: parsed.has("no-files"),
+        help: parsed.has("help"),
+    };
     if asked.now && asked.enable.is_empty() {
         return Err("--now goes with --enable SERVICE".into());
     }
@@ -88,7 +94,7 @@ fn read(args: &[String]) -> Result<Asked, String> {
 
 /// Reads the words and does it; a refusal is told with its reason.
 fn run(args: &[String], name: &str, usage: &str, work: fn(&Asked) -> io::Result<()>) -> i32 {
-    let asked = match read(&args[1..]) {
+    let asked = match parse(&args[1..]) {
         Ok(asked) if asked.help => {
             print!("{usage}");
             return CrmExit::Ok.code();
@@ -346,7 +352,7 @@ mod tests {
     use super::*;
 
     fn words(line: &str) -> Result<Asked, String> {
-        read(&line.split(' ').map(str::to_owned).collect::<Vec<_>>())
+        parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>())
     }
 
     #[test]
@@ -362,11 +368,12 @@ mod tests {
     #[test]
     fn what_cannot_be_is_refused_with_the_reason() {
         for (line, why) in [
-            ("--prefix", "wants a path"),
+            ("--prefix", "Missing argument for --prefix"),
             ("--prefix usr", "absolute"),
             ("--now", "--enable SERVICE"),
-            ("--now=1", "takes no value"),
-            ("corosync", "`corosync` is not expected"),
+            ("--now=1", "no argument is expected"),
+            ("corosync", "unexpected argument `corosync`"),
+            ("--enable corosync --now pacemaker", "unexpected argument `pacemaker`"),
         ] {
             let refusal = words(line).unwrap_err();
             assert!(refusal.contains(why), "{line}: {refusal}");
