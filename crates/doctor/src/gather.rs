@@ -2,7 +2,7 @@
 //!
 //! Nothing is changed, and what cannot be read is left out: a doctor must work on a broken node.
 
-use crate::checks::{common_settings, key_wanted, ring_addresses, ring_port};
+use crate::checks::{key_wanted, ring_addresses, ring_port};
 use crate::facts::{Cluster, Disk, Engine, Facts, KeyFile, Obstacle, Options};
 use crate::sys;
 use base::{NodeId, paths};
@@ -155,11 +155,6 @@ pub(crate) fn key(facts: &Facts) -> Option<Vec<u8>> {
         Some(key) => Some(key.into_bytes()),
         None => std::fs::read(key_path(facts)).ok(),
     }
-}
-
-/// Settings for the conversation: what must be equal, and what the engine made of it.
-pub(crate) fn settings(facts: &Facts) -> Vec<(String, String)> {
-    common_settings(facts)
 }
 
 fn output(program: &str, args: &[&str]) -> Option<String> {

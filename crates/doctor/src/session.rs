@@ -6,8 +6,8 @@
 //! multicast does not; another key, other settings, another time.
 
 use crate::packet::{LONGEST, MAX_SETTINGS, Packet, Proof, SMALLEST, hash};
-use base::NodeId;
-use std::collections::BTreeMap;
+use base::{NodeId, Time};
+use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
 /// Time between two questions to a node, microseconds.
@@ -86,6 +86,16 @@ pub struct PeerFact {
     pub engine: bool,
 }
 
+#[derive(Clone, Copy, Debug)]
+pub enum Input<'a> {
+    Packet {
+        from: SocketAddr,
+        bytes: &'a [u8],
+    },
+    /// Corosync was started on this node and now owns the ring's port and multicast group.
+    EngineStarted,
+}
+
 /// A packet to be sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Outgoing {
@@ -122,6 +132,7 @@ pub struct Session {
     open: BTreeMap<u64, Question>,
     next_nonce: u64,
     next_ask: u64,
+    outputs: VecDeque<Outgoing>,
 }
 
 impl Session {
@@ -137,6 +148,7 @@ impl Session {
             open: BTreeMap::new(),
             next_nonce: seed | 1,
             next_ask: 0,
+            outputs: VecDeque::new(),
             me: Me { full, ..me },
         };
         for (node, name, address) in peers {
@@ -185,8 +197,12 @@ impl Session {
     }
 
     /// When to call [`poll`](Self::poll) next, microseconds.
-    pub fn next_deadline(&self) -> u64 {
-        self.next_ask
+    pub fn next_deadline(&self) -> Option<Time> {
+        Some(from_micros(self.next_ask))
+    }
+
+    pub fn poll_output(&mut self) -> Option<Outgoing> {
+        self.outputs.pop_front()
     }
 
     /// What is known of the peers.
@@ -222,13 +238,13 @@ impl Session {
     }
 
     /// Asks, when it is time. `now` is microseconds since 1970.
-    pub fn poll(&mut self, now: u64) -> Vec<Outgoing> {
+    pub fn handle_timeout(&mut self, now: Time) {
+        let now = micros(now);
         if now < self.next_ask {
-            return Vec::new();
+            return;
         }
         self.next_ask = now + PACE;
         self.open.retain(|_, question| question.sent + 10 * PACE > now);
-        let mut out = Vec::new();
         for at in 0..self.peers.len() {
             self.plan(at);
             let length = self.searches[at].asked;
@@ -239,15 +255,14 @@ impl Session {
             let port = search.port.unwrap_or(self.me.port.saturating_add(other));
             let to = SocketAddr::new(self.peers[at].address, port);
             let bytes = self.question(now, Some(at), length);
-            out.push(Outgoing { to, bytes });
+            self.outputs.push_back(Outgoing { to, bytes });
         }
         // Engines hear these, too, and Debian's log each: no more of them than are needed.
         let is_known = self.me.engine || self.peers.iter().all(|peer| peer.multicast);
         if let Some(group) = self.me.group.filter(|_| self.me.discover || !is_known) {
             let bytes = self.question(now, None, SMALLEST);
-            out.push(Outgoing { to: SocketAddr::new(group, self.me.port), bytes });
+            self.outputs.push_back(Outgoing { to: SocketAddr::new(group, self.me.port), bytes });
         }
-        out
     }
 
     /// Chooses the length of the next question to a peer.
@@ -276,16 +291,21 @@ impl Session {
         }
     }
 
-    /// An engine was started here: it has the ring's port, and its multicasts.
-    pub fn engine_runs(&mut self) {
-        self.me.engine = true;
+    pub fn handle_input(&mut self, now: Time, input: Input<'_>) {
+        match input {
+            Input::Packet { from, bytes } => {
+                let reply = self.on_packet(micros(now), from, bytes);
+                self.outputs.extend(reply);
+            }
+            Input::EngineStarted => self.me.engine = true,
+        }
     }
 
     /// Takes a packet; returns the answer to a question.
-    pub fn handle(&mut self, now: u64, from: SocketAddr, bytes: &[u8]) -> Option<Outgoing> {
+    fn on_packet(&mut self, now: u64, from: SocketAddr, bytes: &[u8]) -> Option<Outgoing> {
         let (packet, proof) = Packet::decode(bytes, self.me.key.as_deref())?;
         if packet.answer {
-            self.note_answer(now, from, &packet, proof);
+            self.on_reply(now, from, &packet, proof);
             return None;
         }
         if packet.node == self.me.node.0 && packet.name == self.me.name {
@@ -315,7 +335,7 @@ impl Session {
         (bytes.len() <= packet.length).then_some(Outgoing { to: from, bytes })
     }
 
-    fn note_answer(&mut self, now: u64, from: SocketAddr, packet: &Packet, proof: Proof) {
+    fn on_reply(&mut self, now: u64, from: SocketAddr, packet: &Packet, proof: Proof) {
         let Some(question) = self.open.get(&packet.nonce).copied() else { return };
         let at = match question.peer {
             Some(at) => at,
@@ -362,6 +382,14 @@ impl Session {
     }
 }
 
+fn micros(time: Time) -> u64 {
+    time.as_nanos() / 1000
+}
+
+fn from_micros(micros: u64) -> Time {
+    Time::from_nanos(micros.saturating_mul(1000))
+}
+
 /// As many settings as a packet holds: those of large clusters are compared in part one by one, and
 /// the rest as one.
 fn fold(mut settings: Vec<(String, String)>) -> Vec<(String, String)> {
@@ -382,6 +410,18 @@ fn search_end(peer: &PeerFact) -> usize {
 mod tests {
     use super::*;
     use std::net::Ipv4Addr;
+
+    impl Session {
+        fn advance_to(&mut self, now: u64) -> Vec<Outgoing> {
+            self.handle_timeout(from_micros(now));
+            std::iter::from_fn(|| self.poll_output()).collect()
+        }
+
+        fn deliver(&mut self, now: u64, from: SocketAddr, bytes: &[u8]) -> Option<Outgoing> {
+            self.handle_input(from_micros(now), Input::Packet { from, bytes });
+            self.poll_output()
+        }
+    }
 
     fn ip(last: u8) -> IpAddr {
         IpAddr::V4(Ipv4Addr::new(10, 0, 0, last))
@@ -415,7 +455,7 @@ mod tests {
             let now = 1_000_000_000 + step * PACE;
             for side in 0..2 {
                 let from = |side: usize| SocketAddr::new(ip(side as u8 + 1), 5405);
-                for sent in sides[side].poll(clock(side, now)) {
+                for sent in sides[side].advance_to(clock(side, now)) {
                     let multicast = sent.to.ip().is_multicast();
                     if !pass(side as u8 + 1, sent.bytes.len(), multicast) || sent.to.port() != 5405
                     {
@@ -423,12 +463,12 @@ mod tests {
                     }
                     let other = 1 - side;
                     let answer =
-                        sides[other].handle(clock(other, now + 100), from(side), &sent.bytes);
+                        sides[other].deliver(clock(other, now + 100), from(side), &sent.bytes);
                     if let Some(answer) = answer
                         && pass(other as u8 + 1, answer.bytes.len(), false)
                     {
                         let now = clock(side, now + 200);
-                        assert_eq!(sides[side].handle(now, from(other), &answer.bytes), None);
+                        assert_eq!(sides[side].deliver(now, from(other), &answer.bytes), None);
                     }
                 }
             }
@@ -507,9 +547,9 @@ mod tests {
         let mut one = Session::new(discover(1), &[], 1);
         let mut two = Session::new(discover(2), &[], 2);
         let at = |n| SocketAddr::new(ip(n), 5405);
-        let question = one.poll(PACE).remove(0);
-        let answer = two.handle(PACE, at(1), &question.bytes).expect("an answer");
-        assert_eq!(one.handle(PACE, at(2), &answer.bytes), None);
+        let question = one.advance_to(PACE).remove(0);
+        let answer = two.deliver(PACE, at(1), &question.bytes).expect("an answer");
+        assert_eq!(one.deliver(PACE, at(2), &answer.bytes), None);
         assert_eq!((one.peers()[0].name.as_str(), one.peers()[0].multicast), ("n2", true));
         assert_eq!(two.peers()[0].node, NodeId(1));
     }
@@ -526,7 +566,7 @@ mod tests {
                 })
                 .collect();
             let from = SocketAddr::new(ip(2), 9);
-            assert_eq!(session.handle(5, from, &noise), None);
+            assert_eq!(session.deliver(5, from, &noise), None);
         }
         assert_eq!(session.peers()[0].answers, 0);
     }

@@ -5,9 +5,9 @@ use crate::checks::{HEADERS_V4, HEADERS_V6};
 use crate::facts::Facts;
 use crate::gather;
 use crate::packet::LONGEST;
-use crate::session::{ASIDE, Me, Outgoing, PeerFact, Session};
+use crate::session::{ASIDE, Input, Me, PeerFact, Session};
 use crate::sys;
-use base::NodeId;
+use base::{NodeId, Time};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
@@ -74,9 +74,9 @@ fn engine_starts() -> bool {
     !pid.is_empty() && std::path::Path::new("/proc").join(pid).exists()
 }
 
-fn now() -> u64 {
+fn now() -> Time {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
+    Time::ZERO + since
 }
 
 fn bind(ip: IpAddr, port: u16) -> io::Result<UdpSocket> {
@@ -141,18 +141,18 @@ impl Talk {
             name: facts.node.clone(),
             engine: facts.engine.is_some(),
             key: gather::key(facts),
-            settings: gather::settings(facts),
+            settings: crate::checks::common_settings(facts),
             port,
             group,
             full: mtu.unwrap_or(USUAL_MTU).saturating_sub(headers as u32) as usize,
             discover,
         };
-        let seed = now() ^ u64::from(std::process::id()).rotate_left(32);
+        let seed = now().as_nanos() ^ u64::from(std::process::id()).rotate_left(32);
         Ok(Talk { session: Session::new(me, &peers, seed), sockets, discover, port: bound, place })
     }
 
-    fn send(&self, packets: Vec<Outgoing>) {
-        for packet in packets {
+    fn send(&mut self) {
+        while let Some(packet) = self.session.poll_output() {
             for socket in &self.sockets {
                 let same =
                     socket.local_addr().is_ok_and(|own| own.is_ipv6() == packet.to.is_ipv6());
@@ -176,8 +176,8 @@ impl Talk {
             }
         }
         for (from, bytes) in packets {
-            let answer = self.session.handle(now(), from, &bytes);
-            self.send(answer.into_iter().collect());
+            self.session.handle_input(now(), Input::Packet { from, bytes: &bytes });
+            self.send();
             if let Some(peer) = self.session.peers().iter().find(|p| p.address == from.ip()) {
                 seen(peer);
             }
@@ -189,7 +189,7 @@ impl Talk {
         self.sockets.clear();
         self.port = self.place.port.saturating_add(ASIDE);
         self.sockets = self.place.open(self.port)?;
-        self.session.engine_runs();
+        self.session.handle_input(now(), Input::EngineStarted);
         Ok(())
     }
 
@@ -206,14 +206,14 @@ impl Talk {
             if self.port == self.place.port && engine_starts() {
                 self.give_way()?;
             }
-            let packets = self.session.poll(now());
-            self.send(packets);
+            self.session.handle_timeout(now());
+            self.send();
             let peers = self.session.peers();
             let heard = !self.discover && peers.iter().all(|peer| peer.answers > 5);
             if until_done && heard && self.session.is_done() {
                 break;
             }
-            let wait = Duration::from_micros(self.session.next_deadline().saturating_sub(now()));
+            let wait = self.session.next_deadline().map_or(span, |at| at.since(now()));
             let wait = wait.min(end.saturating_duration_since(Instant::now()));
             let wait = Timespec::try_from(wait).unwrap_or_default();
             let mut ready: Vec<PollFd<'_>> =
