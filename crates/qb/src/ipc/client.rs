@@ -127,12 +127,6 @@ impl Client {
         }
     }
 
-    /// The stream socket. With datagrams it is not [`fd`](Self::fd) and only tells, by becoming
-    /// readable, that the server went; watch it, too, to learn that at once.
-    pub fn liveness_fd(&self) -> BorrowedFd<'_> {
-        self.stream.as_fd()
-    }
-
     /// Who the server is.
     pub fn server(&self) -> Credentials {
         self.server

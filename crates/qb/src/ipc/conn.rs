@@ -13,6 +13,7 @@ use super::wire::{self, ConnectResponse};
 use rustix::fd::{AsFd, OwnedFd};
 use rustix::io::Errno;
 use rustix::net::SendFlags;
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::os::unix::ffi::OsStrExt;
@@ -81,22 +82,8 @@ pub(crate) enum Channel {
     Event,
 }
 
-/// A message to send.
-pub(crate) enum Message<'a> {
-    /// The caller's, in one piece or several; copied if it must wait.
-    Parts(&'a [&'a [u8]]),
-    /// Kept as it is if it must wait: long messages are not copied once more.
-    Owned(Vec<u8>),
-}
-
-impl Message<'_> {
-    pub(crate) fn len(&self) -> usize {
-        match self {
-            Message::Parts(parts) => parts.iter().map(|part| part.len()).sum(),
-            Message::Owned(bytes) => bytes.len(),
-        }
-    }
-}
+/// A message to send. If it has to be queued, a borrowed one is copied and an owned one is moved.
+pub(crate) type Message<'a> = Cow<'a, [u8]>;
 
 #[derive(Debug)]
 enum Channels {
@@ -260,14 +247,6 @@ impl Open {
         message: Message<'_>,
         stream: &OwnedFd,
     ) -> Result<(), RingError> {
-        let whole;
-        let parts = match &message {
-            Message::Parts(parts) => *parts,
-            Message::Owned(bytes) => {
-                whole = [bytes.as_slice()];
-                &whole
-            }
-        };
         if message.len() > self.max_msg_size as usize {
             return Err(RingError::TooBig);
         }
@@ -275,15 +254,13 @@ impl Open {
             Channel::Response => self.responses.is_empty(),
             Channel::Event => self.events.is_empty(),
         };
-        let sent = if queue_is_empty { self.put(channel, parts) } else { Err(RingError::Full) };
+        let sent =
+            if queue_is_empty { self.put(channel, &[&message]) } else { Err(RingError::Full) };
         match sent {
             Ok(()) => self.sent(channel, stream),
             Err(RingError::Full) => {
                 self.stats.send_retries += 1;
-                let message = match message {
-                    Message::Parts(parts) => parts.concat(),
-                    Message::Owned(bytes) => bytes,
-                };
+                let message = message.into_owned();
                 match channel {
                     Channel::Response => self.responses.push_back(message),
                     Channel::Event => {

@@ -68,29 +68,4 @@ impl Config {
             file_mode: mode.unwrap_or(0o660),
         }
     }
-
-    /// A command-line tool of pacemaker: stderr only, from `crit` on and one priority more for
-    /// each `-V`.
-    pub fn pacemaker_tool(name: &str, verbosity: u8) -> Config {
-        const STEPS: [Priority; 7] = [
-            Priority::Crit,
-            Priority::Error,
-            Priority::Warning,
-            Priority::Notice,
-            Priority::Info,
-            Priority::Debug,
-            Priority::Trace,
-        ];
-        let limit = STEPS[usize::from(verbosity).min(STEPS.len() - 1)];
-        Config {
-            ident: name.to_owned(),
-            host: host_name(),
-            format: Format::Pacemaker,
-            targets: Targets { stderr: Some(limit), syslog: None, file: None },
-            subsystems: BTreeMap::new(),
-            facility: Facility::DAEMON,
-            file_owner: None,
-            file_mode: 0o660,
-        }
-    }
 }

@@ -169,5 +169,4 @@ fn pacemakers_environment_is_understood() {
     assert_eq!(other.targets.file, Some((PathBuf::from("/x"), Priority::Debug)));
     assert_eq!(other.targets.stderr, Some(Priority::Debug));
     assert_eq!(other.file_mode, 0o640);
-    assert_eq!(Config::pacemaker_tool("t", 2).targets.stderr, Some(Priority::Warning));
 }

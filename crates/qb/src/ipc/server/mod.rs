@@ -322,24 +322,14 @@ impl Server {
 
     /// Answers a request. False: the client is gone or the answer larger than it can take.
     pub fn respond(&mut self, conn: ConnId, response: &[u8]) -> bool {
-        self.send(conn, Channel::Response, Message::Parts(&[response]))
-    }
-
-    /// As [`respond`](Self::respond), of several parts that make one message.
-    pub fn respond_parts(&mut self, conn: ConnId, parts: &[&[u8]]) -> bool {
-        self.send(conn, Channel::Response, Message::Parts(parts))
+        self.send(conn, Channel::Response, Message::Borrowed(response))
     }
 
     /// Sends an event. It waits in a queue when the client is slow; when that is full
     /// ([`ServerConfig::queued_bytes_max`]) the connection ends. False as for
     /// [`respond`](Self::respond).
     pub fn event(&mut self, conn: ConnId, event: &[u8]) -> bool {
-        self.send(conn, Channel::Event, Message::Parts(&[event]))
-    }
-
-    /// As [`event`](Self::event), of several parts that make one message.
-    pub fn event_parts(&mut self, conn: ConnId, parts: &[&[u8]]) -> bool {
-        self.send(conn, Channel::Event, Message::Parts(parts))
+        self.send(conn, Channel::Event, Message::Borrowed(event))
     }
 
     /// As [`event`](Self::event), for a caller that no longer needs the bytes: a long event that
@@ -437,12 +427,6 @@ impl Server {
     /// The largest message a connection carries.
     pub fn max_msg_size(&self, conn: ConnId) -> Option<u32> {
         self.open(conn).map(|open| open.max_msg_size)
-    }
-
-    /// Whether events wait until their clients have room, so that [`fd`](Self::fd) soon asks for
-    /// another attempt.
-    pub fn has_backlog(&self) -> bool {
-        self.retry_nanos > 0
     }
 
     /// The accepted connections, oldest first.
