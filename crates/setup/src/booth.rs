@@ -8,7 +8,7 @@ pub mod here;
 use std::fmt::Write as _;
 use std::net::IpAddr;
 
-use crate::layout::is_name;
+use crate::layout::is_valid_name;
 
 /// The configuration that everybody means who names none.
 pub use base::paths::BOOTH_CONF as CONF;
@@ -27,7 +27,7 @@ pub struct Site {
 }
 
 /// Words of a list, however people separate them.
-fn listed(text: &str) -> impl Iterator<Item = &str> {
+fn split_list(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| c.is_whitespace() || matches!(c, ',' | ';'))
         .filter(|word| !word.is_empty())
 }
@@ -49,18 +49,20 @@ pub fn address(text: &str) -> Result<IpAddr, String> {
 /// What is wrong with it.
 pub fn sites(text: &str) -> Result<Vec<Site>, String> {
     let mut sites: Vec<Site> = Vec::new();
-    for word in listed(text) {
-        let Some((name, ip)) = word.split_once('=').filter(|(name, _)| is_name(name)) else {
+    for word in split_list(text) {
+        let Some((name, ip)) = word.split_once('=').filter(|(name, _)| is_valid_name(name)) else {
             return Err(format!(
                 "expected NAME=IP for each cluster (letters, digits, dots, dashes and underscores \
                  make a name), found `{word}`"
             ));
         };
-        let address = address(ip).map_err(|why| format!("{name}: {why}"))?;
-        if let Some(twin) = sites.iter().find(|site| site.name == name || site.address == address) {
+        let address = address(ip).map_err(|reason| format!("{name}: {reason}"))?;
+        if let Some(duplicate) =
+            sites.iter().find(|site| site.name == name || site.address == address)
+        {
             return Err(format!(
                 "each cluster has a name and an address of its own, found `{}={}` and `{word}`",
-                twin.name, twin.address
+                duplicate.name, duplicate.address
             ));
         }
         sites.push(Site { name: name.to_owned(), address });
@@ -79,7 +81,7 @@ pub fn sites(text: &str) -> Result<Vec<Site>, String> {
 /// What is wrong with it.
 pub fn tickets(text: &str) -> Result<Vec<String>, String> {
     let mut tickets: Vec<String> = Vec::new();
-    for word in listed(text) {
+    for word in split_list(text) {
         if !is_ticket(word) {
             return Err(format!(
                 "expected the name of a ticket (letters, digits and dashes, 63 at most), found \
@@ -95,8 +97,8 @@ pub fn tickets(text: &str) -> Result<Vec<String>, String> {
 
 /// booth refuses others (tried with 1.0).
 fn is_ticket(word: &str) -> bool {
-    let fits = |c: char| c.is_ascii_alphanumeric() || c == '-';
-    (1..64).contains(&word.len()) && word.chars().all(fits) && !word.starts_with('-')
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-';
+    (1..64).contains(&word.len()) && word.chars().all(is_allowed) && !word.starts_with('-')
 }
 
 /// The text of the file.
@@ -183,7 +185,7 @@ impl Members {
     /// # Errors
     /// Which ones do.
     pub fn check_site(&self, site: &Site) -> Result<(), String> {
-        if has(&self.sites, site.address) {
+        if contains_address(&self.sites, site.address) {
             return Ok(());
         }
         Err(format!(
@@ -199,7 +201,7 @@ impl Members {
     /// # Errors
     /// Which addresses one has.
     pub fn check_arbitrator(&self, own: &[IpAddr]) -> Result<(), String> {
-        if own.iter().any(|ip| has(&self.arbitrators, *ip)) {
+        if own.iter().any(|ip| contains_address(&self.arbitrators, *ip)) {
             return Ok(());
         }
         let own: Vec<String> = own.iter().map(ToString::to_string).collect();
@@ -215,7 +217,7 @@ impl Members {
 }
 
 /// Whether an address is among those of a file, however it is written there.
-fn has(all: &[String], wanted: IpAddr) -> bool {
+fn contains_address(all: &[String], wanted: IpAddr) -> bool {
     let canonical = wanted.to_canonical();
     all.iter().any(|text| text.parse().is_ok_and(|ip: IpAddr| ip.to_canonical() == canonical))
 }
@@ -227,7 +229,7 @@ mod tests {
     const SITES: &str = "paris=10.1.0.9 rome=10.2.0.9";
 
     #[test]
-    fn lists_are_read_as_people_write_them() {
+    fn lists_accept_any_separator() {
         let both = sites(SITES).unwrap();
         assert_eq!((both[1].name.as_str(), both[1].address), ("rome", "10.2.0.9".parse().unwrap()));
         assert_eq!(sites(" paris=10.1.0.9;\n rome=10.2.0.9, ").unwrap(), both);
@@ -237,8 +239,8 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_refused_with_its_reason() {
-        for (text, why) in [
+    fn invalid_lists_are_rejected_with_a_reason() {
+        for (text, reason) in [
             ("", "expected two clusters or more"),
             ("paris=10.1.0.9", "expected two clusters or more"),
             ("paris rome=10.2.0.9", "expected NAME=IP for each cluster"),
@@ -250,7 +252,7 @@ mod tests {
             ("paris=10.1.0.9 paris=10.1.0.8", "each cluster has a name and an address of its own"),
         ] {
             let error = sites(text).unwrap_err();
-            assert!(error.starts_with(why), "{text}: {error}");
+            assert!(error.starts_with(reason), "{text}: {error}");
         }
         for text in ["a\"b", "a.b", "__defaults__", "a=b", "-a", &"x".repeat(64)] {
             assert!(tickets(text).is_err(), "{text}");
@@ -258,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_has_everybody_and_is_read_back() {
+    fn the_generated_file_lists_all_members() {
         let sites = sites(SITES).unwrap();
         let arbitrator = "10.3.0.9".parse().ok();
         let text = conf(&sites, arbitrator, &["T1".into(), "T2".into()]);
@@ -279,14 +281,17 @@ mod tests {
     }
 
     #[test]
-    fn files_of_others_are_checked_before_they_are_taken() {
+    fn files_from_other_sites_are_validated() {
         let conf =
             b" site = \"::ffff:10.1.0.9\"\n# site=\"10.9.9.9\"\nsite=10.2.0.9\nauthfile=/k\n";
         let members = Members::of(conf).unwrap();
         let site = |ip: &str| Site { name: "x".into(), address: ip.parse().unwrap() };
         assert_eq!(members.check_site(&site("10.1.0.9")), Ok(()));
-        let why = members.check_site(&site("10.9.9.9")).unwrap_err();
-        assert!(why.ends_with("no site 10.9.9.9 (x), only ::ffff:10.1.0.9, 10.2.0.9"), "{why}");
+        let reason = members.check_site(&site("10.9.9.9")).unwrap_err();
+        assert!(
+            reason.ends_with("no site 10.9.9.9 (x), only ::ffff:10.1.0.9, 10.2.0.9"),
+            "{reason}"
+        );
         assert!(members.check_key(true).unwrap_err().contains("has the key in /k"));
         assert!(members.check_arbitrator(&[]).unwrap_err().contains("names no arbitrator"));
         assert!(Members::of(b"\xff").is_err() && Members::of(b"ticket=a\n").is_err());

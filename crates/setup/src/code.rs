@@ -47,7 +47,7 @@ impl Secret {
     }
 
     /// Whether they are the same; how long that takes does not tell how much of it is.
-    pub fn is(&self, other: &Secret) -> bool {
+    pub fn matches(&self, other: &Secret) -> bool {
         self.0.ct_eq(&other.0).into()
     }
 }
@@ -75,20 +75,20 @@ pub enum CodeError {
     Length(usize),
     /// Something that no code has.
     #[error("`{0}` is in no join code: it has letters, digits and dashes")]
-    Letter(char),
+    InvalidCharacter(char),
     /// It reads well and does not fit together.
     #[error("the join code has a typing error")]
-    Typo,
+    Checksum,
 }
 
-fn check(bytes: &[u8]) -> u8 {
+fn checksum(bytes: &[u8]) -> u8 {
     digest(&SHA256, bytes).as_ref()[0]
 }
 
 impl fmt::Display for JoinCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut bytes = [&self.fingerprint.0[..], &self.secret.0[..]].concat();
-        bytes.push(check(&bytes));
+        bytes.push(checksum(&bytes));
         // 25 bytes are five times five, and five bytes are eight digits.
         let mut count = 0;
         for five in bytes.chunks(5) {
@@ -108,7 +108,7 @@ impl fmt::Display for JoinCode {
 
 /// What stands between the groups of a code, also after a word processor, a chat program or a web page
 /// had it: dashes of all lengths, blanks, and characters without a width.
-fn is_filler(letter: char) -> bool {
+fn is_separator(letter: char) -> bool {
     letter.is_whitespace()
         || matches!(
             letter,
@@ -119,8 +119,8 @@ fn is_filler(letter: char) -> bool {
 }
 
 /// Whether a text could be the beginning of a code whose rest is on the next line.
-pub fn is_cut(text: &str) -> bool {
-    (1..LENGTH).contains(&text.chars().filter(|letter| !is_filler(*letter)).count())
+pub fn is_incomplete(text: &str) -> bool {
+    (1..LENGTH).contains(&text.chars().filter(|letter| !is_separator(*letter)).count())
 }
 
 impl FromStr for JoinCode {
@@ -128,14 +128,14 @@ impl FromStr for JoinCode {
 
     fn from_str(text: &str) -> Result<JoinCode, CodeError> {
         let mut digits = Vec::new();
-        for letter in text.chars().filter(|letter| !is_filler(*letter)) {
+        for letter in text.chars().filter(|letter| !is_separator(*letter)) {
             let plain = match letter.to_ascii_uppercase() {
                 'O' => '0',
                 'I' | 'L' => '1',
                 other => other,
             };
             let digit = DIGITS.iter().position(|digit| char::from(*digit) == plain);
-            digits.push(digit.ok_or(CodeError::Letter(letter))? as u64);
+            digits.push(digit.ok_or(CodeError::InvalidCharacter(letter))? as u64);
             if digits.len() > LENGTH {
                 return Err(CodeError::Length(
                     text.chars().filter(|c| c.is_alphanumeric()).count(),
@@ -151,8 +151,8 @@ impl FromStr for JoinCode {
             bytes.extend_from_slice(&bits.to_be_bytes()[3..]);
         }
         let (content, checked) = bytes.split_at(BYTES - 1);
-        if checked != [check(content)] {
-            return Err(CodeError::Typo);
+        if checked != [checksum(content)] {
+            return Err(CodeError::Checksum);
         }
         let (mut fingerprint, mut secret) = ([0; FINGERPRINT], [0; SECRET]);
         fingerprint.copy_from_slice(&content[..FINGERPRINT]);
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_code_is_read_as_people_write_it() {
+    fn parsing_tolerates_case_separators_and_lookalikes() {
         let text = code().to_string();
         assert_eq!(text.split('-').map(str::len).collect::<Vec<_>>(), [5; 8]);
         let sloppy = text.to_lowercase().replace('-', " ").replace('0', "o").replace('1', "l");
@@ -179,31 +179,31 @@ mod tests {
         for written in [text.clone(), text.replace('-', ""), sloppy, pasted] {
             let read: JoinCode = written.parse().unwrap();
             assert_eq!(read.fingerprint, code().fingerprint, "{written}");
-            assert!(read.secret.is(&code().secret), "{written}");
+            assert!(read.secret.matches(&code().secret), "{written}");
         }
     }
 
     #[test]
-    fn a_typing_error_is_named() {
+    fn typos_are_detected() {
         let text = code().to_string();
         let wrong = |text: &str| text.parse::<JoinCode>().unwrap_err();
         assert_eq!(wrong(&text[..12]), CodeError::Length(10));
         assert_eq!(wrong(&format!("{text}AB")), CodeError::Length(42));
-        assert_eq!(wrong(&text.replacen('-', "?", 1)), CodeError::Letter('?'));
+        assert_eq!(wrong(&text.replacen('-', "?", 1)), CodeError::InvalidCharacter('?'));
         assert_eq!(wrong(""), CodeError::Length(0));
         let first = if text.starts_with('A') { "B" } else { "A" };
-        assert_eq!(wrong(&format!("{first}{}", &text[1..])), CodeError::Typo);
+        assert_eq!(wrong(&format!("{first}{}", &text[1..])), CodeError::Checksum);
     }
 
     #[test]
-    fn a_code_over_two_lines_goes_on() {
+    fn an_incomplete_code_is_detected() {
         let text = code().to_string();
-        assert!(is_cut(&text[..24]));
-        assert!(!is_cut(&text) && !is_cut("") && !is_cut(" \n"));
+        assert!(is_incomplete(&text[..24]));
+        assert!(!is_incomplete(&text) && !is_incomplete("") && !is_incomplete(" \n"));
     }
 
     #[test]
-    fn a_secret_does_not_show_itself() {
+    fn debug_output_hides_the_secret() {
         assert_eq!(format!("{:?}", code().secret), "***");
     }
 }

@@ -9,7 +9,7 @@ use doctor::finding::{self, Finding, Level};
 use crate::code::{self, JoinCode};
 use crate::message::Role;
 use crate::{
-    create, fence, imported, join, machine, member, porter, remote, remove, rename, units,
+    create, fence, imported, join, join_listener, machine, member, remote, remove, rename, units,
 };
 
 const USAGE: &str = "\
@@ -53,7 +53,7 @@ const USAGE_ERROR: i32 = 64;
 const NOT_ALLOWED: i32 = 77;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Wish {
+struct Args {
     command: String,
     words: Vec<String>,
     links: Vec<String>,
@@ -89,14 +89,14 @@ fn without_flag_value(word: &str) -> &str {
     }
 }
 
-fn parse(argv: &[String]) -> Result<Wish, UsageError> {
+fn parse(argv: &[String]) -> Result<Args, UsageError> {
     let words: Vec<&str> = argv.iter().map(|word| without_flag_value(word)).collect();
     let parsed = options::parse(OPTIONS, &words)?;
     if parsed.rest.iter().any(|word| word == "-") && !words.contains(&"--") {
         return Err(UsageError::Unknown("-".into()));
     }
     let mut operands = parsed.rest.iter().skip_while(|word| word.is_empty()).cloned();
-    Ok(Wish {
+    Ok(Args {
         command: operands.next().unwrap_or_default(),
         words: operands.collect(),
         links: parsed.values("link").map(str::to_owned).collect(),
@@ -111,42 +111,42 @@ fn parse(argv: &[String]) -> Result<Wish, UsageError> {
     })
 }
 
-pub(crate) fn run(args: &[String]) -> i32 {
-    let wish = match parse(args.get(1..).unwrap_or_default()) {
-        Ok(wish) => wish,
-        Err(error) => return wrong(&format!("{error}; see --help")),
+pub(crate) fn run(argv: &[String]) -> i32 {
+    let args = match parse(argv.get(1..).unwrap_or_default()) {
+        Ok(args) => args,
+        Err(error) => return usage_error(&format!("{error}; see --help")),
     };
-    if wish.help {
+    if args.help {
         print!("{USAGE}");
         return OK;
     }
-    if wish.command.is_empty() {
+    if args.command.is_empty() {
         print!("{USAGE}");
         return USAGE_ERROR;
     }
-    let Some((_, counts)) = COMMANDS.iter().find(|(name, _)| *name == wish.command) else {
-        return wrong(&format!("no command `{}`; --help lists them", wish.command));
+    let Some((_, counts)) = COMMANDS.iter().find(|(name, _)| *name == args.command) else {
+        return usage_error(&format!("no command `{}`; --help lists them", args.command));
     };
-    if !counts.contains(&wish.words.len()) {
-        return wrong(&format!("`{}` takes other words; see --help", wish.command));
+    if !counts.contains(&args.words.len()) {
+        return usage_error(&format!("`{}` takes other words; see --help", args.command));
     }
-    if wish.from.is_some() && wish.command != "create" {
-        return wrong("`--from` goes with `create`");
+    if args.from.is_some() && args.command != "create" {
+        return usage_error("`--from` goes with `create`");
     }
-    if wish.command == "create" && wish.from.is_none() && wish.words.is_empty() {
-        return wrong("`create` takes a name, or --from with a folder of `quorate import`");
+    if args.command == "create" && args.from.is_none() && args.words.is_empty() {
+        return usage_error("`create` takes a name, or --from with a folder of `quorate import`");
     }
-    if wish.remote && wish.command != "join" {
-        return wrong("`--remote` goes with `join`");
+    if args.remote && args.command != "join" {
+        return usage_error("`--remote` goes with `join`");
     }
     if !rustix::process::geteuid().is_root() {
         eprintln!("quorate cluster: only root can do this");
         return NOT_ALLOWED;
     }
-    match perform(&wish) {
+    match perform(&args) {
         Ok(()) => OK,
-        Err(why) => {
-            eprintln!("quorate cluster: {}", base::text::shown_lines(&why));
+        Err(reason) => {
+            eprintln!("quorate cluster: {}", base::text::shown_lines(&reason));
             FAILED
         }
     }
@@ -165,26 +165,26 @@ const COMMANDS: [(&str, RangeInclusive<usize>); 9] = [
     ("door", 0..=0),
 ];
 
-fn perform(wish: &Wish) -> Result<(), String> {
-    let first = wish.words.first().map_or("", String::as_str);
-    match wish.command.as_str() {
-        "create" => match &wish.from {
-            Some(folder) => make_imported(first, folder, wish),
-            None => make(first, wish),
+fn perform(args: &Args) -> Result<(), String> {
+    let first = args.words.first().map_or("", String::as_str);
+    match args.command.as_str() {
+        "create" => match &args.from {
+            Some(folder) => create_imported(first, folder, args),
+            None => create_cluster(first, args),
         },
-        "join" => enter(first, wish.words.get(1..).unwrap_or_default(), wish),
+        "join" => join_cluster(first, args.words.get(1..).unwrap_or_default(), args),
         "code" => {
             let code = create::new_code()?;
-            if wish.quiet {
+            if args.quiet {
                 println!("{} {code}", create::own_address());
             } else {
-                invite(&code);
+                print_join_command(&code);
             }
             Ok(())
         }
-        "leave" => leave(wish),
+        "leave" => leave(args),
         "remove" => {
-            let name = remove::take_out(first, wish.force)?;
+            let name = remove::take_out(first, args.force)?;
             println!("{name} is no node of this cluster any more");
             Ok(())
         }
@@ -193,25 +193,25 @@ fn perform(wish: &Wish) -> Result<(), String> {
             println!("the cluster is called {first} from its next start on");
             Ok(())
         }
-        "add-fence" => add_fence(wish),
+        "add-fence" => add_fence(args),
         "member" => member::run(),
-        _ => porter::run(),
+        _ => join_listener::run(),
     }
 }
 
-fn wrong(why: &str) -> i32 {
-    eprintln!("quorate cluster: {}", base::text::shown(why));
+fn usage_error(reason: &str) -> i32 {
+    eprintln!("quorate cluster: {}", base::text::shown(reason));
     USAGE_ERROR
 }
 
 /// Shows what was found. `Err`: it is too bad, or nobody wants to go on.
-fn consider(troubles: &[Finding], yes: bool) -> Result<(), String> {
-    let worst = troubles.iter().map(|finding| finding.level).max();
+fn review_findings(findings: &[Finding], yes: bool) -> Result<(), String> {
+    let worst = findings.iter().map(|finding| finding.level).max();
     if worst > Some(Level::Good) {
-        print!("{}", finding::text(troubles, false));
+        print!("{}", finding::text(findings, false));
     }
     match worst {
-        Some(Level::Problem) => Err(create::refusal(troubles)),
+        Some(Level::Problem) => Err(create::refusal(findings)),
         Some(Level::Warning) if !yes => confirm("Go on in spite of the warnings"),
         _ => Ok(()),
     }
@@ -230,7 +230,7 @@ fn confirm(question: &str) -> Result<(), String> {
 /// Asks for a join code, which may come in two lines when it was copied out of a narrow window.
 fn ask_code() -> String {
     let mut code = ask("Code: ");
-    while code::is_cut(&code) {
+    while code::is_incomplete(&code) {
         let rest = ask("Rest of the code: ");
         if rest.is_empty() {
             break;
@@ -249,13 +249,13 @@ fn ask(prompt: &str) -> String {
     answer.trim().to_owned()
 }
 
-fn draft(cluster: &str, wish: &Wish) -> Result<create::Draft, String> {
-    let wish = create::Wish {
+fn draft(cluster: &str, args: &Args) -> Result<create::Draft, String> {
+    let request = create::Wish {
         cluster: cluster.to_owned(),
-        links: wish.links.clone(),
+        links: args.links.clone(),
         ..create::Wish::default()
     };
-    create::draft(&wish).map_err(|error| error.to_string())
+    create::draft(&request).map_err(|error| error.to_string())
 }
 
 /// Makes this machine free again if an earlier `create` or `join` was killed.
@@ -266,28 +266,28 @@ fn clear_unfinished() -> Result<(), String> {
     Ok(())
 }
 
-fn make(name: &str, wish: &Wish) -> Result<(), String> {
+fn create_cluster(name: &str, args: &Args) -> Result<(), String> {
     clear_unfinished()?;
-    let draft = draft(name, wish)?;
-    consider(&create::troubles(&draft.conf)?, wish.yes)?;
+    let draft = draft(name, args)?;
+    review_findings(&create::troubles(&draft.conf)?, args.yes)?;
     for (link, (ip, interface)) in draft.links.iter().enumerate() {
         println!("link {link}: {ip} ({interface})");
     }
     create::create(&draft)?;
     println!("the cluster {name} runs, with this machine as its first node\n");
-    invite(&create::new_code()?);
+    print_join_command(&create::new_code()?);
     Ok(())
 }
 
 /// The cluster that `quorate import` wrote into a folder.
-fn make_imported(name: &str, folder: &str, wish: &Wish) -> Result<(), String> {
+fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), String> {
     clear_unfinished()?;
-    let links = wish.links.clone();
-    let wanted = create::Wish { cluster: name.to_owned(), links, ..create::Wish::default() };
-    let imported = imported::imported(std::path::Path::new(folder), &wanted)?;
-    let mut troubles = create::troubles(&imported.draft.conf)?;
-    troubles.extend(old_systems());
-    consider(&troubles, wish.yes)?;
+    let links = args.links.clone();
+    let request = create::Wish { cluster: name.to_owned(), links, ..create::Wish::default() };
+    let imported = imported::imported(std::path::Path::new(folder), &request)?;
+    let mut findings = create::troubles(&imported.draft.conf)?;
+    findings.extend(conflicting_services());
+    review_findings(&findings, args.yes)?;
     for (link, (ip, interface)) in imported.draft.links.iter().enumerate() {
         println!("link {link}: {ip} ({interface})");
     }
@@ -297,7 +297,7 @@ fn make_imported(name: &str, folder: &str, wish: &Wish) -> Result<(), String> {
     if !imported.others.is_empty() {
         println!("{} can join now.", imported.others.join(" and "));
     }
-    invite(&create::new_code()?);
+    print_join_command(&create::new_code()?);
     if let Some(file) = later {
         println!(
             "When all have joined, for their settings:\n\n    crm configure load update {}\n",
@@ -308,34 +308,34 @@ fn make_imported(name: &str, folder: &str, wish: &Wish) -> Result<(), String> {
 }
 
 /// Systems that would fight with the cluster for the same addresses.
-fn old_systems() -> Vec<Finding> {
+fn conflicting_services() -> Vec<Finding> {
     let running = ["heartbeat", "rgmanager", "cman", "keepalived"]
         .into_iter()
         .filter(|unit| units::is_active(unit));
-    let say = |unit: &str| {
+    let warn = |unit: &str| {
         let what = format!("{unit} runs here, and its services would run twice");
         Finding::warning("services", what, format!("on all nodes: systemctl disable --now {unit}"))
     };
-    running.map(say).collect()
+    running.map(warn).collect()
 }
 
-fn invite(code: &str) {
+fn print_join_command(code: &str) {
     println!("On the next machine, within ten minutes:\n");
     println!("    quorate cluster join {} {code}\n", create::own_address());
 }
 
-fn enter(host: &str, code: &[String], wish: &Wish) -> Result<(), String> {
+fn join_cluster(host: &str, code: &[String], args: &Args) -> Result<(), String> {
     let code = if code.is_empty() { ask_code() } else { code.concat() };
     let code: JoinCode = code.parse().map_err(|error| format!("{error}"))?;
     clear_unfinished()?;
     // What the clock and names of this machine are worth does not depend on the cluster's file.
-    let draft = draft("any", wish)?;
-    consider(&create::troubles(&draft.conf)?, wish.yes)?;
-    let (role, what, option) = match wish.remote {
+    let draft = draft("any", args)?;
+    review_findings(&create::troubles(&draft.conf)?, args.yes)?;
+    let (role, what, option) = match args.remote {
         true => (Role::Remote, "a remote node", "--remote "),
         false => (Role::Node, "a node", ""),
     };
-    let next = join::join(host, &code, role, &wish.links, &|text| println!("{text}"))?;
+    let next = join::join(host, &code, role, &args.links, &|text| println!("{text}"))?;
     println!("{} is {what} of the cluster\n", machine::name());
     println!(
         "One more machine? Within ten minutes:\n\n    quorate cluster join {option}{host} {next}\n"
@@ -343,13 +343,13 @@ fn enter(host: &str, code: &[String], wish: &Wish) -> Result<(), String> {
     Ok(())
 }
 
-fn add_fence(wish: &Wish) -> Result<(), String> {
-    let Some((agent, words)) = wish.words.split_first() else {
+fn add_fence(args: &Args) -> Result<(), String> {
+    let Some((agent, words)) = args.words.split_first() else {
         print!("{}", fence::propose());
         return Ok(());
     };
-    let tell = |what: &str| println!("{what}");
-    let added = fence::add(agent, words, &wish.nodes, wish.name.as_deref(), &tell)?;
+    let progress = |what: &str| println!("{what}");
+    let added = fence::add(agent, words, &args.nodes, args.name.as_deref(), &progress)?;
     println!("the cluster has the device {}", added.id);
     if added.without.is_empty() {
         println!(
@@ -366,13 +366,13 @@ fn add_fence(wish: &Wish) -> Result<(), String> {
     Ok(())
 }
 
-fn leave(wish: &Wish) -> Result<(), String> {
-    if !wish.yes {
+fn leave(args: &Args) -> Result<(), String> {
+    if !args.yes {
         confirm("This machine's resources move away, and it forgets the cluster. Go on")?;
     }
     if units::is_active(remote::UNIT) {
         remote::stop()?;
-        machine::forget_remote_key()?;
+        machine::remove_remote_key()?;
         let name = machine::name();
         println!("{name} runs no resources any more. On a node of the cluster, to forget it:\n");
         println!("    crm resource stop {name} && crm configure delete {name}\n");
@@ -383,7 +383,7 @@ fn leave(wish: &Wish) -> Result<(), String> {
         return Ok(());
     }
     println!("stopping; that takes half a minute when no other node answers");
-    remove::leave(wish.force)?;
+    remove::leave(args.force)?;
     println!("{} is no node any more", machine::name());
     Ok(())
 }
@@ -396,12 +396,12 @@ mod tests {
     fn options() {
         let parse =
             |line: &str| parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
-        let expected = Wish {
+        let expected = Args {
             command: "create".into(),
             words: vec!["web".into()],
             links: vec!["10.0.0.1".into(), "eth1".into()],
             yes: true,
-            ..Wish::default()
+            ..Args::default()
         };
         assert_eq!(parse("create web -l 10.0.0.1 --link=eth1 -y"), Ok(expected));
         assert_eq!(parse("remove --yes -- -x").unwrap().words, ["-x"]);
@@ -412,14 +412,16 @@ mod tests {
     }
 
     #[test]
-    fn problems_end_it_and_warnings_want_a_word() {
+    fn problems_abort_and_warnings_need_confirmation() {
         let warning = Finding::warning("clock", "late", "run chrony");
         let problem = Finding::problem("cluster", "taken", "leave");
-        assert!(consider(&[], false).is_ok());
-        assert!(consider(&[Finding::note("firewall", "closed")], false).is_ok());
-        assert!(consider(std::slice::from_ref(&warning), true).is_ok());
+        assert!(review_findings(&[], false).is_ok());
+        assert!(review_findings(&[Finding::note("firewall", "closed")], false).is_ok());
+        assert!(review_findings(std::slice::from_ref(&warning), true).is_ok());
         assert!(
-            consider(&[warning, problem], true).unwrap_err().contains("nothing was changed: taken")
+            review_findings(&[warning, problem], true)
+                .unwrap_err()
+                .contains("nothing was changed: taken")
         );
     }
 }

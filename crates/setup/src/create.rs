@@ -8,10 +8,10 @@ use corosync_conf::scratch::Scratch;
 use doctor::finding::{Finding, Level};
 use ring::rand::{SecureRandom, SystemRandom};
 
+use crate::join_listener::{CODE_FILE, PENDING_FILE, PORT};
 use crate::layout::{self, LayoutError, Transport};
-use crate::machine::{self, Present};
+use crate::machine::{self, ExistingCluster};
 use crate::message::Files;
-use crate::porter::{CODE_FILE, GUEST_FILE, PORT};
 use crate::units;
 
 const REMOTE_KEY_SIZE: usize = 4096;
@@ -44,13 +44,13 @@ pub struct Draft {
 ///
 /// # Errors
 /// Names or addresses that do not fit.
-pub fn draft(wish: &Wish) -> Result<Draft, LayoutError> {
-    let mut links = machine::links(&wish.links, wish.v6)?;
-    if wish.transport != Transport::Knet && wish.links.is_empty() {
+pub fn draft(request: &Wish) -> Result<Draft, LayoutError> {
+    let mut links = machine::links(&request.links, request.v6)?;
+    if request.transport != Transport::Knet && request.links.is_empty() {
         links.truncate(1);
     }
     let ips: Vec<IpAddr> = links.iter().map(|link| link.ip).collect();
-    let conf = layout::first(&wish.cluster, &machine::name(), &ips, wish.transport)?;
+    let conf = layout::initial_conf(&request.cluster, &machine::name(), &ips, request.transport)?;
     let links = links.into_iter().map(|link| (link.ip, link.interface)).collect();
     Ok(Draft { conf, links, sbd: None })
 }
@@ -60,7 +60,7 @@ pub fn draft(wish: &Wish) -> Result<Draft, LayoutError> {
 /// # Errors
 /// When the temporary folder cannot be written.
 pub fn troubles(conf: &str) -> Result<Vec<Finding>, String> {
-    let mut found = own_troubles();
+    let mut found = host_findings();
     let file = Scratch::new(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
         .map_err(|error| format!("{}: {error}", std::env::temp_dir().display()))?;
     found.extend(doctor::machine(file.path()));
@@ -68,14 +68,14 @@ pub fn troubles(conf: &str) -> Result<Vec<Finding>, String> {
 }
 
 /// Why these troubles end it, for who sees only the last line.
-pub fn refusal(troubles: &[Finding]) -> String {
-    let problems = troubles.iter().filter(|trouble| trouble.level == Level::Problem);
+pub fn refusal(findings: &[Finding]) -> String {
+    let problems = findings.iter().filter(|finding| finding.level == Level::Problem);
     let problems: Vec<&str> = problems.map(|problem| problem.what.as_str()).collect();
     format!("nothing was changed: {}", problems.join("; "))
 }
 
 /// What stands against this machine as any cluster's node.
-fn own_troubles() -> Vec<Finding> {
+fn host_findings() -> Vec<Finding> {
     let mut found = Vec::new();
     if !base::paths::SYSTEMD.path().exists() {
         found.push(Finding::problem(
@@ -85,8 +85,8 @@ fn own_troubles() -> Vec<Finding> {
              corosync.conf)",
         ));
     }
-    if let Some(why) = Present::look().objection() {
-        let (what, advice) = why.split_once("; ").unwrap_or((&why, ""));
+    if let Some(reason) = ExistingCluster::detect().conflict() {
+        let (what, advice) = reason.split_once("; ").unwrap_or((&reason, ""));
         found.push(Finding::problem("cluster", format!("this machine is taken: {what}"), advice));
     }
     found.extend(firewall());
@@ -95,17 +95,18 @@ fn own_troubles() -> Vec<Finding> {
 
 /// Firewalls with a manager can be told what a cluster needs.
 fn firewall() -> Option<Finding> {
-    let told = |program: &str, words: &[&str]| {
+    let run = |program: &str, words: &[&str]| {
         let output = std::process::Command::new(program).args(words).output().ok()?;
         Some((output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned()))
     };
-    let answers = |program, words: &[&str]| told(program, words).is_some_and(|(well, _)| well);
+    let succeeds =
+        |program, words: &[&str]| run(program, words).is_some_and(|(success, _)| success);
     let is_open = || {
         let tcp = format!("--query-port={PORT}/tcp");
-        answers("firewall-cmd", &["--query-service=high-availability"])
-            && answers("firewall-cmd", &[&tcp])
+        succeeds("firewall-cmd", &["--query-service=high-availability"])
+            && succeeds("firewall-cmd", &[&tcp])
     };
-    if answers("firewall-cmd", &["--state"]) && !is_open() {
+    if succeeds("firewall-cmd", &["--state"]) && !is_open() {
         return Some(Finding::warning(
             "firewall",
             "firewalld stops the cluster's packets",
@@ -115,11 +116,11 @@ fn firewall() -> Option<Finding> {
             ),
         ));
     }
-    let ufw = told("ufw", &["status"]).map(|(_, text)| text).unwrap_or_default();
+    let ufw = run("ufw", &["status"]).map(|(_, text)| text).unwrap_or_default();
     let mut words = ufw.lines().next().unwrap_or("").split_whitespace();
     let is_active = words.next_back() == Some("active");
-    let knows = ufw.lines().any(|line| line.starts_with(&PORT.to_string()));
-    (is_active && !knows).then(|| {
+    let has_rule = ufw.lines().any(|line| line.starts_with(&PORT.to_string()));
+    (is_active && !has_rule).then(|| {
         let last = PORT + 7;
         Finding::warning(
             "firewall",
@@ -188,7 +189,7 @@ pub fn new_code() -> Result<String, String> {
                     `quorate cluster create NAME` makes one"
             .into());
     }
-    if let Ok(name) = std::fs::read_to_string(&GUEST_FILE) {
+    if let Ok(name) = std::fs::read_to_string(&PENDING_FILE) {
         return Err(format!(
             "{name} is joining with the last code; when it is in, it prints the next one"
         ));

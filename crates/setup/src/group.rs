@@ -10,24 +10,26 @@ use corosync_client::{CsError, retry};
 use qb::mainloop::now;
 use ring::hmac;
 
+use crate::conf_commit::{
+    CommitMessage, Coordinator, CoordinatorInput, CoordinatorOutput, GROUP, Peer,
+};
 use crate::machine;
-use crate::pact::{CoordinatorInput, GROUP, Peer, Round, Say, Step};
 
 /// How long the nodes may take to answer.
-const PATIENCE: Duration = Duration::from_secs(20);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The length of a seal.
-const SEAL: usize = 32;
+const MAC_LENGTH: usize = 32;
 
 /// Something that happened in the group.
 #[derive(Debug)]
-pub(crate) enum News {
+pub(crate) enum GroupEvent {
     /// Somebody said something.
-    Said(Peer, Say),
+    Message(Peer, CommitMessage),
     /// These processes went.
-    Gone(Vec<Peer>),
+    PeersLeft(Vec<Peer>),
     /// The ring or the group changed otherwise.
-    Other,
+    RingChanged,
 }
 
 /// This process in the group.
@@ -41,26 +43,26 @@ pub(crate) struct Group {
 
 /// Who reads the ring's key is root, and nobody else is obeyed: others may be let into the engine's
 /// groups, too. The sender is part of it, so that nobody can say again what root said.
-fn seal(from: Peer, bytes: &[u8]) -> (hmac::Key, Vec<u8>) {
+fn mac_input(from: Peer, bytes: &[u8]) -> (hmac::Key, Vec<u8>) {
     let key = hmac::Key::new(hmac::HMAC_SHA256, &machine::ring_key());
     let from = [from.node.0.to_be_bytes(), from.pid.to_be_bytes()].concat();
     (key, [&from, bytes].concat())
 }
 
 /// A message as it is sent: a seal, and JSON.
-fn sealed(from: Peer, bytes: &[u8]) -> Vec<u8> {
-    let (key, text) = seal(from, bytes);
+fn sign(from: Peer, bytes: &[u8]) -> Vec<u8> {
+    let (key, text) = mac_input(from, bytes);
     [hmac::sign(&key, &text).as_ref(), bytes].concat()
 }
 
 /// What is in a message, if the seal is right.
-fn opened(from: Peer, message: &[u8]) -> Option<&[u8]> {
-    let (tag, bytes) = message.split_at_checked(SEAL)?;
-    let (key, text) = seal(from, bytes);
+fn verify(from: Peer, message: &[u8]) -> Option<&[u8]> {
+    let (tag, bytes) = message.split_at_checked(MAC_LENGTH)?;
+    let (key, text) = mac_input(from, bytes);
     hmac::verify(&key, &text, tag).ok().map(|()| bytes)
 }
 
-fn engine(error: CsError) -> String {
+fn corosync_error(error: CsError) -> String {
     format!("the engine of this node does not answer ({error}); `systemctl status corosync`")
 }
 
@@ -70,12 +72,12 @@ impl Group {
     /// # Errors
     /// A sentence for people.
     pub(crate) fn join() -> Result<Group, String> {
-        let mut cpg = Cpg::connect().map_err(engine)?;
-        let own = Peer { node: cpg.local_get().map_err(engine)?, pid: std::process::id() };
+        let mut cpg = Cpg::connect().map_err(corosync_error)?;
+        let own = Peer { node: cpg.local_get().map_err(corosync_error)?, pid: std::process::id() };
         retry(100, Duration::from_millis(50), || cpg.join(GROUP, DELIVER_INITIAL_TOTEM_CONF))
-            .map_err(engine)?;
+            .map_err(corosync_error)?;
         let mut group = Group { cpg, own, ring: Vec::new(), peers: Vec::new() };
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + JOIN_TIMEOUT;
         while group.ring.is_empty() || !group.peers.contains(&own) {
             group.next(Some(until))?.ok_or("the engine lets nobody into its groups")?;
         }
@@ -83,39 +85,42 @@ impl Group {
     }
 
     /// Tells all, this process too.
-    pub(crate) fn say(&mut self, say: &Say) -> Result<(), String> {
-        let bytes = serde_json::to_vec(say).map_err(|error| error.to_string())?;
-        let message = sealed(self.own, &bytes);
-        retry(200, Duration::from_millis(20), || self.cpg.mcast(&[&message])).map_err(engine)
+    pub(crate) fn send(&mut self, message: &CommitMessage) -> Result<(), String> {
+        let bytes = serde_json::to_vec(message).map_err(|error| error.to_string())?;
+        let message = sign(self.own, &bytes);
+        retry(200, Duration::from_millis(20), || self.cpg.mcast(&[&message]))
+            .map_err(corosync_error)
     }
 
     /// The next news; none when it takes longer than `until`.
-    pub(crate) fn next(&mut self, until: Option<Instant>) -> Result<Option<News>, String> {
+    pub(crate) fn next(&mut self, until: Option<Instant>) -> Result<Option<GroupEvent>, String> {
         loop {
-            if let Some(event) = self.cpg.dispatch().map_err(engine)? {
-                if let Some(news) = self.understand(event) {
-                    return Ok(Some(news));
+            if let Some(event) = self.cpg.dispatch().map_err(corosync_error)? {
+                if let Some(group_event) = self.on_event(event) {
+                    return Ok(Some(group_event));
                 }
                 continue;
             }
             let left = until.map(|until| until.saturating_duration_since(Instant::now()));
-            if left.is_some_and(|left| left.is_zero()) || !self.cpg.wait(left).map_err(engine)? {
+            if left.is_some_and(|left| left.is_zero())
+                || !self.cpg.wait(left).map_err(corosync_error)?
+            {
                 return Ok(None);
             }
         }
     }
 
-    fn understand(&mut self, event: Event) -> Option<News> {
+    fn on_event(&mut self, event: Event) -> Option<GroupEvent> {
         match event {
             Event::Deliver { node, pid, message, .. } => {
                 let from = Peer { node, pid };
                 // What a later version says and this one does not know is for others.
-                let say = serde_json::from_slice(opened(from, &message)?).ok()?;
-                Some(News::Said(from, say))
+                let message = serde_json::from_slice(verify(from, &message)?).ok()?;
+                Some(GroupEvent::Message(from, message))
             }
             Event::TotemConfchg { members, .. } => {
                 self.ring = members;
-                Some(News::Other)
+                Some(GroupEvent::RingChanged)
             }
             Event::Confchg { members, left, .. } => {
                 let peer = |member: &corosync_client::cpg::Member| Peer {
@@ -123,7 +128,7 @@ impl Group {
                     pid: member.pid,
                 };
                 self.peers = members.iter().map(peer).collect();
-                Some(News::Gone(left.iter().map(peer).collect()))
+                Some(GroupEvent::PeersLeft(left.iter().map(peer).collect()))
             }
         }
     }
@@ -133,7 +138,7 @@ impl Group {
         self.ring.contains(&node)
     }
 
-    fn has_keeper(&self, node: NodeId) -> bool {
+    fn has_participant(&self, node: NodeId) -> bool {
         self.peers.iter().any(|peer| peer.node == node && *peer != self.own)
     }
 
@@ -146,28 +151,31 @@ impl Group {
         &mut self,
         old: &[u8],
         new: &[u8],
-        but: Option<NodeId>,
-        between: &mut dyn FnMut(&mut Group) -> Result<(), String>,
+        leaving: Option<NodeId>,
+        before_apply: &mut dyn FnMut(&mut Group) -> Result<(), String>,
     ) -> Result<(), String> {
-        let nodes = crate::nodes::of(old, but)?;
-        self.all_there(&nodes)?;
-        let propose =
-            Say::Propose { old: old.to_vec(), new: new.to_vec(), but: but.map(|id| id.0) };
-        self.say(&propose)?;
-        let mut round = Round::new(now(), nodes);
-        let result = self.await_phase(&mut round).and_then(|()| {
-            between(self)?;
-            self.say(&Say::Take)?;
-            round.handle_input(now(), CoordinatorInput::ApplySent);
-            self.await_phase(&mut round)
+        let nodes = crate::nodes::from_conf(old, leaving)?;
+        self.check_all_reachable(&nodes)?;
+        let propose = CommitMessage::Propose {
+            old: old.to_vec(),
+            new: new.to_vec(),
+            leaving: leaving.map(|id| id.0),
+        };
+        self.send(&propose)?;
+        let mut coordinator = Coordinator::new(now(), nodes);
+        let result = self.await_phase(&mut coordinator).and_then(|()| {
+            before_apply(self)?;
+            self.send(&CommitMessage::Apply)?;
+            coordinator.handle_input(now(), CoordinatorInput::ApplySent);
+            self.await_phase(&mut coordinator)
         });
         if result.is_err() {
-            self.say(&Say::Drop)?;
+            self.send(&CommitMessage::Abort)?;
         }
         result
     }
 
-    fn all_there(&self, nodes: &BTreeMap<NodeId, String>) -> Result<(), String> {
+    fn check_all_reachable(&self, nodes: &BTreeMap<NodeId, String>) -> Result<(), String> {
         let names = |missing: &dyn Fn(NodeId) -> bool| {
             let missing = nodes.iter().filter(|(id, _)| missing(**id));
             missing.map(|(_, name)| name.as_str()).collect::<Vec<_>>().join(", ")
@@ -179,34 +187,34 @@ impl Group {
                  it (`systemctl start pacemaker`), or take it out (`quorate cluster remove {down}`)"
             ));
         }
-        let deaf = names(&|id| !self.has_keeper(id));
-        if !deaf.is_empty() {
+        let without_service = names(&|id| !self.has_participant(id));
+        if !without_service.is_empty() {
             return Err(format!(
-                "nobody changes corosync.conf on {deaf}: run `systemctl enable --now \
+                "nobody changes corosync.conf on {without_service}: run `systemctl enable --now \
                  quorate-member` there"
             ));
         }
         Ok(())
     }
 
-    fn await_phase(&mut self, round: &mut Round) -> Result<(), String> {
+    fn await_phase(&mut self, coordinator: &mut Coordinator) -> Result<(), String> {
         loop {
-            let until = round.next_deadline().map(|at| Instant::now() + at.since(now()));
+            let until = coordinator.next_deadline().map(|at| Instant::now() + at.since(now()));
             match self.next(until)? {
-                Some(News::Said(from, say)) => {
-                    round.handle_input(now(), CoordinatorInput::Message(from, say));
+                Some(GroupEvent::Message(from, message)) => {
+                    coordinator.handle_input(now(), CoordinatorInput::Message(from, message));
                 }
-                Some(News::Gone(peers)) => {
-                    if let Some(lost) = peers.iter().find(|peer| !self.has_keeper(peer.node)) {
-                        round.handle_input(now(), CoordinatorInput::NodeLeft(lost.node));
+                Some(GroupEvent::PeersLeft(peers)) => {
+                    if let Some(lost) = peers.iter().find(|peer| !self.has_participant(peer.node)) {
+                        coordinator.handle_input(now(), CoordinatorInput::NodeLeft(lost.node));
                     }
                 }
-                Some(News::Other) => {}
-                None => round.handle_timeout(now()),
+                Some(GroupEvent::RingChanged) => {}
+                None => coordinator.handle_timeout(now()),
             }
-            match round.poll_output() {
-                Some(Step::Off(why)) => return Err(why),
-                Some(Step::Agreed | Step::Done) => return Ok(()),
+            match coordinator.poll_output() {
+                Some(CoordinatorOutput::Aborted(reason)) => return Err(reason),
+                Some(CoordinatorOutput::Agreed | CoordinatorOutput::Done) => return Ok(()),
                 None => {}
             }
         }
@@ -215,7 +223,7 @@ impl Group {
 
 /// Has the engines of all nodes read their files again.
 pub(crate) fn reload() -> Result<(), String> {
-    let mut cfg = Cfg::connect().map_err(engine)?;
+    let mut cfg = Cfg::connect().map_err(corosync_error)?;
     retry(50, Duration::from_millis(100), || cfg.reload()).map_err(|error| {
         format!(
             "the nodes have the new corosync.conf, but did not read it: {error}; run \
@@ -229,14 +237,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_sender_can_say_it_again() {
+    fn forged_and_replayed_messages_are_rejected() {
         let from = Peer { node: NodeId(1), pid: 7 };
-        let message = sealed(from, b"leave");
-        assert_eq!(opened(from, &message), Some(&b"leave"[..]));
-        assert_eq!(opened(Peer { pid: 8, ..from }, &message), None);
-        assert_eq!(opened(from, b"leave"), None);
+        let message = sign(from, b"leave");
+        assert_eq!(verify(from, &message), Some(&b"leave"[..]));
+        assert_eq!(verify(Peer { pid: 8, ..from }, &message), None);
+        assert_eq!(verify(from, b"leave"), None);
         let mut other = message.clone();
-        other[SEAL] ^= 1;
-        assert_eq!(opened(from, &other), None);
+        other[MAC_LENGTH] ^= 1;
+        assert_eq!(verify(from, &other), None);
     }
 }

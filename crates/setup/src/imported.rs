@@ -19,14 +19,14 @@ pub struct Imported {
     /// The other nodes of `corosync.conf`, which are still to join.
     pub others: Vec<String>,
     /// Definitions for the crm shell.
-    now: String,
+    initial: String,
     /// Those of the other nodes.
-    later: String,
+    deferred: String,
     folder: PathBuf,
 }
 
 /// Settings of nodes that have not joined yet.
-const LATER: &str = "nodes.crm";
+const DEFERRED_FILE: &str = "nodes.crm";
 
 fn read(path: &Path) -> Result<Vec<u8>, String> {
     std::fs::read(path).map_err(|error| {
@@ -38,38 +38,38 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
 ///
 /// # Errors
 /// Files that are missing, and a configuration that does not name this machine.
-pub fn imported(folder: &Path, wish: &Wish) -> Result<Imported, String> {
+pub fn imported(folder: &Path, request: &Wish) -> Result<Imported, String> {
     let path = folder.join("corosync.conf");
     let conf = read(&path)?;
     let definitions = read(&folder.join("cluster.crm"))?;
-    let refuse = |why: String| format!("{}: {why}", path.display());
+    let refuse = |reason: String| format!("{}: {reason}", path.display());
     let own: Vec<String> =
         machine::addresses().iter().map(|address| address.ip.to_string()).collect();
     let name = machine::name();
-    let (conf, others) = layout::alone(&conf, &name, &own).map_err(refuse)?;
-    let links = machine::links(&wish.links, wish.v6).map_err(|error| error.to_string())?;
+    let (conf, others) = layout::only_own_node(&conf, &name, &own).map_err(refuse)?;
+    let links = machine::links(&request.links, request.v6).map_err(|error| error.to_string())?;
     let (conf, links): (Vec<u8>, Vec<(IpAddr, String)>) =
-        layout::with_own_addresses(&conf, &links, !wish.links.is_empty()).map_err(refuse)?;
-    let conf = if wish.cluster.is_empty() {
+        layout::with_own_addresses(&conf, &links, !request.links.is_empty()).map_err(refuse)?;
+    let conf = if request.cluster.is_empty() {
         conf
     } else {
-        layout::renamed(&conf, &wish.cluster).map_err(|error| error.to_string())?
+        layout::renamed(&conf, &request.cluster).map_err(|error| error.to_string())?
     };
     let conf = String::from_utf8(conf).map_err(|_| refuse("not valid UTF-8".into()))?;
-    let (now, later) = split(&String::from_utf8_lossy(&definitions), &name);
+    let (initial, deferred) = split(&String::from_utf8_lossy(&definitions), &name);
     let draft = Draft { conf, links, sbd: None };
-    Ok(Imported { draft, others, now, later, folder: folder.to_owned() })
+    Ok(Imported { draft, others, initial, deferred, folder: folder.to_owned() })
 }
 
 /// Takes the definitions of other nodes out: a node that is defined and was never seen is fenced,
 /// and the machine may still run the old cluster.
 fn split(definitions: &str, own: &str) -> (String, String) {
-    let (mut now, mut later) = (String::new(), String::new());
-    let mut goes_on = false;
+    let (mut initial, mut deferred) = (String::new(), String::new());
+    let mut is_continuation = false;
     let mut is_other = false;
     for line in definitions.lines() {
         let mut text = line.to_owned();
-        if !goes_on {
+        if !is_continuation {
             is_other = false;
             if let Some(rest) = line.strip_prefix("node ") {
                 // `node 2: name …`: the number will be that of the machine that joins.
@@ -80,12 +80,12 @@ fn split(definitions: &str, own: &str) -> (String, String) {
                 }
             }
         }
-        goes_on = line.ends_with('\\');
-        let to = if is_other { &mut later } else { &mut now };
+        is_continuation = line.ends_with('\\');
+        let to = if is_other { &mut deferred } else { &mut initial };
         to.push_str(&text);
         to.push('\n');
     }
-    (now, later)
+    (initial, deferred)
 }
 
 impl Imported {
@@ -95,10 +95,10 @@ impl Imported {
     /// # Errors
     /// What the crm shell says.
     pub fn load(&self) -> Result<Option<PathBuf>, String> {
-        let failed = |why: String| {
+        let failed = |reason: String| {
             let file = self.folder.join("cluster.crm");
             format!(
-                "the cluster runs, and its resources could not be loaded: {why}. Correct {0}, \
+                "the cluster runs, and its resources could not be loaded: {reason}. Correct {0}, \
                  then `crm configure load \
                  update {0}`",
                 file.display()
@@ -111,19 +111,19 @@ impl Imported {
         let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
         if let Some(mut input) = child.stdin.take() {
             // The shell says what it lacks when it ends early.
-            let _ = input.write_all(self.now.as_bytes());
+            let _ = input.write_all(self.initial.as_bytes());
         }
         let status = child.wait().map_err(|error| failed(error.to_string()))?;
         if !status.success() {
             return Err(failed("see above".into()));
         }
-        if self.later.trim().is_empty() {
+        if self.deferred.trim().is_empty() {
             return Ok(None);
         }
-        let path = self.folder.join(LATER);
+        let path = self.folder.join(DEFERRED_FILE);
         let mut options = std::fs::OpenOptions::new();
         let file = options.write(true).create(true).truncate(true).mode(0o600).open(&path);
-        file.and_then(|mut file| file.write_all(self.later.as_bytes()))
+        file.and_then(|mut file| file.write_all(self.deferred.as_bytes()))
             .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
         Ok(Some(path))
     }
@@ -134,11 +134,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn other_nodes_come_later() {
+    fn definitions_of_other_nodes_are_deferred() {
         let text = "node 1: a \\\n\tattributes x=1\nnode 2: b \\\n\tattributes x=2\nprimitive \
                     node Dummy\n";
-        let (now, later) = split(text, "a");
-        assert_eq!(now, "node 1: a \\\n\tattributes x=1\nprimitive node Dummy\n");
-        assert_eq!(later, "node b \\\n\tattributes x=2\n");
+        let (initial, deferred) = split(text, "a");
+        assert_eq!(initial, "node 1: a \\\n\tattributes x=1\nprimitive node Dummy\n");
+        assert_eq!(deferred, "node b \\\n\tattributes x=2\n");
     }
 }

@@ -29,15 +29,15 @@ fn default_v6(table: &str) -> Option<&str> {
 }
 
 /// Whether an interface is for guests, containers or tunnels on this machine.
-pub fn is_inner(root: &Path, name: &str) -> bool {
+pub fn is_host_only(root: &Path, name: &str) -> bool {
     let dir = root.join("sys/class/net").join(name);
     let kind = fs::read_to_string(dir.join("uevent")).unwrap_or_default();
     let is_tunnel = kind.lines().any(|line| matches!(line, "DEVTYPE=wireguard" | "DEVTYPE=vxlan"));
-    is_tunnel || dir.join("tun_flags").exists() || is_inner_bridge(root, &dir)
+    is_tunnel || dir.join("tun_flags").exists() || is_host_only_bridge(root, &dir)
 }
 
 /// A bridge reaches other machines through a card (or a bond or VLAN on one), not through guests.
-fn is_inner_bridge(root: &Path, dir: &Path) -> bool {
+fn is_host_only_bridge(root: &Path, dir: &Path) -> bool {
     if !dir.join("bridge").exists() {
         return false;
     }
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn bridges_of_guests_and_tunnels_are_inner() {
+    fn guest_bridges_and_tunnels_are_host_only() {
         let root = std::env::temp_dir().join(format!("setup-net-{}", std::process::id()));
         let net = root.join("sys/class/net");
         for dir in [
@@ -96,7 +96,7 @@ mod tests {
         fs::write(net.join("wg0/uevent"), "DEVTYPE=wireguard\nINTERFACE=wg0\n").unwrap();
         let inner = ["docker0", "virbr0", "wg0"];
         for name in ["eth0", "br0", "br1", "bond0.5", "docker0", "virbr0", "wg0", "nosuch"] {
-            assert_eq!(is_inner(&root, name), inner.contains(&name), "{name}");
+            assert_eq!(is_host_only(&root, name), inner.contains(&name), "{name}");
         }
         fs::remove_dir_all(&root).unwrap();
     }

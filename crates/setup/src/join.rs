@@ -7,64 +7,66 @@ use std::time::{Duration, Instant};
 use rustls::{ClientConnection, StreamOwned};
 
 use crate::code::JoinCode;
-use crate::message::{self, ANSWER_MAX, Address, Answer, Files, Joiner, PROTOCOL, Question, Role};
-use crate::porter::PORT;
+use crate::join_listener::PORT;
+use crate::message::{
+    self, Address, Files, JoinRequest, PROTOCOL, REPLY_MAX, Reply, Request, Role,
+};
 use crate::{machine, remote, tls};
 
 /// How long to knock.
-const CONNECTING: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an answer may take: all nodes change their files meanwhile.
-const ANSWERING: Duration = Duration::from_secs(120);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long to wait for other machines that are joining.
-const QUEUING: Duration = Duration::from_secs(600);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long to try again while the other machine has no room for a connection. It closes silent ones
 /// sooner.
-const BUSY: Duration = Duration::from_secs(30);
+const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time between two tries.
-const PAUSE: Duration = Duration::from_secs(3);
+const RETRY_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Why a question has no answer.
-enum Failure {
+enum CallError {
     /// The other machine closed the connection without a word.
     Closed(String),
     /// Anything else.
     Other(String),
 }
 
-impl From<Failure> for String {
-    fn from(failure: Failure) -> String {
+impl From<CallError> for String {
+    fn from(failure: CallError) -> String {
         match failure {
-            Failure::Closed(host) => format!(
+            CallError::Closed(host) => format!(
                 "{host} stopped answering: `systemctl status quorate-join` there tells more. Make a new \
                  code (`quorate cluster code`) and join again"
             ),
-            Failure::Other(why) => why,
+            CallError::Other(reason) => reason,
         }
     }
 }
 
-struct Line {
+struct Connection {
     stream: StreamOwned<ClientConnection, TcpStream>,
     host: String,
 }
 
-impl Line {
-    fn open(host: &str, code: &JoinCode) -> Result<Line, String> {
+impl Connection {
+    fn open(host: &str, code: &JoinCode) -> Result<Connection, String> {
         let found = (host.trim_matches(['[', ']']), PORT).to_socket_addrs();
-        let mut why = format!("{host} cannot be resolved");
+        let mut reason = format!("{host} cannot be resolved");
         for address in found.map_err(|error| format!("{host}: {error}"))? {
-            match TcpStream::connect_timeout(&address, CONNECTING) {
+            match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
                 Ok(socket) => {
                     let describe = |error: std::io::Error| format!("{host}: {error}");
-                    socket.set_read_timeout(Some(ANSWERING)).map_err(describe)?;
+                    socket.set_read_timeout(Some(REPLY_TIMEOUT)).map_err(describe)?;
                     let config = tls::client(code.fingerprint)?;
                     let connection = ClientConnection::new(config, tls::name())
                         .map_err(|error| format!("{host}: {error}"))?;
                     let stream = StreamOwned::new(connection, socket);
-                    return Ok(Line { stream, host: host.to_owned() });
+                    return Ok(Connection { stream, host: host.to_owned() });
                 }
                 Err(error) => {
-                    why = format!(
+                    reason = format!(
                         "no join server is listening at {address} ({error}): is the code older than \
                          ten minutes (`quorate cluster code` makes a new one there), or does a firewall \
                          block TCP port {PORT}?"
@@ -72,27 +74,28 @@ impl Line {
                 }
             }
         }
-        Err(why)
+        Err(reason)
     }
 
-    fn ask(&mut self, question: &Question) -> Result<Answer, Failure> {
-        let asked = message::send(&mut self.stream, question)
-            .and_then(|()| message::receive(&mut self.stream, ANSWER_MAX));
-        asked.map_err(|error| {
-            let is_stranger = error.get_ref().and_then(|inner| inner.downcast_ref()).is_some_and(
-                |error: &rustls::Error| matches!(error, rustls::Error::InvalidCertificate(_)),
-            );
+    fn call(&mut self, request: &Request) -> Result<Reply, CallError> {
+        let result = message::send(&mut self.stream, request)
+            .and_then(|()| message::receive(&mut self.stream, REPLY_MAX));
+        result.map_err(|error| {
+            let is_wrong_certificate =
+                error.get_ref().and_then(|inner| inner.downcast_ref()).is_some_and(
+                    |error: &rustls::Error| matches!(error, rustls::Error::InvalidCertificate(_)),
+                );
             let host = &self.host;
-            if is_stranger {
+            if is_wrong_certificate {
                 let text =
                     format!("{host} is not the machine that made this code, or made a newer one");
-                return Failure::Other(text);
+                return CallError::Other(text);
             }
             match error.kind() {
                 ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => {
-                    Failure::Closed(host.clone())
+                    CallError::Closed(host.clone())
                 }
-                _ => Failure::Other(format!("the connection to {host} broke: {error}")),
+                _ => CallError::Other(format!("the connection to {host} broke: {error}")),
             }
         })
     }
@@ -108,101 +111,101 @@ pub fn join(
     code: &JoinCode,
     role: Role,
     links: &[String],
-    tell: &dyn Fn(&str),
+    progress: &dyn Fn(&str),
 ) -> Result<String, String> {
     // An address that is none of this machine's is found out before anybody is asked.
     let found = machine::links(links, false).map_err(|error| error.to_string())?;
     let named = if links.is_empty() { &[][..] } else { &found[..] };
     let all = machine::addresses();
-    let joiner = Joiner {
+    let joiner = JoinRequest {
         protocol: PROTOCOL,
         secret: code.secret,
         name: machine::name(),
         addresses: found.iter().chain(&all).map(Address::from).collect(),
         links: named.iter().map(|link| link.ip).collect(),
     };
-    let (mut line, files) = be_admitted(host, code, role, joiner, tell)?;
+    let (mut conn, files) = request_admission(host, code, role, joiner, progress)?;
     if role == Role::Node {
-        tell("all nodes know this machine; starting");
+        progress("all nodes know this machine; starting");
     }
     let mut key_change = None;
-    let became = match (role, &files.remote_key) {
+    let started = match (role, &files.remote_key) {
         (Role::Remote, Some(key)) => {
             remote::become_remote(key).map(|change| key_change = Some(change))
         }
         _ => machine::become_node(&files),
     };
-    if let Err(why) = became {
-        let after = match line.ask(&Question::Failed(why.clone())) {
-            Ok(Answer::Refused(after)) => after,
+    if let Err(reason) = started {
+        let after = match conn.call(&Request::Failed(reason.clone())) {
+            Ok(Reply::Refused(after)) => after,
             Ok(_) | Err(_) => "the cluster takes this machine out again by itself".to_owned(),
         };
-        return Err(format!("{why}; {after}"));
+        return Err(format!("{reason}; {after}"));
     }
-    let answer = line.ask(&Question::Online);
-    if !matches!(answer, Ok(Answer::Refused(_)))
+    let reply = conn.call(&Request::Online);
+    if !matches!(reply, Ok(Reply::Refused(_)))
         && let Some(change) = key_change.take()
     {
         // The cluster uses this key, or may do so.
-        change.settle();
+        change.commit();
     }
-    let answer = answer.map_err(|failure| {
-        let why = String::from(failure);
-        format!("this machine is online, but {why}. `crm status` shows whether it is a node")
+    let reply = reply.map_err(|failure| {
+        let reason = String::from(failure);
+        format!("this machine is online, but {reason}. `crm status` shows whether it is a node")
     })?;
-    match answer {
-        Answer::Welcome { next } => Ok(next),
+    match reply {
+        Reply::Welcome { next } => Ok(next),
         other => {
-            let why = unexpected(host, &other);
+            let reason = unexpected(host, &other);
             if role == Role::Remote {
-                remote::stop().map_err(|error| format!("{why}; {error}"))?;
+                remote::stop().map_err(|error| format!("{reason}; {error}"))?;
             }
-            Err(why)
+            Err(reason)
         }
     }
 }
 
 /// Asks until this machine may start: others that are joining come first.
-fn be_admitted(
+fn request_admission(
     host: &str,
     code: &JoinCode,
     role: Role,
-    joiner: Joiner,
-    tell: &dyn Fn(&str),
-) -> Result<(Line, Files), String> {
-    let begun = Instant::now();
-    let question = match role {
-        Role::Node => Question::Join(joiner),
-        Role::Remote => Question::JoinRemote(joiner),
+    joiner: JoinRequest,
+    progress: &dyn Fn(&str),
+) -> Result<(Connection, Files), String> {
+    let start = Instant::now();
+    let request = match role {
+        Role::Node => Request::Join(joiner),
+        Role::Remote => Request::JoinRemote(joiner),
     };
     loop {
-        let mut line = Line::open(host, code)?;
-        let mut answer = match line.ask(&question) {
-            Err(Failure::Closed(_)) if begun.elapsed() < BUSY => {
-                tell(&format!("{host} is busy with other connections; trying again"));
-                std::thread::sleep(PAUSE);
+        let mut conn = Connection::open(host, code)?;
+        let mut reply = match conn.call(&request) {
+            Err(CallError::Closed(_)) if start.elapsed() < BUSY_TIMEOUT => {
+                progress(&format!("{host} is busy with other connections; trying again"));
+                std::thread::sleep(RETRY_INTERVAL);
                 continue;
             }
-            answer => answer?,
+            reply => reply?,
         };
-        if let Answer::Take(files) = answer {
-            if let Err(why) = check(role, &files) {
+        if let Reply::Offer(files) = reply {
+            if let Err(reason) = check(role, &files) {
                 // The reason is ours, whatever it answers.
-                let _ = line.ask(&Question::Cannot(why.clone()));
-                return Err(format!("this machine cannot be a node of that cluster: {why}"));
+                let _ = conn.call(&Request::Decline(reason.clone()));
+                return Err(format!("this machine cannot be a node of that cluster: {reason}"));
             }
-            answer = match line.ask(&Question::Ready)? {
-                Answer::Start => return Ok((line, files)),
-                Answer::Refused(why) => return Err(format!("{why}; nothing was changed")),
+            reply = match conn.call(&Request::Ready)? {
+                Reply::Start => return Ok((conn, files)),
+                Reply::Refused(reason) => return Err(format!("{reason}; nothing was changed")),
                 other => other,
             };
         }
-        match answer {
-            Answer::Wait(name) if begun.elapsed() < QUEUING => {
-                tell(&format!("{name} is joining; waiting for it"));
-                std::thread::sleep(PAUSE);
+        match reply {
+            Reply::Wait(name) if start.elapsed() < QUEUE_TIMEOUT => {
+                progress(&format!("{name} is joining; waiting for it"));
+                std::thread::sleep(RETRY_INTERVAL);
             }
-            Answer::Refused(why) => return Err(why),
+            Reply::Refused(reason) => return Err(reason),
             other => return Err(unexpected(host, &other)),
         }
     }
@@ -217,9 +220,9 @@ fn check(role: Role, files: &Files) -> Result<(), String> {
     }
 }
 
-fn unexpected(host: &str, answer: &Answer) -> String {
-    match answer {
-        Answer::Refused(why) => why.clone(),
+fn unexpected(host: &str, reply: &Reply) -> String {
+    match reply {
+        Reply::Refused(reason) => reason.clone(),
         _ => format!("{host} answered something unexpected: is the same Quorate on both machines?"),
     }
 }

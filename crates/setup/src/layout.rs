@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use corosync_conf::host::{LocalAddress, same_network};
 use corosync_conf::text::{Conf, EditError, Node};
 
-use crate::message::{Address, Joiner};
+use crate::message::{Address, JoinRequest};
 
 /// As many links as knet has.
 pub const LINKS_MAX: usize = 8;
@@ -21,19 +21,19 @@ pub enum LayoutError {
         "`{0}` cannot be a cluster's name: expected up to 64 letters, digits, dots, dashes and \
          underscores"
     )]
-    Cluster(String),
+    InvalidClusterName(String),
     /// It would be no name for a node.
     #[error(
         "`{0}` cannot be a node's name: expected up to 64 letters, digits, dots, dashes and \
          underscores (`hostnamectl hostname NAME` changes it)"
     )]
-    Node(String),
+    InvalidNodeName(String),
     /// Nothing to send packets from.
     #[error("this machine has no address but those of the loopback: give it one")]
     NoAddress,
     /// Somebody else's, or a typing error.
     #[error("{0} is no address or interface of this machine; it has {1}")]
-    NotHere(String, String),
+    NotLocal(String, String),
     /// What only knet can.
     #[error("the transport {0} has one link, and {1} addresses were named: knet has up to 8")]
     OneLink(&'static str, usize),
@@ -41,7 +41,7 @@ pub enum LayoutError {
     #[error(
         "the cluster has {wanted} links (networks {networks}), and {found} addresses were named"
     )]
-    Count {
+    LinkCount {
         /// The cluster's.
         wanted: usize,
         /// What `--link` said.
@@ -86,29 +86,29 @@ pub enum LayoutError {
     Conf(#[from] EditError),
 }
 
-pub(crate) fn is_name(text: &str) -> bool {
-    let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_');
-    (1..=NAME_MAX).contains(&text.len()) && text.chars().all(fits) && !text.starts_with('-')
+pub(crate) fn is_valid_name(text: &str) -> bool {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_');
+    (1..=NAME_MAX).contains(&text.len()) && text.chars().all(is_allowed) && !text.starts_with('-')
 }
 
 /// An address as one of a ring: no loopback, and valid beyond one cable.
 pub(crate) fn is_usable(address: &&LocalAddress) -> bool {
-    let is_far = match address.ip {
+    let is_routable = match address.ip {
         IpAddr::V4(ip) => !ip.is_link_local(),
         IpAddr::V6(ip) => !ip.is_unicast_link_local(),
     };
     // Nodes that share a machine reach each other there.
-    let is_closed = address.ip.is_loopback() && !base::paths::is_moved();
-    address.is_up && is_far && !is_closed
+    let is_unreachable = address.ip.is_loopback() && !base::paths::is_moved();
+    address.is_up && is_routable && !is_unreachable
 }
 
 /// What QEMU and VirtualBox give to every guest behind their own NAT: no other guest is there.
-const GUESTS_OWN: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 2, 15));
+const NAT_GUEST_ADDRESS: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 2, 15));
 
 /// Without what only leads to the hypervisor, if the guest has another way.
-pub fn beyond_hypervisor(mut addresses: Vec<LocalAddress>) -> Vec<LocalAddress> {
-    if addresses.iter().filter(is_usable).any(|address| address.ip != GUESTS_OWN) {
-        addresses.retain(|address| address.ip != GUESTS_OWN);
+pub fn without_nat_address(mut addresses: Vec<LocalAddress>) -> Vec<LocalAddress> {
+    if addresses.iter().filter(is_usable).any(|address| address.ip != NAT_GUEST_ADDRESS) {
+        addresses.retain(|address| address.ip != NAT_GUEST_ADDRESS);
     }
     addresses
 }
@@ -127,7 +127,7 @@ pub enum Transport {
 
 impl Transport {
     /// The word in the file.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Transport::Knet => "knet",
             Transport::Udpu => "udpu",
@@ -137,7 +137,7 @@ impl Transport {
 
     /// What a word means.
     pub fn parse(word: &str) -> Option<Transport> {
-        [Transport::Knet, Transport::Udpu, Transport::Udp].into_iter().find(|t| t.word() == word)
+        [Transport::Knet, Transport::Udpu, Transport::Udp].into_iter().find(|t| t.as_str() == word)
     }
 }
 
@@ -146,12 +146,15 @@ impl Transport {
 /// begin with.
 pub fn links(
     addresses: &[LocalAddress],
-    inner: &dyn Fn(&str) -> bool,
+    is_host_only: &dyn Fn(&str) -> bool,
     first: Option<&str>,
     v6: bool,
 ) -> Vec<LocalAddress> {
-    let mut usable: Vec<&LocalAddress> =
-        addresses.iter().filter(is_usable).filter(|address| !inner(&address.interface)).collect();
+    let mut usable: Vec<&LocalAddress> = addresses
+        .iter()
+        .filter(is_usable)
+        .filter(|address| !is_host_only(&address.interface))
+        .collect();
     if usable.iter().any(|address| address.ip.is_ipv6() == v6) {
         usable.retain(|address| address.ip.is_ipv6() == v6);
     }
@@ -191,7 +194,7 @@ pub fn named_links(
                 .filter(is_usable)
                 .map(|address| format!("{} ({})", address.ip, address.interface))
                 .collect();
-            LayoutError::NotHere(word.clone(), all.join(", "))
+            LayoutError::NotLocal(word.clone(), all.join(", "))
         })
     };
     named.iter().map(own).collect()
@@ -201,23 +204,23 @@ pub fn named_links(
 ///
 /// # Errors
 /// Names that cannot stand in it, or no link.
-pub fn first(
+pub fn initial_conf(
     cluster: &str,
     name: &str,
     links: &[IpAddr],
     transport: Transport,
 ) -> Result<String, LayoutError> {
-    if !is_name(cluster) {
-        return Err(LayoutError::Cluster(cluster.to_owned()));
+    if !is_valid_name(cluster) {
+        return Err(LayoutError::InvalidClusterName(cluster.to_owned()));
     }
-    if !is_name(name) {
-        return Err(LayoutError::Node(name.to_owned()));
+    if !is_valid_name(name) {
+        return Err(LayoutError::InvalidNodeName(name.to_owned()));
     }
     if links.is_empty() {
         return Err(LayoutError::NoAddress);
     }
     if transport != Transport::Knet && links.len() > 1 {
-        return Err(LayoutError::OneLink(transport.word(), links.len()));
+        return Err(LayoutError::OneLink(transport.as_str(), links.len()));
     }
     let crypto = match transport {
         Transport::Knet => "    crypto_cipher: aes256\n    crypto_hash: sha256\n",
@@ -228,7 +231,7 @@ pub fn first(
          # What can stand here: man corosync.conf\n\
          totem {{\n    version: 2\n    cluster_name: {cluster}\n    transport: {}\n{crypto}}}\n\n\
          nodelist {{\n    node {{\n",
-        transport.word()
+        transport.as_str()
     );
     for (link, ip) in links.iter().enumerate() {
         // Writing to a string does not fail.
@@ -260,14 +263,14 @@ fn network(address: &Address) -> String {
 }
 
 /// A node of the cluster that another machine joins, as it sees itself and the others.
-pub struct Here<'a> {
+pub struct LocalNode<'a> {
     /// Its addresses.
     pub addresses: &'a [Address],
     /// What a name in the file stands for.
     pub resolve: &'a dyn Fn(&str) -> Option<IpAddr>,
 }
 
-impl Here<'_> {
+impl LocalNode<'_> {
     /// The cluster's links, with this node's address on each.
     fn links(&self, nodes: &[Node]) -> Vec<(u8, Option<Address>)> {
         let numbers = nodes.first().map(|node| node.addresses.iter().map(|(link, _)| *link));
@@ -286,24 +289,24 @@ impl Here<'_> {
 ///
 /// # Errors
 /// When it cannot be a node as it is; the text says what to do.
-pub fn with(
+pub fn with_node(
     conf: &[u8],
-    here: &Here<'_>,
-    joiner: &Joiner,
+    local_node: &LocalNode<'_>,
+    joiner: &JoinRequest,
     from: IpAddr,
 ) -> Result<Vec<u8>, LayoutError> {
-    if !is_name(&joiner.name) {
-        return Err(LayoutError::Node(joiner.name.clone()));
+    if !is_valid_name(&joiner.name) {
+        return Err(LayoutError::InvalidNodeName(joiner.name.clone()));
     }
     let mut conf = Conf::parse(conf).map_err(EditError::from)?;
     let nodes = conf.nodes();
     if nodes.iter().any(|node| node.name.as_ref() == Some(&joiner.name)) {
         return Err(LayoutError::NameTaken(joiner.name.clone()));
     }
-    let links = here.links(&nodes);
+    let links = local_node.links(&nodes);
     let word = |address: &Option<Address>| address.as_ref().map_or("?".into(), network);
     if !joiner.links.is_empty() && joiner.links.len() != links.len() {
-        return Err(LayoutError::Count {
+        return Err(LayoutError::LinkCount {
             wanted: links.len(),
             found: joiner.links.len(),
             networks: links.iter().map(|(_, own)| word(own)).collect::<Vec<_>>().join(", "),
@@ -339,7 +342,7 @@ pub fn with(
 ///
 /// # Errors
 /// When there is none.
-pub fn without(conf: &[u8], node: &str) -> Result<Vec<u8>, LayoutError> {
+pub fn without_node(conf: &[u8], node: &str) -> Result<Vec<u8>, LayoutError> {
     let mut conf = Conf::parse(conf).map_err(EditError::from)?;
     conf.delete_node(node)?;
     Ok(conf.text())
@@ -350,23 +353,23 @@ pub fn without(conf: &[u8], node: &str) -> Result<Vec<u8>, LayoutError> {
 ///
 /// # Errors
 /// When it is not in the list.
-pub fn alone(
+pub fn only_own_node(
     conf: &[u8],
     name: &str,
     addresses: &[String],
 ) -> Result<(Vec<u8>, Vec<String>), String> {
     let mut conf = Conf::parse(conf).map_err(|error| error.to_string())?;
-    let called = |node: &Node| {
+    let name_of = |node: &Node| {
         let first = node.addresses.first().map(|(_, address)| address.clone());
         node.name.clone().or(first).unwrap_or_default()
     };
     let nodes = conf.nodes();
-    let by_name = nodes.iter().position(|node| called(node) == name);
+    let by_name = nodes.iter().position(|node| name_of(node) == name);
     let by_address = || {
         let has = |node: &Node| node.addresses.iter().any(|(_, word)| addresses.contains(word));
         nodes.iter().position(|node| node.name.is_none() && has(node))
     };
-    let names: Vec<String> = nodes.iter().map(called).collect();
+    let names: Vec<String> = nodes.iter().map(name_of).collect();
     let own = by_name.or_else(by_address).ok_or_else(|| {
         format!(
             "this machine is called {name}, and the nodes are {}. Constraints use these names: \
@@ -421,8 +424,8 @@ pub fn with_own_addresses(
 /// # Errors
 /// When it would be none.
 pub fn renamed(conf: &[u8], cluster: &str) -> Result<Vec<u8>, LayoutError> {
-    if !is_name(cluster) {
-        return Err(LayoutError::Cluster(cluster.to_owned()));
+    if !is_valid_name(cluster) {
+        return Err(LayoutError::InvalidClusterName(cluster.to_owned()));
     }
     let mut conf = Conf::parse(conf).map_err(EditError::from)?;
     conf.set("totem.cluster_name", cluster)?;

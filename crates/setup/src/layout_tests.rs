@@ -18,9 +18,9 @@ fn ips(words: &[&str]) -> Vec<IpAddr> {
     words.iter().map(|word| word.parse().unwrap()).collect()
 }
 
-fn joiner(name: &str, addresses: &[&str]) -> Joiner {
+fn joiner(name: &str, addresses: &[&str]) -> JoinRequest {
     let address = |ip: &&str| Address::from(&local("eth0", ip, MASK));
-    Joiner {
+    JoinRequest {
         protocol: PROTOCOL,
         secret: Secret::new([0; 8]),
         name: name.into(),
@@ -30,11 +30,11 @@ fn joiner(name: &str, addresses: &[&str]) -> Joiner {
 }
 
 /// What comes of a machine that joins a cluster on `10.0.0.0/24` and `10.1.0.0/24`.
-fn joined(joiner: &Joiner, from: &str) -> Result<String, LayoutError> {
-    let conf = first("web", "m1", &ips(&["10.0.0.1", "10.1.0.1"]), Transport::Knet).unwrap();
+fn joined(joiner: &JoinRequest, from: &str) -> Result<String, LayoutError> {
+    let conf = initial_conf("web", "m1", &ips(&["10.0.0.1", "10.1.0.1"]), Transport::Knet).unwrap();
     let addresses = ["10.1.0.1", "10.0.0.1"].map(|ip| Address::from(&local("eth0", ip, MASK)));
-    let here = Here { addresses: &addresses, resolve: &|_| None };
-    let text = with(conf.as_bytes(), &here, joiner, from.parse().unwrap())?;
+    let local_node = LocalNode { addresses: &addresses, resolve: &|_| None };
+    let text = with_node(conf.as_bytes(), &local_node, joiner, from.parse().unwrap())?;
     Ok(String::from_utf8(text).unwrap())
 }
 
@@ -51,9 +51,12 @@ fn every_network_is_a_link_and_the_default_route_comes_first() {
         local("eth0", "2001:db8::1", "ffff:ffff:ffff:ffff::"),
         LocalAddress { is_up: false, ..local("eth4", "10.4.0.1", MASK) },
     ];
-    let inner = |name: &str| name == "docker0";
+    let is_host_only = |name: &str| name == "docker0";
     let found = |all: &[LocalAddress], first| {
-        links(all, &inner, first, false).iter().map(|link| link.ip.to_string()).collect::<Vec<_>>()
+        links(all, &is_host_only, first, false)
+            .iter()
+            .map(|link| link.ip.to_string())
+            .collect::<Vec<_>>()
     };
     assert_eq!(found(&all, Some("eth0")), ["10.0.0.1", "10.1.0.1"]);
     assert_eq!(found(&all, None), ["10.1.0.1", "10.0.0.1"]);
@@ -70,8 +73,8 @@ fn every_network_is_a_link_and_the_default_route_comes_first() {
 }
 
 #[test]
-fn the_engine_reads_the_first_file_as_it_is_meant() {
-    let text = first("web", "m1", &ips(&["10.0.0.1", "10.1.0.1"]), Transport::Knet).unwrap();
+fn the_initial_conf_parses_to_the_expected_values() {
+    let text = initial_conf("web", "m1", &ips(&["10.0.0.1", "10.1.0.1"]), Transport::Knet).unwrap();
     let conf = Conf::parse(text.as_bytes()).unwrap();
     for (path, value) in [
         ("totem.cluster_name", "web"),
@@ -85,14 +88,14 @@ fn the_engine_reads_the_first_file_as_it_is_meant() {
         assert_eq!(conf.get(path).unwrap(), [value], "{path}");
     }
     for name in ["", "a b", "a\nb: c", "-x", "ü", &"x".repeat(65)] {
-        assert!(first(name, "m1", &ips(&["10.0.0.1"]), Transport::Knet).is_err(), "{name}");
-        assert!(first("web", name, &ips(&["10.0.0.1"]), Transport::Knet).is_err(), "{name}");
+        assert!(initial_conf(name, "m1", &ips(&["10.0.0.1"]), Transport::Knet).is_err(), "{name}");
+        assert!(initial_conf("web", name, &ips(&["10.0.0.1"]), Transport::Knet).is_err(), "{name}");
     }
-    assert_eq!(first("web", "m1", &[], Transport::Knet), Err(LayoutError::NoAddress));
+    assert_eq!(initial_conf("web", "m1", &[], Transport::Knet), Err(LayoutError::NoAddress));
 }
 
 #[test]
-fn a_new_node_gets_its_address_of_each_network() {
+fn a_new_node_gets_an_address_on_each_link() {
     let text = joined(&joiner("m2", &["192.168.7.2", "10.1.0.2", "10.0.0.2"]), "10.0.0.2").unwrap();
     let conf = Conf::parse(text.as_bytes()).unwrap();
     let node = Node {
@@ -103,54 +106,55 @@ fn a_new_node_gets_its_address_of_each_network() {
     assert_eq!(conf.nodes()[1], node);
     // Two nodes need to know that they are two, one does not.
     assert_eq!(conf.get("quorum.two_node").unwrap(), ["1"]);
-    let alone = without(text.as_bytes(), "m2").unwrap();
+    let alone = without_node(text.as_bytes(), "m2").unwrap();
     let alone = Conf::parse(&alone).unwrap();
     assert_eq!(alone.nodes().len(), 1);
     assert_eq!(alone.get("quorum.two_node").unwrap(), ["0"]);
 }
 
 #[test]
-fn a_machine_that_cannot_be_a_node_hears_why() {
-    let why = |joiner: &Joiner| joined(joiner, "10.0.0.2").unwrap_err().to_string();
-    let text = why(&joiner("m2", &["10.0.0.2"]));
+fn an_unsuitable_host_is_rejected_with_a_reason() {
+    let reason = |joiner: &JoinRequest| joined(joiner, "10.0.0.2").unwrap_err().to_string();
+    let text = reason(&joiner("m2", &["10.0.0.2"]));
     assert!(text.starts_with("m2 has no address in 10.1.0.0/24, the network of"), "{text}");
-    assert!(why(&joiner("m1", &["10.0.0.2"])).starts_with("the cluster has a node m1"));
-    assert!(why(&joiner("m\n2", &["10.0.0.2"])).contains("cannot be a node's name"));
+    assert!(reason(&joiner("m1", &["10.0.0.2"])).starts_with("the cluster has a node m1"));
+    assert!(reason(&joiner("m\n2", &["10.0.0.2"])).contains("cannot be a node's name"));
     let mut named = joiner("m2", &["10.0.0.2", "10.9.0.2"]);
     named.links = ips(&["10.0.0.2"]);
     let text =
         "the cluster has 2 links (networks 10.0.0.0/24, 10.1.0.0/24), and 1 addresses were named";
-    assert_eq!(why(&named), text);
+    assert_eq!(reason(&named), text);
     named.links = ips(&["10.0.0.2", "10.9.0.2"]);
     assert!(joined(&named, "10.0.0.2").unwrap().contains("ring1_addr: 10.9.0.2"));
     named.links = ips(&["10.0.0.1", "10.9.0.2"]);
-    assert!(why(&named).contains("a node with `10.0.0.1` is on line"));
+    assert!(reason(&named).contains("a node with `10.0.0.1` is on line"));
 }
 
 #[test]
-fn guests_that_all_have_one_address_are_no_network() {
-    let conf = first("web", "m1", &ips(&["10.0.2.15"]), Transport::Knet).unwrap();
+fn the_shared_nat_address_is_not_a_link() {
+    let conf = initial_conf("web", "m1", &ips(&["10.0.2.15"]), Transport::Knet).unwrap();
     let own = [Address::from(&local("eth0", "10.0.2.15", MASK))];
-    let here = Here { addresses: &own, resolve: &|_| None };
+    let local_node = LocalNode { addresses: &own, resolve: &|_| None };
     let guest = joiner("m2", &["10.0.2.15", "10.5.0.2"]);
-    let error = with(conf.as_bytes(), &here, &guest, "10.0.2.2".parse().unwrap()).unwrap_err();
+    let error =
+        with_node(conf.as_bytes(), &local_node, &guest, "10.0.2.2".parse().unwrap()).unwrap_err();
     assert!(error.to_string().starts_with("m2 and a node of the cluster both have"), "{error}");
     let both = vec![local("eth0", "10.0.2.15", MASK), local("eth1", "10.5.0.1", MASK)];
-    assert_eq!(beyond_hypervisor(both.clone()), both[1..]);
-    assert_eq!(beyond_hypervisor(both[..1].to_vec()), both[..1]);
+    assert_eq!(without_nat_address(both.clone()), both[1..]);
+    assert_eq!(without_nat_address(both[..1].to_vec()), both[..1]);
 }
 
 #[test]
-fn a_machine_behind_a_router_is_reached_where_it_came_from() {
+fn a_routed_host_is_listed_with_its_source_address() {
     let text = joined(&joiner("m2", &["10.7.0.2", "10.1.0.2"]), "10.7.0.2").unwrap();
     assert!(text.contains("ring0_addr: 10.7.0.2\n        ring1_addr: 10.1.0.2"), "{text}");
 }
 
 #[test]
 fn older_transports_have_one_link_and_no_encryption() {
-    let text = first("web", "m1", &ips(&["10.0.0.1"]), Transport::Udpu).unwrap();
+    let text = initial_conf("web", "m1", &ips(&["10.0.0.1"]), Transport::Udpu).unwrap();
     assert!(text.contains("transport: udpu\n}") && !text.contains("crypto"), "{text}");
-    let two = first("web", "m1", &ips(&["10.0.0.1", "10.1.0.1"]), Transport::Udp);
+    let two = initial_conf("web", "m1", &ips(&["10.0.0.1", "10.1.0.1"]), Transport::Udp);
     assert_eq!(two, Err(LayoutError::OneLink("udp", 2)));
     assert_eq!(Transport::parse("udpu"), Some(Transport::Udpu));
     assert_eq!(Transport::parse("tcp"), None);
@@ -158,7 +162,7 @@ fn older_transports_have_one_link_and_no_encryption() {
 
 #[test]
 fn a_cluster_is_renamed() {
-    let conf = first("web", "m1", &ips(&["10.0.0.1"]), Transport::Knet).unwrap();
+    let conf = initial_conf("web", "m1", &ips(&["10.0.0.1"]), Transport::Knet).unwrap();
     let text = String::from_utf8(renamed(conf.as_bytes(), "shop").unwrap()).unwrap();
     assert_eq!(text, conf.replace("cluster_name: web", "cluster_name: shop"));
     assert!(renamed(conf.as_bytes(), "a b").is_err());
@@ -169,7 +173,7 @@ fn an_imported_file_begins_with_one_node() {
     let text = "totem {\n\ttoken: 4540\n}\nnodelist {\n\tnode {\n\t\tring0_addr: db1\n\t\tname: db1\n\t\tnodeid: 1\n\t}\n\t\
                 node {\n\t\tring0_addr: db2\n\t\tname: db2\n\t\tnodeid: 2\n\t}\n}\nquorum {\n\tprovider: \
                 corosync_votequorum\n\ttwo_node: 1\n\twait_for_all: 0\n}\n";
-    let (conf, others) = alone(text.as_bytes(), "db2", &[]).unwrap();
+    let (conf, others) = only_own_node(text.as_bytes(), "db2", &[]).unwrap();
     assert_eq!(others, ["db1"]);
     let own = LocalAddress {
         interface: "eth0".into(),
@@ -191,5 +195,5 @@ fn an_imported_file_begins_with_one_node() {
         assert_eq!(conf.get(path).unwrap(), [value], "{path}");
     }
     assert!(with_own_addresses(text.as_bytes(), &[], false).is_err());
-    assert!(alone(text.as_bytes(), "db3", &[]).unwrap_err().contains("db1, db2"));
+    assert!(only_own_node(text.as_bytes(), "db3", &[]).unwrap_err().contains("db1, db2"));
 }

@@ -10,25 +10,25 @@
 //! [`fence`] finds devices that can switch a machine off, and tries them. [`layout`] knows what
 //! stands in the file, [`machine`] makes this machine a node and back, [`remote`] a remote node.
 
-mod aside;
 pub mod booth;
+mod cib_backup;
 pub mod code;
 mod command;
+pub mod conf_commit;
 pub mod create;
-pub mod door;
 pub mod fence;
 mod files;
 mod group;
 pub mod imported;
 mod interfaces;
 pub mod join;
+mod join_listener;
+pub mod join_server;
 pub mod layout;
 mod machine;
 mod member;
 pub mod message;
 mod nodes;
-pub mod pact;
-mod porter;
 #[cfg(test)]
 mod recorded_tests;
 mod remote;

@@ -14,13 +14,13 @@ use corosync_conf::{file, key, parse};
 use qb::mainloop::Signals;
 use xml::Element;
 
-use crate::aside::Aside;
+use crate::cib_backup::CibBackup;
 use crate::fence::host::{Host, Kind};
-use crate::files::{self, Change, Wish};
+use crate::files::{self, FileTransaction, NewFile};
 use crate::interfaces;
 use crate::layout::{self, LayoutError};
 use crate::message::Files;
-use crate::unfinished::{self, Note, State};
+use crate::unfinished::{self, Marker, State};
 use crate::{sbd, units};
 
 /// Who asks, as the cluster records it.
@@ -28,7 +28,7 @@ pub(crate) const TOOL: &str = "quorate";
 /// What ends a command that somebody is tired of: not before the machine is as it was.
 const INTERRUPTS: [i32; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
 /// How long a node may take until it is online.
-const STARTUP: Duration = Duration::from_secs(90);
+const START_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// This host's name.
 pub(crate) fn name() -> String {
@@ -48,50 +48,50 @@ pub(crate) fn links(named: &[String], v6: bool) -> Result<Vec<LocalAddress>, Lay
         return layout::named_links(named, &all, v6);
     }
     let root = Path::new("/");
-    let all = match Host::look(root).kind {
-        Kind::Kvm | Kind::VirtualBox => layout::beyond_hypervisor(all),
+    let all = match Host::detect(root).kind {
+        Kind::Kvm | Kind::VirtualBox => layout::without_nat_address(all),
         _ => all,
     };
     let first = interfaces::of_default_route(root);
-    let inner = |name: &str| interfaces::is_inner(root, name);
-    Ok(layout::links(&all, &inner, first.as_deref(), v6))
+    let is_host_only = |name: &str| interfaces::is_host_only(root, name);
+    Ok(layout::links(&all, &is_host_only, first.as_deref(), v6))
 }
 
 /// The cluster that a machine has already.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Present {
+pub(crate) struct ExistingCluster {
     name: String,
     nodes: Vec<String>,
     resources: usize,
 }
 
-impl Present {
+impl ExistingCluster {
     /// Looks at the files of this machine.
-    pub(crate) fn look() -> Present {
+    pub(crate) fn detect() -> ExistingCluster {
         let conf = file::read().unwrap_or_default();
         let cib = cib::store::DIRECTORY.path().join("cib.xml");
         let cib = fs::read_to_string(cib).ok().and_then(|text| xml::parse(&text).ok());
-        Present::of(&conf, cib.as_ref())
+        ExistingCluster::of(&conf, cib.as_ref())
     }
 
-    fn of(conf: &[u8], cib: Option<&Element>) -> Present {
+    fn of(conf: &[u8], cib: Option<&Element>) -> ExistingCluster {
         let conf = Conf::parse(conf).ok();
         let name = conf.as_ref().and_then(|conf| conf.get("totem.cluster_name").ok()?.pop());
         let nodes = conf.map(|conf| conf.nodes()).unwrap_or_default();
-        let called = |node: corosync_conf::text::Node| {
+        let name_of = |node: corosync_conf::text::Node| {
             node.name.or(node.addresses.into_iter().next().map(|(_, address)| address))
         };
         let resources = cib.and_then(|cib| cib.at(&["configuration", "resources"]));
-        Present {
+        ExistingCluster {
             name: name.unwrap_or_default(),
-            nodes: nodes.into_iter().filter_map(called).collect(),
+            nodes: nodes.into_iter().filter_map(name_of).collect(),
             resources: resources.map_or(0, |resources| resources.children().count()),
         }
     }
 
     /// Why the machine is not free for another cluster. The cluster of one node and no resource, as
     /// packages install it, is nobody's.
-    pub(crate) fn objection(&self) -> Option<String> {
+    pub(crate) fn conflict(&self) -> Option<String> {
         let (name, nodes) = (&self.name, self.nodes.join(", "));
         let what = if self.nodes.len() > 1 {
             format!("it is a node of the cluster `{name}` ({nodes})")
@@ -131,11 +131,11 @@ impl corosync_conf::host::Host for WithKey<'_> {
     fn resolve(&self, name: &str) -> Vec<IpAddr> {
         Machine.resolve(name)
     }
-    fn read_file(&self, path: &Path, most: usize) -> io::Result<Vec<u8>> {
+    fn read_file(&self, path: &Path, limit: usize) -> io::Result<Vec<u8>> {
         if path == Path::new(&self.path) && !self.key.is_empty() {
-            return Ok(self.key.iter().copied().take(most).collect());
+            return Ok(self.key.iter().copied().take(limit).collect());
         }
-        Machine.read_file(path, most)
+        Machine.read_file(path, limit)
     }
     fn reverse(&self, ip: IpAddr) -> Option<String> {
         Machine.reverse(ip)
@@ -194,34 +194,34 @@ pub(crate) fn files() -> Result<Files, String> {
 }
 
 /// The configuration of the cluster that this machine was in, out of the way.
-fn set_aside() -> Result<Aside, String> {
+fn back_up_cib() -> Result<CibBackup, String> {
     let dir = cib::store::DIRECTORY.path();
-    Aside::put(dir)
+    CibBackup::move_aside(dir)
         .map_err(|error| format!("cannot move {} out of the way: {error}", dir.display()))
 }
 
-fn stage(files: &Files) -> Result<Change, String> {
-    fn wish<'a>(path: &'a str, bytes: &'a [u8], mode: u32) -> Wish<'a> {
-        Wish { path: Path::new(path), bytes, mode }
+fn stage(files: &Files) -> Result<FileTransaction, String> {
+    fn new_file<'a>(path: &'a str, bytes: &'a [u8], mode: u32) -> NewFile<'a> {
+        NewFile { path: Path::new(path), bytes, mode }
     }
     let key = key_path(&files.conf);
-    let mut wishes = vec![wish(&file::PATH, &files.conf, 0o644)];
+    let mut new_files = vec![new_file(&file::PATH, &files.conf, 0o644)];
     if !files.ring_key.is_empty() {
-        wishes.push(wish(&key, &files.ring_key, 0o400));
+        new_files.push(new_file(&key, &files.ring_key, 0o400));
     }
-    wishes.extend(files.remote_key.as_ref().map(|key| wish(&REMOTE_KEY, &key[..], 0o640)));
-    wishes.extend(files.sbd.as_ref().map(|text| wish(sbd::settings(), &text[..], 0o644)));
-    Change::stage(&wishes)
+    new_files.extend(files.remote_key.as_ref().map(|key| new_file(&REMOTE_KEY, &key[..], 0o640)));
+    new_files.extend(files.sbd.as_ref().map(|text| new_file(sbd::settings(), &text[..], 0o644)));
+    FileTransaction::stage(&new_files)
 }
 
 /// The key alone, for a remote node.
-pub(crate) fn stage_remote_key(key: &[u8]) -> Result<Change, String> {
-    Change::stage(&[Wish { path: REMOTE_KEY.path(), bytes: key, mode: 0o640 }])
+pub(crate) fn stage_remote_key(key: &[u8]) -> Result<FileTransaction, String> {
+    FileTransaction::stage(&[NewFile { path: REMOTE_KEY.path(), bytes: key, mode: 0o640 }])
 }
 
 /// Writes these files, and starts nothing.
 pub(crate) fn write(files: &Files) -> Result<(), String> {
-    stage(files)?.take()?.settle();
+    stage(files)?.apply()?.commit();
     enable_sbd(files)
 }
 
@@ -233,20 +233,20 @@ fn enable_sbd(files: &Files) -> Result<(), String> {
 /// Starts the node that the files describe, with an empty configuration of resources.
 pub(crate) fn start() -> Result<(), String> {
     let conf = file::read()?;
-    begin(&conf, &|| false)?.settle();
+    start_services(&conf, &|| false)?.commit();
     Ok(())
 }
 
 /// Starts all services, with the old document out of the way, and waits.
-fn begin(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<Aside, String> {
-    let aside = set_aside()?;
-    let Err(why) = units::start().and_then(|()| wait(conf, is_interrupted)) else {
-        return Ok(aside);
+fn start_services(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<CibBackup, String> {
+    let backup = back_up_cib()?;
+    let Err(reason) = units::start().and_then(|()| wait_until_online(conf, is_interrupted)) else {
+        return Ok(backup);
     };
     // What cannot be stopped is said by systemd; the reason is what matters here.
     let _ = units::stop();
     let _ = units::systemctl(&["stop", "corosync.service"]);
-    Err(why)
+    Err(reason)
 }
 
 /// Makes this machine a node with these files, and waits until it is online and sees another one,
@@ -262,49 +262,49 @@ pub(crate) fn become_node(files: &Files) -> Result<(), String> {
 }
 
 fn try_to_become_node(files: &Files, is_interrupted: &dyn Fn() -> bool) -> Result<(), String> {
-    let _note = Note::write()?;
+    let _marker = Marker::write()?;
     let change = stage(files)?;
-    let ran = units::is_active("pacemaker.service");
+    let was_running = units::is_active("pacemaker.service");
     units::systemctl(&["stop", "pacemaker.service"])?;
     units::systemctl(&["stop", "corosync.service"])?;
-    let change = change.take()?;
-    match enable_sbd(files).and_then(|()| begin(&files.conf, is_interrupted)) {
-        Ok(aside) => {
-            aside.settle();
-            change.settle();
+    let change = change.apply()?;
+    match enable_sbd(files).and_then(|()| start_services(&files.conf, is_interrupted)) {
+        Ok(backup) => {
+            backup.commit();
+            change.commit();
             Ok(())
         }
-        Err(why) => {
+        Err(reason) => {
             drop(change);
             if files.sbd.is_some() {
                 // As above.
                 let _ = units::systemctl(&["disable", "--quiet", sbd::UNIT]);
             }
-            if ran {
+            if was_running {
                 // As above.
                 let _ = units::start();
             }
-            Err(why)
+            Err(reason)
         }
     }
 }
 
-fn wait(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(), String> {
+fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(), String> {
     let own = name();
-    let has_others = crate::nodes::of(conf, None)?.len() > 1;
-    let begun = Instant::now();
+    let has_others = crate::nodes::from_conf(conf, None)?.len() > 1;
+    let started = Instant::now();
     loop {
         let view = admin::look::look(TOOL);
-        let is_there =
+        let is_online =
             |view: &status::View| view.takes_part(&own) && (!has_others || view.count_online() > 1);
-        if view.as_ref().is_ok_and(is_there) {
+        if view.as_ref().is_ok_and(is_online) {
             return Ok(());
         }
         if is_interrupted() {
             return Err("interrupted".into());
         }
-        if begun.elapsed() > STARTUP {
-            let seconds = STARTUP.as_secs();
+        if started.elapsed() > START_TIMEOUT {
+            let seconds = START_TIMEOUT.as_secs();
             return Err(match view {
                 Ok(_) if has_others => format!(
                     "{own} does not see the other nodes after {seconds} s: is UDP port 5405 (and \
@@ -319,7 +319,7 @@ fn wait(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(), String> {
 }
 
 /// Removes a file of the cluster, and copies that a killed command left beside it.
-fn forget(path: &str) -> Result<(), String> {
+fn remove_file(path: &str) -> Result<(), String> {
     if let Some(dir) = Path::new(path).parent() {
         files::remove_leftovers(dir);
     }
@@ -332,28 +332,28 @@ fn forget(path: &str) -> Result<(), String> {
 }
 
 /// The cluster's key for remote nodes, which a machine outside of the cluster must not have.
-pub(crate) fn forget_remote_key() -> Result<(), String> {
-    forget(&REMOTE_KEY)
+pub(crate) fn remove_remote_key() -> Result<(), String> {
+    remove_file(&REMOTE_KEY)
 }
 
 /// This machine stops being a node. `left` is done when its resources are gone. The engine stops last;
 /// `is_mine` says that it is this process that ends with it.
 pub(crate) fn leave(
-    is_mine: bool,
-    left: &mut dyn FnMut() -> Result<(), String>,
+    stops_caller: bool,
+    on_resources_stopped: &mut dyn FnMut() -> Result<(), String>,
 ) -> Result<(), String> {
     units::stop()?;
-    left()?;
+    on_resources_stopped()?;
     if sbd::is_installed() {
         units::systemctl(&["disable", "--quiet", sbd::UNIT])?;
     }
-    let aside = set_aside()?;
-    aside.settle();
+    let backup = back_up_cib()?;
+    backup.commit();
     let key = key_path(&file::read().unwrap_or_default());
     for path in [&*file::PATH, &key, &*REMOTE_KEY] {
-        forget(path)?;
+        remove_file(path)?;
     }
-    let block: &[&str] = if is_mine { &["--no-block"] } else { &[] };
+    let block: &[&str] = if stops_caller { &["--no-block"] } else { &[] };
     units::systemctl(&[block, &["stop", "corosync.service"]].concat())
 }
 
@@ -362,7 +362,7 @@ pub(crate) fn leave(
 /// # Errors
 /// Such a command is still at work, or something could not be cleared.
 pub(crate) fn clear_unfinished() -> Result<bool, String> {
-    match unfinished::found() {
+    match unfinished::current_state() {
         State::Free => Ok(false),
         State::Busy(pid) => Err(format!(
             "another `quorate cluster` command (process {pid}) is changing this machine: wait until it \
@@ -370,7 +370,7 @@ pub(crate) fn clear_unfinished() -> Result<bool, String> {
         )),
         State::Interrupted => {
             leave(false, &mut || Ok(()))?;
-            unfinished::forget();
+            unfinished::remove_marker();
             Ok(true)
         }
     }
@@ -381,7 +381,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_cluster_that_somebody_made_keeps_a_machine() {
+    fn the_packaged_default_cluster_is_not_a_conflict() {
         let conf =
             |nodes: &str| format!("totem {{\ncluster_name: web\n}}\nnodelist {{\n{nodes}}}\n");
         let node = |name: &str| format!("node {{\nring0_addr: {name}\n}}\n");
@@ -393,12 +393,14 @@ mod tests {
             );
             xml::parse(&text).unwrap()
         };
-        let why = |conf: &str, cib: Option<&Element>| Present::of(conf.as_bytes(), cib).objection();
-        assert_eq!(why("", None), None);
-        assert_eq!(why(&one, Some(&cib(""))), None);
-        let busy = why(&one, Some(&cib("<primitive id='a'/>"))).unwrap();
+        let reason = |conf: &str, cib: Option<&Element>| {
+            ExistingCluster::of(conf.as_bytes(), cib).conflict()
+        };
+        assert_eq!(reason("", None), None);
+        assert_eq!(reason(&one, Some(&cib(""))), None);
+        let busy = reason(&one, Some(&cib("<primitive id='a'/>"))).unwrap();
         assert!(busy.starts_with("it is the cluster `web`, with 1 resources"), "{busy}");
-        let busy = why(&two, None).unwrap();
+        let busy = reason(&two, None).unwrap();
         assert!(busy.starts_with("it is a node of the cluster `web` (a, b)"), "{busy}");
     }
 }

@@ -9,20 +9,20 @@ use base::NodeId;
 use corosync_conf::file;
 use qb::mainloop::now;
 
-use crate::files::{Change, Wish};
-use crate::group::{Group, News};
+use crate::conf_commit::{CommitMessage, Input, Output, Participant};
+use crate::files::{FileTransaction, NewFile};
+use crate::group::{Group, GroupEvent};
 use crate::machine;
 use crate::message::Files;
-use crate::pact::{Deed, Input, Keeper, Say};
 
 /// How often what was done beside the group is looked for.
-const TURN: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The new file, as far as it is.
 #[derive(Default)]
-struct Draft(Option<Change>);
+struct StagedConf(Option<FileTransaction>);
 
-impl Draft {
+impl StagedConf {
     fn stage(&mut self, old: &[u8], new: Vec<u8>) -> Result<(), String> {
         self.0 = None;
         if file::read()? != old {
@@ -34,14 +34,14 @@ impl Draft {
         }
         let files = Files { conf: new, ..machine::files()? };
         machine::check(&files)?;
-        let wish = Wish { path: file::PATH.path(), bytes: &files.conf, mode: 0o644 };
-        self.0 = Some(Change::stage(&[wish])?);
+        let new_file = NewFile { path: file::PATH.path(), bytes: &files.conf, mode: 0o644 };
+        self.0 = Some(FileTransaction::stage(&[new_file])?);
         Ok(())
     }
 
-    fn take(&mut self) -> Result<(), String> {
+    fn apply(&mut self) -> Result<(), String> {
         let change = self.0.take().ok_or("there is no new file")?;
-        self.0 = Some(change.take()?);
+        self.0 = Some(change.apply()?);
         Ok(())
     }
 }
@@ -49,32 +49,32 @@ impl Draft {
 /// Does what a keeper wants done, and what it wants done next.
 fn perform(
     group: &mut Group,
-    keeper: &mut Keeper,
-    draft: &mut Draft,
+    participant: &mut Participant,
+    staged: &mut StagedConf,
     input: Input,
 ) -> Result<(), String> {
-    keeper.handle_input(now(), input);
-    while let Some(deed) = keeper.poll_output() {
-        match deed {
-            Deed::Stage { old, new } => {
-                let result = draft.stage(&old, new);
-                keeper.handle_input(now(), Input::Staged(result));
+    participant.handle_input(now(), input);
+    while let Some(output) = participant.poll_output() {
+        match output {
+            Output::Stage { old, new } => {
+                let result = staged.stage(&old, new);
+                participant.handle_input(now(), Input::Staged(result));
             }
-            Deed::Take => keeper.handle_input(now(), Input::Taken(draft.take())),
-            Deed::Undo => draft.0 = None,
-            Deed::Settle => {
-                if let Some(change) = draft.0.take() {
-                    change.settle();
+            Output::Apply => participant.handle_input(now(), Input::Applied(staged.apply())),
+            Output::RollBack => staged.0 = None,
+            Output::Commit => {
+                if let Some(change) = staged.0.take() {
+                    change.commit();
                 }
             }
-            Deed::Say(say) => group.say(&say)?,
+            Output::Send(message) => group.send(&message)?,
         }
     }
     Ok(())
 }
 
 /// Takes another node out, as if somebody had typed it here; tells when that did not go.
-fn take_out(name: String, failures: Sender<(String, String)>) {
+fn spawn_removal(name: String, failures: Sender<(String, String)>) {
     std::thread::spawn(move || {
         let ran = std::env::current_exe().and_then(|program| {
             Command::new(program)
@@ -82,22 +82,22 @@ fn take_out(name: String, failures: Sender<(String, String)>) {
                 .stdin(Stdio::null())
                 .output()
         });
-        let why = match ran {
+        let reason = match ran {
             Ok(output) if output.status.success() => return,
             Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
             Err(error) => error.to_string(),
         };
-        eprintln!("{name} was not taken out: {why}");
+        eprintln!("{name} was not taken out: {reason}");
         // Nobody listens any more when the engine is gone.
-        let _ = failures.send((name, why));
+        let _ = failures.send((name, reason));
     });
 }
 
-fn tell_failures(group: &mut Group, failures: &Receiver<(String, String)>) -> Result<(), String> {
-    for (name, why) in failures.try_iter() {
-        let nodes = crate::nodes::of(&file::read()?, None)?;
+fn report_failures(group: &mut Group, failures: &Receiver<(String, String)>) -> Result<(), String> {
+    for (name, reason) in failures.try_iter() {
+        let nodes = crate::nodes::from_conf(&file::read()?, None)?;
         if let Some((id, _)) = nodes.iter().find(|(_, known)| **known == name) {
-            group.say(&Say::Stays(id.0, why))?;
+            group.send(&CommitMessage::LeaveFailed(id.0, reason))?;
         }
     }
     Ok(())
@@ -111,33 +111,35 @@ pub(crate) fn run() -> Result<(), String> {
     let mut group = Group::join()?;
     corosync::daemon::notify_ready();
     let own = group.own.node;
-    let mut keeper = Keeper::new(own);
-    let mut draft = Draft::default();
+    let mut participant = Participant::new(own);
+    let mut staged = StagedConf::default();
     let (failed, failures) = channel();
     loop {
-        let news = group.next(Some(Instant::now() + TURN))?;
-        tell_failures(&mut group, &failures)?;
-        match news {
-            Some(News::Said(_, Say::Leave(node))) if NodeId(node) == own => {
-                let left = machine::leave(true, &mut || group.say(&Say::Left(node)));
-                if let Err(why) = left {
-                    group.say(&Say::Stays(node, why))?;
+        let group_event = group.next(Some(Instant::now() + POLL_INTERVAL))?;
+        report_failures(&mut group, &failures)?;
+        match group_event {
+            Some(GroupEvent::Message(_, CommitMessage::Leave(node))) if NodeId(node) == own => {
+                let left = machine::leave(true, &mut || group.send(&CommitMessage::Left(node)));
+                if let Err(reason) = left {
+                    group.send(&CommitMessage::LeaveFailed(node, reason))?;
                 }
             }
-            Some(News::Said(_, Say::Remove { by, name })) if NodeId(by) == own => {
-                take_out(name, failed.clone());
+            Some(GroupEvent::Message(_, CommitMessage::Remove { by, name }))
+                if NodeId(by) == own =>
+            {
+                spawn_removal(name, failed.clone());
             }
-            Some(News::Said(from, say)) => {
-                let input = Input::Message(from, say);
-                perform(&mut group, &mut keeper, &mut draft, input)?;
+            Some(GroupEvent::Message(from, message)) => {
+                let input = Input::Message(from, message);
+                perform(&mut group, &mut participant, &mut staged, input)?;
             }
-            Some(News::Gone(peers)) => {
+            Some(GroupEvent::PeersLeft(peers)) => {
                 for peer in peers {
                     let input = Input::PeerLeft(peer);
-                    perform(&mut group, &mut keeper, &mut draft, input)?;
+                    perform(&mut group, &mut participant, &mut staged, input)?;
                 }
             }
-            Some(News::Other) | None => {}
+            Some(GroupEvent::RingChanged) | None => {}
         }
     }
 }

@@ -15,9 +15,9 @@ use crate::code::Secret;
 /// The version that this is.
 pub const PROTOCOL: u32 = 1;
 /// The longest question. Strangers ask, too.
-pub const QUESTION_MAX: usize = 16 << 10;
+pub const REQUEST_MAX: usize = 16 << 10;
 /// The longest answer: a configuration and two keys.
-pub const ANSWER_MAX: usize = 1 << 20;
+pub const REPLY_MAX: usize = 1 << 20;
 
 /// An address of a machine, and its network.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -36,7 +36,7 @@ impl From<&LocalAddress> for Address {
 
 /// A machine that wants to be a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Joiner {
+pub struct JoinRequest {
     /// [`PROTOCOL`].
     pub protocol: u32,
     /// From the code.
@@ -61,15 +61,16 @@ pub enum Role {
 /// What the new machine says.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Question {
+pub enum Request {
     /// First: may I come in?
-    Join(Joiner),
+    Join(JoinRequest),
     /// First: may I be a remote node?
-    JoinRemote(Joiner),
+    JoinRemote(JoinRequest),
     /// I can take what you sent; nothing is changed yet.
     Ready,
     /// I cannot, for this reason.
-    Cannot(String),
+    #[serde(rename = "cannot")]
+    Decline(String),
     /// I am online, and see the others.
     Online,
     /// I did not get there, for this reason, and am as I was before.
@@ -101,9 +102,10 @@ impl std::fmt::Debug for Files {
 /// What the cluster says.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Answer {
+pub enum Reply {
     /// This would make you a node: can you take it?
-    Take(Files),
+    #[serde(rename = "take")]
+    Offer(Files),
     /// All nodes know you: start.
     Start,
     /// You are in; this code lets the next machine in.
@@ -132,12 +134,12 @@ pub fn send(to: &mut impl Write, message: &impl Serialize) -> io::Result<()> {
 ///
 /// # Errors
 /// The connection's, or `InvalidData` for what is no message.
-pub fn receive<T: DeserializeOwned>(from: &mut impl Read, most: usize) -> io::Result<T> {
+pub fn receive<T: DeserializeOwned>(from: &mut impl Read, limit: usize) -> io::Result<T> {
     let mut length = [0; 4];
     from.read_exact(&mut length)?;
     let length = u32::from_be_bytes(length) as usize;
-    if length > most {
-        let text = format!("a message of {length} bytes, where {most} are the most");
+    if length > limit {
+        let text = format!("a message of {length} bytes, where {limit} are the most");
         return Err(io::Error::new(io::ErrorKind::InvalidData, text));
     }
     // Only what really comes takes memory.
@@ -154,20 +156,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_sent_is_received() {
+    fn messages_round_trip() {
         let mut wire = Vec::new();
-        send(&mut wire, &Answer::Wait("m2".into())).unwrap();
-        send(&mut wire, &Question::Ready).unwrap();
+        send(&mut wire, &Reply::Wait("m2".into())).unwrap();
+        send(&mut wire, &Request::Ready).unwrap();
         let mut wire = &wire[..];
-        assert_eq!(receive::<Answer>(&mut wire, 100).unwrap(), Answer::Wait("m2".into()));
-        assert!(matches!(receive(&mut wire, 100).unwrap(), Question::Ready));
+        assert_eq!(receive::<Reply>(&mut wire, 100).unwrap(), Reply::Wait("m2".into()));
+        assert!(matches!(receive(&mut wire, 100).unwrap(), Request::Ready));
         assert!(wire.is_empty());
     }
 
     #[test]
-    fn what_is_no_message_is_an_error_and_takes_no_memory() {
+    fn invalid_messages_are_rejected() {
         let kind =
-            |bytes: &[u8]| receive::<Question>(&mut &bytes[..], QUESTION_MAX).unwrap_err().kind();
+            |bytes: &[u8]| receive::<Request>(&mut &bytes[..], REQUEST_MAX).unwrap_err().kind();
         assert_eq!(kind(&[0xff; 200]), io::ErrorKind::InvalidData);
         assert_eq!(kind(&[0, 0, 0, 9, b'{']), io::ErrorKind::UnexpectedEof);
         assert_eq!(kind(b"GET"), io::ErrorKind::UnexpectedEof);
@@ -181,7 +183,7 @@ mod tests {
                 seed = seed.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
                 br#"{}[]":,join\u12"#[(seed >> 33) as usize % 15]
             }));
-            assert!(receive::<Question>(&mut &bytes[..], QUESTION_MAX).is_err());
+            assert!(receive::<Request>(&mut &bytes[..], REQUEST_MAX).is_err());
         }
     }
 }

@@ -7,7 +7,10 @@ use corosync_conf::file;
 use corosync_conf::text::Conf;
 
 /// The nodes of a file by their ids, with their names.
-pub(crate) fn of(conf: &[u8], but: Option<NodeId>) -> Result<BTreeMap<NodeId, String>, String> {
+pub(crate) fn from_conf(
+    conf: &[u8],
+    leaving: Option<NodeId>,
+) -> Result<BTreeMap<NodeId, String>, String> {
     let conf = Conf::parse(conf).map_err(|error| format!("{}: {error}", file::PATH))?;
     let mut nodes = BTreeMap::new();
     for node in conf.nodes() {
@@ -16,7 +19,7 @@ pub(crate) fn of(conf: &[u8], but: Option<NodeId>) -> Result<BTreeMap<NodeId, St
         let name = node.name.or(first).unwrap_or_default();
         let id =
             id.ok_or_else(|| format!("{}: node {name} has no `nodeid`: give it one", file::PATH))?;
-        if but != Some(id) {
+        if leaving != Some(id) {
             nodes.insert(id, name);
         }
     }

@@ -7,9 +7,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::code::{Fingerprint, JoinCode, Secret};
+use crate::conf_commit::{CommitMessage, GROUP};
 use crate::layout::{self, Transport};
-use crate::message::{self, Address, Answer, Files, Joiner, PROTOCOL, Question};
-use crate::pact::{GROUP, Say};
+use crate::message::{self, Address, Files, JoinRequest, PROTOCOL, Reply, Request};
 
 const SECRET: [u8; 8] = [1, 2, 3, 4, 5, 6, 7, 8];
 
@@ -22,7 +22,7 @@ fn assert_json<T: Serialize + DeserializeOwned + Debug>(value: &T, recorded: &st
 
 #[test]
 fn join_requests() {
-    let joiner = Joiner {
+    let joiner = JoinRequest {
         protocol: PROTOCOL,
         secret: Secret::new(SECRET),
         name: "m2".into(),
@@ -33,48 +33,48 @@ fn join_requests() {
         r#"{"protocol":1,"secret":[1,2,3,4,5,6,7,8],"name":"m2","#,
         r#""addresses":[{"ip":"10.0.0.2","netmask":"255.0.0.0"}],"links":["fd00::2"]}"#
     );
-    assert_json(&Question::Join(joiner.clone()), &format!(r#"{{"join":{body}}}"#));
-    assert_json(&Question::JoinRemote(joiner), &format!(r#"{{"join-remote":{body}}}"#));
-    assert_json(&Question::Ready, r#""ready""#);
-    assert_json(&Question::Cannot("x".into()), r#"{"cannot":"x"}"#);
-    assert_json(&Question::Online, r#""online""#);
-    assert_json(&Question::Failed("x".into()), r#"{"failed":"x"}"#);
+    assert_json(&Request::Join(joiner.clone()), &format!(r#"{{"join":{body}}}"#));
+    assert_json(&Request::JoinRemote(joiner), &format!(r#"{{"join-remote":{body}}}"#));
+    assert_json(&Request::Ready, r#""ready""#);
+    assert_json(&Request::Decline("x".into()), r#"{"cannot":"x"}"#);
+    assert_json(&Request::Online, r#""online""#);
+    assert_json(&Request::Failed("x".into()), r#"{"failed":"x"}"#);
 }
 
 #[test]
 fn join_replies() {
     let files = Files { conf: vec![1], ring_key: vec![2], remote_key: Some(vec![3]), sbd: None };
     let recorded = r#"{"take":{"conf":[1],"ring_key":[2],"remote_key":[3],"sbd":null}}"#;
-    assert_json(&Answer::Take(files), recorded);
-    assert_json(&Answer::Start, r#""start""#);
-    assert_json(&Answer::Welcome { next: "x".into() }, r#"{"welcome":{"next":"x"}}"#);
-    assert_json(&Answer::Wait("m2".into()), r#"{"wait":"m2"}"#);
-    assert_json(&Answer::Refused("x".into()), r#"{"refused":"x"}"#);
+    assert_json(&Reply::Offer(files), recorded);
+    assert_json(&Reply::Start, r#""start""#);
+    assert_json(&Reply::Welcome { next: "x".into() }, r#"{"welcome":{"next":"x"}}"#);
+    assert_json(&Reply::Wait("m2".into()), r#"{"wait":"m2"}"#);
+    assert_json(&Reply::Refused("x".into()), r#"{"refused":"x"}"#);
 }
 
 #[test]
 fn length_prefix() {
     let mut wire = Vec::new();
-    message::send(&mut wire, &Question::Ready).unwrap();
+    message::send(&mut wire, &Request::Ready).unwrap();
     assert_eq!(wire, b"\0\0\0\x07\"ready\"");
 }
 
 #[test]
 fn group_messages() {
     assert_eq!(GROUP, b"quorate-setup");
-    let propose = Say::Propose { old: vec![1], new: vec![2], but: Some(3) };
+    let propose = CommitMessage::Propose { old: vec![1], new: vec![2], leaving: Some(3) };
     for (message, recorded) in [
         (propose, r#"{"propose":{"old":[1],"new":[2],"but":3}}"#),
-        (Say::Vote(Ok(())), r#"{"vote":{"Ok":null}}"#),
-        (Say::Vote(Err("x".into())), r#"{"vote":{"Err":"x"}}"#),
-        (Say::Take, r#""take""#),
-        (Say::Taken(Ok(())), r#"{"taken":{"Ok":null}}"#),
-        (Say::Taken(Err("x".into())), r#"{"taken":{"Err":"x"}}"#),
-        (Say::Drop, r#""drop""#),
-        (Say::Leave(2), r#"{"leave":2}"#),
-        (Say::Left(2), r#"{"left":2}"#),
-        (Say::Stays(2, "x".into()), r#"{"stays":[2,"x"]}"#),
-        (Say::Remove { by: 1, name: "m2".into() }, r#"{"remove":{"by":1,"name":"m2"}}"#),
+        (CommitMessage::Vote(Ok(())), r#"{"vote":{"Ok":null}}"#),
+        (CommitMessage::Vote(Err("x".into())), r#"{"vote":{"Err":"x"}}"#),
+        (CommitMessage::Apply, r#""take""#),
+        (CommitMessage::Applied(Ok(())), r#"{"taken":{"Ok":null}}"#),
+        (CommitMessage::Applied(Err("x".into())), r#"{"taken":{"Err":"x"}}"#),
+        (CommitMessage::Abort, r#""drop""#),
+        (CommitMessage::Leave(2), r#"{"leave":2}"#),
+        (CommitMessage::Left(2), r#"{"left":2}"#),
+        (CommitMessage::LeaveFailed(2, "x".into()), r#"{"stays":[2,"x"]}"#),
+        (CommitMessage::Remove { by: 1, name: "m2".into() }, r#"{"remove":{"by":1,"name":"m2"}}"#),
     ] {
         assert_json(&message, recorded);
     }
@@ -89,7 +89,7 @@ fn join_code() {
 
 #[test]
 fn initial_corosync_conf() {
-    let conf = layout::first("web", "m1", &[[10, 0, 0, 1].into()], Transport::Knet).unwrap();
+    let conf = layout::initial_conf("web", "m1", &[[10, 0, 0, 1].into()], Transport::Knet).unwrap();
     let lines = conf.lines().filter(|line| !line.starts_with('#'));
     assert_eq!(
         lines.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" "),

@@ -9,7 +9,7 @@ use cib::presence::Place;
 use pacemaker_client::remote::gnutls;
 use xml::Element;
 
-use crate::files::Change;
+use crate::files::FileTransaction;
 use crate::machine::{self, TOOL};
 use crate::units;
 
@@ -18,7 +18,7 @@ pub(crate) const UNIT: &str = "pacemaker_remote.service";
 /// Where it listens.
 const PORT: u16 = base::REMOTE_PORT;
 /// How long the cluster may take to connect.
-const CONNECTING: Duration = Duration::from_secs(60);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Has the cluster connect to a remote node, and waits until it is online.
 ///
@@ -30,28 +30,28 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
     let mut read =
         || source.document().map_err(|rc| format!("the configuration cannot be read: {rc}"));
     let before = read()?;
-    objection(&before, name).map_or(Ok(()), Err)?;
+    conflict(&before, name).map_or(Ok(()), Err)?;
     let mut after = before.clone();
     if let Some(resources) = after.at_mut(&["configuration", "resources"]) {
         resources.push(connection(name, address));
     }
-    let begun = Instant::now();
+    let started = Instant::now();
     change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
     loop {
         let now = source.document().map_err(|rc| format!("the cluster does not answer: {rc}"))?;
         if is_online(&now, name) {
             return Ok(());
         }
-        if begun.elapsed() > CONNECTING {
-            let why = format!(
+        if started.elapsed() > CONNECT_TIMEOUT {
+            let reason = format!(
                 "the cluster does not reach {name} at {address} after {} s: is TCP port {PORT} open \
                  there?",
-                CONNECTING.as_secs()
+                CONNECT_TIMEOUT.as_secs()
             );
-            let back = change::commit(&mut source, &after, &before);
-            return Err(match back {
-                Ok(_) => format!("{why} The connection is taken out again"),
-                Err(error) => format!("{why} The resource {name} is still there: {error}"),
+            let reverted = change::commit(&mut source, &after, &before);
+            return Err(match reverted {
+                Ok(_) => format!("{reason} The connection is taken out again"),
+                Err(error) => format!("{reason} The resource {name} is still there: {error}"),
             });
         }
         std::thread::sleep(Duration::from_millis(500));
@@ -59,7 +59,7 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
 }
 
 /// Why a name cannot be that of a new remote node.
-pub(crate) fn objection(cib: &Element, name: &str) -> Option<String> {
+pub(crate) fn conflict(cib: &Element, name: &str) -> Option<String> {
     let configuration = cib.at(&["configuration"])?;
     let is_taken = |element: &Element| {
         element.id() == Some(name)
@@ -116,15 +116,15 @@ pub(crate) fn check() -> Result<(), String> {
 ///
 /// # Errors
 /// Why it did not start; the machine is as it was.
-pub(crate) fn become_remote(key: &[u8]) -> Result<Change, String> {
-    let change = machine::stage_remote_key(key)?.take()?;
+pub(crate) fn become_remote(key: &[u8]) -> Result<FileTransaction, String> {
+    let change = machine::stage_remote_key(key)?.apply()?;
     let started = units::systemctl(&["enable", "--quiet", UNIT])
         .and_then(|()| units::systemctl(&["restart", UNIT]));
     match started {
         Ok(()) => Ok(change),
-        Err(why) => {
+        Err(reason) => {
             stop()?;
-            Err(why)
+            Err(reason)
         }
     }
 }
@@ -152,9 +152,9 @@ mod tests {
     #[test]
     fn a_name_that_is_taken_is_refused() {
         let cib = cib("<primitive id='web' class='ocf' provider='pacemaker' type='Dummy'/>");
-        assert!(objection(&cib, "web").unwrap().contains("a primitive `web`"));
-        assert!(objection(&cib, "m1").unwrap().contains("a node `m1`"));
-        assert_eq!(objection(&cib, "far"), None);
+        assert!(conflict(&cib, "web").unwrap().contains("a primitive `web`"));
+        assert!(conflict(&cib, "m1").unwrap().contains("a node `m1`"));
+        assert_eq!(conflict(&cib, "far"), None);
     }
 
     #[test]
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn online_is_what_the_status_says() {
+    fn online_state_is_read_from_the_status_section() {
         let cib = cib("");
         assert_eq!(["far", "off", "none"].map(|name| is_online(&cib, name)), [true, false, false]);
     }

@@ -5,28 +5,28 @@ use std::time::{Duration, Instant};
 use base::NodeId;
 use corosync_conf::file;
 
-use crate::group::{self, Group, News};
+use crate::conf_commit::CommitMessage;
+use crate::group::{self, Group, GroupEvent};
 use crate::machine::{self, TOOL};
-use crate::pact::Say;
 use crate::{layout, units};
 
 /// How long the cluster may take to fence a node that is to be forgotten.
-const FENCING: Duration = Duration::from_secs(30);
+const FENCING_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long resources may take to leave a node; systemd gives up sooner.
-const LEAVING: Duration = Duration::from_secs(31 * 60);
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(31 * 60);
 
 /// Gives all nodes a new `corosync.conf`, or none, and has it read.
 ///
 /// # Errors
 /// What went wrong; the files are as they were.
-pub(crate) fn amend(
+pub(crate) fn change_and_reload(
     group: &mut Group,
     old: &[u8],
     new: &[u8],
-    but: Option<NodeId>,
-    between: &mut dyn FnMut(&mut Group) -> Result<(), String>,
+    leaving: Option<NodeId>,
+    before_apply: &mut dyn FnMut(&mut Group) -> Result<(), String>,
 ) -> Result<(), String> {
-    group.change(old, new, but, between)?;
+    group.change(old, new, leaving, before_apply)?;
     group::reload()
 }
 
@@ -38,18 +38,19 @@ pub(crate) fn amend(
 /// What went wrong; the cluster is as it was, unless the text says something else.
 pub fn take_out(word: &str, force: bool) -> Result<String, String> {
     let old = file::read()?;
-    let new = layout::without(&old, word).map_err(|error| error.to_string())?;
-    let after = crate::nodes::of(&new, None)?;
-    let leaving = crate::nodes::of(&old, None)?.into_iter().find(|(id, _)| !after.contains_key(id));
+    let new = layout::without_node(&old, word).map_err(|error| error.to_string())?;
+    let after = crate::nodes::from_conf(&new, None)?;
+    let leaving =
+        crate::nodes::from_conf(&old, None)?.into_iter().find(|(id, _)| !after.contains_key(id));
     let (id, name) = leaving.ok_or_else(|| format!("{word} is no node of this cluster"))?;
     let mut group = Group::join()?;
     if id == group.own.node {
         return Err(format!("{name} is this node: `quorate cluster leave` takes it out"));
     }
-    let runs = group.has_node(id);
-    amend(&mut group, &old, &new, Some(id), &mut |group| {
-        if runs {
-            group.say(&Say::Leave(id.0))?;
+    let is_running = group.has_node(id);
+    change_and_reload(&mut group, &old, &new, Some(id), &mut |group| {
+        if is_running {
+            group.send(&CommitMessage::Leave(id.0))?;
             if await_departure(group, id, &name)? {
                 return Ok(());
             }
@@ -64,14 +65,16 @@ pub fn take_out(word: &str, force: bool) -> Result<String, String> {
 
 /// Whether it left in order; else it was lost.
 fn await_departure(group: &mut Group, id: NodeId, name: &str) -> Result<bool, String> {
-    let until = Instant::now() + LEAVING;
+    let until = Instant::now() + LEAVE_TIMEOUT;
     let mut has_left = false;
     while group.has_node(id) {
         match group.next(Some(until))? {
-            Some(News::Said(_, Say::Stays(node, why))) if node == id.0 => {
-                return Err(format!("{name}: {why}"));
+            Some(GroupEvent::Message(_, CommitMessage::LeaveFailed(node, reason)))
+                if node == id.0 =>
+            {
+                return Err(format!("{name}: {reason}"));
             }
-            Some(News::Said(_, Say::Left(node))) => has_left |= node == id.0,
+            Some(GroupEvent::Message(_, CommitMessage::Left(node))) => has_left |= node == id.0,
             Some(_) => {}
             None => return Err(format!("{name} still runs resources")),
         }
@@ -81,7 +84,7 @@ fn await_departure(group: &mut Group, id: NodeId, name: &str) -> Result<bool, St
 
 /// Waits until the cluster has noticed that a node is gone, and knows that it is off.
 fn await_fencing(name: &str) -> Result<(), String> {
-    let until = Instant::now() + FENCING;
+    let until = Instant::now() + FENCING_TIMEOUT;
     loop {
         let view = admin::look::look(TOOL).map_err(|rc| {
             format!("nobody here knows whether {name} is off ({rc}): make sure, and add --force")
@@ -106,7 +109,7 @@ fn await_fencing(name: &str) -> Result<(), String> {
 pub fn leave(force: bool) -> Result<(), String> {
     let own = machine::name();
     let conf = file::read()?;
-    let nodes = crate::nodes::of(&conf, None);
+    let nodes = crate::nodes::from_conf(&conf, None);
     if force || nodes.as_ref().is_ok_and(|nodes| nodes.len() < 2) {
         return machine::leave(false, &mut || Ok(()));
     }
@@ -124,20 +127,24 @@ pub fn leave(force: bool) -> Result<(), String> {
         "no other node is running: start one, or leave without a word with --force".to_owned()
     })?;
     let name = nodes.get(&id).cloned().unwrap_or(own);
-    group.say(&Say::Remove { by: by.0, name })?;
-    let until = Instant::now() + LEAVING;
+    group.send(&CommitMessage::Remove { by: by.0, name })?;
+    let until = Instant::now() + LEAVE_TIMEOUT;
     loop {
         match group.next(Some(until)) {
-            Ok(Some(News::Said(_, Say::Stays(node, why)))) if node == id.0 => return Err(why),
+            Ok(Some(GroupEvent::Message(_, CommitMessage::LeaveFailed(node, reason))))
+                if node == id.0 =>
+            {
+                return Err(reason);
+            }
             Ok(Some(_)) => {}
             Ok(None) => return Err("this node still runs resources".into()),
             // The engine ends last.
-            Err(_) => return gone(),
+            Err(_) => return check_has_left(),
         }
     }
 }
 
-fn gone() -> Result<(), String> {
+fn check_has_left() -> Result<(), String> {
     if file::PATH.path().exists() {
         return Err("the engine of this node ended, and it is a node still".into());
     }

@@ -29,11 +29,11 @@ fn provider() -> Arc<CryptoProvider> {
 /// # Errors
 /// The library's words.
 pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), String> {
-    let made = rcgen::generate_simple_self_signed([NAME.to_owned()])
+    let generated = rcgen::generate_simple_self_signed([NAME.to_owned()])
         .map_err(|error| format!("no certificate could be made: {error}"))?;
-    let certificate = made.cert.der().clone();
+    let certificate = generated.cert.der().clone();
     let fingerprint = Fingerprint::of(&certificate);
-    let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
+    let key = PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der());
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
         .and_then(|builder| {
@@ -116,36 +116,36 @@ impl ServerCertVerifier for Pinned {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::{self, Question};
+    use crate::message::{self, Request};
     use rustls::{ClientConnection, ServerConnection, StreamOwned};
     use std::os::unix::net::UnixStream;
 
     /// What a server hears of a client that expects this fingerprint.
-    fn meet(
+    fn connect_and_send(
         server: &Arc<ServerConfig>,
         expected: Fingerprint,
-    ) -> (bool, std::io::Result<Question>) {
-        let (near, far) = UnixStream::pair().unwrap();
+    ) -> (bool, std::io::Result<Request>) {
+        let (client_end, server_end) = UnixStream::pair().unwrap();
         let server = ServerConnection::new(Arc::clone(server)).unwrap();
         let listening = std::thread::spawn(move || {
-            message::receive::<Question>(&mut StreamOwned::new(server, far), 100)
+            message::receive::<Request>(&mut StreamOwned::new(server, server_end), 100)
         });
         let client = ClientConnection::new(client(expected).unwrap(), name()).unwrap();
-        let mut near = StreamOwned::new(client, near);
-        let sent = message::send(&mut near, &Question::Ready);
+        let mut client_end = StreamOwned::new(client, client_end);
+        let sent = message::send(&mut client_end, &Request::Ready);
         // It must be there until the other side has read; without a word it must not.
-        let kept = sent.is_ok().then_some(near);
-        let heard = listening.join().unwrap();
-        (kept.is_some(), heard)
+        let kept = sent.is_ok().then_some(client_end);
+        let received = listening.join().unwrap();
+        (kept.is_some(), received)
     }
 
     #[test]
-    fn only_the_machine_that_made_the_code_is_spoken_to() {
+    fn the_client_accepts_only_the_pinned_certificate() {
         let (config, fingerprint) = server().unwrap();
-        let (sent, heard) = meet(&config, fingerprint);
-        assert!(sent && matches!(heard, Ok(Question::Ready)), "{heard:?}");
+        let (sent, received) = connect_and_send(&config, fingerprint);
+        assert!(sent && matches!(received, Ok(Request::Ready)), "{received:?}");
         let (_, other) = server().unwrap();
-        let (sent, heard) = meet(&config, other);
-        assert!(!sent && heard.is_err(), "{heard:?}");
+        let (sent, received) = connect_and_send(&config, other);
+        assert!(!sent && received.is_err(), "{received:?}");
     }
 }

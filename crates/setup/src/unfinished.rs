@@ -20,36 +20,36 @@ pub(crate) enum State {
 
 /// The note; removed when dropped.
 #[derive(Debug)]
-pub(crate) struct Note(PathBuf);
+pub(crate) struct Marker(PathBuf);
 
 /// Beside the file that a command changes first.
 fn path() -> PathBuf {
     file::PATH.path().with_file_name(".quorate-unfinished")
 }
 
-impl Note {
+impl Marker {
     /// Written before anything else changes.
-    pub(crate) fn write() -> Result<Note, String> {
+    pub(crate) fn write() -> Result<Marker, String> {
         let path = path();
         let written = fs::create_dir_all(path.parent().unwrap_or(Path::new("/")))
             .and_then(|()| fs::write(&path, std::process::id().to_string()));
         written.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
-        Ok(Note(path))
+        Ok(Marker(path))
     }
 }
 
-impl Drop for Note {
+impl Drop for Marker {
     fn drop(&mut self) {
         // A note that stays makes the next command clear this machine, if it is asked to.
         let _ = fs::remove_file(&self.0);
     }
 }
 
-fn state(path: &Path, runs: &dyn Fn(u32) -> bool) -> State {
+fn state(path: &Path, is_running: &dyn Fn(u32) -> bool) -> State {
     match fs::read_to_string(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => State::Free,
         text => match text.ok().and_then(|text| text.trim().parse().ok()) {
-            Some(pid) if runs(pid) => State::Busy(pid),
+            Some(pid) if is_running(pid) => State::Busy(pid),
             _ => State::Interrupted,
         },
     }
@@ -61,13 +61,13 @@ fn is_quorate(pid: u32) -> bool {
 }
 
 /// What an earlier command left.
-pub(crate) fn found() -> State {
+pub(crate) fn current_state() -> State {
     state(&path(), &is_quorate)
 }
 
 /// The note of a command that was killed goes.
-pub(crate) fn forget() {
-    drop(Note(path()));
+pub(crate) fn remove_marker() {
+    drop(Marker(path()));
 }
 
 #[cfg(test)]
@@ -77,7 +77,7 @@ mod tests {
     #[test]
     fn a_killed_command_is_recognized() {
         let path = std::env::temp_dir().join(format!("unfinished-{}", std::process::id()));
-        let state = |runs| state(&path, &move |_| runs);
+        let state = |is_running| state(&path, &move |_| is_running);
         assert_eq!(state(true), State::Free);
         fs::write(&path, "4711").unwrap();
         assert_eq!((state(true), state(false)), (State::Busy(4711), State::Interrupted));

@@ -13,18 +13,18 @@ pub(crate) const ALL: [&str; 3] = ["corosync.service", MEMBER, "pacemaker.servic
 ///
 /// # Errors
 /// What it said.
-pub(crate) fn systemctl(words: &[&str]) -> Result<(), String> {
-    let line = format!("systemctl {}", words.join(" "));
+pub(crate) fn systemctl(args: &[&str]) -> Result<(), String> {
+    let line = format!("systemctl {}", args.join(" "));
     let output = Command::new("systemctl")
-        .args(words)
+        .args(args)
         .stdin(Stdio::null())
         .output()
         .map_err(|error| format!("`{line}` cannot be run: {error}"))?;
     if output.status.success() {
         return Ok(());
     }
-    let said = String::from_utf8_lossy(&output.stderr);
-    let first = said.lines().find(|line| !line.trim().is_empty()).unwrap_or("it failed");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let first = stderr.lines().find(|line| !line.trim().is_empty()).unwrap_or("it failed");
     Err(format!("`{line}`: {first}"))
 }
 

@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use super::{CONF, KEY};
-use crate::files::{self, Change};
+use crate::files::{self, FileTransaction};
 use crate::{layout, machine, units};
 
 /// The daemon, which is a package of its own.
@@ -64,7 +64,7 @@ pub fn new_key() -> Result<Vec<u8>, String> {
 ///
 /// # Errors
 /// What went wrong.
-pub fn with(files: &Files, deed: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
+pub fn with(files: &Files, action: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
     // A file that is there keeps its mode, and booth refuses a key that others can read.
     match fs::set_permissions(&KEY, Permissions::from_mode(0o600)) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
@@ -72,12 +72,12 @@ pub fn with(files: &Files, deed: impl FnOnce() -> Result<(), String>) -> Result<
         }
         _ => {}
     }
-    let wish = |path, bytes, mode| files::Wish { path: Path::new(path), bytes, mode };
-    let mut wishes = vec![wish(&CONF, &files.conf[..], 0o644)];
-    wishes.extend(files.key.as_ref().map(|key| wish(&KEY, &key[..], 0o600)));
-    let change = Change::stage(&wishes)?.take()?;
-    deed()?;
-    change.settle();
+    let new_file = |path, bytes, mode| files::NewFile { path: Path::new(path), bytes, mode };
+    let mut new_files = vec![new_file(&CONF, &files.conf[..], 0o644)];
+    new_files.extend(files.key.as_ref().map(|key| new_file(&KEY, &key[..], 0o600)));
+    let change = FileTransaction::stage(&new_files)?.apply()?;
+    action()?;
+    change.commit();
     Ok(())
 }
 

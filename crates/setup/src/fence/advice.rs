@@ -6,7 +6,7 @@ use super::host::{Bmc, Disk, Host, Kind};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Proposal {
     /// What it is, and what it is good for.
-    pub why: String,
+    pub description: String,
     /// What to type.
     pub lines: Vec<String>,
 }
@@ -14,7 +14,7 @@ pub struct Proposal {
 /// Everything that fits, the best first. `node` is this machine, `count` the number of nodes.
 pub fn proposals(host: &Host, node: &str, count: usize) -> Vec<Proposal> {
     let mut found = Vec::new();
-    found.extend(host.bmc.map(|bmc| by_controller(bmc, node)));
+    found.extend(host.bmc.map(|bmc| by_bmc(bmc, node)));
     found.extend(by_hypervisor(host, node));
     found.extend(by_disk(&host.disks, host));
     found.extend(by_watchdog(host, count));
@@ -25,13 +25,13 @@ fn add(agent: &str, words: &str) -> String {
     format!("quorate cluster add-fence {agent} {words}")
 }
 
-fn by_controller(bmc: Bmc, node: &str) -> Proposal {
+fn by_bmc(bmc: Bmc, node: &str) -> Proposal {
     let (agent, name, more) = match bmc {
         Bmc::Ipmi => ("fence_ipmilan", "IPMI", "lanplus=1"),
         Bmc::Redfish => ("fence_redfish", "Redfish", "ssl_insecure=1"),
     };
     Proposal {
-        why: format!(
+        description: format!(
             "This machine has a management controller with {name}, which can switch it off whatever \
              its system does. Once for each node, with the address of its controller:"
         ),
@@ -44,7 +44,7 @@ fn by_controller(bmc: Bmc, node: &str) -> Proposal {
 
 fn by_hypervisor(host: &Host, node: &str) -> Option<Proposal> {
     let (name, agent, words) = match host.kind {
-        Kind::Metal | Kind::HyperV => return None,
+        Kind::BareMetal | Kind::HyperV => return None,
         Kind::Kvm => ("KVM", "fence_virsh", "ip=HOST username=root identity_file=/root/.ssh/KEY"),
         Kind::Vmware => {
             ("VMware", "fence_vmware_rest", "ip=VCENTER username=USER password=- ssl_insecure=1")
@@ -60,7 +60,7 @@ fn by_hypervisor(host: &Host, node: &str) -> Option<Proposal> {
     };
     let own = host.instance.as_deref().unwrap_or("ITS-NAME-THERE");
     Some(Proposal {
-        why: format!(
+        description: format!(
             "This is a virtual machine of {name}, which can switch it off. Once for all nodes, each \
              with the name that it has there:"
         ),
@@ -73,11 +73,12 @@ fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
     // One that has mailboxes already, then the smallest: sbd needs a megabyte.
     disks.sort_by_key(|disk| (!disk.is_sbd, disk.size));
     let disk = disks.first()?;
-    let dog = host.watchdogs.iter().find(|dog| !dog.is_taken).or(host.watchdogs.first());
-    let dog = dog.map_or("/dev/watchdog", |dog| dog.device.as_str());
+    let watchdog =
+        host.watchdogs.iter().find(|watchdog| !watchdog.is_in_use).or(host.watchdogs.first());
+    let watchdog = watchdog.map_or("/dev/watchdog", |watchdog| watchdog.device.as_str());
     let mut lines = vec![
         format!(
-            "SBD_DEVICE={} and SBD_WATCHDOG_DEV={dog} in /etc/default/sbd, on every node",
+            "SBD_DEVICE={} and SBD_WATCHDOG_DEV={watchdog} in /etc/default/sbd, on every node",
             disk.device
         ),
         "systemctl enable sbd, on every node, then crm cluster restart --all".to_owned(),
@@ -91,7 +92,7 @@ fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
     }
     let state = if disk.is_sbd { "has sbd's mailboxes" } else { "is free" };
     Some(Proposal {
-        why: format!(
+        description: format!(
             "The disk {} ({}, {} MB) {state}. If all nodes see it, sbd can fence over it:",
             disk.device,
             disk.bus,
@@ -102,17 +103,19 @@ fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
 }
 
 fn by_watchdog(host: &Host, count: usize) -> Option<Proposal> {
-    let dog = host.watchdogs.iter().find(|dog| !dog.is_software).or(host.watchdogs.first())?;
-    let weak = if dog.is_software { "; it is a timer of the kernel, and dies with it" } else { "" };
+    let watchdog =
+        host.watchdogs.iter().find(|watchdog| !watchdog.is_software).or(host.watchdogs.first())?;
+    let weak =
+        if watchdog.is_software { "; it is a timer of the kernel, and dies with it" } else { "" };
     let votes = if count < 3 { " It needs three nodes or a quorum device." } else { "" };
     Some(Proposal {
-        why: format!(
+        description: format!(
             "A watchdog alone ({}, {}{weak}) resets a node that is cut off, without any other \
              device.{votes}",
-            dog.device, dog.identity
+            watchdog.device, watchdog.identity
         ),
         lines: vec![
-            format!("SBD_WATCHDOG_DEV={} in /etc/default/sbd, on every node", dog.device),
+            format!("SBD_WATCHDOG_DEV={} in /etc/default/sbd, on every node", watchdog.device),
             "systemctl enable sbd, on every node, then crm cluster restart --all".to_owned(),
             "crm configure property stonith-enabled=true stonith-watchdog-timeout=-1".to_owned(),
         ],
@@ -129,7 +132,7 @@ pub fn text(proposals: &[Proposal]) -> String {
     }
     let one = |proposal: &Proposal| {
         let lines: String = proposal.lines.iter().map(|line| format!("    {line}\n")).collect();
-        format!("{}\n\n{lines}\n", proposal.why)
+        format!("{}\n\n{lines}\n", proposal.description)
     };
     proposals.iter().map(one).collect()
 }
@@ -152,9 +155,12 @@ mod tests {
     }
 
     #[test]
-    fn each_machine_gets_what_fits_it() {
-        assert_eq!(agents(&host(Kind::Metal)), [""; 0]);
-        assert_eq!(agents(&Host { bmc: Some(Bmc::Ipmi), ..host(Kind::Metal) }), ["fence_ipmilan"]);
+    fn proposals_match_the_platform() {
+        assert_eq!(agents(&host(Kind::BareMetal)), [""; 0]);
+        assert_eq!(
+            agents(&Host { bmc: Some(Bmc::Ipmi), ..host(Kind::BareMetal) }),
+            ["fence_ipmilan"]
+        );
         assert_eq!(agents(&host(Kind::Vmware)), ["fence_vmware_rest"]);
         let disk =
             |device: &str, size, is_sbd| Disk { device: device.into(), bus: "SAS", size, is_sbd };
@@ -162,22 +168,28 @@ mod tests {
         let shared = Host { disks, ..host(Kind::HyperV) };
         assert_eq!(agents(&shared), ["fence_sbd"]);
         assert!(
-            proposals(&shared, "m1", 2)[0].why.starts_with("The disk /dev/b (SAS, 1024 MB) has")
+            proposals(&shared, "m1", 2)[0]
+                .description
+                .starts_with("The disk /dev/b (SAS, 1024 MB) has")
         );
         assert!(text(&[]).starts_with("Neither devices nor firmware"));
     }
 
     #[test]
-    fn an_instance_is_named_and_a_weak_watchdog_called_weak() {
-        let dog = Watchdog {
+    fn proposals_use_the_instance_id_and_warn_about_softdog() {
+        let watchdog = Watchdog {
             device: "/dev/watchdog0".into(),
             identity: "Software Watchdog".into(),
             is_software: true,
-            is_taken: false,
+            is_in_use: false,
         };
-        let host = Host { instance: Some("i-5".into()), watchdogs: vec![dog], ..host(Kind::Ec2) };
+        let host =
+            Host { instance: Some("i-5".into()), watchdogs: vec![watchdog], ..host(Kind::Ec2) };
         let found = proposals(&host, "m1", 2);
         assert!(found[0].lines[0].contains("--node m1=i-5"), "{found:?}");
-        assert!(found[1].why.contains("dies with it") && found[1].why.contains("three nodes"));
+        assert!(
+            found[1].description.contains("dies with it")
+                && found[1].description.contains("three nodes")
+        );
     }
 }

@@ -13,10 +13,10 @@ use xml::Element;
 pub enum DeviceError {
     /// No `NAME=VALUE`.
     #[error("expected a parameter as NAME=VALUE, found `{0}`")]
-    Shape(String),
+    InvalidParameter(String),
     /// The agent does not know it.
     #[error("{agent} has no parameter `{name}`{hint}")]
-    Parameter {
+    UnknownParameter {
         /// The agent.
         agent: String,
         /// The parameter.
@@ -28,13 +28,13 @@ pub enum DeviceError {
     #[error(
         "whom can it fence? --node NODE says so, or --node NODE=ITS-NAME-THERE; several times for several nodes"
     )]
-    Nobody,
+    NoTargets,
     /// No node of the cluster.
     #[error("`{0}` is no node of this cluster (nodes: {1})")]
-    Stranger(String, String),
+    UnknownNode(String, String),
     /// The id is taken.
     #[error("the configuration has a `{0}` already: --name gives this one another name")]
-    Taken(String),
+    DuplicateId(String),
 }
 
 /// A device.
@@ -62,24 +62,25 @@ impl Device {
         name: Option<&str>,
     ) -> Result<Device, DeviceError> {
         let pair = |word: &String| {
-            let (name, value) = word.split_once('=').ok_or(DeviceError::Shape(word.clone()))?;
+            let (name, value) =
+                word.split_once('=').ok_or(DeviceError::InvalidParameter(word.clone()))?;
             Ok((name.to_owned(), value.to_owned()))
         };
         let mut params = words.iter().map(pair).collect::<Result<BTreeMap<_, _>, _>>()?;
         let nodes: Vec<(String, Option<String>)> = nodes
             .iter()
             .map(|word| match word.split_once('=') {
-                Some((node, there)) => (node.to_owned(), Some(there.to_owned())),
+                Some((node, alias)) => (node.to_owned(), Some(alias.to_owned())),
                 None => (word.clone(), None),
             })
             .collect();
         if nodes.is_empty() {
-            return Err(DeviceError::Nobody);
+            return Err(DeviceError::NoTargets);
         }
-        if nodes.iter().any(|(_, there)| there.is_some()) {
+        if nodes.iter().any(|(_, alias)| alias.is_some()) {
             let map = nodes
                 .iter()
-                .map(|(node, there)| format!("{node}:{}", there.as_deref().unwrap_or(node)));
+                .map(|(node, alias)| format!("{node}:{}", alias.as_deref().unwrap_or(node)));
             params.insert("pcmk_host_map".into(), map.collect::<Vec<_>>().join(";"));
         } else {
             let list: Vec<&str> = nodes.iter().map(|(node, _)| node.as_str()).collect();
@@ -104,24 +105,24 @@ impl Device {
             let near = meta.parameters.iter().map(|parameter| &parameter.name);
             let near = near.map(|near| (strsim::jaro_winkler(near, name), near));
             let near =
-                near.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(likeness, _)| *likeness > 0.8);
-            return Err(DeviceError::Parameter {
+                near.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(similarity, _)| *similarity > 0.8);
+            return Err(DeviceError::UnknownParameter {
                 agent: self.agent.clone(),
                 name: name.clone(),
                 hint: near.map_or(String::new(), |(_, near)| format!("; is it `{near}`?")),
             });
         }
-        let all = names(cib);
-        if let Some((stranger, _)) = self.nodes.iter().find(|(node, _)| !all.contains(node)) {
-            return Err(DeviceError::Stranger(stranger.clone(), all.join(", ")));
+        let all = node_names(cib);
+        if let Some((unknown, _)) = self.nodes.iter().find(|(node, _)| !all.contains(node)) {
+            return Err(DeviceError::UnknownNode(unknown.clone(), all.join(", ")));
         }
         let is_taken = cib.descendants().any(|element| element.id() == Some(&self.id));
-        if is_taken { Err(DeviceError::Taken(self.id.clone())) } else { Ok(()) }
+        if is_taken { Err(DeviceError::DuplicateId(self.id.clone())) } else { Ok(()) }
     }
 
     /// What shows that it works, without switching anything: it answers, and it knows each node, if it
     /// can tell.
-    pub fn trials(&self, meta: &Metadata) -> Vec<FenceCall> {
+    pub fn test_calls(&self, meta: &Metadata) -> Vec<FenceCall> {
         let abilities = Abilities::of(meta);
         let call = |action: &str| FenceCall {
             action: action.into(),
@@ -129,15 +130,15 @@ impl Device {
             abilities,
             ..FenceCall::default()
         };
-        let mut trials = vec![call("monitor")];
+        let mut test_calls = vec![call("monitor")];
         if abilities.status {
-            trials.extend(self.nodes.iter().map(|(node, there)| FenceCall {
+            test_calls.extend(self.nodes.iter().map(|(node, alias)| FenceCall {
                 target: Some(node.clone()),
-                alias: there.clone(),
+                alias: alias.clone(),
                 ..call("status")
             }));
         }
-        trials
+        test_calls
     }
 
     /// Puts it into a document, and switches fencing on once no node is without.
@@ -168,8 +169,9 @@ impl Device {
         let options = cib.at_mut(&["configuration", "crm_config"]);
         for set in options.into_iter().flat_map(Element::children_mut) {
             for pair in set.children_mut() {
-                let is_it = matches!(pair.get("name"), Some("stonith-enabled" | "fencing-enabled"));
-                if is_it && pair.get("value").and_then(parse_bool) == Some(false) {
+                let is_fencing_option =
+                    matches!(pair.get("name"), Some("stonith-enabled" | "fencing-enabled"));
+                if is_fencing_option && pair.get("value").and_then(parse_bool) == Some(false) {
                     pair.set("value", "true");
                 }
             }
@@ -180,10 +182,10 @@ impl Device {
 /// Whether two nodes that lose sight of each other would both shoot at once.
 pub fn lacks_delay(cib: &Element) -> bool {
     let is_delay = |e: &Element| e.get("name").is_some_and(|name| name.starts_with("pcmk_delay_"));
-    names(cib).len() == 2 && !cib.descendants().any(is_delay)
+    node_names(cib).len() == 2 && !cib.descendants().any(is_delay)
 }
 
-fn names(cib: &Element) -> Vec<String> {
+fn node_names(cib: &Element) -> Vec<String> {
     let nodes = cib.at(&["configuration", "nodes"]).into_iter().flat_map(Element::children);
     nodes.filter_map(|node| node.get("uname").map(str::to_owned)).collect()
 }
@@ -210,7 +212,7 @@ pub fn without_device(cib: &Element) -> Vec<String> {
             }
         }
     }
-    names(cib).into_iter().filter(|name| !covered.contains(name)).collect()
+    node_names(cib).into_iter().filter(|name| !covered.contains(name)).collect()
 }
 
 #[cfg(test)]
@@ -244,28 +246,30 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_is_named() {
-        let wrong = |line: &str, nodes: &str| {
+    fn invalid_devices_are_rejected_with_a_reason() {
+        let error_text = |line: &str, nodes: &str| {
             device(line, nodes).and_then(|d| d.check(&meta(), &cib())).unwrap_err().to_string()
         };
-        assert!(wrong("ip", "m1").starts_with("expected a parameter as NAME=VALUE, found `ip`"));
+        assert!(
+            error_text("ip", "m1").starts_with("expected a parameter as NAME=VALUE, found `ip`")
+        );
         let text = "fence_x has no parameter `usernam`; is it `username`?";
-        assert_eq!(wrong("usernam=x", "m1"), text);
-        assert_eq!(wrong("color=x", "m1"), "fence_x has no parameter `color`");
-        assert_eq!(wrong("ip=x", "m3"), "`m3` is no node of this cluster (nodes: m1, m2)");
-        assert!(wrong("ip=x", "").starts_with("whom can it fence?"));
+        assert_eq!(error_text("usernam=x", "m1"), text);
+        assert_eq!(error_text("color=x", "m1"), "fence_x has no parameter `color`");
+        assert_eq!(error_text("ip=x", "m3"), "`m3` is no node of this cluster (nodes: m1, m2)");
+        assert!(error_text("ip=x", "").starts_with("whom can it fence?"));
         let mut taken = cib();
         device("ip=x", "m1").unwrap().add(&mut taken);
         let again = device("ip=y", "m1").unwrap().check(&meta(), &taken);
-        assert_eq!(again, Err(DeviceError::Taken("fence-m1".into())));
+        assert_eq!(again, Err(DeviceError::DuplicateId("fence-m1".into())));
     }
 
     #[test]
-    fn it_is_asked_for_itself_and_for_each_node() {
+    fn a_device_is_tested_with_monitor_and_status() {
         let device = device("ip=x", "m1=vm-1 m2").unwrap();
         assert_eq!(device.id, "fence-x");
-        let trials = device.trials(&meta());
-        let inputs: Vec<String> = trials.iter().map(FenceCall::input).collect();
+        let test_calls = device.test_calls(&meta());
+        let inputs: Vec<String> = test_calls.iter().map(FenceCall::input).collect();
         assert_eq!(
             inputs,
             [
@@ -277,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn fencing_is_on_when_no_node_is_without() {
+    fn fencing_is_enabled_once_every_node_has_a_device() {
         let mut cib = cib();
         let enabled = |cib: &Element| {
             cib.descendants().find(|e| e.id() == Some("o-s")).unwrap().get("value").unwrap()

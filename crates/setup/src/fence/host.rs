@@ -8,7 +8,7 @@ use std::path::Path;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
     /// Nothing says that it is a guest.
-    Metal,
+    BareMetal,
     /// A guest of QEMU or KVM.
     Kvm,
     /// A guest of VMware.
@@ -48,7 +48,7 @@ pub struct Watchdog {
     /// A timer of the kernel: of no use when that hangs.
     pub is_software: bool,
     /// Somebody feeds it already.
-    pub is_taken: bool,
+    pub is_in_use: bool,
 }
 
 /// A disk that other machines may see, too.
@@ -95,7 +95,7 @@ fn names(dir: &Path) -> Vec<String> {
 
 impl Host {
     /// Looks.
-    pub fn look(root: &Path) -> Host {
+    pub fn detect(root: &Path) -> Host {
         let dmi = |name: &str| text(&root.join("sys/class/dmi/id").join(name));
         let kind = kind(root, &dmi);
         let tag = dmi("board_asset_tag");
@@ -131,7 +131,7 @@ fn kind(root: &Path, dmi: &dyn Fn(&str) -> String) -> Kind {
         ("Xen", _) => Kind::Xen,
         ("QEMU", _) | (_, "KVM") => Kind::Kvm,
         _ if text(&root.join("sys/hypervisor/type")) == "xen" => Kind::Xen,
-        _ => Kind::Metal,
+        _ => Kind::BareMetal,
     }
 }
 
@@ -153,7 +153,7 @@ fn watchdogs(root: &Path) -> Vec<Watchdog> {
         Watchdog {
             device: format!("/dev/{name}"),
             is_software: identity == "Software Watchdog",
-            is_taken: text(&dir.join(&name).join("state")) == "active",
+            is_in_use: text(&dir.join(&name).join("state")) == "active",
             identity,
         }
     };
@@ -194,14 +194,14 @@ fn disks(root: &Path) -> Vec<Disk> {
             return None;
         }
         let sectors: u64 = text(&dir.join("size")).parse().ok()?;
-        let is_sbd = has_mailboxes(&root.join("dev").join(&name));
+        let is_sbd = has_sbd_header(&root.join("dev").join(&name));
         Some(Disk { device: stable_name(root, &name), bus, size: sectors * 512, is_sbd })
     };
     names(&blocks).into_iter().filter_map(disk).collect()
 }
 
 /// Whether sbd has made its mailboxes on a disk: its header begins with its name.
-pub fn has_mailboxes(device: &Path) -> bool {
+pub fn has_sbd_header(device: &Path) -> bool {
     use std::io::Read as _;
     let mut start = [0; 8];
     let read = fs::File::open(device).and_then(|mut file| file.read_exact(&mut start));
@@ -211,11 +211,11 @@ pub fn has_mailboxes(device: &Path) -> bool {
 /// `/dev/sdb` may be another disk tomorrow.
 fn stable_name(root: &Path, name: &str) -> String {
     let dir = root.join("dev/disk/by-id");
-    let leads_here = |link: &String| {
+    let points_to_disk = |link: &String| {
         let target = fs::read_link(dir.join(link)).ok();
         target.is_some_and(|target| target.file_name().is_some_and(|file| file == name))
     };
-    let mut links: Vec<String> = names(&dir).into_iter().filter(leads_here).collect();
+    let mut links: Vec<String> = names(&dir).into_iter().filter(points_to_disk).collect();
     links.sort_by_key(|link| !link.starts_with("wwn-"));
     links.first().map_or_else(|| format!("/dev/{name}"), |link| format!("/dev/disk/by-id/{link}"))
 }

@@ -25,8 +25,8 @@ impl Tree {
         Tree(root)
     }
 
-    fn look(&self) -> Host {
-        Host::look(&self.0)
+    fn detect(&self) -> Host {
+        Host::detect(&self.0)
     }
 }
 
@@ -46,14 +46,14 @@ fn the_firmware_names_the_hypervisor() {
         ("VMware, Inc.", "VMware Virtual Platform", ("x", ""), Kind::Vmware),
         ("Microsoft Corporation", "Virtual Machine", ("x", ""), Kind::HyperV),
         ("Microsoft Corporation", "Virtual Machine", ("chassis_asset_tag", AZURE), Kind::Azure),
-        ("Microsoft Corporation", "Surface", ("x", ""), Kind::Metal),
+        ("Microsoft Corporation", "Surface", ("x", ""), Kind::BareMetal),
         ("Amazon EC2", "m5.large", ("x", ""), Kind::Ec2),
         ("Xen", "HVM domU", ("bios_version", "4.11.amazon"), Kind::Ec2),
         ("Xen", "HVM domU", ("bios_version", "4.17"), Kind::Xen),
         ("Google", "Google Compute Engine", ("x", ""), Kind::Google),
         ("OpenStack Foundation", "OpenStack Nova", ("x", ""), Kind::OpenStack),
         ("innotek GmbH", "VirtualBox", ("x", ""), Kind::VirtualBox),
-        ("Dell Inc.", "PowerEdge R640", ("x", ""), Kind::Metal),
+        ("Dell Inc.", "PowerEdge R640", ("x", ""), Kind::BareMetal),
     ] {
         let files = [
             (format!("{DMI}/sys_vendor"), vendor),
@@ -62,7 +62,7 @@ fn the_firmware_names_the_hypervisor() {
         ];
         let files: Vec<(&str, &str)> =
             files.iter().map(|(path, text)| (&path[..], *text)).collect();
-        assert_eq!(Tree::new("kind", &files).look().kind, kind, "{vendor} {product}");
+        assert_eq!(Tree::new("kind", &files).detect().kind, kind, "{vendor} {product}");
     }
 }
 
@@ -92,12 +92,12 @@ fn a_server_with_a_controller_watchdogs_and_a_shared_disk() {
             ("sys/block/dm-0/size", "2"),
         ],
     );
-    let host = tree.look();
-    assert_eq!((host.kind, host.bmc, host.instance), (Kind::Metal, Some(Bmc::Ipmi), None));
+    let host = tree.detect();
+    assert_eq!((host.kind, host.bmc, host.instance), (Kind::BareMetal, Some(Bmc::Ipmi), None));
     let seen: Vec<_> = host
         .watchdogs
         .iter()
-        .map(|dog| (dog.device.as_str(), dog.is_software, dog.is_taken))
+        .map(|watchdog| (watchdog.device.as_str(), watchdog.is_software, watchdog.is_in_use))
         .collect();
     assert_eq!(seen, [("/dev/watchdog0", false, false), ("/dev/watchdog1", true, true)]);
     let disk = |device: &str, bus, size, is_sbd| Disk { device: device.into(), bus, size, is_sbd };
@@ -111,18 +111,18 @@ fn a_server_with_a_controller_watchdogs_and_a_shared_disk() {
 }
 
 #[test]
-fn the_newer_way_to_a_controller_is_preferred_and_nothing_is_nothing() {
+fn redfish_is_preferred_and_an_empty_tree_has_no_devices() {
     let entries = "sys/firmware/dmi/entries";
     let files = [(&format!("{entries}/42-0/")[..], ""), (&format!("{entries}/38-0/")[..], "")];
-    assert_eq!(Tree::new("redfish", &files).look().bmc, Some(Bmc::Redfish));
+    assert_eq!(Tree::new("redfish", &files).detect().bmc, Some(Bmc::Redfish));
     let nothing =
-        Host { kind: Kind::Metal, instance: None, bmc: None, watchdogs: vec![], disks: vec![] };
-    assert_eq!(Tree::new("empty", &[("proc/", "")]).look(), nothing);
+        Host { kind: Kind::BareMetal, instance: None, bmc: None, watchdogs: vec![], disks: vec![] };
+    assert_eq!(Tree::new("empty", &[("proc/", "")]).detect(), nothing);
 }
 
 #[test]
-fn an_instance_knows_its_own_name() {
+fn the_ec2_instance_id_is_detected() {
     let (vendor, tag) = (format!("{DMI}/sys_vendor"), format!("{DMI}/board_asset_tag"));
     let tree = Tree::new("ec2", &[(&vendor, "Amazon EC2"), (&tag, "i-0123456789abcdef0\n")]);
-    assert_eq!(tree.look().instance.as_deref(), Some("i-0123456789abcdef0"));
+    assert_eq!(tree.detect().instance.as_deref(), Some("i-0123456789abcdef0"));
 }

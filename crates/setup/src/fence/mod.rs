@@ -22,9 +22,9 @@ use crate::machine::{self, TOOL};
 use device::Device;
 
 /// How long a device may take to answer.
-const PATIENCE: Duration = Duration::from_secs(60);
+const AGENT_TIMEOUT: Duration = Duration::from_secs(60);
 /// A value that is asked for, so that it stands in no history of a shell.
-const ASKED: &str = "-";
+const PROMPT_MARKER: &str = "-";
 /// What `status` ends with when the node is off.
 const OFF: i32 = 2;
 
@@ -44,7 +44,7 @@ pub fn propose() -> String {
     let count = cib.as_ref().map_or(0, |cib| {
         cib.at(&["configuration", "nodes"]).map_or(0, |nodes| nodes.children().count())
     });
-    let host = host::Host::look(Path::new("/"));
+    let host = host::Host::detect(Path::new("/"));
     let mut text = advice::text(&advice::proposals(&host, &machine::name(), count));
     let without = cib.as_ref().map(device::without_device).unwrap_or_default();
     if !without.is_empty() {
@@ -53,7 +53,7 @@ pub fn propose() -> String {
     text
 }
 
-fn ask(name: &str) -> Result<String, String> {
+fn prompt_secret(name: &str) -> Result<String, String> {
     if std::io::stdin().is_terminal() {
         let typed = admin::password::ask().ok_or_else(|| format!("{name} is missing"))?;
         return Ok(typed.reveal().to_owned());
@@ -83,7 +83,7 @@ pub fn add(
     words: &[String],
     nodes: &[String],
     name: Option<&str>,
-    tell: &dyn Fn(&str),
+    progress: &dyn Fn(&str),
 ) -> Result<Added, String> {
     let mut device = Device::read(agent, words, nodes, name).map_err(|error| error.to_string())?;
     let places = Places::system();
@@ -95,24 +95,24 @@ pub fn add(
     let mut source = source()?;
     let before = read(&mut source)?;
     device.check(&meta, &before).map_err(|error| error.to_string())?;
-    for (name, value) in device.params.iter_mut().filter(|(_, value)| *value == ASKED) {
-        *value = ask(name)?;
+    for (name, value) in device.params.iter_mut().filter(|(_, value)| *value == PROMPT_MARKER) {
+        *value = prompt_secret(name)?;
     }
-    for call in device.trials(&meta) {
-        let ran = run::command(&call.command(&program), PATIENCE);
-        let is_fine = match ran.ended {
+    for call in device.test_calls(&meta) {
+        let ran = run::command(&call.command(&program), AGENT_TIMEOUT);
+        let passed = match ran.ended {
             Ended::Exited(status) => status == 0 || (call.action == "status" && status == OFF),
             _ => false,
         };
-        let (well, badly) = match &call.target {
+        let (success, failure) = match &call.target {
             None => ("the device answers".to_owned(), "the device does not answer".to_owned()),
             Some(node) => (format!("it knows {node}"), format!("it does not know {node}")),
         };
-        if !is_fine {
-            let why = judge(&ran.ended, &ran.stderr).reason.unwrap_or_default();
-            return Err(format!("{badly}: {why}; nothing was changed"));
+        if !passed {
+            let reason = judge(&ran.ended, &ran.stderr).reason.unwrap_or_default();
+            return Err(format!("{failure}: {reason}; nothing was changed"));
         }
-        tell(&well);
+        progress(&success);
     }
     let mut after = before.clone();
     device.add(&mut after);

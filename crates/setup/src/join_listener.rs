@@ -16,9 +16,9 @@ use ring::rand::{SecureRandom, SystemRandom};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
 use crate::code::{Fingerprint, JoinCode, Secret};
-use crate::door::{Caller, Deed, Door, Input, Obstacle, Plan, STARTING};
 use crate::group::Group;
-use crate::message::{self, Address, Answer, Files, Joiner, QUESTION_MAX, Question, Role};
+use crate::join_server::{ConnectionId, Input, JoinServer, Output, Plan, Rejection, START_TIMEOUT};
+use crate::message::{self, Address, Files, JoinRequest, REQUEST_MAX, Reply, Request, Role};
 use crate::{layout, machine, remote, remove, tls};
 
 /// The TCP port; the ring has the same number of UDP.
@@ -26,27 +26,27 @@ pub(crate) const PORT: u16 = 5405;
 /// Where the first code lies for who started the service.
 pub(crate) use base::paths::JOIN_CODE as CODE_FILE;
 /// Is there while a machine is coming in, with its name.
-pub(crate) use base::paths::JOIN_GUEST as GUEST_FILE;
+pub(crate) use base::paths::JOIN_GUEST as PENDING_FILE;
 /// Strangers may be so many.
-const CALLERS_MAX: usize = 16;
+const CONNECTIONS_MAX: usize = 16;
 /// How long one may take to say what it wants.
-const SHYNESS: Duration = Duration::from_secs(15);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long an invited one may be silent; the door's own patience ends before.
-const SILENCE: Duration = Duration::from_secs(300);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// What a connection's thread tells.
-enum Call {
-    Came(Caller, TcpStream),
-    Asked(Caller, IpAddr, Question, Sender<Answer>),
-    Gone(Caller),
+enum ConnectionEvent {
+    Opened(ConnectionId, TcpStream),
+    Request(ConnectionId, IpAddr, Request, Sender<Reply>),
+    Closed(ConnectionId),
 }
 
-struct Porter {
-    door: Door,
+struct JoinListener {
+    server: JoinServer,
     fingerprint: Fingerprint,
-    zero: Instant,
-    waiting: BTreeMap<Caller, (TcpStream, Instant)>,
-    answers: BTreeMap<Caller, Sender<Answer>>,
+    started: Instant,
+    handshaking: BTreeMap<ConnectionId, (TcpStream, Instant)>,
+    replies: BTreeMap<ConnectionId, Sender<Reply>>,
 }
 
 /// Serves until nobody can come in any more.
@@ -59,19 +59,19 @@ pub(crate) fn run() -> Result<(), String> {
     let any = any.map(|ip| SocketAddr::new(ip, PORT));
     let listener =
         TcpListener::bind(&any[..]).map_err(|error| format!("TCP port {PORT}: {error}"))?;
-    let mut porter = Porter {
-        door: Door::default(),
+    let mut join_listener = JoinListener {
+        server: JoinServer::default(),
         fingerprint,
-        zero: Instant::now(),
-        waiting: BTreeMap::new(),
-        answers: BTreeMap::new(),
+        started: Instant::now(),
+        handshaking: BTreeMap::new(),
+        replies: BTreeMap::new(),
     };
-    let code = porter.new_code()?;
+    let code = join_listener.new_code()?;
     write_code(&code.to_string()).map_err(|error| format!("{CODE_FILE}: {error}"))?;
-    let (calls, heard) = channel();
-    std::thread::spawn(move || accept(&listener, &config, &calls));
+    let (events, receiver) = channel();
+    std::thread::spawn(move || accept(&listener, &config, &events));
     corosync::daemon::notify_ready();
-    porter.serve(&heard)
+    join_listener.serve(&receiver)
 }
 
 fn write_code(code: &str) -> std::io::Result<()> {
@@ -81,48 +81,48 @@ fn write_code(code: &str) -> std::io::Result<()> {
     options.open(&CODE_FILE)?.write_all(code.as_bytes())
 }
 
-fn accept(listener: &TcpListener, config: &Arc<ServerConfig>, calls: &Sender<Call>) {
+fn accept(listener: &TcpListener, config: &Arc<ServerConfig>, events: &Sender<ConnectionEvent>) {
     let count = Arc::new(());
-    for (caller, stream) in (0..).zip(listener.incoming()) {
+    for (conn, stream) in (0..).zip(listener.incoming()) {
         let Ok(stream) = stream else {
             // Out of descriptors: some will be free soon.
             std::thread::sleep(Duration::from_millis(100));
             continue;
         };
-        if Arc::strong_count(&count) > CALLERS_MAX {
+        if Arc::strong_count(&count) > CONNECTIONS_MAX {
             continue;
         }
         let Ok(copy) = stream.try_clone() else { continue };
-        if calls.send(Call::Came(caller, copy)).is_err() {
+        if events.send(ConnectionEvent::Opened(conn, copy)).is_err() {
             return;
         }
-        let (config, calls, held) = (Arc::clone(config), calls.clone(), Arc::clone(&count));
+        let (config, events, held) = (Arc::clone(config), events.clone(), Arc::clone(&count));
         std::thread::spawn(move || {
             let _held = held;
             // What strangers do wrong ends their connection, and nothing else.
-            let _ = converse(caller, stream, config, &calls);
-            let _ = calls.send(Call::Gone(caller));
+            let _ = serve_connection(conn, stream, config, &events);
+            let _ = events.send(ConnectionEvent::Closed(conn));
         });
     }
 }
 
-fn converse(
-    caller: Caller,
+fn serve_connection(
+    conn: ConnectionId,
     stream: TcpStream,
     config: Arc<ServerConfig>,
-    calls: &Sender<Call>,
+    events: &Sender<ConnectionEvent>,
 ) -> Result<(), Box<dyn std::error::Error>> {
     let from = stream.peer_addr()?.ip().to_canonical();
-    stream.set_read_timeout(Some(SILENCE))?;
-    stream.set_write_timeout(Some(SHYNESS))?;
+    stream.set_read_timeout(Some(IDLE_TIMEOUT))?;
+    stream.set_write_timeout(Some(HANDSHAKE_TIMEOUT))?;
     let mut stream = StreamOwned::new(ServerConnection::new(config)?, stream);
     loop {
-        let question = message::receive(&mut stream, QUESTION_MAX)?;
-        let (answer, answered) = channel();
-        calls.send(Call::Asked(caller, from, question, answer))?;
-        let answer = answered.recv()?;
-        message::send(&mut stream, &answer)?;
-        if !matches!(answer, Answer::Take(_) | Answer::Start) {
+        let request = message::receive(&mut stream, REQUEST_MAX)?;
+        let (reply, reply_receiver) = channel();
+        events.send(ConnectionEvent::Request(conn, from, request, reply))?;
+        let reply = reply_receiver.recv()?;
+        message::send(&mut stream, &reply)?;
+        if !matches!(reply, Reply::Offer(_) | Reply::Start) {
             stream.conn.send_close_notify();
             stream.flush()?;
             return Ok(());
@@ -130,13 +130,13 @@ fn converse(
     }
 }
 
-impl Porter {
+impl JoinListener {
     fn now(&self) -> Time {
-        Time::ZERO + self.zero.elapsed()
+        Time::ZERO + self.started.elapsed()
     }
 
     fn feed(&mut self, input: Input<'_>) {
-        self.door.handle_input(self.now(), input);
+        self.server.handle_input(self.now(), input);
     }
 
     fn new_code(&mut self) -> Result<JoinCode, String> {
@@ -147,34 +147,34 @@ impl Porter {
         Ok(JoinCode { fingerprint: self.fingerprint, secret })
     }
 
-    fn serve(&mut self, heard: &Receiver<Call>) -> Result<(), String> {
+    fn serve(&mut self, receiver: &Receiver<ConnectionEvent>) -> Result<(), String> {
         loop {
-            match heard.recv_timeout(Duration::from_secs(1)) {
-                Ok(Call::Came(caller, stream)) => {
-                    self.waiting.insert(caller, (stream, Instant::now()));
+            match receiver.recv_timeout(Duration::from_secs(1)) {
+                Ok(ConnectionEvent::Opened(conn, stream)) => {
+                    self.handshaking.insert(conn, (stream, Instant::now()));
                 }
-                Ok(Call::Asked(caller, from, question, answer)) => {
-                    self.waiting.remove(&caller);
-                    self.answers.insert(caller, answer);
-                    self.feed(Input::Request { caller, from, question, plan: &plan });
+                Ok(ConnectionEvent::Request(conn, from, request, reply)) => {
+                    self.handshaking.remove(&conn);
+                    self.replies.insert(conn, reply);
+                    self.feed(Input::Request { conn, from, request, plan: &plan });
                 }
-                Ok(Call::Gone(caller)) => {
-                    self.waiting.remove(&caller);
-                    self.answers.remove(&caller);
-                    self.feed(Input::Disconnected(caller));
+                Ok(ConnectionEvent::Closed(conn)) => {
+                    self.handshaking.remove(&conn);
+                    self.replies.remove(&conn);
+                    self.feed(Input::Disconnected(conn));
                 }
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return Err("nobody listens".into()),
             }
-            let late = |since: &Instant| since.elapsed() > SHYNESS;
-            for (stream, _) in self.waiting.values().filter(|(_, since)| late(since)) {
+            let is_expired = |since: &Instant| since.elapsed() > HANDSHAKE_TIMEOUT;
+            for (stream, _) in self.handshaking.values().filter(|(_, since)| is_expired(since)) {
                 // It may be gone already.
                 let _ = stream.shutdown(Shutdown::Both);
             }
-            self.waiting.retain(|_, (_, since)| !late(since));
+            self.handshaking.retain(|_, (_, since)| !is_expired(since));
             let mut closed = self.perform()?;
-            self.show_guest();
-            self.door.handle_timeout(self.now());
+            self.update_pending_file();
+            self.server.handle_timeout(self.now());
             closed |= self.perform()?;
             if closed {
                 // Whoever was answered last should hear it.
@@ -185,60 +185,60 @@ impl Porter {
     }
 
     /// For who wants a new code: that would end the conversation.
-    fn show_guest(&self) {
+    fn update_pending_file(&self) {
         // Without the file a guest is only less safe.
-        let _ = match self.door.guest() {
-            Some(name) => std::fs::write(&GUEST_FILE, name),
-            None => std::fs::remove_file(&GUEST_FILE),
+        let _ = match self.server.pending_name() {
+            Some(name) => std::fs::write(&PENDING_FILE, name),
+            None => std::fs::remove_file(&PENDING_FILE),
         };
     }
 
-    fn answer(&mut self, caller: Caller, answer: Answer) {
-        if let Some(to) = self.answers.remove(&caller) {
+    fn reply(&mut self, conn: ConnectionId, reply: Reply) {
+        if let Some(to) = self.replies.remove(&conn) {
             // It may be gone; its thread tells.
-            let _ = to.send(answer);
+            let _ = to.send(reply);
         }
     }
 
     /// Whether the door is closed now.
     fn perform(&mut self) -> Result<bool, String> {
         let mut closed = false;
-        while let Some(deed) = self.door.poll_output() {
-            match deed {
-                Deed::Answer(caller, answer) => self.answer(caller, answer),
-                Deed::Add { name, old, new } => {
+        while let Some(output) = self.server.poll_output() {
+            match output {
+                Output::Reply(conn, reply) => self.reply(conn, reply),
+                Output::AddNode { name, old, new } => {
                     let result = Group::join().and_then(|mut group| {
-                        remove::amend(&mut group, &old, &new, None, &mut |_| Ok(()))
+                        remove::change_and_reload(&mut group, &old, &new, None, &mut |_| Ok(()))
                     });
                     // While this was worked out, another node may have accepted a machine.
-                    let result = result.map_err(|why| match joining_elsewhere() {
-                        Some(other) => Obstacle::Joining(other),
-                        None => Obstacle::Refused(why),
+                    let result = result.map_err(|reason| match joining_elsewhere() {
+                        Some(other) => Rejection::Joining(other),
+                        None => Rejection::Refused(reason),
                     });
                     if result.is_ok() {
                         eprintln!("{name} is in corosync.conf");
                     }
                     self.feed(Input::NodeAdded(result));
                 }
-                Deed::Connect(name, address) => {
+                Output::ConnectRemote(name, address) => {
                     self.feed(Input::RemoteConnected(remote::connect(&name, address)));
                 }
-                Deed::Remove(name, caller) => {
+                Output::RemoveNode(name, conn) => {
                     let text = match remove::take_out(&name, false) {
                         Ok(_) => format!("the cluster is as it was, without {name}"),
-                        Err(why) => format!("{name} is still in corosync.conf: {why}"),
+                        Err(reason) => format!("{name} is still in corosync.conf: {reason}"),
                     };
                     eprintln!("{text}");
-                    if let Some(caller) = caller {
-                        self.answer(caller, Answer::Refused(text));
+                    if let Some(conn) = conn {
+                        self.reply(conn, Reply::Refused(text));
                     }
                 }
-                Deed::Welcome(caller) => {
+                Output::Welcome(conn) => {
                     let next = self.new_code()?.to_string();
-                    self.answer(caller, Answer::Welcome { next });
+                    self.reply(conn, Reply::Welcome { next });
                 }
-                Deed::Note(text) => eprintln!("{}", base::text::shown(&text)),
-                Deed::Close => closed = true,
+                Output::Log(text) => eprintln!("{}", base::text::shown(&text)),
+                Output::Close => closed = true,
             }
         }
         Ok(closed)
@@ -249,33 +249,33 @@ impl Porter {
 /// was written a short time ago, and not in the ring.
 fn joining_elsewhere() -> Option<String> {
     let changed = std::fs::metadata(&*file::PATH).and_then(|meta| meta.modified()).ok()?;
-    if changed.elapsed().is_ok_and(|age| age > STARTING) {
+    if changed.elapsed().is_ok_and(|age| age > START_TIMEOUT) {
         return None;
     }
-    let listed = crate::nodes::of(&file::read().ok()?, None).ok()?;
+    let listed = crate::nodes::from_conf(&file::read().ok()?, None).ok()?;
     let group = Group::join().ok()?;
     listed.into_iter().find(|(id, _)| !group.has_node(*id)).map(|(_, name)| name)
 }
 
 /// The files of a machine that joins.
-fn plan(joiner: &Joiner, role: Role, from: IpAddr) -> Result<Plan, Obstacle> {
+fn plan(joiner: &JoinRequest, role: Role, from: IpAddr) -> Result<Plan, Rejection> {
     if role == Role::Remote {
-        let files = machine::files_for_remote().map_err(Obstacle::Refused)?;
+        let files = machine::files_for_remote().map_err(Rejection::Refused)?;
         return Ok(Plan { old: Vec::new(), files });
     }
     match joining_elsewhere() {
         // It had begun to join, and is here again.
-        Some(other) if other != joiner.name => Err(Obstacle::Joining(other)),
-        _ => plan_node(joiner, from).map_err(Obstacle::Refused),
+        Some(other) if other != joiner.name => Err(Rejection::Joining(other)),
+        _ => plan_node(joiner, from).map_err(Rejection::Refused),
     }
 }
 
-fn plan_node(joiner: &Joiner, from: IpAddr) -> Result<Plan, String> {
+fn plan_node(joiner: &JoinRequest, from: IpAddr) -> Result<Plan, String> {
     let files = machine::files()?;
     let addresses: Vec<Address> = machine::addresses().iter().map(Address::from).collect();
     let resolve = |name: &str| Machine.resolve(name).first().copied();
-    let here = layout::Here { addresses: &addresses, resolve: &resolve };
+    let here = layout::LocalNode { addresses: &addresses, resolve: &resolve };
     let old = file::read()?;
-    let conf = layout::with(&old, &here, joiner, from).map_err(|error| error.to_string())?;
+    let conf = layout::with_node(&old, &here, joiner, from).map_err(|error| error.to_string())?;
     Ok(Plan { old, files: Files { conf, ..files } })
 }

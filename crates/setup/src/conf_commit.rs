@@ -33,7 +33,7 @@ pub struct Peer {
 /// What the group's members say.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Say {
+pub enum CommitMessage {
     /// Could you take this file?
     Propose {
         /// The file as the proposer has it.
@@ -41,22 +41,27 @@ pub enum Say {
         /// The new one.
         new: Vec<u8>,
         /// A node that is about to leave needs no new file.
-        but: Option<u32>,
+        #[serde(rename = "but")]
+        leaving: Option<u32>,
     },
     /// An answer to that; a refusal says why.
     Vote(Result<(), String>),
     /// Take it now.
-    Take,
+    #[serde(rename = "take")]
+    Apply,
     /// An answer to that.
-    Taken(Result<(), String>),
+    #[serde(rename = "taken")]
+    Applied(Result<(), String>),
     /// Forget it, and if it was taken put the old one back.
-    Drop,
+    #[serde(rename = "drop")]
+    Abort,
     /// This node shall stop its services and forget the cluster.
     Leave(u32),
     /// Its resources have left, and it ends now.
     Left(u32),
     /// It could not, for this reason, and is a node still.
-    Stays(u32, String),
+    #[serde(rename = "stays")]
+    LeaveFailed(u32, String),
     /// The node `by` shall take the node of this name out.
     Remove {
         /// Who does it.
@@ -69,17 +74,17 @@ pub enum Say {
 /// An input of a [`Participant`].
 #[derive(Debug)]
 pub enum Input {
-    Message(Peer, Say),
+    Message(Peer, CommitMessage),
     /// The result of [`Output::Stage`].
     Staged(Result<(), String>),
     /// The result of [`Output::Apply`].
-    Taken(Result<(), String>),
+    Applied(Result<(), String>),
     PeerLeft(Peer),
 }
 
 /// What a node has to do.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Deed {
+pub enum Output {
     /// Write the new file beside the old one, if that is this and the engine would start with the
     /// new one; then [`Keeper::staged`].
     Stage {
@@ -89,101 +94,103 @@ pub enum Deed {
         new: Vec<u8>,
     },
     /// Put it in the old one's place; then [`Keeper::taken`].
-    Take,
+    Apply,
     /// Put things back as they were before [`Deed::Stage`].
-    Undo,
+    RollBack,
     /// The change is for good.
-    Settle,
+    Commit,
     /// Tell the group.
-    Say(Say),
+    Send(CommitMessage),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Phase {
     Staging,
     Staged,
-    Taking,
-    Taken,
+    Applying,
+    Applied,
 }
 
 /// A node's part.
 #[derive(Debug)]
-pub struct Keeper {
+pub struct Participant {
     own: NodeId,
     /// Whose change it is, and how far.
     current: Option<(Peer, Phase)>,
-    outputs: VecDeque<Deed>,
+    outputs: VecDeque<Output>,
 }
 
-impl Keeper {
+impl Participant {
     /// The part of this node.
-    pub fn new(own: NodeId) -> Keeper {
-        Keeper { own, current: None, outputs: VecDeque::new() }
+    pub fn new(own: NodeId) -> Participant {
+        Participant { own, current: None, outputs: VecDeque::new() }
     }
 
     pub fn handle_input(&mut self, _now: Time, input: Input) {
         let output = match input {
-            Input::Message(from, say) => self.on_message(from, say),
+            Input::Message(from, message) => self.on_message(from, message),
             Input::Staged(result) => self.on_staged(result),
-            Input::Taken(result) => self.on_applied(result),
+            Input::Applied(result) => self.on_applied(result),
             Input::PeerLeft(peer) => self.on_peer_left(peer),
         };
         self.outputs.extend(output);
     }
 
-    pub fn poll_output(&mut self) -> Option<Deed> {
+    pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
     /// Somebody said something.
-    fn on_message(&mut self, from: Peer, say: Say) -> Option<Deed> {
-        match (say, self.current) {
-            (Say::Propose { but, .. }, _) if but == Some(self.own.0) => None,
-            (Say::Propose { .. }, Some((by, phase))) if by != from && phase != Phase::Taken => {
-                let why = format!("another change is under way, from node {}", by.node);
-                Some(Deed::Say(Say::Vote(Err(why))))
+    fn on_message(&mut self, from: Peer, message: CommitMessage) -> Option<Output> {
+        match (message, self.current) {
+            (CommitMessage::Propose { leaving, .. }, _) if leaving == Some(self.own.0) => None,
+            (CommitMessage::Propose { .. }, Some((by, phase)))
+                if by != from && phase != Phase::Applied =>
+            {
+                let reason = format!("another change is under way, from node {}", by.node);
+                Some(Output::Send(CommitMessage::Vote(Err(reason))))
             }
-            (Say::Propose { old, new, .. }, _) => {
+            (CommitMessage::Propose { old, new, .. }, _) => {
                 self.current = Some((from, Phase::Staging));
-                Some(Deed::Stage { old, new })
+                Some(Output::Stage { old, new })
             }
-            (Say::Take, Some((by, Phase::Staged))) if by == from => {
-                self.current = Some((by, Phase::Taking));
-                Some(Deed::Take)
+            (CommitMessage::Apply, Some((by, Phase::Staged))) if by == from => {
+                self.current = Some((by, Phase::Applying));
+                Some(Output::Apply)
             }
-            (Say::Drop, Some((by, _))) if by == from => {
+            (CommitMessage::Abort, Some((by, _))) if by == from => {
                 self.current = None;
-                Some(Deed::Undo)
+                Some(Output::RollBack)
             }
             _ => None,
         }
     }
 
     /// [`Deed::Stage`] is done.
-    fn on_staged(&mut self, result: Result<(), String>) -> Option<Deed> {
+    fn on_staged(&mut self, result: Result<(), String>) -> Option<Output> {
         let (by, _) = self.current?;
         self.current = result.is_ok().then_some((by, Phase::Staged));
-        Some(Deed::Say(Say::Vote(result)))
+        Some(Output::Send(CommitMessage::Vote(result)))
     }
 
     /// [`Deed::Take`] is done.
-    fn on_applied(&mut self, result: Result<(), String>) -> Option<Deed> {
+    fn on_applied(&mut self, result: Result<(), String>) -> Option<Output> {
         let (by, _) = self.current?;
-        self.current = Some((by, Phase::Taken));
-        Some(Deed::Say(Say::Taken(result)))
+        self.current = Some((by, Phase::Applied));
+        Some(Output::Send(CommitMessage::Applied(result)))
     }
 
     /// A process left the group. What it had not decided is off, what it had is for good.
-    fn on_peer_left(&mut self, peer: Peer) -> Option<Deed> {
+    fn on_peer_left(&mut self, peer: Peer) -> Option<Output> {
         let (_, phase) = self.current.filter(|(by, _)| *by == peer)?;
         self.current = None;
-        Some(if phase == Phase::Taken { Deed::Settle } else { Deed::Undo })
+        Some(if phase == Phase::Applied { Output::Commit } else { Output::RollBack })
     }
 }
 
 #[derive(Debug)]
 pub enum CoordinatorInput {
-    Message(Peer, Say),
+    Message(Peer, CommitMessage),
     /// [`CommitMessage::Apply`] was sent, which starts the second phase.
     ApplySent,
     /// The node no longer has a participant in the group.
@@ -192,33 +199,33 @@ pub enum CoordinatorInput {
 
 /// How far a change is.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Step {
+pub enum CoordinatorOutput {
     /// All could take it: say [`Say::Take`] or [`Say::Drop`].
     Agreed,
     /// All have taken it.
     Done,
     /// It is off: say [`Say::Drop`].
-    Off(String),
+    Aborted(String),
 }
 
 /// The part of who wants the change.
 #[derive(Debug)]
-pub struct Round {
+pub struct Coordinator {
     /// Who did not answer yet, with their names.
     missing: BTreeMap<NodeId, String>,
     all: BTreeMap<NodeId, String>,
-    is_taking: bool,
+    is_applying: bool,
     deadline: Option<Time>,
-    outputs: VecDeque<Step>,
+    outputs: VecDeque<CoordinatorOutput>,
 }
 
-impl Round {
+impl Coordinator {
     /// A change that these nodes must agree to.
-    pub fn new(now: Time, nodes: BTreeMap<NodeId, String>) -> Round {
-        Round {
+    pub fn new(now: Time, nodes: BTreeMap<NodeId, String>) -> Coordinator {
+        Coordinator {
             missing: nodes.clone(),
             all: nodes,
-            is_taking: false,
+            is_applying: false,
             deadline: Some(now + REPLY_TIMEOUT),
             outputs: VecDeque::new(),
         }
@@ -226,10 +233,10 @@ impl Round {
 
     pub fn handle_input(&mut self, now: Time, input: CoordinatorInput) {
         let output = match input {
-            CoordinatorInput::Message(from, say) => self.on_message(from, &say),
+            CoordinatorInput::Message(from, message) => self.on_message(from, &message),
             CoordinatorInput::NodeLeft(node) => self.on_node_left(node),
             CoordinatorInput::ApplySent => {
-                (self.is_taking, self.missing) = (true, self.all.clone());
+                (self.is_applying, self.missing) = (true, self.all.clone());
                 self.deadline = Some(now + REPLY_TIMEOUT);
                 None
             }
@@ -245,7 +252,7 @@ impl Round {
         }
     }
 
-    pub fn poll_output(&mut self) -> Option<Step> {
+    pub fn poll_output(&mut self) -> Option<CoordinatorOutput> {
         self.outputs.pop_front()
     }
 
@@ -253,36 +260,40 @@ impl Round {
         self.deadline
     }
 
-    fn end_phase(&mut self, output: Step) {
+    fn end_phase(&mut self, output: CoordinatorOutput) {
         self.deadline = None;
         self.outputs.push_back(output);
     }
 
     /// Somebody said something.
-    fn on_message(&mut self, from: Peer, say: &Say) -> Option<Step> {
-        let result = match say {
-            Say::Vote(result) if !self.is_taking => result,
-            Say::Taken(result) if self.is_taking => result,
+    fn on_message(&mut self, from: Peer, message: &CommitMessage) -> Option<CoordinatorOutput> {
+        let result = match message {
+            CommitMessage::Vote(result) if !self.is_applying => result,
+            CommitMessage::Applied(result) if self.is_applying => result,
             _ => return None,
         };
         let name = self.missing.remove(&from.node)?;
         match result {
-            Err(why) => Some(Step::Off(format!("{name}: {why}"))),
+            Err(reason) => Some(CoordinatorOutput::Aborted(format!("{name}: {reason}"))),
             Ok(()) if !self.missing.is_empty() => None,
-            Ok(()) => Some(if self.is_taking { Step::Done } else { Step::Agreed }),
+            Ok(()) => Some(if self.is_applying {
+                CoordinatorOutput::Done
+            } else {
+                CoordinatorOutput::Agreed
+            }),
         }
     }
 
     /// A node has no process in the group any more.
-    fn on_node_left(&self, node: NodeId) -> Option<Step> {
+    fn on_node_left(&self, node: NodeId) -> Option<CoordinatorOutput> {
         let name = self.all.get(&node)?;
-        Some(Step::Off(format!("{name} went away meanwhile")))
+        Some(CoordinatorOutput::Aborted(format!("{name} went away meanwhile")))
     }
 
     /// Nobody says anything any more.
-    fn on_timeout(&self) -> Step {
+    fn on_timeout(&self) -> CoordinatorOutput {
         let names: Vec<&str> = self.missing.values().map(String::as_str).collect();
-        Step::Off(format!(
+        CoordinatorOutput::Aborted(format!(
             "no answer from {}: `systemctl status quorate-member` tells more there",
             names.join(", ")
         ))
@@ -290,5 +301,5 @@ impl Round {
 }
 
 #[cfg(test)]
-#[path = "pact_tests.rs"]
+#[path = "conf_commit_tests.rs"]
 mod tests;

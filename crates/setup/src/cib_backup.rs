@@ -12,66 +12,66 @@ use xml::Element;
 /// The folder of the cluster's document, moved out of the way. Dropped before [`Aside::settle`], it is
 /// back in its place.
 #[derive(Debug)]
-pub(crate) struct Aside(Option<Moved>);
+pub(crate) struct CibBackup(Option<Moved>);
 
 #[derive(Debug)]
 struct Moved {
     /// Where the document belongs.
     dir: PathBuf,
     /// Where it is.
-    spare: PathBuf,
+    backup_dir: PathBuf,
     /// Whether an administrator configured something in it.
     is_worth_keeping: bool,
 }
 
-impl Aside {
+impl CibBackup {
     /// Moves the document of this machine to `cib.before`, and leaves an empty folder.
     ///
     /// A `cib.before` from an earlier time gets that time as a part of its name: no configuration is
     /// ever deleted.
-    pub(crate) fn put(dir: &Path) -> io::Result<Aside> {
+    pub(crate) fn move_aside(dir: &Path) -> io::Result<CibBackup> {
         let meta = match fs::metadata(dir) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Aside(None)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(CibBackup(None)),
             meta => meta?,
         };
         let is_worth_keeping = has_configuration(dir);
-        let spare = match is_worth_keeping {
+        let backup_dir = match is_worth_keeping {
             true => dir.with_extension("before"),
             false => dir.with_extension("empty"),
         };
-        if has_configuration(&spare) {
-            fs::rename(&spare, dated(&spare)?)?;
+        if has_configuration(&backup_dir) {
+            fs::rename(&backup_dir, timestamped_name(&backup_dir)?)?;
         } else {
-            remove(&spare)?;
+            remove(&backup_dir)?;
         }
-        move_folder(dir, &spare)?;
-        let aside = Aside(Some(Moved { dir: dir.to_owned(), spare, is_worth_keeping }));
+        move_folder(dir, &backup_dir)?;
+        let backup = CibBackup(Some(Moved { dir: dir.to_owned(), backup_dir, is_worth_keeping }));
         fs::create_dir(dir)?;
         chown(dir, Some(meta.uid()), Some(meta.gid()))?;
         fs::set_permissions(dir, meta.permissions())?;
-        Ok(aside)
+        Ok(backup)
     }
 
     /// The document stays where it is.
-    pub(crate) fn settle(mut self) {
+    pub(crate) fn commit(mut self) {
         if let Some(moved) = self.0.take()
             && !moved.is_worth_keeping
         {
             // An empty document that is left over does no harm.
-            let _ = remove(&moved.spare);
+            let _ = remove(&moved.backup_dir);
         }
     }
 }
 
-impl Drop for Aside {
+impl Drop for CibBackup {
     fn drop(&mut self) {
-        if let Some(Moved { dir, spare, .. }) = self.0.take() {
-            let back = remove(&dir).and_then(|()| move_folder(&spare, &dir));
-            if let Err(error) = back {
+        if let Some(Moved { dir, backup_dir, .. }) = self.0.take() {
+            let restored = remove(&dir).and_then(|()| move_folder(&backup_dir, &dir));
+            if let Err(error) = restored {
                 eprintln!(
                     "cannot move the configuration back to {}: {error}. It is in {}",
                     dir.display(),
-                    spare.display()
+                    backup_dir.display()
                 );
             }
         }
@@ -101,7 +101,7 @@ pub(crate) fn is_configured(cib: &Element) -> bool {
 }
 
 /// A free name with the time of the folder's last change.
-fn dated(dir: &Path) -> io::Result<PathBuf> {
+fn timestamped_name(dir: &Path) -> io::Result<PathBuf> {
     let changed = Timestamp::try_from(fs::metadata(dir.join("cib.xml"))?.modified()?);
     let changed = changed.map_err(io::Error::other)?.to_zoned(TimeZone::system());
     let name = format!("{}-{}", dir.display(), changed.strftime("%Y%m%d-%H%M%S"));
@@ -147,13 +147,13 @@ fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    struct Place(PathBuf);
+    struct TempDir(PathBuf);
 
-    impl Place {
-        fn new(name: &str) -> Place {
+    impl TempDir {
+        fn new(name: &str) -> TempDir {
             let root = std::env::temp_dir().join(format!("aside-{name}-{}", std::process::id()));
             fs::create_dir_all(root.join("cib")).unwrap();
-            Place(root)
+            TempDir(root)
         }
 
         fn write(&self, resources: &str) {
@@ -179,32 +179,32 @@ mod tests {
         }
     }
 
-    impl Drop for Place {
+    impl Drop for TempDir {
         fn drop(&mut self) {
             fs::remove_dir_all(&self.0).unwrap();
         }
     }
 
     #[test]
-    fn an_empty_document_displaces_no_configuration() {
-        let place = Place::new("empty");
-        place.write("<primitive id='web'/>");
-        Aside::put(&place.0.join("cib")).unwrap().settle();
-        assert_eq!(place.kept(), [("cib.before".into(), "web".into())]);
-        place.write("");
-        Aside::put(&place.0.join("cib")).unwrap().settle();
-        assert_eq!(place.kept(), [("cib.before".into(), "web".into())]);
-        assert_eq!(fs::read_dir(&place.0).unwrap().count(), 2, "cib and cib.before");
+    fn an_empty_cib_does_not_replace_a_backup() {
+        let temp = TempDir::new("empty");
+        temp.write("<primitive id='web'/>");
+        CibBackup::move_aside(&temp.0.join("cib")).unwrap().commit();
+        assert_eq!(temp.kept(), [("cib.before".into(), "web".into())]);
+        temp.write("");
+        CibBackup::move_aside(&temp.0.join("cib")).unwrap().commit();
+        assert_eq!(temp.kept(), [("cib.before".into(), "web".into())]);
+        assert_eq!(fs::read_dir(&temp.0).unwrap().count(), 2, "cib and cib.before");
     }
 
     #[test]
     fn two_configurations_are_both_kept() {
-        let place = Place::new("two");
+        let temp = TempDir::new("two");
         for id in ["one", "two", "three"] {
-            place.write(&format!("<primitive id='{id}'/>"));
-            Aside::put(&place.0.join("cib")).unwrap().settle();
+            temp.write(&format!("<primitive id='{id}'/>"));
+            CibBackup::move_aside(&temp.0.join("cib")).unwrap().commit();
         }
-        let kept = place.kept();
+        let kept = temp.kept();
         assert_eq!(kept[0], ("cib.before".into(), "three".into()));
         let ids: Vec<&str> = kept.iter().map(|(_, id)| id.as_str()).collect();
         assert_eq!(ids, ["three", "one", "two"]);
@@ -212,23 +212,23 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_settled_comes_back() {
-        let place = Place::new("back");
-        place.write("<primitive id='web'/>");
-        let aside = Aside::put(&place.0.join("cib")).unwrap();
-        fs::write(place.0.join("cib/cib.xml"), "<cib/>").unwrap();
-        drop(aside);
-        assert_eq!(place.kept(), [("cib".into(), "web".into())]);
+    fn an_uncommitted_backup_is_restored() {
+        let temp = TempDir::new("back");
+        temp.write("<primitive id='web'/>");
+        let backup = CibBackup::move_aside(&temp.0.join("cib")).unwrap();
+        fs::write(temp.0.join("cib/cib.xml"), "<cib/>").unwrap();
+        drop(backup);
+        assert_eq!(temp.kept(), [("cib".into(), "web".into())]);
     }
 
     #[test]
-    fn a_copy_has_everything() {
-        let place = Place::new("copy");
-        place.write("<primitive id='web'/>");
-        fs::create_dir(place.0.join("cib/sub")).unwrap();
-        symlink("cib.xml", place.0.join("cib/sub/link")).unwrap();
-        copy_folder(&place.0.join("cib"), &place.0.join("copy")).unwrap();
-        assert_eq!(place.kept().len(), 2);
-        assert_eq!(fs::read_link(place.0.join("copy/sub/link")).unwrap(), Path::new("cib.xml"));
+    fn copy_includes_subfolders_and_symlinks() {
+        let temp = TempDir::new("copy");
+        temp.write("<primitive id='web'/>");
+        fs::create_dir(temp.0.join("cib/sub")).unwrap();
+        symlink("cib.xml", temp.0.join("cib/sub/link")).unwrap();
+        copy_folder(&temp.0.join("cib"), &temp.0.join("copy")).unwrap();
+        assert_eq!(temp.kept().len(), 2);
+        assert_eq!(fs::read_link(temp.0.join("copy/sub/link")).unwrap(), Path::new("cib.xml"));
     }
 }

@@ -1,0 +1,182 @@
+use super::*;
+
+const PROPOSER: Peer = Peer { node: NodeId(1), pid: 99 };
+
+impl Participant {
+    fn feed(&mut self, input: Input) -> Option<Output> {
+        self.handle_input(Time::ZERO, input);
+        self.poll_output()
+    }
+}
+
+impl Coordinator {
+    fn feed(&mut self, input: CoordinatorInput) -> Option<CoordinatorOutput> {
+        self.handle_input(Time::ZERO, input);
+        self.poll_output()
+    }
+}
+
+/// Nodes with their files, and one proposer on node 1.
+struct Cluster {
+    participants: BTreeMap<NodeId, (Participant, String, Option<String>)>,
+    /// Who refuses to stage, and who cannot take.
+    fails_to_stage: Option<u32>,
+    fails_to_apply: Option<u32>,
+}
+
+impl Cluster {
+    fn new(count: u32) -> Cluster {
+        let node = |id| (NodeId(id), (Participant::new(NodeId(id)), "old".to_owned(), None));
+        Cluster {
+            participants: (1..=count).map(node).collect(),
+            fails_to_stage: None,
+            fails_to_apply: None,
+        }
+    }
+
+    fn files(&self) -> Vec<&str> {
+        self.participants.values().map(|(_, file, _)| file.as_str()).collect()
+    }
+
+    /// Delivers to all; gives back what they say.
+    fn broadcast(&mut self, message: &CommitMessage) -> Vec<(Peer, CommitMessage)> {
+        let mut replies = Vec::new();
+        for (id, (participant, file, before)) in &mut self.participants {
+            let mut output = participant.feed(Input::Message(PROPOSER, message.clone()));
+            while let Some(current) = output.take() {
+                output = match current {
+                    Output::Stage { .. } if self.fails_to_stage == Some(id.0) => {
+                        participant.feed(Input::Staged(Err("disk full".into())))
+                    }
+                    Output::Stage { old, new } => {
+                        assert_eq!(file.as_bytes(), old);
+                        *before = Some(String::from_utf8(new).unwrap());
+                        participant.feed(Input::Staged(Ok(())))
+                    }
+                    Output::Apply if self.fails_to_apply == Some(id.0) => {
+                        participant.feed(Input::Applied(Err("torn".into())))
+                    }
+                    Output::Apply => {
+                        std::mem::swap(file, before.as_mut().unwrap());
+                        participant.feed(Input::Applied(Ok(())))
+                    }
+                    Output::RollBack => {
+                        if let Some(before) = before.take().filter(|before| before == "old") {
+                            *file = before;
+                        }
+                        None
+                    }
+                    Output::Commit => None,
+                    Output::Send(message) => {
+                        replies.push((Peer { node: *id, pid: 7 }, message));
+                        None
+                    }
+                };
+            }
+        }
+        replies
+    }
+
+    /// The whole conversation.
+    fn change(&mut self) -> CoordinatorOutput {
+        let names = self.participants.keys().map(|id| (*id, format!("m{id}"))).collect();
+        let mut coordinator = Coordinator::new(Time::ZERO, names);
+        let (old, new) = (b"old".to_vec(), b"new".to_vec());
+        let mut message = CommitMessage::Propose { old, new, leaving: None };
+        loop {
+            let replies = self.broadcast(&message);
+            let outcome = replies.into_iter().find_map(|(peer, message)| {
+                coordinator.feed(CoordinatorInput::Message(peer, message))
+            });
+            match outcome.unwrap() {
+                CoordinatorOutput::Agreed => {
+                    coordinator.feed(CoordinatorInput::ApplySent);
+                    message = CommitMessage::Apply;
+                }
+                CoordinatorOutput::Done => return CoordinatorOutput::Done,
+                CoordinatorOutput::Aborted(reason) => {
+                    self.broadcast(&CommitMessage::Abort);
+                    return CoordinatorOutput::Aborted(reason);
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn all_files_change_when_all_agree() {
+    let mut cluster = Cluster::new(3);
+    assert_eq!(cluster.change(), CoordinatorOutput::Done);
+    assert_eq!(cluster.files(), ["new"; 3]);
+}
+
+#[test]
+fn a_negative_vote_aborts_the_change() {
+    let mut cluster = Cluster::new(3);
+    cluster.fails_to_stage = Some(2);
+    assert_eq!(cluster.change(), CoordinatorOutput::Aborted("m2: disk full".into()));
+    assert_eq!(cluster.files(), ["old"; 3]);
+}
+
+#[test]
+fn a_failure_to_apply_rolls_back_all_nodes() {
+    let mut cluster = Cluster::new(3);
+    cluster.fails_to_apply = Some(3);
+    assert_eq!(cluster.change(), CoordinatorOutput::Aborted("m3: torn".into()));
+    assert_eq!(cluster.files(), ["old"; 3]);
+}
+
+#[test]
+fn a_proposer_that_dies_leaves_nothing_half_done() {
+    let propose = || CommitMessage::Propose { old: vec![], new: vec![], leaving: None };
+    let mut participant = Participant::new(NodeId(1));
+    assert!(matches!(
+        participant.feed(Input::Message(PROPOSER, propose())),
+        Some(Output::Stage { .. })
+    ));
+    assert_eq!(
+        participant.feed(Input::Staged(Ok(()))),
+        Some(Output::Send(CommitMessage::Vote(Ok(()))))
+    );
+    let other = Peer { pid: 3, ..PROPOSER };
+    assert_eq!(participant.feed(Input::PeerLeft(other)), None);
+    // Only who proposed may decide, and nobody may propose meanwhile.
+    assert_eq!(participant.feed(Input::Message(other, CommitMessage::Apply)), None);
+    let refusal = participant.feed(Input::Message(other, propose()));
+    assert!(matches!(refusal, Some(Output::Send(CommitMessage::Vote(Err(_))))), "{refusal:?}");
+    assert_eq!(participant.feed(Input::PeerLeft(PROPOSER)), Some(Output::RollBack));
+    participant.feed(Input::Message(PROPOSER, propose()));
+    participant.feed(Input::Staged(Ok(())));
+    assert_eq!(
+        participant.feed(Input::Message(PROPOSER, CommitMessage::Apply)),
+        Some(Output::Apply)
+    );
+    participant.feed(Input::Applied(Ok(())));
+    assert_eq!(participant.feed(Input::PeerLeft(PROPOSER)), Some(Output::Commit));
+}
+
+#[test]
+fn a_leaving_node_is_skipped_and_a_lost_node_is_reported() {
+    let mut participant = Participant::new(NodeId(2));
+    let leaving = CommitMessage::Propose { old: vec![], new: vec![], leaving: Some(2) };
+    assert_eq!(participant.feed(Input::Message(PROPOSER, leaving)), None);
+    let mut coordinator =
+        Coordinator::new(Time::ZERO, [(NodeId(1), "m1".into()), (NodeId(3), "m3".into())].into());
+    assert_eq!(coordinator.feed(CoordinatorInput::NodeLeft(NodeId(2))), None);
+    assert_eq!(
+        coordinator.feed(CoordinatorInput::Message(
+            Peer { node: NodeId(1), pid: 1 },
+            CommitMessage::Vote(Ok(()))
+        )),
+        None
+    );
+    coordinator.handle_timeout(Time::from_millis(19_999));
+    assert_eq!(coordinator.poll_output(), None);
+    coordinator.handle_timeout(coordinator.next_deadline().unwrap());
+    let Some(CoordinatorOutput::Aborted(reason)) = coordinator.poll_output() else { panic!() };
+    assert!(reason.starts_with("no answer from m3:"), "{reason}");
+    assert_eq!(
+        coordinator.feed(CoordinatorInput::NodeLeft(NodeId(3))),
+        Some(CoordinatorOutput::Aborted("m3 went away meanwhile".into()))
+    );
+}
