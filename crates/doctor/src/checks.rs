@@ -17,7 +17,7 @@ mod votes;
 use crate::facts::Facts;
 use crate::finding::Finding;
 
-pub(crate) use key::is_secure as key_wanted;
+pub(crate) use key::is_secure as needs_key;
 pub(crate) use network::{port as ring_port, used as ring_addresses};
 pub(crate) use peers::{HEADERS_V4, HEADERS_V6};
 
@@ -74,9 +74,9 @@ pub(crate) mod tests {
     use corosync_conf::cmap::Map;
     use corosync_conf::parse::{Accounts, Parsed, parse};
 
-    struct Nobody;
+    struct NoAccounts;
 
-    impl Accounts for Nobody {
+    impl Accounts for NoAccounts {
         fn uid(&self, _: &str) -> Option<u32> {
             None
         }
@@ -88,7 +88,7 @@ pub(crate) mod tests {
     /// Facts of node `n1` at 10.0.0.1 with this configuration and nothing wrong.
     pub(crate) fn facts(conf: &str) -> Facts {
         let mut parsed = Parsed::default();
-        parse("corosync.conf", conf.as_bytes(), &Nobody, &mut parsed).expect("configuration");
+        parse("corosync.conf", conf.as_bytes(), &NoAccounts, &mut parsed).expect("configuration");
         let mut map = Map::new();
         for (key, value) in parsed.keys {
             map.put(&key, value);
@@ -104,7 +104,7 @@ pub(crate) mod tests {
             node: "n1".into(),
             config_path: "corosync.conf".into(),
             config: Some(Ok(map)),
-            engine_view: Some(Ok(NodeId(1))),
+            validated_node_id: Some(Ok(NodeId(1))),
             addresses: vec![address(1, "eth0")],
             mtus: [("eth0".to_owned(), 1500)].into(),
             clock_synchronised: Some(true),
@@ -123,7 +123,7 @@ pub(crate) mod tests {
     }
 
     /// The findings worth saying, as `level: text`.
-    pub(crate) fn said(findings: &[Finding]) -> Vec<String> {
+    pub(crate) fn messages(findings: &[Finding]) -> Vec<String> {
         findings
             .iter()
             .filter(|finding| finding.level > crate::finding::Level::Good)
@@ -135,12 +135,12 @@ pub(crate) mod tests {
 
     #[test]
     fn a_sound_cluster_has_no_finding() {
-        let said = said(&all(&facts(&conf(3, QUORUM))));
-        assert!(said.iter().all(|text| text.starts_with("note: ")), "{said:?}");
+        let reported = messages(&all(&facts(&conf(3, QUORUM))));
+        assert!(reported.iter().all(|text| text.starts_with("note: ")), "{reported:?}");
     }
 
     #[test]
-    fn common_settings_leave_out_what_is_ones_own() {
+    fn common_settings_omit_per_node_keys() {
         let facts = facts("totem {\nversion: 2\nnodeid: 4\nkey: secret\ntoken: 3000\n}\n");
         let keys: Vec<String> = common_settings(&facts).into_iter().map(|(key, _)| key).collect();
         assert_eq!(keys, ["totem.token", "totem.version"]);

@@ -1,7 +1,7 @@
 //! `quorate doctor`: options and what is printed.
 
 use crate::finding::{self, Level};
-use crate::talk::Talk;
+use crate::probe::Probe;
 use crate::{checks, gather};
 use base::options::{self, Opt, flag, value};
 use std::collections::BTreeSet;
@@ -37,7 +37,7 @@ const USAGE_ERROR: i32 = 64;
 const OS_ERROR: i32 = 71;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Wish {
+struct Args {
     peers: bool,
     answer: bool,
     seconds: Option<u64>,
@@ -58,7 +58,7 @@ const OPTIONS: &[Opt] = &[
     flag("help", 'h', "", ""),
 ];
 
-fn parse(argv: &[String]) -> Result<Wish, String> {
+fn parse(argv: &[String]) -> Result<Args, String> {
     let parsed = options::parse(OPTIONS, argv).map_err(|error| format!("{error}; see --help"))?;
     if let Some(word) = parsed.rest.first() {
         return Err(format!("unexpected argument `{word}`; see --help"));
@@ -70,7 +70,7 @@ fn parse(argv: &[String]) -> Result<Wish, String> {
             _ => return Err(format!("invalid --seconds `{text}`: expected a positive number")),
         }
     }
-    let wish = Wish {
+    let args = Args {
         peers: parsed.has("peers"),
         answer: parsed.has("answer"),
         seconds,
@@ -79,29 +79,29 @@ fn parse(argv: &[String]) -> Result<Wish, String> {
         json: parsed.has("json"),
         help: parsed.has("help"),
     };
-    if wish.peers && wish.answer {
+    if args.peers && args.answer {
         return Err("--peers and --answer are for different nodes".into());
     }
-    Ok(wish)
+    Ok(args)
 }
 
-pub(crate) fn run(args: &[String]) -> i32 {
-    let wish = match parse(args.get(1..).unwrap_or_default()) {
-        Ok(wish) => wish,
+pub(crate) fn run(argv: &[String]) -> i32 {
+    let args = match parse(argv.get(1..).unwrap_or_default()) {
+        Ok(args) => args,
         Err(error) => {
             eprintln!("quorate doctor: {error}");
             return USAGE_ERROR;
         }
     };
-    if wish.help {
+    if args.help {
         print!("{USAGE}");
         return OK;
     }
     let default = || base::paths::COROSYNC_CONF.path().to_owned();
-    let mut facts = gather::facts(&wish.config.clone().unwrap_or_else(default));
-    if wish.answer || wish.peers {
-        let mut talk = match Talk::open(&facts, wish.answer) {
-            Ok(talk) => talk,
+    let mut facts = gather::facts(&args.config.clone().unwrap_or_else(default));
+    if args.answer || args.peers {
+        let mut probe = match Probe::open(&facts, args.answer) {
+            Ok(probe) => probe,
             Err(error) if error.kind() == std::io::ErrorKind::AddrInUse => {
                 eprintln!("quorate doctor: another doctor answers here already");
                 return OS_ERROR;
@@ -111,13 +111,14 @@ pub(crate) fn run(args: &[String]) -> i32 {
                 return OS_ERROR;
             }
         };
-        let span = Duration::from_secs(wish.seconds.unwrap_or(if wish.answer { 3600 } else { 5 }));
-        if wish.answer && !wish.json {
-            println!("answering on UDP port {}; interrupt to end", talk.port);
+        let duration =
+            Duration::from_secs(args.seconds.unwrap_or(if args.answer { 3600 } else { 5 }));
+        if args.answer && !args.json {
+            println!("answering on UDP port {}; interrupt to end", probe.port);
         }
-        let mut told = BTreeSet::new();
-        let ran = talk.run(span, wish.peers, |peer| {
-            if wish.answer && !wish.json && told.insert(peer.address) {
+        let mut announced = BTreeSet::new();
+        let ran = probe.run(duration, args.peers, |peer| {
+            if args.answer && !args.json && announced.insert(peer.address) {
                 println!("{} ({}) can be heard", peer.name, peer.address);
             }
         });
@@ -125,17 +126,17 @@ pub(crate) fn run(args: &[String]) -> i32 {
             eprintln!("quorate doctor: {error}");
             return OS_ERROR;
         }
-        facts.peers = talk.peers();
-        facts.asked = true;
+        facts.peers = probe.peers();
+        facts.peers_probed = true;
     }
     let findings = checks::all(&facts);
-    if wish.json {
+    if args.json {
         println!("{}", finding::json(&facts.node, &findings));
     } else {
-        print!("{}", finding::text(&findings, wish.verbose));
+        print!("{}", finding::text(&findings, args.verbose));
     }
-    let bad = findings.iter().any(|finding| finding.level == Level::Problem);
-    if bad { PROBLEMS } else { OK }
+    let has_problems = findings.iter().any(|finding| finding.level == Level::Problem);
+    if has_problems { PROBLEMS } else { OK }
 }
 
 #[cfg(test)]
@@ -147,7 +148,7 @@ mod tests {
         let parse =
             |line: &str| parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
         let expected =
-            Wish { peers: true, seconds: Some(3), config: Some("x".into()), ..Wish::default() };
+            Args { peers: true, seconds: Some(3), config: Some("x".into()), ..Args::default() };
         assert_eq!(parse("--peers -s 3 -c x"), Ok(expected));
         for bad in ["-s", "-s 0", "-s x", "--peers --answer", "more"] {
             assert!(parse(bad).is_err(), "{bad}");

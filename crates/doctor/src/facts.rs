@@ -1,7 +1,7 @@
 //! What the doctor knows when it judges: plain data, filled by [`crate::gather`] on a real machine
 //! and by hand in tests.
 
-use crate::session::PeerFact;
+use crate::session::PeerResult;
 use base::NodeId;
 use cib::connections::Connection;
 use cib::settings::{
@@ -18,7 +18,7 @@ pub struct Facts {
     /// `uname -n`.
     pub node: String,
     /// The ring's nodes are folders of one machine: they reach each other on the loopback.
-    pub is_shared: bool,
+    pub shares_host: bool,
     /// The configuration file.
     pub config_path: String,
     /// Its keys as the engine's map holds them, or why it cannot be read.
@@ -26,9 +26,9 @@ pub struct Facts {
     /// What reading warned of.
     pub config_warnings: Vec<String>,
     /// What the engine makes of the keys: this node's id, or its refusal.
-    pub engine_view: Option<Result<NodeId, String>>,
+    pub validated_node_id: Option<Result<NodeId, String>>,
     /// What would keep the engine from starting on this machine, although its file is right.
-    pub obstacles: Vec<Obstacle>,
+    pub start_blockers: Vec<StartBlocker>,
     /// The multicast group of the ring, written or made from the cluster's name.
     pub group: Option<IpAddr>,
     /// The host's addresses.
@@ -48,18 +48,18 @@ pub struct Facts {
     /// The running engine, if it runs.
     pub engine: Option<Engine>,
     /// It runs, but does not let this user ask.
-    pub engine_is_closed: bool,
+    pub engine_access_denied: bool,
     /// The cluster's configuration, if one can be read.
     pub cluster: Option<Cluster>,
     /// What the other nodes' doctors told; empty when none were asked.
-    pub peers: Vec<PeerFact>,
+    pub peers: Vec<PeerResult>,
     /// Whether peers were asked at all.
-    pub asked: bool,
+    pub peers_probed: bool,
 }
 
 /// Something on this machine that an engine with a right configuration stumbles over.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Obstacle {
+pub enum StartBlocker {
     /// A folder that it writes to is not there.
     Folder {
         /// What is kept there.
@@ -129,7 +129,7 @@ pub struct Cluster {
     /// Connections to Pacemaker Remote that its resources ask for.
     pub connections: Vec<Connection>,
     /// If there are any: why this node cannot make them.
-    pub no_key: Option<String>,
+    pub remote_key_error: Option<String>,
 }
 
 /// The options of the cluster that decide whether it is safe.
@@ -159,7 +159,7 @@ impl Options {
 
 /// A node of the nodelist.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Listed {
+pub struct ListedNode {
     /// `nodeid`, or 0.
     pub id: NodeId,
     /// `name`, or the first address.
@@ -182,9 +182,9 @@ impl Facts {
     }
 
     /// The nodelist.
-    pub fn listed(&self) -> Vec<Listed> {
+    pub fn listed(&self) -> Vec<ListedNode> {
         let Some(map) = self.map() else { return Vec::new() };
-        let mut nodes: BTreeMap<u32, Listed> = BTreeMap::new();
+        let mut nodes: BTreeMap<u32, ListedNode> = BTreeMap::new();
         for (key, value) in map.iter("nodelist.node.") {
             let mut words = key.split('.').skip(2);
             let (Some(Ok(position)), Some(word)) =
@@ -192,7 +192,7 @@ impl Facts {
             else {
                 continue;
             };
-            let node = nodes.entry(position).or_insert_with(|| Listed {
+            let node = nodes.entry(position).or_insert_with(|| ListedNode {
                 id: NodeId(0),
                 name: String::new(),
                 named: false,
@@ -209,7 +209,7 @@ impl Facts {
                 }
             }
         }
-        let mut nodes: Vec<Listed> = nodes.into_values().collect();
+        let mut nodes: Vec<ListedNode> = nodes.into_values().collect();
         for node in &mut nodes {
             node.addresses.sort();
             if !node.named {
@@ -226,8 +226,8 @@ impl Facts {
     }
 
     /// Whether the other nodes cannot reach an address.
-    pub fn is_closed(&self, ip: IpAddr) -> bool {
-        ip.is_loopback() && !self.is_shared
+    pub fn is_unreachable(&self, ip: IpAddr) -> bool {
+        ip.is_loopback() && !self.shares_host
     }
 
     /// Whether this is one of the host's addresses.

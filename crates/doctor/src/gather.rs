@@ -2,8 +2,8 @@
 //!
 //! Nothing is changed, and what cannot be read is left out: a doctor must work on a broken node.
 
-use crate::checks::{key_wanted, ring_addresses, ring_port};
-use crate::facts::{Cluster, Disk, Engine, Facts, KeyFile, Obstacle, Options};
+use crate::checks::{needs_key, ring_addresses, ring_port};
+use crate::facts::{Cluster, Disk, Engine, Facts, KeyFile, Options, StartBlocker};
 use crate::sys;
 use base::{NodeId, paths};
 use cib::settings::Values;
@@ -17,13 +17,13 @@ use std::process::Command;
 use xml::Element;
 
 /// Firewall rules shown at most.
-const RULES: usize = 5;
+const MAX_RULES_SHOWN: usize = 5;
 
 /// Everything but the peers.
 pub(crate) fn facts(config: &Path) -> Facts {
     let mut facts = Facts {
         node: Machine.nodename(),
-        is_shared: paths::is_moved(),
+        shares_host: paths::is_moved(),
         config_path: config.display().to_string(),
         addresses: Machine.addresses(),
         clock_synchronised: sys::clock_synchronised(),
@@ -46,15 +46,15 @@ pub(crate) fn facts(config: &Path) -> Facts {
         let found = Machine.resolve(&name);
         facts.names.insert(name, found);
     }
-    facts.key = key_wanted(&facts).then(|| key_file(&facts));
+    facts.key = needs_key(&facts).then(|| key_file(&facts));
     match engine() {
         Ok(engine) => facts.engine = Some(engine),
-        Err(error) => facts.engine_is_closed = error == CsError::ACCESS,
+        Err(error) => facts.engine_access_denied = error == CsError::ACCESS,
     }
-    if facts.engine.is_none() && !facts.engine_is_closed {
-        facts.obstacles = obstacles(&facts);
+    if facts.engine.is_none() && !facts.engine_access_denied {
+        facts.start_blockers = start_blockers(&facts);
     }
-    facts.cluster = cluster(facts.engine.is_some() || facts.engine_is_closed);
+    facts.cluster = cluster(facts.engine.is_some() || facts.engine_access_denied);
     facts
 }
 
@@ -76,13 +76,13 @@ fn read_config(config: &Path, facts: &mut Facts) {
         let view = totem::read(&mut map.clone(), &Machine, &mut warnings);
         let group = view.as_ref().ok().and_then(|config| config.mcast);
         facts.group = group.filter(std::net::IpAddr::is_multicast);
-        facts.engine_view = Some(view.map(|config| config.node_id));
+        facts.validated_node_id = Some(view.map(|config| config.node_id));
         facts.config_warnings.extend(warnings);
     }
 }
 
 /// Looked for while no engine runs: a running one has the port itself.
-fn obstacles(facts: &Facts) -> Vec<Obstacle> {
+fn start_blockers(facts: &Facts) -> Vec<StartBlocker> {
     let Some(map) = facts.map() else { return Vec::new() };
     let state = map.get_text("system.state_dir");
     let state = state.map_or_else(|| paths::COROSYNC_STATE.to_owned(), |path| named(&path));
@@ -93,10 +93,10 @@ fn obstacles(facts: &Facts) -> Vec<Obstacle> {
         let file = value.as_text()?;
         Some(("log", paths::named(&file).parent()?.display().to_string()))
     });
-    let mut found: Vec<Obstacle> = std::iter::once(("state", state))
+    let mut found: Vec<StartBlocker> = std::iter::once(("state", state))
         .chain(logs)
         .filter(|(_, path)| !path.is_empty() && !Path::new(path).is_dir())
-        .map(|(purpose, path)| Obstacle::Folder { purpose, path })
+        .map(|(purpose, path)| StartBlocker::Folder { purpose, path })
         .collect();
     found.dedup();
     let port = ring_port(facts);
@@ -105,7 +105,7 @@ fn obstacles(facts: &Facts) -> Vec<Obstacle> {
             .is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse)
     };
     let own = ring_addresses(facts).into_iter().map(|own| own.ip).filter(is_taken);
-    found.extend(own.map(|address| Obstacle::Port { address, port }));
+    found.extend(own.map(|address| StartBlocker::Port { address, port }));
     found
 }
 
@@ -174,7 +174,7 @@ fn firewall() -> Vec<String> {
     let mut rules: Vec<String> =
         nft.lines().chain(iptables.lines()).filter(drops).map(|l| l.trim().to_owned()).collect();
     rules.dedup();
-    rules.truncate(RULES);
+    rules.truncate(MAX_RULES_SHOWN);
     rules
 }
 
@@ -215,7 +215,7 @@ fn first_address(text: &str) -> Option<std::net::IpAddr> {
 const LIVE: &str = "the running cluster";
 
 /// The cluster that this machine is a node of, whether or not it runs.
-pub(crate) fn cluster_here() -> Option<Cluster> {
+pub(crate) fn local_cluster() -> Option<Cluster> {
     cluster(true)
 }
 
@@ -231,10 +231,10 @@ fn cluster(running: bool) -> Option<Cluster> {
         Some((xml::parse(&text).ok()?, file.display().to_string()))
     };
     let (document, source) = if running { live().or_else(stored) } else { stored() }?;
-    Some(judge_cib(&document, source))
+    Some(summarize_cib(&document, source))
 }
 
-fn judge_cib(document: &Element, source: String) -> Cluster {
+fn summarize_cib(document: &Element, source: String) -> Cluster {
     let resources = document.at(&["configuration", "resources"]);
     let connections = cib::connections::wanted(document);
     let key = (!connections.is_empty()).then(admin::remote_key::look);
@@ -258,7 +258,7 @@ fn judge_cib(document: &Element, source: String) -> Cluster {
             .filter_map(|node| node.get("uname").map(str::to_owned))
             .collect(),
         connections,
-        no_key: key.and_then(Result::err).map(|error| error.to_string()),
+        remote_key_error: key.and_then(Result::err).map(|error| error.to_string()),
     }
 }
 
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn the_doctor_reads_the_options_that_the_table_says() {
+    fn the_doctor_reads_the_options_declared_for_it() {
         let differences = Reader::Doctor.check(|values| {
             Options::read(values);
         });
@@ -285,13 +285,13 @@ mod tests {
     }
 
     #[test]
-    fn what_the_cib_says() {
+    fn the_cib_is_summarized() {
         let text = r#"<cib><configuration><crm_config><cluster_property_set id="a">
             <nvpair id="b" name="stonith-enabled" value="off"/>
             <nvpair id="c" name="no-quorum-policy" value="freeze"/>
             </cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes>
             <resources><primitive id="f" class="stonith" type="x"/></resources></configuration></cib>"#;
-        let cluster = judge_cib(&xml::parse(text).expect("xml"), String::new());
+        let cluster = summarize_cib(&xml::parse(text).expect("xml"), String::new());
         assert!(!cluster.options.fencing);
         assert_eq!(cluster.options.no_quorum, NoQuorum::Freeze);
         assert_eq!((cluster.fencing_devices, cluster.nodes), (vec!["f".into()], vec!["n1".into()]));

@@ -12,11 +12,11 @@ pub mod facts;
 pub mod finding;
 mod gather;
 pub mod packet;
+mod probe;
 #[cfg(test)]
 mod recorded_tests;
 pub mod session;
 mod sys;
-mod talk;
 
 use base::Applet;
 use std::path::Path;
@@ -36,10 +36,10 @@ pub fn machine(conf: &Path) -> Vec<finding::Finding> {
 /// (nothing where there is no cluster), or why not and what to do. Asks the daemons that run, of
 /// whatever version, or reads the document on disk.
 pub fn can_join() -> Result<Option<String>, String> {
-    use checks::version::{Verdict, judge};
-    match gather::cluster_here().as_ref().map(judge) {
-        Some(Verdict::Joins(what)) => Ok(Some(what)),
-        Some(Verdict::Refused { what, advice }) => Err(format!("{what}; {advice}")),
-        Some(Verdict::Unknown) | None => Ok(None),
+    use checks::version::{Compatibility, compatibility};
+    match gather::local_cluster().as_ref().map(compatibility) {
+        Some(Compatibility::Compatible(what)) => Ok(Some(what)),
+        Some(Compatibility::Incompatible { what, advice }) => Err(format!("{what}; {advice}")),
+        Some(Compatibility::Unknown) | None => Ok(None),
     }
 }

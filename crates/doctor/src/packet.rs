@@ -15,23 +15,23 @@ use ring::{digest, hmac};
 
 const MAGIC: &[u8; 4] = b"QDOC";
 const VERSION: u8 = 1;
-const HEAD: usize = 72;
-const PROOF: std::ops::Range<usize> = 36..68;
+const HEADER_LENGTH: usize = 72;
+const SIGNATURE: std::ops::Range<usize> = 36..68;
 /// Settings that fit with a long name into the smallest question.
 pub const MAX_SETTINGS: usize = 60;
 const MAX_NAME: usize = 64;
 /// The smallest question: everything fits.
-pub const SMALLEST: usize = HEAD + MAX_NAME + 8 * MAX_SETTINGS;
+pub const MIN_LENGTH: usize = HEADER_LENGTH + MAX_NAME + 8 * MAX_SETTINGS;
 /// The longest datagram.
-pub const LONGEST: usize = 65_507;
+pub const MAX_LENGTH: usize = 65_507;
 
 /// A question or an answer.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Packet {
     /// It answers a question.
-    pub answer: bool,
+    pub is_reply: bool,
     /// The sender has had answers from the receiver.
-    pub heard: bool,
+    pub got_replies: bool,
     /// The question went to the multicast group.
     pub multicast: bool,
     /// An engine runs at the sender.
@@ -54,20 +54,20 @@ pub struct Packet {
 
 /// What a proof says about the sender's key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Proof {
+pub enum Signature {
     /// The sender has no key.
     #[default]
     None,
     /// Made with our key.
-    Ours,
+    SameKey,
     /// Made with another one, or we have none.
-    Other,
+    DifferentKey,
 }
 
-fn proof(packet: &[u8], key: &[u8]) -> hmac::Tag {
+fn signature(packet: &[u8], key: &[u8]) -> hmac::Tag {
     let mut mac = hmac::Context::with_key(&hmac::Key::new(hmac::HMAC_SHA256, key));
-    mac.update(&packet[..PROOF.start]);
-    mac.update(&packet[PROOF.end..]);
+    mac.update(&packet[..SIGNATURE.start]);
+    mac.update(&packet[SIGNATURE.end..]);
     mac.sign()
 }
 
@@ -87,19 +87,19 @@ impl Packet {
         let mut name = self.name.as_bytes();
         name = &name[..name.len().min(MAX_NAME)];
         let settings = &self.settings[..self.settings.len().min(MAX_SETTINGS)];
-        let length = self.length.clamp(HEAD + name.len() + 8 * settings.len(), LONGEST);
+        let length = self.length.clamp(HEADER_LENGTH + name.len() + 8 * settings.len(), MAX_LENGTH);
         let mut out = Vec::with_capacity(length);
         out.extend_from_slice(MAGIC);
-        let flags = u8::from(self.heard)
+        let flags = u8::from(self.got_replies)
             | u8::from(self.multicast) << 1
             | u8::from(self.engine) << 2
             | u8::from(key.is_some()) << 3;
-        out.extend_from_slice(&[VERSION, u8::from(self.answer), flags, 0]);
+        out.extend_from_slice(&[VERSION, u8::from(self.is_reply), flags, 0]);
         for word in [self.nonce, self.sent, self.echoed] {
             out.extend_from_slice(&word.to_le_bytes());
         }
         out.extend_from_slice(&self.node.to_le_bytes());
-        out.resize(PROOF.end, 0);
+        out.resize(SIGNATURE.end, 0);
         // Both were cut to less than 256 and the length to less than 65536 above.
         out.extend_from_slice(&[name.len() as u8, settings.len() as u8]);
         out.extend_from_slice(&(length as u16).to_le_bytes());
@@ -110,15 +110,15 @@ impl Packet {
         }
         out.resize(length, 0);
         if let Some(key) = key {
-            let proof = proof(&out, key);
-            out[PROOF].copy_from_slice(proof.as_ref());
+            let signature = signature(&out, key);
+            out[SIGNATURE].copy_from_slice(signature.as_ref());
         }
         out
     }
 
     /// Reads a packet; `None` for anything that is none.
-    pub fn decode(bytes: &[u8], key: Option<&[u8]>) -> Option<(Packet, Proof)> {
-        if bytes.len() < HEAD || bytes.len() > LONGEST || !bytes.starts_with(MAGIC) {
+    pub fn decode(bytes: &[u8], key: Option<&[u8]>) -> Option<(Packet, Signature)> {
+        if bytes.len() < HEADER_LENGTH || bytes.len() > MAX_LENGTH || !bytes.starts_with(MAGIC) {
             return None;
         }
         let (version, kind, flags) = (bytes[4], bytes[5], bytes[6]);
@@ -126,8 +126,8 @@ impl Packet {
         if version != VERSION || kind > 1 || length != bytes.len() {
             return None;
         }
-        let name_end = HEAD + usize::from(bytes[68]).min(MAX_NAME);
-        let name = bytes.get(HEAD..name_end)?;
+        let name_end = HEADER_LENGTH + usize::from(bytes[68]).min(MAX_NAME);
+        let name = bytes.get(HEADER_LENGTH..name_end)?;
         // What is shown on a terminal must not steer it.
         let name: String =
             String::from_utf8_lossy(name).chars().filter(|c| !c.is_control()).collect();
@@ -143,16 +143,16 @@ impl Packet {
                 Some((key, u32::from_le_bytes(number(pair, 4)?)))
             })
             .collect();
-        let proved = if flags & 8 == 0 {
-            Proof::None
-        } else if key.is_some_and(|key| proof(bytes, key).as_ref() == &bytes[PROOF]) {
-            Proof::Ours
+        let verified = if flags & 8 == 0 {
+            Signature::None
+        } else if key.is_some_and(|key| signature(bytes, key).as_ref() == &bytes[SIGNATURE]) {
+            Signature::SameKey
         } else {
-            Proof::Other
+            Signature::DifferentKey
         };
         let packet = Packet {
-            answer: kind == 1,
-            heard: flags & 1 != 0,
+            is_reply: kind == 1,
+            got_replies: flags & 1 != 0,
             multicast: flags & 2 != 0,
             engine: flags & 4 != 0,
             nonce: u64::from_le_bytes(number(bytes, 8)?),
@@ -163,7 +163,7 @@ impl Packet {
             settings,
             length,
         };
-        Some((packet, proved))
+        Some((packet, verified))
     }
 }
 
@@ -173,8 +173,8 @@ mod tests {
 
     fn packet() -> Packet {
         Packet {
-            answer: true,
-            heard: true,
+            is_reply: true,
+            got_replies: true,
             multicast: true,
             engine: true,
             nonce: 7,
@@ -188,14 +188,14 @@ mod tests {
     }
 
     #[test]
-    fn there_and_back() {
+    fn packets_round_trip() {
         let key: &[u8] = b"secret";
         for (sent_with, read_with, expected) in [
-            (None, None, Proof::None),
-            (None, Some(key), Proof::None),
-            (Some(key), Some(key), Proof::Ours),
-            (Some(key), Some(&b"other"[..]), Proof::Other),
-            (Some(key), None, Proof::Other),
+            (None, None, Signature::None),
+            (None, Some(key), Signature::None),
+            (Some(key), Some(key), Signature::SameKey),
+            (Some(key), Some(&b"other"[..]), Signature::DifferentKey),
+            (Some(key), None, Signature::DifferentKey),
         ] {
             let bytes = packet().encode(sent_with);
             assert_eq!(bytes.len(), 900);
@@ -204,23 +204,26 @@ mod tests {
     }
 
     #[test]
-    fn damaged_packets_are_none_or_unproved() {
+    fn damaged_packets_fail_to_decode_or_verify() {
         let key: &[u8] = b"secret";
         let good = packet().encode(Some(key));
         for at in 0..good.len() {
             let mut bad = good.clone();
             bad[at] ^= 0x55;
-            assert_ne!(Packet::decode(&bad, Some(key)).map(|(_, proof)| proof), Some(Proof::Ours));
+            assert_ne!(
+                Packet::decode(&bad, Some(key)).map(|(_, signature)| signature),
+                Some(Signature::SameKey)
+            );
             assert_eq!(Packet::decode(&good[..at], Some(key)), None);
         }
     }
 
     #[test]
-    fn long_names_and_many_settings_are_cut() {
+    fn long_names_and_many_settings_are_truncated() {
         let long =
             Packet { name: "n".repeat(300), settings: vec![(1, 1); 300], length: 0, ..packet() };
         let bytes = long.encode(None);
-        assert_eq!(bytes.len(), SMALLEST);
+        assert_eq!(bytes.len(), MIN_LENGTH);
         assert!(Packet::decode(&bytes, None).is_some());
     }
 }

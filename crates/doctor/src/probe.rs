@@ -4,8 +4,8 @@ use crate::checks::ring_addresses;
 use crate::checks::{HEADERS_V4, HEADERS_V6};
 use crate::facts::Facts;
 use crate::gather;
-use crate::packet::LONGEST;
-use crate::session::{ASIDE, Input, Me, PeerFact, Session};
+use crate::packet::MAX_LENGTH;
+use crate::session::{FALLBACK_PORT_OFFSET, Input, LocalNode, PeerResult, Session};
 use crate::sys;
 use base::{NodeId, Time};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -15,21 +15,21 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// The running engine's process, written before it opens the ring's port.
 /// What an interface carries of which we do not know it.
-const USUAL_MTU: u32 = 1500;
+const DEFAULT_MTU: u32 = 1500;
 
 /// The sockets and the conversation.
-pub(crate) struct Talk {
+pub(crate) struct Probe {
     session: Session,
     sockets: Vec<UdpSocket>,
     /// Nobody is listed: whoever speaks is a peer, and there may always be one more.
     discover: bool,
     /// Where we listen.
     pub(crate) port: u16,
-    place: Place,
+    config: SocketConfig,
 }
 
 /// What the sockets are made from.
-struct Place {
+struct SocketConfig {
     /// The ring's port.
     port: u16,
     /// Whether IPv6 is wanted, once for each socket.
@@ -39,7 +39,7 @@ struct Place {
     own: Option<(IpAddr, u32)>,
 }
 
-impl Place {
+impl SocketConfig {
     fn open(&self, port: u16) -> io::Result<Vec<UdpSocket>> {
         self.families.iter().map(|v6| self.socket(*v6, port)).collect()
     }
@@ -68,7 +68,7 @@ impl Place {
 }
 
 /// Whether an engine runs, or is about to open its port.
-fn engine_starts() -> bool {
+fn is_engine_running() -> bool {
     let pid = std::fs::read_to_string(&base::paths::COROSYNC_PID).unwrap_or_default();
     let pid = pid.trim();
     !pid.is_empty() && std::path::Path::new("/proc").join(pid).exists()
@@ -86,10 +86,10 @@ fn bind(ip: IpAddr, port: u16) -> io::Result<UdpSocket> {
     Ok(socket)
 }
 
-impl Talk {
+impl Probe {
     /// Opens the sockets. Who only asks needs no port of its own: beside an engine and a doctor that
     /// answers, any will do.
-    pub(crate) fn open(facts: &Facts, answers: bool) -> io::Result<Talk> {
+    pub(crate) fn open(facts: &Facts, is_responder: bool) -> io::Result<Probe> {
         let port = crate::checks::ring_port(facts);
         let own = ring_addresses(facts);
         let listed = facts.listed();
@@ -122,33 +122,43 @@ impl Talk {
         let families: Vec<bool> = [false, true].into_iter().filter(wanted).collect();
         let headers = if families.contains(&true) { HEADERS_V6 } else { HEADERS_V4 };
         let own_address = own.first().map(|own| (own.ip, own.index));
-        let place = Place { port, families, group, own: own_address };
-        let (sockets, bound) = match place.open(port) {
+        let config = SocketConfig { port, families, group, own: own_address };
+        let (sockets, bound) = match config.open(port) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
-                let aside = port.saturating_add(ASIDE);
-                match place.open(aside) {
-                    Err(error) if error.kind() == io::ErrorKind::AddrInUse && !answers => {
-                        (place.open(0)?, 0)
+                let fallback = port.saturating_add(FALLBACK_PORT_OFFSET);
+                match config.open(fallback) {
+                    Err(error) if error.kind() == io::ErrorKind::AddrInUse && !is_responder => {
+                        (config.open(0)?, 0)
                     }
-                    other => (other?, aside),
+                    other => (other?, fallback),
                 }
             }
             other => (other?, port),
         };
         let mtu = own.iter().filter_map(|a| facts.mtus.get(&a.interface)).min().copied();
-        let me = Me {
-            node: facts.engine_view.as_ref().and_then(|view| view.clone().ok()).unwrap_or_default(),
+        let local = LocalNode {
+            node: facts
+                .validated_node_id
+                .as_ref()
+                .and_then(|view| view.clone().ok())
+                .unwrap_or_default(),
             name: facts.node.clone(),
             engine: facts.engine.is_some(),
             key: gather::key(facts),
             settings: crate::checks::common_settings(facts),
             port,
             group,
-            full: mtu.unwrap_or(USUAL_MTU).saturating_sub(headers as u32) as usize,
+            max_length: mtu.unwrap_or(DEFAULT_MTU).saturating_sub(headers as u32) as usize,
             discover,
         };
         let seed = now().as_nanos() ^ u64::from(std::process::id()).rotate_left(32);
-        Ok(Talk { session: Session::new(me, &peers, seed), sockets, discover, port: bound, place })
+        Ok(Probe {
+            session: Session::new(local, &peers, seed),
+            sockets,
+            discover,
+            port: bound,
+            config,
+        })
     }
 
     fn send(&mut self) {
@@ -164,8 +174,8 @@ impl Talk {
         }
     }
 
-    fn receive(&mut self, seen: &mut impl FnMut(&PeerFact)) {
-        let mut buffer = vec![0; LONGEST];
+    fn receive(&mut self, on_peer: &mut impl FnMut(&PeerResult)) {
+        let mut buffer = vec![0; MAX_LENGTH];
         let mut packets: Vec<(SocketAddr, Vec<u8>)> = Vec::new();
         for socket in &self.sockets {
             while let Ok((length, from)) = socket.recv_from(&mut buffer) {
@@ -179,16 +189,16 @@ impl Talk {
             self.session.handle_input(now(), Input::Packet { from, bytes: &bytes });
             self.send();
             if let Some(peer) = self.session.peers().iter().find(|p| p.address == from.ip()) {
-                seen(peer);
+                on_peer(peer);
             }
         }
     }
 
     /// Leaves the ring's port to an engine that is being started.
-    fn give_way(&mut self) -> io::Result<()> {
+    fn release_ring_port(&mut self) -> io::Result<()> {
         self.sockets.clear();
-        self.port = self.place.port.saturating_add(ASIDE);
-        self.sockets = self.place.open(self.port)?;
+        self.port = self.config.port.saturating_add(FALLBACK_PORT_OFFSET);
+        self.sockets = self.config.open(self.port)?;
         self.session.handle_input(now(), Input::EngineStarted);
         Ok(())
     }
@@ -197,23 +207,23 @@ impl Talk {
     /// each peer whose packet came.
     pub(crate) fn run(
         &mut self,
-        span: Duration,
+        duration: Duration,
         until_done: bool,
-        mut seen: impl FnMut(&PeerFact),
+        mut on_peer: impl FnMut(&PeerResult),
     ) -> io::Result<()> {
-        let end = Instant::now() + span;
+        let end = Instant::now() + duration;
         while Instant::now() < end {
-            if self.port == self.place.port && engine_starts() {
-                self.give_way()?;
+            if self.port == self.config.port && is_engine_running() {
+                self.release_ring_port()?;
             }
             self.session.handle_timeout(now());
             self.send();
             let peers = self.session.peers();
-            let heard = !self.discover && peers.iter().all(|peer| peer.answers > 5);
-            if until_done && heard && self.session.is_done() {
+            let all_replied = !self.discover && peers.iter().all(|peer| peer.replies > 5);
+            if until_done && all_replied && self.session.is_done() {
                 break;
             }
-            let wait = self.session.next_deadline().map_or(span, |at| at.since(now()));
+            let wait = self.session.next_deadline().map_or(duration, |at| at.since(now()));
             let wait = wait.min(end.saturating_duration_since(Instant::now()));
             let wait = Timespec::try_from(wait).unwrap_or_default();
             let mut ready: Vec<PollFd<'_>> =
@@ -222,13 +232,13 @@ impl Talk {
                 Ok(_) | Err(rustix::io::Errno::INTR) => {}
                 Err(error) => return Err(error.into()),
             }
-            self.receive(&mut seen);
+            self.receive(&mut on_peer);
         }
         Ok(())
     }
 
     /// What was learnt.
-    pub(crate) fn peers(&self) -> Vec<PeerFact> {
+    pub(crate) fn peers(&self) -> Vec<PeerResult> {
         self.session.peers().to_vec()
     }
 }

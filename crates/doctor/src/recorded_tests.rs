@@ -2,7 +2,7 @@
 //! these formats, so they must not change when a type or a field is renamed.
 
 use crate::finding::{self, Finding};
-use crate::packet::{Packet, Proof, hash};
+use crate::packet::{Packet, Signature, hash};
 
 const REQUEST: &str = "\
     51444f4301000500070000000000000008000000000000000000000000000000030000000000000000000000\
@@ -14,8 +14,8 @@ const SIGNED_REPLY: &str = "\
 #[test]
 fn packets() {
     let request = Packet {
-        answer: false,
-        heard: true,
+        is_reply: false,
+        got_replies: true,
         multicast: false,
         engine: true,
         nonce: 7,
@@ -26,11 +26,16 @@ fn packets() {
         settings: vec![(hash("totem.token"), hash("3000"))],
         length: 88,
     };
-    let reply =
-        Packet { answer: true, heard: false, multicast: true, echoed: 9, ..request.clone() };
+    let reply = Packet {
+        is_reply: true,
+        got_replies: false,
+        multicast: true,
+        echoed: 9,
+        ..request.clone()
+    };
     for (packet, key, expected, recorded) in [
-        (request, None, Proof::None, REQUEST),
-        (reply, Some(&b"secret"[..]), Proof::Ours, SIGNED_REPLY),
+        (request, None, Signature::None, REQUEST),
+        (reply, Some(&b"secret"[..]), Signature::SameKey, SIGNED_REPLY),
     ] {
         let bytes = packet.encode(key);
         let hex: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();

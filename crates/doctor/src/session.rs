@@ -5,25 +5,25 @@
 //! short packets pass and long ones do not (then the largest is searched for); unicast passes and
 //! multicast does not; another key, other settings, another time.
 
-use crate::packet::{LONGEST, MAX_SETTINGS, Packet, Proof, SMALLEST, hash};
+use crate::packet::{MAX_LENGTH, MAX_SETTINGS, MIN_LENGTH, Packet, Signature, hash};
 use base::{NodeId, Time};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
 /// Time between two questions to a node, microseconds.
-const PACE: u64 = 100_000;
+const REQUEST_INTERVAL: u64 = 100_000;
 /// An answer later than this is none.
-const PATIENCE: u64 = 90_000;
+const REPLY_TIMEOUT: u64 = 90_000;
 /// Questions of one length before it counts as not passing.
 const TRIES: u32 = 3;
 /// The search for the largest packet ends when it is this close.
-const CLOSE: usize = 8;
+const MTU_PRECISION: usize = 8;
 /// Where a doctor listens while an engine holds the ring's port: this much above it.
-pub const ASIDE: u16 = 10;
+pub const FALLBACK_PORT_OFFSET: u16 = 10;
 
 /// What a doctor knows of itself.
 #[derive(Clone, Debug, Default)]
-pub struct Me {
+pub struct LocalNode {
     /// Node id.
     pub node: NodeId,
     /// Name.
@@ -39,17 +39,17 @@ pub struct Me {
     /// The ring's multicast group.
     pub group: Option<IpAddr>,
     /// The longest datagram that the interface sends in one piece.
-    pub full: usize,
+    pub max_length: usize,
     /// There is no nodelist: who asks is a peer.
     pub discover: bool,
 }
 
 /// Peers that are discovered at most; strangers may send packets too.
-const MOST_PEERS: usize = 128;
+const MAX_PEERS: usize = 128;
 
 /// Another node, and what was seen of it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct PeerFact {
+pub struct PeerResult {
     /// Its id in the nodelist.
     pub node: NodeId,
     /// Its name.
@@ -57,11 +57,11 @@ pub struct PeerFact {
     /// Where it was asked.
     pub address: IpAddr,
     /// Answers that came in time.
-    pub answers: u32,
+    pub replies: u32,
     /// Questions it asked us.
-    pub questions: u32,
+    pub requests: u32,
     /// Of those, how many said that it had had answers from us.
-    pub satisfied: u32,
+    pub acknowledged: u32,
     /// The longest packet that came back.
     pub largest: usize,
     /// The shortest that did not, when long ones do not pass.
@@ -69,17 +69,17 @@ pub struct PeerFact {
     /// An answer to a multicast question came.
     pub multicast: bool,
     /// What its key is.
-    pub proof: Proof,
+    pub signature: Signature,
     /// Its clock minus ours, microseconds, at the fastest answer.
-    pub clock: i64,
+    pub clock_offset: i64,
     /// The fastest answer, microseconds.
     pub round_trip: u64,
     /// Settings that differ (by name), when it answered.
     pub differing: Vec<String>,
     /// Settings that it lacks.
-    pub only_here: Vec<String>,
+    pub only_local: Vec<String>,
     /// Settings that we lack, where the hash is that of a known name.
-    pub only_there: Vec<String>,
+    pub only_on_peer: Vec<String>,
     /// How many more settings we lack.
     pub unnamed: usize,
     /// An engine runs there.
@@ -98,7 +98,7 @@ pub enum Input<'a> {
 
 /// A packet to be sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Outgoing {
+pub struct Output {
     /// Where to.
     pub to: SocketAddr,
     /// What.
@@ -106,17 +106,17 @@ pub struct Outgoing {
 }
 
 #[derive(Clone, Debug)]
-struct Search {
-    asked: usize,
+struct MtuSearch {
+    length: usize,
     tries: u32,
     /// The shortest length that is known not to pass.
     too_long: usize,
     port: Option<u16>,
-    aside: bool,
+    uses_ring_port: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Question {
+struct PendingRequest {
     peer: Option<usize>,
     sent: u64,
     length: usize,
@@ -125,31 +125,31 @@ struct Question {
 /// The conversation.
 #[derive(Debug)]
 pub struct Session {
-    me: Me,
+    local: LocalNode,
     hashes: Vec<(u32, u32)>,
-    peers: Vec<PeerFact>,
-    searches: Vec<Search>,
-    open: BTreeMap<u64, Question>,
+    peers: Vec<PeerResult>,
+    searches: Vec<MtuSearch>,
+    pending: BTreeMap<u64, PendingRequest>,
     next_nonce: u64,
-    next_ask: u64,
-    outputs: VecDeque<Outgoing>,
+    next_request_at: u64,
+    outputs: VecDeque<Output>,
 }
 
 impl Session {
     /// A conversation with the listed peers. `seed` makes the questions' names unguessable.
-    pub fn new(mut me: Me, peers: &[(NodeId, String, IpAddr)], seed: u64) -> Session {
-        me.settings = fold(me.settings);
-        let hashes = me.settings.iter().map(|(key, value)| (hash(key), hash(value))).collect();
-        let full = me.full.clamp(SMALLEST, LONGEST);
+    pub fn new(mut local: LocalNode, peers: &[(NodeId, String, IpAddr)], seed: u64) -> Session {
+        local.settings = fold(local.settings);
+        let hashes = local.settings.iter().map(|(key, value)| (hash(key), hash(value))).collect();
+        let max_length = local.max_length.clamp(MIN_LENGTH, MAX_LENGTH);
         let mut session = Session {
             hashes,
             peers: Vec::new(),
             searches: Vec::new(),
-            open: BTreeMap::new(),
+            pending: BTreeMap::new(),
             next_nonce: seed | 1,
-            next_ask: 0,
+            next_request_at: 0,
             outputs: VecDeque::new(),
-            me: Me { full, ..me },
+            local: LocalNode { max_length, ..local },
         };
         for (node, name, address) in peers {
             session.add(*node, name, *address);
@@ -158,38 +158,38 @@ impl Session {
     }
 
     fn add(&mut self, node: NodeId, name: &str, address: IpAddr) {
-        self.peers.push(PeerFact {
+        self.peers.push(PeerResult {
             node,
             name: name.to_owned(),
             address,
-            answers: 0,
-            questions: 0,
-            satisfied: 0,
+            replies: 0,
+            requests: 0,
+            acknowledged: 0,
             largest: 0,
             too_long: None,
             multicast: false,
-            proof: Proof::None,
-            clock: 0,
+            signature: Signature::None,
+            clock_offset: 0,
             round_trip: u64::MAX,
             differing: Vec::new(),
-            only_here: Vec::new(),
-            only_there: Vec::new(),
+            only_local: Vec::new(),
+            only_on_peer: Vec::new(),
             unnamed: 0,
             engine: false,
         });
-        self.searches.push(Search {
-            asked: SMALLEST,
+        self.searches.push(MtuSearch {
+            length: MIN_LENGTH,
             tries: 0,
-            too_long: self.me.full + 1,
+            too_long: self.local.max_length + 1,
             port: None,
-            aside: false,
+            uses_ring_port: false,
         });
     }
 
     /// Without a nodelist, who speaks our language is a peer.
     fn discover(&mut self, from: SocketAddr, packet: &Packet) {
         let known = self.peers.iter().any(|peer| peer.address == from.ip());
-        if self.me.discover && !known && self.peers.len() < MOST_PEERS {
+        if self.local.discover && !known && self.peers.len() < MAX_PEERS {
             let name =
                 if packet.name.is_empty() { from.ip().to_string() } else { packet.name.clone() };
             self.add(NodeId(packet.node), &name, from.ip());
@@ -198,95 +198,96 @@ impl Session {
 
     /// When to call [`poll`](Self::poll) next, microseconds.
     pub fn next_deadline(&self) -> Option<Time> {
-        Some(from_micros(self.next_ask))
+        Some(from_micros(self.next_request_at))
     }
 
-    pub fn poll_output(&mut self) -> Option<Outgoing> {
+    pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
     /// What is known of the peers.
-    pub fn peers(&self) -> &[PeerFact] {
+    pub fn peers(&self) -> &[PeerResult] {
         &self.peers
     }
 
     /// Whether every peer was asked all there is to ask.
     pub fn is_done(&self) -> bool {
         self.peers.iter().all(|peer| {
-            peer.largest >= self.me.full || peer.too_long.is_some_and(|n| n <= search_end(peer))
+            peer.largest >= self.local.max_length
+                || peer.too_long.is_some_and(|n| n <= search_end(peer))
         })
     }
 
-    fn question(&mut self, now: u64, peer: Option<usize>, length: usize) -> Vec<u8> {
+    fn request(&mut self, now: u64, peer: Option<usize>, length: usize) -> Vec<u8> {
         // A fixed odd step through all numbers: unguessable enough for strangers who do not
         // listen, and no answer is believed far.
         self.next_nonce = self.next_nonce.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        self.open.insert(self.next_nonce, Question { peer, sent: now, length });
+        self.pending.insert(self.next_nonce, PendingRequest { peer, sent: now, length });
         Packet {
-            heard: peer.is_some_and(|at| self.peers[at].answers > 0),
+            got_replies: peer.is_some_and(|at| self.peers[at].replies > 0),
             multicast: peer.is_none(),
-            engine: self.me.engine,
+            engine: self.local.engine,
             nonce: self.next_nonce,
             sent: now,
-            node: self.me.node.0,
-            name: self.me.name.clone(),
+            node: self.local.node.0,
+            name: self.local.name.clone(),
             settings: self.hashes.clone(),
             length,
             ..Packet::default()
         }
-        .encode(self.me.key.as_deref())
+        .encode(self.local.key.as_deref())
     }
 
     /// Asks, when it is time. `now` is microseconds since 1970.
     pub fn handle_timeout(&mut self, now: Time) {
         let now = micros(now);
-        if now < self.next_ask {
+        if now < self.next_request_at {
             return;
         }
-        self.next_ask = now + PACE;
-        self.open.retain(|_, question| question.sent + 10 * PACE > now);
+        self.next_request_at = now + REQUEST_INTERVAL;
+        self.pending.retain(|_, request| request.sent + 10 * REQUEST_INTERVAL > now);
         for at in 0..self.peers.len() {
-            self.plan(at);
-            let length = self.searches[at].asked;
+            self.choose_length(at);
+            let length = self.searches[at].length;
             let search = &mut self.searches[at];
             search.tries += 1;
-            search.aside = !search.aside;
-            let other = if search.aside { 0 } else { ASIDE };
-            let port = search.port.unwrap_or(self.me.port.saturating_add(other));
+            search.uses_ring_port = !search.uses_ring_port;
+            let other = if search.uses_ring_port { 0 } else { FALLBACK_PORT_OFFSET };
+            let port = search.port.unwrap_or(self.local.port.saturating_add(other));
             let to = SocketAddr::new(self.peers[at].address, port);
-            let bytes = self.question(now, Some(at), length);
-            self.outputs.push_back(Outgoing { to, bytes });
+            let bytes = self.request(now, Some(at), length);
+            self.outputs.push_back(Output { to, bytes });
         }
         // Engines hear these, too, and Debian's log each: no more of them than are needed.
-        let is_known = self.me.engine || self.peers.iter().all(|peer| peer.multicast);
-        if let Some(group) = self.me.group.filter(|_| self.me.discover || !is_known) {
-            let bytes = self.question(now, None, SMALLEST);
-            self.outputs.push_back(Outgoing { to: SocketAddr::new(group, self.me.port), bytes });
+        let is_known = self.local.engine || self.peers.iter().all(|peer| peer.multicast);
+        if let Some(group) = self.local.group.filter(|_| self.local.discover || !is_known) {
+            let bytes = self.request(now, None, MIN_LENGTH);
+            self.outputs.push_back(Output { to: SocketAddr::new(group, self.local.port), bytes });
         }
     }
 
     /// Chooses the length of the next question to a peer.
-    fn plan(&mut self, at: usize) {
+    fn choose_length(&mut self, at: usize) {
         let (peer, search) = (&mut self.peers[at], &mut self.searches[at]);
-        let full = self.me.full;
-        if peer.largest == 0 || peer.largest >= full {
-            search.asked = SMALLEST.min(full);
+        let max_length = self.local.max_length;
+        if peer.largest == 0 || peer.largest >= max_length {
+            search.length = MIN_LENGTH.min(max_length);
             search.tries = 0;
             return;
         }
-        if search.asked > peer.largest && search.tries >= TRIES {
-            search.too_long = search.too_long.min(search.asked);
+        if search.length > peer.largest && search.tries >= TRIES {
+            search.too_long = search.too_long.min(search.length);
             peer.too_long = Some(search.too_long);
         }
-        let next = if search.too_long > full {
-            full
+        let next = if search.too_long > max_length {
+            max_length
         } else if search.too_long > search_end(peer) {
             peer.largest.midpoint(search.too_long)
         } else {
-            SMALLEST
+            MIN_LENGTH
         };
-        if next != search.asked {
-            search.asked = next;
+        if next != search.length {
+            search.length = next;
             search.tries = 0;
         }
     }
@@ -297,47 +298,47 @@ impl Session {
                 let reply = self.on_packet(micros(now), from, bytes);
                 self.outputs.extend(reply);
             }
-            Input::EngineStarted => self.me.engine = true,
+            Input::EngineStarted => self.local.engine = true,
         }
     }
 
     /// Takes a packet; returns the answer to a question.
-    fn on_packet(&mut self, now: u64, from: SocketAddr, bytes: &[u8]) -> Option<Outgoing> {
-        let (packet, proof) = Packet::decode(bytes, self.me.key.as_deref())?;
-        if packet.answer {
-            self.on_reply(now, from, &packet, proof);
+    fn on_packet(&mut self, now: u64, from: SocketAddr, bytes: &[u8]) -> Option<Output> {
+        let (packet, signature) = Packet::decode(bytes, self.local.key.as_deref())?;
+        if packet.is_reply {
+            self.on_reply(now, from, &packet, signature);
             return None;
         }
-        if packet.node == self.me.node.0 && packet.name == self.me.name {
+        if packet.node == self.local.node.0 && packet.name == self.local.name {
             return None; // our own multicast
         }
         self.discover(from, &packet);
         let known = self.peers.iter_mut().find(|peer| peer.address == from.ip());
         if let Some(peer) = known.filter(|_| !packet.multicast) {
-            peer.questions = peer.questions.saturating_add(1);
-            peer.satisfied = peer.satisfied.saturating_add(u32::from(packet.heard));
+            peer.requests = peer.requests.saturating_add(1);
+            peer.acknowledged = peer.acknowledged.saturating_add(u32::from(packet.got_replies));
         }
-        let answer = Packet {
-            answer: true,
+        let reply = Packet {
+            is_reply: true,
             multicast: packet.multicast,
-            engine: self.me.engine,
+            engine: self.local.engine,
             nonce: packet.nonce,
             sent: now,
             echoed: packet.sent,
-            node: self.me.node.0,
-            name: self.me.name.clone(),
+            node: self.local.node.0,
+            name: self.local.name.clone(),
             settings: self.hashes.clone(),
             length: packet.length,
             ..Packet::default()
         };
-        let bytes = answer.encode(self.me.key.as_deref());
+        let bytes = reply.encode(self.local.key.as_deref());
         // Never more than was received: nobody shall use us to flood somebody else.
-        (bytes.len() <= packet.length).then_some(Outgoing { to: from, bytes })
+        (bytes.len() <= packet.length).then_some(Output { to: from, bytes })
     }
 
-    fn on_reply(&mut self, now: u64, from: SocketAddr, packet: &Packet, proof: Proof) {
-        let Some(question) = self.open.get(&packet.nonce).copied() else { return };
-        let at = match question.peer {
+    fn on_reply(&mut self, now: u64, from: SocketAddr, packet: &Packet, signature: Signature) {
+        let Some(request) = self.pending.get(&packet.nonce).copied() else { return };
+        let at = match request.peer {
             Some(at) => at,
             None => {
                 self.discover(from, packet);
@@ -351,33 +352,33 @@ impl Session {
         if from.ip() != self.peers[at].address {
             return;
         }
-        self.open.remove(&packet.nonce);
-        let took = now.saturating_sub(question.sent);
-        if took > PATIENCE {
+        self.pending.remove(&packet.nonce);
+        let elapsed = now.saturating_sub(request.sent);
+        if elapsed > REPLY_TIMEOUT {
             return;
         }
         self.searches[at].port = Some(from.port());
         let peer = &mut self.peers[at];
-        peer.answers = peer.answers.saturating_add(1);
-        peer.largest = peer.largest.max(question.length);
-        peer.proof = proof;
+        peer.replies = peer.replies.saturating_add(1);
+        peer.largest = peer.largest.max(request.length);
+        peer.signature = signature;
         peer.engine = packet.engine;
-        if took < peer.round_trip {
-            peer.round_trip = took;
-            let middle = question.sent + took / 2;
-            peer.clock = packet.sent.cast_signed().wrapping_sub(middle.cast_signed());
+        if elapsed < peer.round_trip {
+            peer.round_trip = elapsed;
+            let middle = request.sent + elapsed / 2;
+            peer.clock_offset = packet.sent.cast_signed().wrapping_sub(middle.cast_signed());
         }
         let mut theirs: BTreeMap<u32, u32> = packet.settings.iter().copied().collect();
-        (peer.differing, peer.only_here) = (Vec::new(), Vec::new());
-        for ((name, _), (key, value)) in self.me.settings.iter().zip(&self.hashes) {
+        (peer.differing, peer.only_local) = (Vec::new(), Vec::new());
+        for ((name, _), (key, value)) in self.local.settings.iter().zip(&self.hashes) {
             match theirs.remove(key) {
                 Some(other) if other != *value => peer.differing.push(name.clone()),
                 Some(_) => {}
-                None => peer.only_here.push(name.clone()),
+                None => peer.only_local.push(name.clone()),
             }
         }
         let known = corosync_conf::keys::names();
-        peer.only_there = known.filter(|name| theirs.remove(&hash(name)).is_some()).collect();
+        peer.only_on_peer = known.filter(|name| theirs.remove(&hash(name)).is_some()).collect();
         peer.unnamed = theirs.len();
     }
 }
@@ -402,8 +403,8 @@ fn fold(mut settings: Vec<(String, String)>) -> Vec<(String, String)> {
 }
 
 /// Below this, the search for the largest packet is over.
-fn search_end(peer: &PeerFact) -> usize {
-    peer.largest + CLOSE
+fn search_end(peer: &PeerResult) -> usize {
+    peer.largest + MTU_PRECISION
 }
 
 #[cfg(test)]
@@ -412,12 +413,12 @@ mod tests {
     use std::net::Ipv4Addr;
 
     impl Session {
-        fn advance_to(&mut self, now: u64) -> Vec<Outgoing> {
+        fn advance_to(&mut self, now: u64) -> Vec<Output> {
             self.handle_timeout(from_micros(now));
             std::iter::from_fn(|| self.poll_output()).collect()
         }
 
-        fn deliver(&mut self, now: u64, from: SocketAddr, bytes: &[u8]) -> Option<Outgoing> {
+        fn deliver(&mut self, now: u64, from: SocketAddr, bytes: &[u8]) -> Option<Output> {
             self.handle_input(from_micros(now), Input::Packet { from, bytes });
             self.poll_output()
         }
@@ -427,32 +428,32 @@ mod tests {
         IpAddr::V4(Ipv4Addr::new(10, 0, 0, last))
     }
 
-    fn me(number: u8) -> Me {
-        Me {
+    fn local(number: u8) -> LocalNode {
+        LocalNode {
             node: NodeId(number.into()),
             name: format!("n{number}"),
             settings: vec![("totem.token".into(), "1000".into())],
             port: 5405,
             group: Some(IpAddr::V4(Ipv4Addr::new(239, 255, 1, 1))),
-            full: 1472,
-            ..Me::default()
+            max_length: 1472,
+            ..LocalNode::default()
         }
     }
 
     /// Two doctors; `pass(from, length, multicast)` is the network. The second one's clock is an
     /// hour ahead.
-    fn talk(
-        one: Me,
-        two: Me,
+    fn exchange(
+        one: LocalNode,
+        two: LocalNode,
         pass: impl Fn(u8, usize, bool) -> bool,
-    ) -> (PeerFact, PeerFact, bool) {
+    ) -> (PeerResult, PeerResult, bool) {
         let mut sides = [
             Session::new(one, &[(NodeId(2), "n2".into(), ip(2))], 1),
             Session::new(two, &[(NodeId(1), "n1".into(), ip(1))], 2),
         ];
         let clock = |side: usize, now: u64| now + side as u64 * 3_600_000_000;
         for step in 0..80u64 {
-            let now = 1_000_000_000 + step * PACE;
+            let now = 1_000_000_000 + step * REQUEST_INTERVAL;
             for side in 0..2 {
                 let from = |side: usize| SocketAddr::new(ip(side as u8 + 1), 5405);
                 for sent in sides[side].advance_to(clock(side, now)) {
@@ -462,13 +463,13 @@ mod tests {
                         continue;
                     }
                     let other = 1 - side;
-                    let answer =
+                    let reply =
                         sides[other].deliver(clock(other, now + 100), from(side), &sent.bytes);
-                    if let Some(answer) = answer
-                        && pass(other as u8 + 1, answer.bytes.len(), false)
+                    if let Some(reply) = reply
+                        && pass(other as u8 + 1, reply.bytes.len(), false)
                     {
                         let now = clock(side, now + 200);
-                        assert_eq!(sides[side].deliver(now, from(other), &answer.bytes), None);
+                        assert_eq!(sides[side].deliver(now, from(other), &reply.bytes), None);
                     }
                 }
             }
@@ -478,53 +479,56 @@ mod tests {
 
     #[test]
     fn a_good_network() {
-        let (fact, _, done) = talk(me(1), me(2), |_, _, _| true);
-        assert!(done && fact.multicast && fact.answers > 20);
+        let (fact, _, done) = exchange(local(1), local(2), |_, _, _| true);
+        assert!(done && fact.multicast && fact.replies > 20);
         assert_eq!((fact.largest, fact.too_long), (1472, None));
-        assert_eq!((fact.clock, fact.round_trip), (3_600_000_000, 200));
-        assert_eq!((fact.differing, fact.only_here, fact.unnamed), (vec![], vec![], 0));
+        assert_eq!((fact.clock_offset, fact.round_trip), (3_600_000_000, 200));
+        assert_eq!((fact.differing, fact.only_local, fact.unnamed), (vec![], vec![], 0));
     }
 
     #[test]
     fn a_one_way_link_is_seen_from_both_sides() {
-        let (one, two, done) = talk(me(1), me(2), |from, _, _| from == 1);
-        assert_eq!((one.answers, one.questions, done), (0, 0, false));
-        assert_eq!((two.answers, two.satisfied), (0, 0));
-        assert!(two.questions > 20, "{two:?}");
+        let (one, two, done) = exchange(local(1), local(2), |from, _, _| from == 1);
+        assert_eq!((one.replies, one.requests, done), (0, 0, false));
+        assert_eq!((two.replies, two.acknowledged), (0, 0));
+        assert!(two.requests > 20, "{two:?}");
     }
 
     #[test]
     fn the_largest_packet_is_found() {
-        let (fact, _, done) = talk(me(1), me(2), |_, length, _| length <= 1300);
+        let (fact, _, done) = exchange(local(1), local(2), |_, length, _| length <= 1300);
         assert!(done);
-        assert!((1300 - CLOSE..=1300).contains(&fact.largest), "{fact:?}");
-        assert!(fact.too_long.is_some_and(|n| (1301..=1300 + CLOSE).contains(&n)), "{fact:?}");
+        assert!((1300 - MTU_PRECISION..=1300).contains(&fact.largest), "{fact:?}");
+        assert!(
+            fact.too_long.is_some_and(|n| (1301..=1300 + MTU_PRECISION).contains(&n)),
+            "{fact:?}"
+        );
     }
 
     #[test]
     fn multicast_key_and_settings() {
-        let (fact, _, _) = talk(me(1), me(2), |_, _, multicast| !multicast);
-        assert!(!fact.multicast && fact.answers > 0);
-        let keyed = |number, key: &[u8]| Me { key: Some(key.to_vec()), ..me(number) };
-        let (fact, _, _) = talk(keyed(1, b"a"), keyed(2, b"a"), |_, _, _| true);
-        assert_eq!(fact.proof, Proof::Ours);
-        let (fact, _, _) = talk(keyed(1, b"a"), keyed(2, b"b"), |_, _, _| true);
-        assert_eq!(fact.proof, Proof::Other);
+        let (fact, _, _) = exchange(local(1), local(2), |_, _, multicast| !multicast);
+        assert!(!fact.multicast && fact.replies > 0);
+        let keyed = |number, key: &[u8]| LocalNode { key: Some(key.to_vec()), ..local(number) };
+        let (fact, _, _) = exchange(keyed(1, b"a"), keyed(2, b"a"), |_, _, _| true);
+        assert_eq!(fact.signature, Signature::SameKey);
+        let (fact, _, _) = exchange(keyed(1, b"a"), keyed(2, b"b"), |_, _, _| true);
+        assert_eq!(fact.signature, Signature::DifferentKey);
         let setting = |key: &str, value: &str| (key.to_owned(), value.to_owned());
-        let other = Me {
+        let other = LocalNode {
             settings: vec![
                 setting("totem.token", "3000"),
                 setting("totem.join", "1"),
                 setting("nodelist.node.9.name", "n9"),
             ],
-            ..me(2)
+            ..local(2)
         };
-        let (fact, back, _) = talk(me(1), other, |_, _, _| true);
+        let (fact, back, _) = exchange(local(1), other, |_, _, _| true);
         assert_eq!(
-            (fact.differing, fact.only_there),
+            (fact.differing, fact.only_on_peer),
             (vec!["totem.token".to_owned()], vec!["totem.join".to_owned()])
         );
-        assert_eq!((fact.unnamed, back.only_here.len()), (1, 2));
+        assert_eq!((fact.unnamed, back.only_local.len()), (1, 2));
     }
 
     #[test]
@@ -533,30 +537,30 @@ mod tests {
             let mut settings: Vec<(String, String)> =
                 (0..200).map(|n| (format!("nodelist.node.{n}.nodeid"), n.to_string())).collect();
             settings.push(("totem.token".into(), last.into()));
-            Me { settings, ..me(number) }
+            LocalNode { settings, ..local(number) }
         };
-        let (fact, _, _) = talk(many(1, "1000"), many(2, "1000"), |_, _, _| true);
-        assert_eq!((fact.differing, fact.only_here, fact.unnamed), (vec![], vec![], 0));
-        let (fact, _, _) = talk(many(1, "1000"), many(2, "3000"), |_, _, _| true);
+        let (fact, _, _) = exchange(many(1, "1000"), many(2, "1000"), |_, _, _| true);
+        assert_eq!((fact.differing, fact.only_local, fact.unnamed), (vec![], vec![], 0));
+        let (fact, _, _) = exchange(many(1, "1000"), many(2, "3000"), |_, _, _| true);
         assert_eq!(fact.differing, ["further settings"]);
     }
 
     #[test]
     fn without_a_nodelist_peers_find_each_other() {
-        let discover = |n| Me { discover: true, ..me(n) };
+        let discover = |n| LocalNode { discover: true, ..local(n) };
         let mut one = Session::new(discover(1), &[], 1);
         let mut two = Session::new(discover(2), &[], 2);
         let at = |n| SocketAddr::new(ip(n), 5405);
-        let question = one.advance_to(PACE).remove(0);
-        let answer = two.deliver(PACE, at(1), &question.bytes).expect("an answer");
-        assert_eq!(one.deliver(PACE, at(2), &answer.bytes), None);
+        let request = one.advance_to(REQUEST_INTERVAL).remove(0);
+        let reply = two.deliver(REQUEST_INTERVAL, at(1), &request.bytes).expect("an answer");
+        assert_eq!(one.deliver(REQUEST_INTERVAL, at(2), &reply.bytes), None);
         assert_eq!((one.peers()[0].name.as_str(), one.peers()[0].multicast), ("n2", true));
         assert_eq!(two.peers()[0].node, NodeId(1));
     }
 
     #[test]
     fn noise_is_ignored() {
-        let mut session = Session::new(me(1), &[(NodeId(2), "n2".into(), ip(2))], 1);
+        let mut session = Session::new(local(1), &[(NodeId(2), "n2".into(), ip(2))], 1);
         let mut state = 1u64;
         for length in 0..2000 {
             let noise: Vec<u8> = (0..length)
@@ -568,6 +572,6 @@ mod tests {
             let from = SocketAddr::new(ip(2), 9);
             assert_eq!(session.deliver(5, from, &noise), None);
         }
-        assert_eq!(session.peers()[0].answers, 0);
+        assert_eq!(session.peers()[0].replies, 0);
     }
 }

@@ -1,6 +1,6 @@
 //! The file itself: is it there, can it be read, does the engine accept it.
 
-use crate::facts::{Facts, Obstacle};
+use crate::facts::{Facts, StartBlocker};
 use crate::finding::Finding;
 
 const CHECK: &str = "configuration";
@@ -18,10 +18,10 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             ));
             return found;
         }
-        Some(Err(why)) => {
+        Some(Err(reason)) => {
             found.push(Finding::problem(
                 CHECK,
-                why.clone(),
+                reason.clone(),
                 format!("mend that line; `corosync -t -c {path}` tells when it is right"),
             ));
             return found;
@@ -31,10 +31,10 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     for warning in &facts.config_warnings {
         found.push(Finding::note(CHECK, warning.clone()));
     }
-    match &facts.engine_view {
-        Some(Err(why)) => found.push(Finding::problem(
+    match &facts.validated_node_id {
+        Some(Err(reason)) => found.push(Finding::problem(
             CHECK,
-            format!("the engine refuses {path}: {why}"),
+            format!("the engine refuses {path}: {reason}"),
             "the engine will not start before that is mended",
         )),
         Some(Ok(id)) => {
@@ -42,7 +42,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         }
         None => {}
     }
-    found.extend(facts.obstacles.iter().map(obstacle));
+    found.extend(facts.start_blockers.iter().map(start_blocker));
     if facts.text("totem.cluster_name").is_none() && facts.transport() != "udp" {
         found.push(Finding::note(
             CHECK,
@@ -53,14 +53,14 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
 }
 
 /// What the engine would stumble over.
-fn obstacle(found: &Obstacle) -> Finding {
+fn start_blocker(found: &StartBlocker) -> Finding {
     match found {
-        Obstacle::Folder { purpose, path } => Finding::problem(
+        StartBlocker::Folder { purpose, path } => Finding::problem(
             CHECK,
             format!("the engine will not start: the folder for its {purpose}, {path}, is missing"),
             format!("mkdir -p {path}; `quorate install` makes the usual ones"),
         ),
-        Obstacle::Port { address, port } => Finding::problem(
+        StartBlocker::Port { address, port } => Finding::problem(
             CHECK,
             format!("the engine will not start: another program has UDP port {port} of {address}"),
             format!(
@@ -73,28 +73,28 @@ fn obstacle(found: &Obstacle) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
 
     #[test]
-    fn what_is_wrong_with_the_file() {
+    fn configuration_errors_are_reported() {
         let mut broken = facts(&conf(3, ""));
-        broken.obstacles = vec![
-            Obstacle::Folder { purpose: "log", path: "/var/log/cluster".into() },
-            Obstacle::Port { address: [10, 0, 0, 1].into(), port: 5405 },
+        broken.start_blockers = vec![
+            StartBlocker::Folder { purpose: "log", path: "/var/log/cluster".into() },
+            StartBlocker::Port { address: [10, 0, 0, 1].into(), port: 5405 },
         ];
         assert_eq!(
-            said(&check(&broken))[..2],
+            messages(&check(&broken))[..2],
             [
                 "PROBLEM: the engine will not start: the folder for its log, /var/log/cluster, is missing",
                 "PROBLEM: the engine will not start: another program has UDP port 5405 of 10.0.0.1",
             ]
         );
-        broken.obstacles.clear();
-        broken.engine_view = Some(Err("no".into()));
-        assert_eq!(said(&check(&broken))[0], "PROBLEM: the engine refuses corosync.conf: no");
+        broken.start_blockers.clear();
+        broken.validated_node_id = Some(Err("no".into()));
+        assert_eq!(messages(&check(&broken))[0], "PROBLEM: the engine refuses corosync.conf: no");
         broken.config = Some(Err("parser error: corosync.conf:3: what".into()));
-        assert_eq!(said(&check(&broken)), ["PROBLEM: parser error: corosync.conf:3: what"]);
+        assert_eq!(messages(&check(&broken)), ["PROBLEM: parser error: corosync.conf:3: what"]);
         broken.config = None;
-        assert_eq!(said(&check(&broken)), ["PROBLEM: there is no corosync.conf"]);
+        assert_eq!(messages(&check(&broken)), ["PROBLEM: there is no corosync.conf"]);
     }
 }

@@ -5,12 +5,12 @@ use crate::finding::Finding;
 
 const CHECK: &str = "disk";
 /// A document of a large cluster, twice: it is written anew beside the old one.
-const NEEDED: u64 = 16 << 20;
+const FAIL_BELOW: u64 = 16 << 20;
 /// Less than this is used up by a busy log in a day.
-const COMFORTABLE: u64 = 128 << 20;
+const WARN_BELOW: u64 = 128 << 20;
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
-    let low = facts.disks.iter().filter(|disk| disk.free < COMFORTABLE);
+    let low = facts.disks.iter().filter(|disk| disk.free < WARN_BELOW);
     let found: Vec<Finding> = low
         .map(|disk| {
             let what = format!(
@@ -23,7 +23,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                 "make room: `df -h {0}` and `du -xh {0} | sort -h` show what is there",
                 disk.path
             );
-            match disk.free < NEEDED {
+            match disk.free < FAIL_BELOW {
                 true => Finding::problem(CHECK, what, advice),
                 false => Finding::warning(CHECK, what, advice),
             }

@@ -58,7 +58,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
     use crate::facts::{Cluster, Options};
 
     #[test]
@@ -77,11 +77,11 @@ mod tests {
                 fencing_devices: devices,
                 ..Cluster::default()
             });
-            let said = said(&check(&facts));
-            let text = said.first().map_or("", String::as_str);
+            let reported = messages(&check(&facts));
+            let text = reported.first().map_or("", String::as_str);
             assert!(
                 text.starts_with(expected) && text.is_empty() == expected.is_empty(),
-                "{said:?}"
+                "{reported:?}"
             );
         }
     }

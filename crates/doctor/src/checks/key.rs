@@ -5,7 +5,7 @@ use crate::finding::Finding;
 
 const CHECK: &str = "key";
 /// What `corosync-keygen` writes at least; the engine takes no less than 1024 bits.
-const LEAST: u64 = 128;
+const MIN_KEY_SIZE: u64 = 128;
 
 /// Whether the configuration wants packets to be authenticated.
 pub(crate) fn is_secure(facts: &Facts) -> bool {
@@ -28,14 +28,14 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     };
     let path = &key.path;
     match &key.size {
-        Err(why) => found.push(Finding::problem(
+        Err(reason) => found.push(Finding::problem(
             CHECK,
-            format!("the key {path} cannot be read: {why}"),
+            format!("the key {path} cannot be read: {reason}"),
             "copy it from another node, or make one with corosync-keygen and copy it to all nodes",
         )),
-        Ok(size) if *size < LEAST => found.push(Finding::problem(
+        Ok(size) if *size < MIN_KEY_SIZE => found.push(Finding::problem(
             CHECK,
-            format!("the key {path} has {size} bytes, at least {LEAST} are needed"),
+            format!("the key {path} has {size} bytes, at least {MIN_KEY_SIZE} are needed"),
             "make a new one with corosync-keygen and copy it to all nodes",
         )),
         Ok(_) if key.mode & 0o077 != 0 => found.push(Finding::problem(
@@ -51,7 +51,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
     use crate::facts::KeyFile;
 
     #[test]
@@ -66,9 +66,9 @@ mod tests {
             (Err("gone".to_owned()), 0, Some("cannot be read: gone")),
         ] {
             facts.key = Some(KeyFile { path: "authkey".into(), size, mode });
-            let said = said(&check(&facts));
-            assert_eq!(!said.is_empty(), expected.is_some());
-            assert!(expected.is_none_or(|text| said[0].ends_with(text)), "{said:?}");
+            let reported = messages(&check(&facts));
+            assert_eq!(!reported.is_empty(), expected.is_some());
+            assert!(expected.is_none_or(|text| reported[0].ends_with(text)), "{reported:?}");
         }
     }
 }

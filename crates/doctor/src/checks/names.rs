@@ -1,6 +1,6 @@
 //! Names and addresses of the nodelist: every node must know itself and find the others.
 
-use crate::facts::{Facts, Listed};
+use crate::facts::{Facts, ListedNode};
 use crate::finding::Finding;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -25,7 +25,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                     format!("`{address}` (link {link} of node {}) cannot be resolved", node.name),
                     "add it to /etc/hosts on every node, or write the address itself",
                 )),
-                Some(ip) if facts.is_closed(*ip) => found.push(Finding::problem(
+                Some(ip) if facts.is_unreachable(*ip) => found.push(Finding::problem(
                     CHECK,
                     format!("`{address}` of node {} stands for {ip}, the loopback", node.name),
                     "take the name off the 127.* line of /etc/hosts: the other nodes cannot reach \
@@ -96,16 +96,18 @@ fn own_name(facts: &Facts, found: &mut Vec<Finding>) {
             format!("this host's own name, {}, cannot be resolved", facts.node),
             "add it to /etc/hosts on every node; agents and crm_node go by it",
         )),
-        Some(ips) if ips.iter().all(|ip| facts.is_closed(*ip)) => found.push(Finding::warning(
-            CHECK,
-            format!("this host's own name, {}, stands for the loopback only", facts.node),
-            "give the name its real address in /etc/hosts (installers write 127.0.1.1)",
-        )),
+        Some(ips) if ips.iter().all(|ip| facts.is_unreachable(*ip)) => {
+            found.push(Finding::warning(
+                CHECK,
+                format!("this host's own name, {}, stands for the loopback only", facts.node),
+                "give the name its real address in /etc/hosts (installers write 127.0.1.1)",
+            ))
+        }
         Some(_) => found.push(Finding::good(CHECK, format!("{} resolves", facts.node))),
     }
 }
 
-fn ids(listed: &[Listed], found: &mut Vec<Finding>) {
+fn ids(listed: &[ListedNode], found: &mut Vec<Finding>) {
     let mut seen = BTreeMap::new();
     for node in listed {
         if node.id.0 == 0 {
@@ -132,8 +134,8 @@ fn ids(listed: &[Listed], found: &mut Vec<Finding>) {
     }
 }
 
-fn links(listed: &[Listed], found: &mut Vec<Finding>) {
-    let numbers = |node: &Listed| node.addresses.iter().map(|(n, _)| *n).collect::<Vec<_>>();
+fn links(listed: &[ListedNode], found: &mut Vec<Finding>) {
+    let numbers = |node: &ListedNode| node.addresses.iter().map(|(n, _)| *n).collect::<Vec<_>>();
     let Some(first) = listed.first() else { return };
     for node in listed.iter().filter(|node| numbers(node) != numbers(first)) {
         found.push(Finding::problem(
@@ -150,15 +152,15 @@ fn links(listed: &[Listed], found: &mut Vec<Finding>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
 
     #[test]
-    fn names_that_lead_nowhere() {
+    fn unresolvable_and_duplicate_addresses() {
         let text = conf(3, "").replace("10.0.0.2", "two").replace("10.0.0.3", "10.0.0.1");
         let mut facts = facts(&text);
         facts.names.insert("n1".into(), vec![[127, 0, 1, 1].into()]);
         assert_eq!(
-            said(&check(&facts)),
+            messages(&check(&facts)),
             [
                 "warning: this host's own name, n1, stands for the loopback only",
                 "PROBLEM: `two` (link 0 of node n2) cannot be resolved",
@@ -170,11 +172,11 @@ mod tests {
     }
 
     #[test]
-    fn a_stranger_and_doubled_ids() {
+    fn unlisted_host_and_duplicate_ids() {
         let mut facts = facts(&conf(2, "").replace("nodeid: 2", "nodeid: 1"));
         facts.addresses.clear();
         assert_eq!(
-            said(&check(&facts)),
+            messages(&check(&facts)),
             [
                 "PROBLEM: nodes n1 and n2 both have nodeid 1",
                 "PROBLEM: none of the listed addresses is one of this host, n1",

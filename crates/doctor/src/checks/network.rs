@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 const CHECK: &str = "network";
 /// What an Ethernet carries; totem's default assumes it.
-const USUAL_MTU: u32 = 1500;
+const DEFAULT_MTU: u32 = 1500;
 
 /// The local addresses that the ring uses.
 pub(crate) fn used(facts: &Facts) -> Vec<&LocalAddress> {
@@ -60,7 +60,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             ));
             continue;
         }
-        if facts.is_closed(ip) && facts.listed().len() != 1 {
+        if facts.is_unreachable(ip) && facts.listed().len() != 1 {
             found.push(Finding::problem(
                 CHECK,
                 format!("the ring would use the loopback, {ip}"),
@@ -70,13 +70,13 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         match facts.mtus.get(name) {
             // knet finds the size of every path itself.
             Some(mtu)
-                if *mtu < USUAL_MTU
+                if *mtu < DEFAULT_MTU
                     && facts.transport() != "knet"
                     && facts.text("totem.netmtu").is_none() =>
             {
                 found.push(Finding::problem(
                     CHECK,
-                    format!("{name} carries {mtu} bytes; totem sends up to {USUAL_MTU}"),
+                    format!("{name} carries {mtu} bytes; totem sends up to {DEFAULT_MTU}"),
                     format!("set totem.netmtu: {mtu} on all nodes, or raise the interface's MTU"),
                 ));
             }
@@ -112,21 +112,21 @@ pub(crate) fn is_sctp(facts: &Facts) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
 
     #[test]
     fn interfaces() {
         let mut facts = facts(&conf(3, ""));
         facts.mtus.insert("eth0".into(), 1400);
         assert_eq!(
-            said(&check(&facts)),
+            messages(&check(&facts)),
             ["PROBLEM: eth0 carries 1400 bytes; totem sends up to 1500"]
         );
         let mut knet = crate::checks::tests::facts(&conf(3, "").replace("udpu", "knet"));
         knet.mtus.insert("eth0".into(), 1400);
-        assert_eq!(said(&check(&knet)), [""; 0]);
+        assert_eq!(messages(&check(&knet)), [""; 0]);
         facts.addresses[0].is_up = false;
-        assert_eq!(said(&check(&facts)), ["PROBLEM: the interface eth0 (10.0.0.1) is down"]);
+        assert_eq!(messages(&check(&facts)), ["PROBLEM: the interface eth0 (10.0.0.1) is down"]);
     }
 
     #[test]
@@ -136,6 +136,6 @@ mod tests {
         let mut facts = facts(conf);
         assert_eq!((used(&facts).len(), port(&facts)), (1, 5409));
         facts.addresses[0].ip = [10, 0, 1, 1].into();
-        assert!(said(&check(&facts))[0].starts_with("PROBLEM: no interface has an address"));
+        assert!(messages(&check(&facts))[0].starts_with("PROBLEM: no interface has an address"));
     }
 }

@@ -4,35 +4,35 @@ use super::key::is_secure;
 use super::network::{is_sctp, port};
 use crate::facts::Facts;
 use crate::finding::Finding;
-use crate::packet::Proof;
-use crate::session::PeerFact;
+use crate::packet::Signature;
+use crate::session::PeerResult;
 
 const CHECK: &str = "peers";
 /// Clocks further apart than this are worth a word, microseconds: about what NTP never shows.
-const CLOCK: u64 = 1_000_000;
+const MAX_CLOCK_SKEW: u64 = 1_000_000;
 /// IPv4 and UDP headers.
 pub(crate) const HEADERS_V4: usize = 28;
 /// IPv6 and UDP headers.
 pub(crate) const HEADERS_V6: usize = 48;
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
-    if !facts.asked {
+    if !facts.peers_probed {
         return vec![Finding::note(
             CHECK,
             "the other nodes were not asked; run `quorate doctor --answer` on them first, then \
              `quorate doctor --peers` here",
         )];
     }
-    facts.peers.iter().flat_map(|peer| one(facts, peer)).collect()
+    facts.peers.iter().flat_map(|peer| check_peer(facts, peer)).collect()
 }
 
-fn one(facts: &Facts, peer: &PeerFact) -> Vec<Finding> {
+fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
     let (name, address, port) = (&peer.name, peer.address, port(facts));
     let headers = if address.is_ipv6() { HEADERS_V6 } else { HEADERS_V4 };
     let mut found = Vec::new();
     let in_ring = facts.engine.as_ref().is_some_and(|engine| engine.members.contains(&peer.node));
-    if peer.answers == 0 {
-        found.push(if in_ring && peer.questions == 0 {
+    if peer.replies == 0 {
+        found.push(if in_ring && peer.requests == 0 {
             Finding::note(
                 CHECK,
                 format!(
@@ -49,7 +49,7 @@ fn one(facts: &Facts, peer: &PeerFact) -> Vec<Finding> {
                      nothing of link 0, which uses SCTP (corosync-cfgtool -n tells its state)"
                 ),
             )
-        } else if peer.questions > 0 {
+        } else if peer.requests > 0 {
             Finding::problem(
                 CHECK,
                 format!("{name}'s packets arrive here, but nothing gets from here to {name}"),
@@ -71,7 +71,7 @@ fn one(facts: &Facts, peer: &PeerFact) -> Vec<Finding> {
         });
         return found;
     }
-    if peer.questions > 2 && peer.satisfied == 0 {
+    if peer.requests > 2 && peer.acknowledged == 0 {
         found.push(Finding::problem(
             CHECK,
             format!("{name} does not get our answers to its questions"),
@@ -97,52 +97,52 @@ fn one(facts: &Facts, peer: &PeerFact) -> Vec<Finding> {
             )
         });
     }
-    match peer.proof {
-        Proof::Ours => found.push(Finding::good(CHECK, format!("{name} has the same key"))),
-        Proof::Other if is_secure(facts) => found.push(Finding::problem(
+    match peer.signature {
+        Signature::SameKey => found.push(Finding::good(CHECK, format!("{name} has the same key"))),
+        Signature::DifferentKey if is_secure(facts) => found.push(Finding::problem(
             CHECK,
             format!("{name} has another key"),
             "copy the key file from one node to all others (mode 0400)",
         )),
-        Proof::Other => found.push(Finding::problem(
+        Signature::DifferentKey => found.push(Finding::problem(
             CHECK,
             format!("{name} authenticates its packets, this node does not"),
             "make secauth/crypto_cipher/crypto_hash the same on all nodes",
         )),
-        Proof::None if is_secure(facts) => found.push(Finding::problem(
+        Signature::None if is_secure(facts) => found.push(Finding::problem(
             CHECK,
             format!("this node authenticates its packets, {name} does not, or has no key"),
             "make secauth/crypto_cipher/crypto_hash the same on all nodes, and copy the key",
         )),
-        Proof::None => {}
+        Signature::None => {}
     }
-    let mut ways = Vec::new();
+    let mut differences = Vec::new();
     for (settings, how) in [
         (&peer.differing, "differ"),
-        (&peer.only_there, "set only there"),
-        (&peer.only_here, "set only here"),
+        (&peer.only_on_peer, "set only there"),
+        (&peer.only_local, "set only here"),
     ] {
         if !settings.is_empty() {
-            ways.push(format!("{} {how}", settings.join(", ")));
+            differences.push(format!("{} {how}", settings.join(", ")));
         }
     }
     if peer.unnamed > 0 {
-        ways.push(format!("{} more set only there", peer.unnamed));
+        differences.push(format!("{} more set only there", peer.unnamed));
     }
-    if !ways.is_empty() {
-        let what = format!("{name} has another configuration: {}", ways.join("; "));
+    if !differences.is_empty() {
+        let what = format!("{name} has another configuration: {}", differences.join("; "));
         found.push(Finding::problem(
             CHECK,
             what,
             "copy the file of the right node to all others, then corosync-cfgtool -R",
         ));
     }
-    let apart = peer.clock.unsigned_abs();
-    if apart > CLOCK + peer.round_trip {
-        let direction = if peer.clock > 0 { "ahead of" } else { "behind" };
+    let skew = peer.clock_offset.unsigned_abs();
+    if skew > MAX_CLOCK_SKEW + peer.round_trip {
+        let direction = if peer.clock_offset > 0 { "ahead of" } else { "behind" };
         found.push(Finding::warning(
             CHECK,
-            format!("{name}'s clock is {} s {direction} ours", apart / 1_000_000),
+            format!("{name}'s clock is {} s {direction} ours", skew / 1_000_000),
             "run chrony or systemd-timesyncd on all nodes",
         ));
     }
@@ -172,80 +172,89 @@ fn one(facts: &Facts, peer: &PeerFact) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
     use base::NodeId;
 
     #[test]
-    fn each_trouble_has_its_words() {
-        let good = PeerFact {
+    fn each_fault_has_its_own_message() {
+        let good = PeerResult {
             node: NodeId(2),
             name: "n2".into(),
             address: [10, 0, 0, 2].into(),
-            answers: 9,
-            questions: 9,
-            satisfied: 8,
+            replies: 9,
+            requests: 9,
+            acknowledged: 8,
             largest: 1472,
             too_long: None,
             multicast: true,
-            proof: Proof::None,
-            clock: 20,
+            signature: Signature::None,
+            clock_offset: 20,
             round_trip: 200,
             differing: vec![],
-            only_here: vec![],
-            only_there: vec![],
+            only_local: vec![],
+            only_on_peer: vec![],
             unnamed: 0,
             engine: false,
         };
         let mut facts = facts(&conf(2, ""));
-        assert!(said(&check(&facts))[0].starts_with("note: the other nodes were not asked"));
-        facts.asked = true;
+        assert!(messages(&check(&facts))[0].starts_with("note: the other nodes were not asked"));
+        facts.peers_probed = true;
         for (peer, expected) in [
             (good.clone(), ""),
-            (PeerFact { answers: 0, ..good.clone() }, "PROBLEM: n2's packets arrive here, but"),
-            (PeerFact { answers: 0, questions: 0, ..good.clone() }, "PROBLEM: nothing comes back"),
-            (PeerFact { satisfied: 0, ..good.clone() }, "PROBLEM: n2 does not get our answers"),
+            (PeerResult { replies: 0, ..good.clone() }, "PROBLEM: n2's packets arrive here, but"),
+            (PeerResult { replies: 0, requests: 0, ..good.clone() }, "PROBLEM: nothing comes back"),
             (
-                PeerFact { largest: 1300, too_long: Some(1308), ..good.clone() },
+                PeerResult { acknowledged: 0, ..good.clone() },
+                "PROBLEM: n2 does not get our answers",
+            ),
+            (
+                PeerResult { largest: 1300, too_long: Some(1308), ..good.clone() },
                 "PROBLEM: packets of 1328 bytes get to n2 and back, those of 1336 do not",
             ),
-            (PeerFact { proof: Proof::Other, ..good.clone() }, "PROBLEM: n2 authenticates its"),
             (
-                PeerFact {
+                PeerResult { signature: Signature::DifferentKey, ..good.clone() },
+                "PROBLEM: n2 authenticates its",
+            ),
+            (
+                PeerResult {
                     differing: vec!["totem.token".into()],
-                    only_there: vec!["totem.join".into()],
+                    only_on_peer: vec!["totem.join".into()],
                     unnamed: 2,
                     ..good.clone()
                 },
                 "PROBLEM: n2 has another configuration: totem.token differ; totem.join set only \
                  there; 2 more set only there",
             ),
-            (PeerFact { clock: -9_000_000, ..good.clone() }, "warning: n2's clock is 9 s behind"),
+            (
+                PeerResult { clock_offset: -9_000_000, ..good.clone() },
+                "warning: n2's clock is 9 s behind",
+            ),
         ] {
             facts.peers = vec![peer];
-            let said = said(&check(&facts));
-            let text = said.first().map_or("", String::as_str);
+            let reported = messages(&check(&facts));
+            let text = reported.first().map_or("", String::as_str);
             assert!(
                 text.starts_with(expected) && text.is_empty() == expected.is_empty(),
-                "{said:?}"
+                "{reported:?}"
             );
         }
         // A node that is in the ring is well, whether its doctor answers or not.
-        facts.peers = vec![PeerFact { answers: 0, questions: 0, ..good.clone() }];
+        facts.peers = vec![PeerResult { replies: 0, requests: 0, ..good.clone() }];
         let members = vec![NodeId(1), NodeId(2)];
         facts.engine = Some(crate::facts::Engine { members, ..Default::default() });
-        assert!(said(&check(&facts))[0].starts_with("note: n2 is in the ring, but no doctor"));
+        assert!(messages(&check(&facts))[0].starts_with("note: n2 is in the ring, but no doctor"));
         // The doctor does not speak SCTP.
         let sctp = "interface {\nlinknumber: 0\nknet_transport: sctp\n}\n";
         let text =
             conf(2, "").replace("udpu", "knet").replace("totem {\n", &format!("totem {{\n{sctp}"));
         let mut silent = crate::checks::tests::facts(&text);
-        silent.asked = true;
-        silent.peers = vec![PeerFact { answers: 0, questions: 0, ..good.clone() }];
-        assert!(said(&check(&silent))[0].starts_with("note: no doctor answers from n2"));
+        silent.peers_probed = true;
+        silent.peers = vec![PeerResult { replies: 0, requests: 0, ..good.clone() }];
+        assert!(messages(&check(&silent))[0].starts_with("note: no doctor answers from n2"));
         // knet finds the size of a path itself.
         let mut knet = crate::checks::tests::facts(&conf(2, "").replace("udpu", "knet"));
-        knet.asked = true;
-        knet.peers = vec![PeerFact { largest: 1300, too_long: Some(1308), ..good }];
-        assert!(said(&check(&knet))[0].starts_with("note: packets of 1328 bytes get to n2"));
+        knet.peers_probed = true;
+        knet.peers = vec![PeerResult { largest: 1300, too_long: Some(1308), ..good }];
+        assert!(messages(&check(&knet))[0].starts_with("note: packets of 1328 bytes get to n2"));
     }
 }

@@ -7,9 +7,9 @@ const CHECK: &str = "remote";
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let Some(cluster) = &facts.cluster else { return Vec::new() };
-    let Some(why) = &cluster.no_key else { return Vec::new() };
+    let Some(reason) = &cluster.remote_key_error else { return Vec::new() };
     let wanted: Vec<String> = cluster.connections.iter().map(ToString::to_string).collect();
-    let text = format!("this node cannot connect to {}: {why}", wanted.join(", "));
+    let text = format!("this node cannot connect to {}: {reason}", wanted.join(", "));
     let advice = "all cluster nodes and remote nodes need the same key; any file of random bytes \
                   will do, readable by group haclient";
     vec![Finding::problem(CHECK, text, advice)]
@@ -18,7 +18,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
     use crate::facts::Cluster;
     use cib::connections::Connection;
 
@@ -30,11 +30,11 @@ mod tests {
         let mut cluster = Cluster { connections, ..Cluster::default() };
         facts.cluster = Some(cluster.clone());
         assert_eq!(check(&facts), []);
-        cluster.no_key = Some("no key".to_owned());
+        cluster.remote_key_error = Some("no key".to_owned());
         facts.cluster = Some(cluster);
-        let said = said(&check(&facts));
+        let reported = messages(&check(&facts));
         let want = "PROBLEM: this node cannot connect to remote node rem: no key";
-        assert!(said[0].starts_with(want), "{said:?}");
-        assert_eq!(said.len(), 1);
+        assert!(reported[0].starts_with(want), "{reported:?}");
+        assert_eq!(reported.len(), 1);
     }
 }

@@ -6,7 +6,7 @@ use crate::finding::Finding;
 const CHECK: &str = "ring";
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
-    if facts.engine_is_closed {
+    if facts.engine_access_denied {
         return vec![Finding::note(
             CHECK,
             "this user may not ask the engine (permission denied), so the ring was not looked at: \
@@ -35,22 +35,22 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
              does not get through",
         ));
     }
-    let strangers: Vec<String> = engine
+    let unlisted: Vec<String> = engine
         .members
         .iter()
         .filter(|id| !listed.is_empty() && !listed.iter().any(|node| node.id == **id))
         .map(ToString::to_string)
         .collect();
-    if !strangers.is_empty() {
+    if !unlisted.is_empty() {
         found.push(Finding::problem(
             CHECK,
-            format!("in the ring, but not in this node's nodelist: {}", strangers.join(", ")),
+            format!("in the ring, but not in this node's nodelist: {}", unlisted.join(", ")),
             "the nodes have different configuration files: make them equal, then \
              corosync-cfgtool -R",
         ));
     }
     for (name, status) in &engine.links {
-        let Some(what) = trouble(facts, engine, status) else { continue };
+        let Some(what) = link_fault(facts, engine, status) else { continue };
         found.push(Finding::problem(
             CHECK,
             format!("link {name}: {what}"),
@@ -70,7 +70,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
 
 /// What is wrong with a link. With knet its status is a character for each node, ascending by id:
 /// `n` oneself, 3 connected. Nodes that are not in the ring are told of elsewhere.
-fn trouble(facts: &Facts, engine: &Engine, status: &str) -> Option<String> {
+fn link_fault(facts: &Facts, engine: &Engine, status: &str) -> Option<String> {
     if !status.is_empty() && status.chars().all(|c| "nd?0123".contains(c)) {
         let mut listed = facts.listed();
         listed.sort_by_key(|node| node.id);
@@ -87,7 +87,7 @@ fn trouble(facts: &Facts, engine: &Engine, status: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
     use base::NodeId;
 
     #[test]
@@ -104,7 +104,7 @@ mod tests {
             ],
         });
         assert_eq!(
-            said(&check(&facts)),
+            messages(&check(&facts)),
             [
                 "PROBLEM: listed, but not in the ring: n2, n3",
                 "PROBLEM: in the ring, but not in this node's nodelist: 9",
@@ -128,8 +128,8 @@ mod tests {
                 links: vec![("0 10.0.0.1".into(), status.into())],
                 ..Engine::default()
             });
-            let said = said(&check(&facts));
-            assert_eq!(said, expected.into_iter().collect::<Vec<_>>(), "{status}");
+            let reported = messages(&check(&facts));
+            assert_eq!(reported, expected.into_iter().collect::<Vec<_>>(), "{status}");
         }
     }
 }

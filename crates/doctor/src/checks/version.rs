@@ -12,20 +12,20 @@ const CHECK: &str = "version";
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let Some(cluster) = &facts.cluster else { return Vec::new() };
-    match judge(cluster) {
-        Verdict::Joins(what) => vec![Finding::good(CHECK, what)],
-        Verdict::Refused { what, advice } => vec![Finding::problem(CHECK, what, advice)],
-        Verdict::Unknown => Vec::new(),
+    match compatibility(cluster) {
+        Compatibility::Compatible(what) => vec![Finding::good(CHECK, what)],
+        Compatibility::Incompatible { what, advice } => vec![Finding::problem(CHECK, what, advice)],
+        Compatibility::Unknown => Vec::new(),
     }
 }
 
 /// Whether a node of this version can join a cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Verdict {
+pub(crate) enum Compatibility {
     /// It can.
-    Joins(String),
+    Compatible(String),
     /// It cannot.
-    Refused {
+    Incompatible {
         /// Why.
         what: String,
         /// What to do.
@@ -36,8 +36,8 @@ pub(crate) enum Verdict {
 }
 
 /// Judges by the feature set of the cluster's document.
-pub(crate) fn judge(cluster: &Cluster) -> Verdict {
-    let Ok(set) = cluster.feature_set.parse::<FeatureSet>() else { return Verdict::Unknown };
+pub(crate) fn compatibility(cluster: &Cluster) -> Compatibility {
+    let Ok(set) = cluster.feature_set.parse::<FeatureSet>() else { return Compatibility::Unknown };
     let (min, max) = (FeatureSet::MIN, FeatureSet::MAX);
     let version = env!("CARGO_PKG_VERSION");
     let what = format!(
@@ -46,15 +46,15 @@ pub(crate) fn judge(cluster: &Cluster) -> Verdict {
     );
     if set > max {
         let advice = "keep the programs that run, and install a newer version of Quorate";
-        Verdict::Refused { what, advice }
+        Compatibility::Incompatible { what, advice }
     } else if set < min && cluster.is_live {
         let advice = "update the cluster to Pacemaker 2.1.5 or later first; or stop the cluster on all \
                       nodes, install Quorate on all, and start it";
-        Verdict::Refused { what, advice }
+        Compatibility::Incompatible { what, advice }
     } else if set < min {
-        Verdict::Unknown
+        Compatibility::Unknown
     } else {
-        Verdict::Joins(format!(
+        Compatibility::Compatible(format!(
             "this node's cluster speaks feature set {set}: Quorate {version} can join it"
         ))
     }
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_told_in_time_whether_it_can_join() {
+    fn compatibility_follows_the_feature_set() {
         for (set, is_live, expected) in [
             ("3.16.1", true, "speaks feature set 3.16.1: "),
             ("3.20.5", false, "speaks feature set 3.20.5: "),
@@ -80,13 +80,13 @@ mod tests {
             ("3.2.0", false, ""),
             ("", true, ""),
         ] {
-            let said = match judge(&cluster(set, is_live)) {
-                Verdict::Joins(what) => what,
-                Verdict::Refused { advice, .. } => advice.to_owned(),
-                Verdict::Unknown => String::new(),
+            let reported = match compatibility(&cluster(set, is_live)) {
+                Compatibility::Compatible(what) => what,
+                Compatibility::Incompatible { advice, .. } => advice.to_owned(),
+                Compatibility::Unknown => String::new(),
             };
-            assert!(said.contains(expected), "{set}: {said}");
-            assert_eq!(said.is_empty(), expected.is_empty(), "{set}: {said}");
+            assert!(reported.contains(expected), "{set}: {reported}");
+            assert_eq!(reported.is_empty(), expected.is_empty(), "{set}: {reported}");
         }
     }
 }

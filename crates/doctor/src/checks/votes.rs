@@ -94,7 +94,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
 
     #[test]
     fn votes() {
@@ -113,11 +113,11 @@ mod tests {
             (2, quorum("two_node: 1\nwait_for_all: 0\n"), "warning: two_node with wait_for_all"),
             (2, quorum("device {\nmodel: net\n}\n"), ""),
         ] {
-            let said = said(&check(&facts(&conf(nodes, &more))));
-            let text = said.first().map_or("", String::as_str);
+            let reported = messages(&check(&facts(&conf(nodes, &more))));
+            let text = reported.first().map_or("", String::as_str);
             assert!(
                 text.starts_with(expected) && text.is_empty() == expected.is_empty(),
-                "{said:?}"
+                "{reported:?}"
             );
         }
     }
