@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use base::CrmExit;
 use base::options::{self, Opt, flag, value};
 
-use crate::contents::{Entry, What};
+use crate::contents::{Content, Entry};
+use crate::files::{self, below, with_path};
 use crate::machine::Machine;
-use crate::place::{self, at, below};
 use crate::prefix::Prefix;
 
 const INSTALL: &str = "\
@@ -38,7 +38,7 @@ cluster, logs, and the user hacluster stay.
 
 /// What was asked for.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Asked {
+struct Args {
     root: PathBuf,
     prefix: Option<Prefix>,
     enable: Vec<String>,
@@ -72,13 +72,13 @@ fn expand_service_lists(argv: &[String]) -> Vec<&str> {
     words
 }
 
-fn parse(argv: &[String]) -> Result<Asked, String> {
+fn parse(argv: &[String]) -> Result<Args, String> {
     let parsed =
         options::parse(OPTIONS, &expand_service_lists(argv)).map_err(|error| error.to_string())?;
     if let Some(word) = parsed.rest.first() {
         return Err(format!("unexpected argument `{word}`"));
     }
-    let asked = Asked {
+    let args = Args {
         root: parsed.values("root").filter(|root| !root.is_empty()).last().unwrap_or("/").into(),
         prefix: parsed.values("prefix").map(Prefix::parse).collect::<Result<Vec<_>, _>>()?.pop(),
         enable: parsed.values("enable").map(str::to_owned).collect(),
@@ -86,26 +86,26 @@ fn parse(argv: &[String]) -> Result<Asked, String> {
         no_files: parsed.has("no-files"),
         help: parsed.has("help"),
     };
-    if asked.now && asked.enable.is_empty() {
+    if args.now && args.enable.is_empty() {
         return Err("--now goes with --enable SERVICE".into());
     }
-    Ok(asked)
+    Ok(args)
 }
 
 /// Reads the words and does it; a refusal is told with its reason.
-fn run(args: &[String], name: &str, usage: &str, work: fn(&Asked) -> io::Result<()>) -> i32 {
-    let asked = match parse(&args[1..]) {
-        Ok(asked) if asked.help => {
+fn run(argv: &[String], name: &str, usage: &str, work: fn(&Args) -> io::Result<()>) -> i32 {
+    let args = match parse(&argv[1..]) {
+        Ok(args) if args.help => {
             print!("{usage}");
             return CrmExit::Ok.code();
         }
-        Ok(asked) => asked,
+        Ok(args) => args,
         Err(problem) => {
             eprintln!("quorate {name}: {problem}\n\n{usage}");
             return CrmExit::Usage.code();
         }
     };
-    match work(&asked) {
+    match work(&args) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
             eprintln!("quorate {name}: {error}");
@@ -118,48 +118,48 @@ fn run(args: &[String], name: &str, usage: &str, work: fn(&Asked) -> io::Result<
 }
 
 /// `quorate install`.
-pub(crate) fn install(args: &[String]) -> i32 {
-    run(args, "install", INSTALL, do_install)
+pub(crate) fn install(argv: &[String]) -> i32 {
+    run(argv, "install", INSTALL, do_install)
 }
 
 /// `quorate uninstall`.
-pub(crate) fn uninstall(args: &[String]) -> i32 {
-    run(args, "uninstall", UNINSTALL, do_uninstall)
+pub(crate) fn uninstall(argv: &[String]) -> i32 {
+    run(argv, "uninstall", UNINSTALL, do_uninstall)
 }
 
-fn do_install(asked: &Asked) -> io::Result<()> {
-    fs::create_dir_all(&asked.root).map_err(at(&asked.root))?;
-    let root = asked.root.canonicalize().map_err(at(&asked.root))?;
-    let prefix = asked.prefix.clone().unwrap_or_default();
-    let entries = crate::everything(&prefix);
+fn do_install(args: &Args) -> io::Result<()> {
+    fs::create_dir_all(&args.root).map_err(with_path(&args.root))?;
+    let root = args.root.canonicalize().map_err(with_path(&args.root))?;
+    let prefix = args.prefix.clone().unwrap_or_default();
+    let entries = crate::all_entries(&prefix);
     let machine = Machine::at(&root);
     let services = services(&entries);
-    if let Some(unknown) = asked.enable.iter().find(|name| !services.contains(&unit_of(name))) {
+    if let Some(unknown) = args.enable.iter().find(|name| !services.contains(&unit_of(name))) {
         return Err(io::Error::other(format!(
             "there is no service `{unknown}` to enable; there are: {}",
             services.join(", ")
         )));
     }
     if let Some(machine) = &machine {
-        may_change(machine)?;
-        if let Some(closed) = machine.closed_folder(&prefix.program()) {
+        require_root(machine)?;
+        if let Some(inaccessible) = machine.inaccessible_folder(&prefix.program()) {
             return Err(io::Error::other(format!(
                 "{prefix} cannot be the prefix: the cluster's daemons run as a user of their own, \
                  who may not enter {}",
-                closed.display(),
+                inaccessible.display(),
                 prefix = prefix.as_str(),
             )));
         }
     }
     // Daemons that run go on with what they have: a node that could not come back stays as it is.
-    if !asked.no_files && machine.as_ref().is_some_and(Machine::is_running) {
+    if !args.no_files && machine.as_ref().is_some_and(Machine::is_running) {
         match crate::can_join() {
             Ok(None) => {}
             Ok(Some(text)) => println!("{text}"),
-            Err(why) => return Err(io::Error::other(format!("{why}. Nothing was replaced"))),
+            Err(reason) => return Err(io::Error::other(format!("{reason}. Nothing was replaced"))),
         }
     }
-    if !asked.no_files {
+    if !args.no_files {
         put_files(&root, &prefix, &entries, machine.as_ref())?;
     }
     let Some(machine) = machine else {
@@ -170,22 +170,22 @@ fn do_install(asked: &Asked) -> io::Result<()> {
         );
         return Ok(());
     };
-    let mut made = machine.prepare(&entries)?;
-    if asked.no_files {
-        made.extend(paths(&place::settings(&root, &entries)?.changed));
+    let mut created = machine.prepare(&entries)?;
+    if args.no_files {
+        created.extend(paths(&files::settings(&root, &entries)?.changed));
     }
-    say("made", &made);
-    if machine.has_systemd() && !asked.no_files {
+    print_list("made", &created);
+    if machine.has_systemd() && !args.no_files {
         machine.systemctl(&["daemon-reload"])?;
     }
-    if !asked.enable.is_empty() {
+    if !args.enable.is_empty() {
         let mut words = vec!["enable"];
-        if asked.now && machine.is_running() {
+        if args.now && machine.is_running() {
             words.push("--now");
         }
-        words.extend(asked.enable.iter().map(String::as_str));
+        words.extend(args.enable.iter().map(String::as_str));
         machine.systemctl(&words)?;
-        say(if asked.now { "enabled and started" } else { "enabled" }, &asked.enable);
+        print_list(if args.now { "enabled and started" } else { "enabled" }, &args.enable);
     }
     Ok(())
 }
@@ -198,12 +198,12 @@ fn put_files(
 ) -> io::Result<()> {
     let mut replaced = Vec::new();
     if let Some(machine) = machine {
-        is_no_package(machine, root, prefix, "update it with the package manager")?;
-        replaced = place::in_the_way(root, prefix, entries)?;
+        reject_if_packaged(machine, root, prefix, "update it with the package manager")?;
+        replaced = files::conflicting_files(root, prefix, entries)?;
     }
     let owners = machine.map(|machine| machine.owners(&replaced)).unwrap_or_default();
     let running = machine.map(|m| m.running(&["corosync", "pacemaker"])).unwrap_or_default();
-    let done = place::put(root, prefix, entries, Path::new("/proc/self/exe"))?;
+    let done = files::put(root, prefix, entries, Path::new("/proc/self/exe"))?;
     println!(
         "Quorate {} is in {}: {} files written, {} were as they should be.",
         env!("CARGO_PKG_VERSION"),
@@ -211,9 +211,9 @@ fn put_files(
         done.changed.len(),
         done.unchanged
     );
-    say("kept your settings", &paths(&done.settings));
-    say("kept files of others, which serve as well", &paths(&done.foreign));
-    if prefix.is_usual() && !owners.is_empty() {
+    print_list("kept your settings", &paths(&done.settings));
+    print_list("kept files of others, which serve as well", &paths(&done.foreign));
+    if prefix.is_default() && !owners.is_empty() {
         let names: Vec<String> = owners.into_iter().collect();
         println!(
             "Files of the packages {} were replaced: their next update or removal takes ours away. \
@@ -231,23 +231,23 @@ fn put_files(
     Ok(())
 }
 
-fn do_uninstall(asked: &Asked) -> io::Result<()> {
-    let root = asked.root.canonicalize().map_err(at(&asked.root))?;
-    let prefix = match &asked.prefix {
+fn do_uninstall(args: &Args) -> io::Result<()> {
+    let root = args.root.canonicalize().map_err(with_path(&args.root))?;
+    let prefix = match &args.prefix {
         Some(prefix) => prefix.clone(),
         None => own_prefix(&root)?,
     };
     let machine = Machine::at(&root);
-    let remembered = place::remembered(&root, &prefix)?;
-    if remembered.is_empty() {
+    let manifest = files::read_manifest(&root, &prefix)?;
+    if manifest.is_empty() {
         println!("`quorate install` has put nothing into {}.", prefix.as_str());
         return Ok(());
     }
     let mut owners = Vec::new();
     if let Some(machine) = &machine {
-        may_change(machine)?;
-        is_no_package(machine, &root, &prefix, "remove it with the package manager")?;
-        let units = crate::everything(&prefix);
+        require_root(machine)?;
+        reject_if_packaged(machine, &root, &prefix, "remove it with the package manager")?;
+        let units = crate::all_entries(&prefix);
         let units = services(&units);
         let running = machine.running(&units);
         if !running.is_empty() {
@@ -265,12 +265,12 @@ fn do_uninstall(asked: &Asked) -> io::Result<()> {
                 let _ = machine.systemctl(&["disable", "--quiet", unit]);
             }
         }
-        let files: Vec<PathBuf> = remembered.into_keys().collect();
+        let files: Vec<PathBuf> = manifest.into_keys().collect();
         owners.extend(machine.owners(&files));
     }
-    let done = place::remove(&root, &prefix)?;
+    let done = files::remove(&root, &prefix)?;
     println!("{} files were removed from {}.", done.changed.len(), prefix.as_str());
-    say("kept, because they were changed", &paths(&done.foreign));
+    print_list("kept, because they were changed", &paths(&done.foreign));
     if let Some(machine) = machine {
         if machine.has_systemd() {
             machine.systemctl(&["daemon-reload"])?;
@@ -296,11 +296,11 @@ fn own_prefix(root: &Path) -> io::Result<Prefix> {
     let exe = fs::read_link("/proc/self/exe")?;
     let folder = exe.parent().and_then(Path::parent).and_then(Path::to_str).unwrap_or("");
     let Ok(prefix) = Prefix::parse(folder) else { return Ok(Prefix::default()) };
-    let is_installed = !place::remembered(root, &prefix)?.is_empty();
+    let is_installed = !files::read_manifest(root, &prefix)?.is_empty();
     Ok(if is_installed { prefix } else { Prefix::default() })
 }
 
-fn may_change(machine: &Machine) -> io::Result<()> {
+fn require_root(machine: &Machine) -> io::Result<()> {
     if !machine.is_running() || rustix::process::geteuid().is_root() {
         return Ok(());
     }
@@ -312,7 +312,12 @@ fn may_change(machine: &Machine) -> io::Result<()> {
 }
 
 /// What a package manager installed is for the package manager.
-fn is_no_package(machine: &Machine, root: &Path, prefix: &Prefix, advice: &str) -> io::Result<()> {
+fn reject_if_packaged(
+    machine: &Machine,
+    root: &Path,
+    prefix: &Prefix,
+    advice: &str,
+) -> io::Result<()> {
     let program = prefix.program();
     if !below(root, &program).exists() {
         return Ok(());
@@ -329,7 +334,7 @@ fn is_no_package(machine: &Machine, root: &Path, prefix: &Prefix, advice: &str) 
 
 /// The services among the files, by name.
 fn services(entries: &[Entry]) -> Vec<&str> {
-    let units = entries.iter().filter(|entry| matches!(entry.what, What::File { .. }));
+    let units = entries.iter().filter(|entry| matches!(entry.content, Content::File { .. }));
     units.filter_map(|entry| entry.path.file_name()?.to_str()?.strip_suffix(".service")).collect()
 }
 
@@ -341,9 +346,9 @@ fn paths(paths: &[PathBuf]) -> Vec<String> {
     paths.iter().map(|path| path.display().to_string()).collect()
 }
 
-fn say(what: &str, items: &[String]) {
+fn print_list(label: &str, items: &[String]) {
     if !items.is_empty() {
-        println!("{what}: {}", items.join(", "));
+        println!("{label}: {}", items.join(", "));
     }
 }
 
@@ -351,23 +356,24 @@ fn say(what: &str, items: &[String]) {
 mod tests {
     use super::*;
 
-    fn words(line: &str) -> Result<Asked, String> {
+    fn parse_line(line: &str) -> Result<Args, String> {
         parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>())
     }
 
     #[test]
     fn options_are_read() {
-        let asked = words("--root=/mnt --prefix /opt/q --enable corosync pacemaker --now").unwrap();
-        assert_eq!(asked.root, Path::new("/mnt"));
-        assert_eq!(asked.prefix, Some(Prefix::parse("/opt/q").unwrap()));
-        assert_eq!((asked.enable, asked.now), (vec!["corosync".into(), "pacemaker".into()], true));
+        let args =
+            parse_line("--root=/mnt --prefix /opt/q --enable corosync pacemaker --now").unwrap();
+        assert_eq!(args.root, Path::new("/mnt"));
+        assert_eq!(args.prefix, Some(Prefix::parse("/opt/q").unwrap()));
+        assert_eq!((args.enable, args.now), (vec!["corosync".into(), "pacemaker".into()], true));
         // `make install` hands on an empty DESTDIR.
-        assert_eq!(words("--root= --no-files").unwrap().root, Path::new("/"));
+        assert_eq!(parse_line("--root= --no-files").unwrap().root, Path::new("/"));
     }
 
     #[test]
-    fn what_cannot_be_is_refused_with_the_reason() {
-        for (line, why) in [
+    fn invalid_options_are_rejected_with_a_reason() {
+        for (line, reason) in [
             ("--prefix", "Missing argument for --prefix"),
             ("--prefix usr", "absolute"),
             ("--now", "--enable SERVICE"),
@@ -375,8 +381,8 @@ mod tests {
             ("corosync", "unexpected argument `corosync`"),
             ("--enable corosync --now pacemaker", "unexpected argument `pacemaker`"),
         ] {
-            let refusal = words(line).unwrap_err();
-            assert!(refusal.contains(why), "{line}: {refusal}");
+            let error = parse_line(line).unwrap_err();
+            assert!(error.contains(reason), "{line}: {error}");
         }
     }
 }

@@ -26,12 +26,12 @@ pub struct Entry {
     /// Its path on the machine.
     pub path: PathBuf,
     /// What is there.
-    pub what: What,
+    pub content: Content,
 }
 
 /// What lies at a path.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum Content {
     /// The executable.
     Program,
     /// A link to the executable, relative, so that the tree can lie anywhere.
@@ -51,32 +51,32 @@ pub enum What {
 const SHARE: &[(&str, &[u8], bool)] = include!(concat!(env!("OUT_DIR"), "/share.rs"));
 
 /// Files that name programs by their path.
-const NAME_PROGRAMS: [&str; 2] = ["usr/lib/systemd/", "etc/logrotate.d/"];
+const PREFIX_DEPENDENT: [&str; 2] = ["usr/lib/systemd/", "etc/logrotate.d/"];
 
 /// Everything, in the order in which it is written: first what the links lead to.
-pub fn contents(prefix: &Prefix, carried: &Carried) -> Vec<Entry> {
-    let mut all = vec![Entry { path: prefix.program(), what: What::Program }];
-    for applet in (carried.applets)().iter().filter(|applet| !applet.dir.is_empty()) {
+pub fn contents(prefix: &Prefix, hooks: &Carried) -> Vec<Entry> {
+    let mut all = vec![Entry { path: prefix.program(), content: Content::Program }];
+    for applet in (hooks.applets)().iter().filter(|applet| !applet.dir.is_empty()) {
         let path = prefix.path(&format!("{}/{}", applet.dir, applet.name));
         let folder = path.parent().unwrap_or(Path::new("/"));
-        let what = What::Link(relative(folder, &prefix.program()));
-        all.push(Entry { path, what });
+        let content = Content::Link(relative(folder, &prefix.program()));
+        all.push(Entry { path, content });
     }
-    for (path, text) in (carried.share)() {
-        let what = What::File { text: Cow::Owned(text.into_bytes()), is_executable: false };
-        all.push(Entry { path: prefix.path(&format!("share/{path}")), what });
+    for (path, text) in (hooks.share)() {
+        let content = Content::File { text: Cow::Owned(text.into_bytes()), is_executable: false };
+        all.push(Entry { path: prefix.path(&format!("share/{path}")), content });
     }
     for &(path, text, is_executable) in SHARE {
-        let text = if NAME_PROGRAMS.iter().any(|folder| path.starts_with(folder)) {
-            naming_programs_of(prefix, text)
+        let text = if PREFIX_DEPENDENT.iter().any(|folder| path.starts_with(folder)) {
+            with_prefix(prefix, text)
         } else {
             Cow::Borrowed(text)
         };
         all.push(match path.strip_prefix("usr/") {
             Some(file) => {
-                Entry { path: prefix.path(file), what: What::File { text, is_executable } }
+                Entry { path: prefix.path(file), content: Content::File { text, is_executable } }
             }
-            None => Entry { path: Path::new("/").join(path), what: What::Settings(text) },
+            None => Entry { path: Path::new("/").join(path), content: Content::Settings(text) },
         });
     }
     all
@@ -84,8 +84,8 @@ pub fn contents(prefix: &Prefix, carried: &Carried) -> Vec<Entry> {
 
 /// The text of a unit for programs below this prefix. Agents call the cluster's commands by name, so
 /// these must be found there, too.
-fn naming_programs_of(prefix: &Prefix, text: &'static [u8]) -> Cow<'static, [u8]> {
-    let Some(text) = std::str::from_utf8(text).ok().filter(|_| !prefix.is_usual()) else {
+fn with_prefix(prefix: &Prefix, text: &'static [u8]) -> Cow<'static, [u8]> {
+    let Some(text) = std::str::from_utf8(text).ok().filter(|_| !prefix.is_default()) else {
         return Cow::Borrowed(text);
     };
     let folder = prefix.as_str();
@@ -113,8 +113,8 @@ fn relative(folder: &Path, file: &Path) -> PathBuf {
 mod tests {
     use super::*;
 
-    fn some(prefix: &str) -> Vec<Entry> {
-        let carried = Carried {
+    fn sample_entries(prefix: &str) -> Vec<Entry> {
+        let hooks = Carried {
             applets: || {
                 [("corosync", "sbin"), ("IPaddr", "lib/ocf/resource.d/quorate"), ("demo", "")]
                     .map(|(name, dir)| Applet { name, dir, run: |_| 0 })
@@ -123,24 +123,24 @@ mod tests {
             share: || vec![("man/man8/crm_mon.8".into(), ".TH".into())],
             can_join: || Ok(None),
         };
-        contents(&Prefix::parse(prefix).unwrap(), &carried)
+        contents(&Prefix::parse(prefix).unwrap(), &hooks)
     }
 
-    fn at<'a>(all: &'a [Entry], path: &str) -> &'a What {
+    fn at<'a>(all: &'a [Entry], path: &str) -> &'a Content {
         let found = all.iter().find(|entry| entry.path == Path::new(path));
-        &found.unwrap_or_else(|| panic!("no {path}")).what
+        &found.unwrap_or_else(|| panic!("no {path}")).content
     }
 
     #[test]
     fn links_lead_to_the_program_from_every_folder() {
-        let all = some("/usr");
-        assert_eq!(at(&all, "/usr/sbin/corosync"), &What::Link("../bin/quorate".into()));
+        let all = sample_entries("/usr");
+        assert_eq!(at(&all, "/usr/sbin/corosync"), &Content::Link("../bin/quorate".into()));
         let agent = "/usr/lib/ocf/resource.d/quorate/IPaddr";
-        assert_eq!(at(&all, agent), &What::Link("../../../../bin/quorate".into()));
-        let all = some("/opt/quorate");
-        assert_eq!(at(&all, "/opt/quorate/sbin/corosync"), &What::Link("../bin/quorate".into()));
+        assert_eq!(at(&all, agent), &Content::Link("../../../../bin/quorate".into()));
+        let all = sample_entries("/opt/quorate");
+        assert_eq!(at(&all, "/opt/quorate/sbin/corosync"), &Content::Link("../bin/quorate".into()));
         let away = "../../../../../opt/quorate/bin/quorate";
-        assert_eq!(at(&all, agent), &What::Link(away.into()));
+        assert_eq!(at(&all, agent), &Content::Link(away.into()));
         assert!(!all.iter().any(|entry| entry.path.ends_with("demo")));
     }
 
@@ -150,26 +150,26 @@ mod tests {
             ("/usr", "/usr/lib/systemd/system/corosync.service"),
             ("/usr/local", "/etc/systemd/system/corosync.service"),
         ] {
-            let all = some(prefix);
-            let What::File { text, .. } = at(&all, unit) else { panic!("{unit}") };
+            let all = sample_entries(prefix);
+            let Content::File { text, .. } = at(&all, unit) else { panic!("{unit}") };
             let text = std::str::from_utf8(text).unwrap();
             assert!(text.contains(&format!("\nExecStart={prefix}/sbin/corosync ")), "{text}");
             assert_eq!(text.contains("Environment=PATH=/usr/local/sbin"), prefix != "/usr");
             let member = unit.replace("corosync", "quorate-member");
-            let What::File { text, .. } = at(&all, &member) else { panic!("{member}") };
+            let Content::File { text, .. } = at(&all, &member) else { panic!("{member}") };
             let text = std::str::from_utf8(text).unwrap();
             assert!(text.contains(&format!("\nExecStart={prefix}/bin/quorate ")), "{text}");
         }
     }
 
     #[test]
-    fn what_an_administrator_edits_is_told_apart() {
-        let all = some("/usr");
-        assert!(matches!(at(&all, "/etc/default/pacemaker"), What::Settings(_)));
+    fn configuration_files_are_marked_as_settings() {
+        let all = sample_entries("/usr");
+        assert!(matches!(at(&all, "/etc/default/pacemaker"), Content::Settings(_)));
         let agent = at(&all, "/usr/lib/ocf/resource.d/pacemaker/Dummy");
-        assert!(matches!(agent, What::File { is_executable: true, .. }));
+        assert!(matches!(agent, Content::File { is_executable: true, .. }));
         let sample = at(&all, "/usr/share/pacemaker/alerts/alert_file.sh.sample");
-        assert!(matches!(sample, What::File { is_executable: false, .. }));
+        assert!(matches!(sample, Content::File { is_executable: false, .. }));
         let mut paths: Vec<_> = all.iter().map(|entry| &entry.path).collect();
         paths.sort();
         paths.dedup();

@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 
 use md5::{Digest, Md5};
 
-use crate::contents::{Entry, What};
+use crate::contents::{Content, Entry};
 use crate::prefix::Prefix;
 
 /// The list, below the prefix.
-const LIST: &str = "share/quorate/installed";
+const MANIFEST: &str = "share/quorate/installed";
 
 /// What became of an installation's files.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,14 +30,14 @@ pub struct Outcome {
     pub foreign: Vec<PathBuf>,
 }
 
-type Memory = BTreeMap<PathBuf, String>;
+type Manifest = BTreeMap<PathBuf, String>;
 
 /// What is remembered of an installation; nothing where there is none.
-pub fn remembered(root: &Path, prefix: &Prefix) -> io::Result<Memory> {
-    let path = below(root, &prefix.path(LIST));
+pub fn read_manifest(root: &Path, prefix: &Prefix) -> io::Result<Manifest> {
+    let path = below(root, &prefix.path(MANIFEST));
     let text = match fs::read_to_string(&path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Memory::new()),
-        other => other.map_err(at(&path))?,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Manifest::new()),
+        other => other.map_err(with_path(&path))?,
     };
     let line = |line: &str| {
         line.split_once("  ").map(|(digest, path)| (PathBuf::from(path), digest.to_owned()))
@@ -46,10 +46,14 @@ pub fn remembered(root: &Path, prefix: &Prefix) -> io::Result<Memory> {
 }
 
 /// Files of the list that are there already and not from an earlier installation.
-pub fn in_the_way(root: &Path, prefix: &Prefix, entries: &[Entry]) -> io::Result<Vec<PathBuf>> {
-    let known = remembered(root, prefix)?;
+pub fn conflicting_files(
+    root: &Path,
+    prefix: &Prefix,
+    entries: &[Entry],
+) -> io::Result<Vec<PathBuf>> {
+    let known = read_manifest(root, prefix)?;
     let is_there = |path: &Path| fs::symlink_metadata(below(root, path)).is_ok();
-    let replaced = entries.iter().filter(|entry| !matches!(entry.what, What::Settings(_)));
+    let replaced = entries.iter().filter(|entry| !matches!(entry.content, Content::Settings(_)));
     Ok(replaced
         .map(|entry| &entry.path)
         .filter(|path| !known.contains_key(*path) && is_there(path))
@@ -59,49 +63,49 @@ pub fn in_the_way(root: &Path, prefix: &Prefix, entries: &[Entry]) -> io::Result
 
 /// Writes all entries below `root`. `program` is the executable to be installed.
 pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> io::Result<Outcome> {
-    let before = remembered(root, prefix)?;
-    let program = fs::read(program).map_err(at(program))?;
+    let previous = read_manifest(root, prefix)?;
+    let program = fs::read(program).map_err(with_path(program))?;
     let mut outcome = Outcome::default();
-    let mut memory = Memory::new();
+    let mut manifest = Manifest::new();
     for entry in entries {
         let path = below(root, &entry.path);
         let found = digest_of(&path)?;
-        let (wanted, is_executable) = match &entry.what {
-            What::Settings(_) => continue,
-            What::Link(target) => (link_digest(target), false),
-            What::Program => (digest(&program), true),
-            What::File { text, is_executable } => (digest(text), *is_executable),
+        let (wanted, is_executable) = match &entry.content {
+            Content::Settings(_) => continue,
+            Content::Link(target) => (link_digest(target), false),
+            Content::Program => (digest(&program), true),
+            Content::File { text, is_executable } => (digest(text), *is_executable),
         };
         // Where a file has one place for everybody, another package's is as good.
-        let is_shared = !prefix.is_usual() && !entry.path.starts_with(prefix.as_str());
-        let is_ours = before.contains_key(&entry.path);
+        let is_shared = !prefix.is_default() && !entry.path.starts_with(prefix.as_str());
+        let is_ours = previous.contains_key(&entry.path);
         if found.as_ref().is_some_and(|found| *found != wanted) && is_shared && !is_ours {
             outcome.foreign.push(entry.path.clone());
             continue;
         }
         if found.as_ref() == Some(&wanted) {
-            if !matches!(entry.what, What::Link(_)) {
+            if !matches!(entry.content, Content::Link(_)) {
                 let mode = fs::Permissions::from_mode(mode(is_executable));
-                fs::set_permissions(&path, mode).map_err(at(&path))?;
+                fs::set_permissions(&path, mode).map_err(with_path(&path))?;
             }
             outcome.unchanged += 1;
         } else {
-            match &entry.what {
-                What::Link(target) => link(&path, target)?,
-                What::File { text, .. } => write(&path, text, is_executable)?,
-                What::Program | What::Settings(_) => write(&path, &program, is_executable)?,
+            match &entry.content {
+                Content::Link(target) => link(&path, target)?,
+                Content::File { text, .. } => write(&path, text, is_executable)?,
+                Content::Program | Content::Settings(_) => write(&path, &program, is_executable)?,
             }
             outcome.changed.push(entry.path.clone());
         }
-        memory.insert(entry.path.clone(), wanted);
+        manifest.insert(entry.path.clone(), wanted);
     }
     put_settings(root, entries, &mut outcome)?;
     // What an older version had and this one has not.
-    let gone = before.into_iter().filter(|(path, _)| !memory.contains_key(path)).collect();
-    take_away(root, &gone)?;
+    let gone = previous.into_iter().filter(|(path, _)| !manifest.contains_key(path)).collect();
+    remove_unmodified(root, &gone)?;
     let text: String =
-        memory.iter().map(|(path, digest)| format!("{digest}  {}\n", path.display())).collect();
-    write(&below(root, &prefix.path(LIST)), text.as_bytes(), false)?;
+        manifest.iter().map(|(path, digest)| format!("{digest}  {}\n", path.display())).collect();
+    write(&below(root, &prefix.path(MANIFEST)), text.as_bytes(), false)?;
     Ok(outcome)
 }
 
@@ -114,20 +118,20 @@ pub fn settings(root: &Path, entries: &[Entry]) -> io::Result<Outcome> {
 
 fn put_settings(root: &Path, entries: &[Entry], outcome: &mut Outcome) -> io::Result<()> {
     for entry in entries {
-        let What::Settings(text) = &entry.what else { continue };
+        let Content::Settings(text) = &entry.content else { continue };
         // Where systems have this folder, it is the one for the settings of services.
-        let mut place = entry.path.clone();
+        let mut target = entry.path.clone();
         if let Ok(name) = entry.path.strip_prefix("/etc/default")
             && below(root, Path::new("/etc/sysconfig")).is_dir()
         {
-            place = Path::new("/etc/sysconfig").join(name);
+            target = Path::new("/etc/sysconfig").join(name);
         }
-        let path = below(root, &place);
+        let path = below(root, &target);
         if fs::symlink_metadata(&path).is_ok() {
-            outcome.settings.push(place);
+            outcome.settings.push(target);
         } else {
             write(&path, text, false)?;
-            outcome.changed.push(place);
+            outcome.changed.push(target);
         }
     }
     Ok(())
@@ -135,24 +139,24 @@ fn put_settings(root: &Path, entries: &[Entry], outcome: &mut Outcome) -> io::Re
 
 /// Removes what [`put`] wrote and nobody changed. Settings stay.
 pub fn remove(root: &Path, prefix: &Prefix) -> io::Result<Outcome> {
-    let memory = remembered(root, prefix)?;
-    let outcome = take_away(root, &memory)?;
-    let list = below(root, &prefix.path(LIST));
-    if !memory.is_empty() {
-        fs::remove_file(&list).map_err(at(&list))?;
+    let manifest = read_manifest(root, prefix)?;
+    let outcome = remove_unmodified(root, &manifest)?;
+    let list = below(root, &prefix.path(MANIFEST));
+    if !manifest.is_empty() {
+        fs::remove_file(&list).map_err(with_path(&list))?;
         remove_empty(root, &list);
     }
     Ok(outcome)
 }
 
-fn take_away(root: &Path, memory: &Memory) -> io::Result<Outcome> {
+fn remove_unmodified(root: &Path, manifest: &Manifest) -> io::Result<Outcome> {
     let mut outcome = Outcome::default();
-    for (known, digest) in memory {
+    for (known, digest) in manifest {
         let path = below(root, known);
         match digest_of(&path)? {
             None => {}
             Some(found) if found == *digest => {
-                fs::remove_file(&path).map_err(at(&path))?;
+                fs::remove_file(&path).map_err(with_path(&path))?;
                 remove_empty(root, &path);
                 outcome.changed.push(known.clone());
             }
@@ -178,7 +182,7 @@ pub fn below(root: &Path, path: &Path) -> PathBuf {
 }
 
 /// Names the file in an error.
-pub(crate) fn at(path: &Path) -> impl Fn(io::Error) -> io::Error {
+pub(crate) fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 
@@ -195,10 +199,10 @@ fn link_digest(target: &Path) -> String {
 fn digest_of(path: &Path) -> io::Result<Option<String>> {
     let kind = match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        other => other.map_err(at(path))?.file_type(),
+        other => other.map_err(with_path(path))?.file_type(),
     };
     if kind.is_symlink() {
-        return Ok(Some(link_digest(&fs::read_link(path).map_err(at(path))?)));
+        return Ok(Some(link_digest(&fs::read_link(path).map_err(with_path(path))?)));
     }
     if !kind.is_file() {
         return Err(io::Error::other(format!(
@@ -206,7 +210,7 @@ fn digest_of(path: &Path) -> io::Result<Option<String>> {
             path.display()
         )));
     }
-    Ok(Some(digest(&fs::read(path).map_err(at(path))?)))
+    Ok(Some(digest(&fs::read(path).map_err(with_path(path))?)))
 }
 
 fn mode(is_executable: bool) -> u32 {
@@ -215,32 +219,32 @@ fn mode(is_executable: bool) -> u32 {
 
 /// Puts a file into place whole: who runs the old one keeps it, who opens it gets one or the other.
 pub(crate) fn write(path: &Path, text: &[u8], is_executable: bool) -> io::Result<()> {
-    let fresh = beside(path)?;
+    let temp = temp_path(path)?;
     let mode = fs::Permissions::from_mode(mode(is_executable));
-    fs::write(&fresh, text)
-        .and_then(|()| fs::set_permissions(&fresh, mode))
-        .and_then(|()| fs::rename(&fresh, path))
+    fs::write(&temp, text)
+        .and_then(|()| fs::set_permissions(&temp, mode))
+        .and_then(|()| fs::rename(&temp, path))
         .map_err(|error| {
-            let _ = fs::remove_file(&fresh);
-            at(path)(error)
+            let _ = fs::remove_file(&temp);
+            with_path(path)(error)
         })
 }
 
 fn link(path: &Path, target: &Path) -> io::Result<()> {
-    let fresh = beside(path)?;
-    symlink(target, &fresh).and_then(|()| fs::rename(&fresh, path)).map_err(at(path))
+    let temp = temp_path(path)?;
+    symlink(target, &temp).and_then(|()| fs::rename(&temp, path)).map_err(with_path(path))
 }
 
 /// A name in the same folder, which is made if need be; nothing is there.
-fn beside(path: &Path) -> io::Result<PathBuf> {
+fn temp_path(path: &Path) -> io::Result<PathBuf> {
     let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else {
         return Err(io::Error::other(format!("{}: expected a path of a file", path.display())));
     };
-    fs::DirBuilder::new().recursive(true).mode(0o755).create(folder).map_err(at(folder))?;
-    let fresh = folder.join(format!(".{}.new", name.to_string_lossy()));
-    match fs::remove_file(&fresh) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(at(&fresh)(error)),
-        _ => Ok(fresh),
+    fs::DirBuilder::new().recursive(true).mode(0o755).create(folder).map_err(with_path(folder))?;
+    let temp = folder.join(format!(".{}.new", name.to_string_lossy()));
+    match fs::remove_file(&temp) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(with_path(&temp)(error)),
+        _ => Ok(temp),
     }
 }
 

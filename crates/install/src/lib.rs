@@ -8,8 +8,8 @@
 //! * [`command`]: `quorate install` and `quorate uninstall`.
 
 pub mod contents;
+pub mod files;
 pub mod machine;
-pub mod place;
 pub mod prefix;
 
 mod command;
@@ -20,7 +20,7 @@ use std::sync::OnceLock;
 
 use base::Applet;
 
-pub use contents::{Carried, Entry, What, contents};
+pub use contents::{Carried, Content, Entry, contents};
 pub use prefix::Prefix;
 
 /// The commands of this crate.
@@ -31,26 +31,26 @@ pub fn applets() -> Vec<Applet> {
     ]
 }
 
-static CARRIED: OnceLock<Carried> = OnceLock::new();
+static HOOKS: OnceLock<Carried> = OnceLock::new();
 
 /// Told by the executable when it starts: what else it carries.
-pub fn know(carried: Carried) {
+pub fn know(hooks: Carried) {
     // It is the same each time.
-    let _ = CARRIED.set(carried);
+    let _ = HOOKS.set(hooks);
 }
 
 /// All that an installation consists of.
-pub fn everything(prefix: &Prefix) -> Vec<Entry> {
-    CARRIED.get().map(|carried| contents(prefix, carried)).unwrap_or_default()
+pub fn all_entries(prefix: &Prefix) -> Vec<Entry> {
+    HOOKS.get().map(|hooks| contents(prefix, hooks)).unwrap_or_default()
 }
 
 /// Whether this machine, as a node of its cluster, can run this version.
 fn can_join() -> Result<Option<String>, String> {
-    CARRIED.get().map_or(Ok(None), |carried| (carried.can_join)())
+    HOOKS.get().map_or(Ok(None), |hooks| (hooks.can_join)())
 }
 
 /// Lays out a tree for `/usr` in an empty folder, the executable being this one.
 pub fn lay_out(root: &Path) -> std::io::Result<()> {
     let prefix = Prefix::default();
-    place::put(root, &prefix, &everything(&prefix), Path::new("/proc/self/exe")).map(drop)
+    files::put(root, &prefix, &all_entries(&prefix), Path::new("/proc/self/exe")).map(drop)
 }

@@ -10,9 +10,9 @@ use std::process::{Command, Stdio};
 
 use nix::unistd::{Group, User};
 
-use crate::contents::{Entry, What};
+use crate::contents::{Content, Entry};
+use crate::files::{below, with_path, write};
 use crate::folders;
-use crate::place::{at, below, write};
 
 /// The account that most daemons run as, and the group that may talk to them.
 const USER: &str = "hacluster";
@@ -44,7 +44,7 @@ impl Machine {
 
     /// Makes accounts, folders and the key that are missing. Tells what it made.
     pub fn prepare(&self, entries: &[Entry]) -> io::Result<Vec<String>> {
-        let mut made = self.make_account()?;
+        let mut created = self.make_account()?;
         for folder in wanted_folders(entries) {
             // What is below /run comes with the start of the system.
             if !self.is_running() && folder.path.starts_with("/run") {
@@ -52,19 +52,23 @@ impl Machine {
             }
             let path = below(&self.root, &folder.path);
             let is_new = !path.is_dir();
-            fs::DirBuilder::new().recursive(true).mode(0o755).create(&path).map_err(at(&path))?;
+            fs::DirBuilder::new()
+                .recursive(true)
+                .mode(0o755)
+                .create(&path)
+                .map_err(with_path(&path))?;
             let (uid, gid) = (self.uid(&folder.user)?, self.gid(&folder.group)?);
-            chown(&path, Some(uid), Some(gid)).map_err(at(&path))?;
+            chown(&path, Some(uid), Some(gid)).map_err(with_path(&path))?;
             let mode = fs::Permissions::from_mode(folder.mode);
-            fs::set_permissions(&path, mode).map_err(at(&path))?;
+            fs::set_permissions(&path, mode).map_err(with_path(&path))?;
             if is_new {
-                made.push(format!("folder {}", folder.path.display()));
+                created.push(format!("folder {}", folder.path.display()));
             }
         }
         if self.make_remote_key()? {
-            made.push(format!("{REMOTE_KEY}, the key of this cluster's remote nodes"));
+            created.push(format!("{REMOTE_KEY}, the key of this cluster's remote nodes"));
         }
-        Ok(made)
+        Ok(created)
     }
 
     /// System accounts, with the tool that this system has for them.
@@ -74,18 +78,18 @@ impl Machine {
             .iter()
             .find_map(|path| fs::read_to_string(below(&self.root, Path::new(path))).ok());
         let id = release.and_then(|text| reserved_id(&text)).unwrap_or("");
-        let mut made = Vec::new();
+        let mut created = Vec::new();
         if !group {
-            self.with_id(
+            self.run_with_id(
                 &[&["groupadd", "--system", GROUP], &["addgroup", "-S", GROUP]],
                 "--gid",
                 id,
             )?;
             self.gid(GROUP)?;
-            made.push(format!("group {GROUP}"));
+            created.push(format!("group {GROUP}"));
         }
         if !user {
-            let nobody = "/usr/sbin/nologin";
+            let nologin = "/usr/sbin/nologin";
             let commands: [&[&str]; 2] = [
                 &[
                     "useradd",
@@ -96,34 +100,34 @@ impl Machine {
                     HOME,
                     "--no-create-home",
                     "--shell",
-                    nobody,
+                    nologin,
                     "--comment",
                     "cluster user",
                     USER,
                 ],
-                &["adduser", "-S", "-D", "-H", "-h", HOME, "-s", nobody, "-G", GROUP, USER],
+                &["adduser", "-S", "-D", "-H", "-h", HOME, "-s", nologin, "-G", GROUP, USER],
             ];
-            self.with_id(&commands, "--uid", id)?;
+            self.run_with_id(&commands, "--uid", id)?;
             self.uid(USER)?;
-            made.push(format!("user {USER}"));
+            created.push(format!("user {USER}"));
         }
-        Ok(made)
+        Ok(created)
     }
 
     /// Runs the first command that there is, with this id; without it if the id is taken.
-    fn with_id(&self, commands: &[&[&str]], option: &str, id: &str) -> io::Result<()> {
+    fn run_with_id(&self, commands: &[&[&str]], option: &str, id: &str) -> io::Result<()> {
         if let Some((first, _)) = commands.split_first().filter(|_| !id.is_empty()) {
             let mut words = vec![first[0], option, id];
             words.extend(&first[1..]);
-            if self.first_tool(&[&words]).is_ok() {
+            if self.run_first_available(&[&words]).is_ok() {
                 return Ok(());
             }
         }
-        self.first_tool(commands)
+        self.run_first_available(commands)
     }
 
     /// Runs the first of these commands that there is, for this system.
-    fn first_tool(&self, commands: &[&[&str]]) -> io::Result<()> {
+    fn run_first_available(&self, commands: &[&[&str]]) -> io::Result<()> {
         for words in commands {
             let mut command = Command::new(words[0]);
             if !self.is_running() {
@@ -136,8 +140,8 @@ impl Machine {
             if output.status.success() {
                 return Ok(());
             }
-            let said = String::from_utf8_lossy(&output.stderr);
-            return Err(io::Error::other(format!("{}: {}", words.join(" "), said.trim())));
+            let text = String::from_utf8_lossy(&output.stderr);
+            return Err(io::Error::other(format!("{}: {}", words.join(" "), text.trim())));
         }
         let names: Vec<&str> = commands.iter().map(|words| words[0]).collect();
         Err(io::Error::other(format!(
@@ -180,12 +184,12 @@ impl Machine {
         let mut key = Vec::new();
         fs::File::open("/dev/urandom")?.take(REMOTE_KEY_BYTES).read_to_end(&mut key)?;
         // Nobody reads it before it has its owner.
-        let fresh = path.with_extension("new");
-        write(&fresh, b"", false)?;
-        fs::set_permissions(&fresh, fs::Permissions::from_mode(READABLE_BY_GROUP))?;
-        chown(&fresh, Some(0), Some(self.gid(GROUP)?))?;
-        fs::write(&fresh, key)?;
-        fs::rename(&fresh, &path).map_err(at(&path))?;
+        let temp = path.with_extension("new");
+        write(&temp, b"", false)?;
+        fs::set_permissions(&temp, fs::Permissions::from_mode(READABLE_BY_GROUP))?;
+        chown(&temp, Some(0), Some(self.gid(GROUP)?))?;
+        fs::write(&temp, key)?;
+        fs::rename(&temp, &path).map_err(with_path(&path))?;
         Ok(true)
     }
 
@@ -206,8 +210,8 @@ impl Machine {
         if output.status.success() {
             return Ok(());
         }
-        let said = String::from_utf8_lossy(&output.stderr);
-        Err(io::Error::other(format!("systemctl {}: {}", words.join(" "), said.trim())))
+        let text = String::from_utf8_lossy(&output.stderr);
+        Err(io::Error::other(format!("systemctl {}: {}", words.join(" "), text.trim())))
     }
 
     /// Those of the services that run now.
@@ -221,13 +225,13 @@ impl Machine {
 
     /// The first folder on the way to a path that others than root cannot enter: the daemons run as
     /// a user of their own.
-    pub fn closed_folder(&self, path: &Path) -> Option<PathBuf> {
+    pub fn inaccessible_folder(&self, path: &Path) -> Option<PathBuf> {
         let mut above: Vec<&Path> = path.ancestors().skip(1).collect();
         above.reverse();
-        let is_closed = |folder: &Path| {
+        let is_inaccessible = |folder: &Path| {
             fs::metadata(below(&self.root, folder)).is_ok_and(|found| found.mode() & 0o001 == 0)
         };
-        above.into_iter().find(|folder| is_closed(folder)).map(Path::to_owned)
+        above.into_iter().find(|folder| is_inaccessible(folder)).map(Path::to_owned)
     }
 
     /// The distribution's packages that these files belong to.
@@ -235,7 +239,7 @@ impl Machine {
         if files.is_empty() {
             return BTreeSet::new();
         }
-        let ask = |program: &str, words: &[&str]| {
+        let query = |program: &str, words: &[&str]| {
             let mut command = Command::new(program);
             command.args(words).args(files).stdin(Stdio::null()).env("LC_ALL", "C");
             let output = command.output().ok()?;
@@ -245,12 +249,12 @@ impl Machine {
         let mut owners = BTreeSet::new();
         if admin.is_dir() {
             let folder = format!("--admindir={}", admin.display());
-            let said = ask("dpkg-query", &[&folder, "--search"]).unwrap_or_default();
-            owners.extend(said.lines().flat_map(packages_in).map(str::to_owned));
+            let text = query("dpkg-query", &[&folder, "--search"]).unwrap_or_default();
+            owners.extend(text.lines().flat_map(packages_in).map(str::to_owned));
         }
         if below(&self.root, Path::new("/var/lib/rpm")).is_dir() && self.is_running() {
-            let said = ask("rpm", &["-qf", "--qf", "%{NAME}: \n"]).unwrap_or_default();
-            owners.extend(said.lines().flat_map(packages_in).map(str::to_owned));
+            let text = query("rpm", &["-qf", "--qf", "%{NAME}: \n"]).unwrap_or_default();
+            owners.extend(text.lines().flat_map(packages_in).map(str::to_owned));
         }
         owners
     }
@@ -284,13 +288,13 @@ fn packages_in(line: &str) -> Vec<&str> {
     }
 }
 
-fn missing(what: &str, name: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::NotFound, format!("this system has no {what} {name}"))
+fn missing(kind: &str, name: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::NotFound, format!("this system has no {kind} {name}"))
 }
 
 fn wanted_folders(entries: &[Entry]) -> Vec<folders::Folder> {
-    let lists = entries.iter().filter_map(|entry| match &entry.what {
-        What::File { text, .. } if entry.path.parent()?.ends_with("tmpfiles.d") => {
+    let lists = entries.iter().filter_map(|entry| match &entry.content {
+        Content::File { text, .. } if entry.path.parent()?.ends_with("tmpfiles.d") => {
             std::str::from_utf8(text).ok()
         }
         _ => None,
@@ -303,7 +307,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn packages_are_read_from_what_dpkg_says() {
+    fn package_names_are_parsed_from_dpkg_output() {
         assert_eq!(packages_in("corosync: /usr/sbin/corosync"), ["corosync"]);
         assert_eq!(packages_in("a:amd64, b: /usr/lib/x"), ["a", "b"]);
         assert!(packages_in("diversion by x from: /usr/sbin/y").is_empty());
@@ -325,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_without_accounts_is_no_machine() {
+    fn a_folder_without_passwd_is_not_a_system_root() {
         assert!(Machine::at(Path::new("/no/such/root")).is_none());
         assert!(Machine::at(Path::new("/")).is_some_and(|machine| machine.is_running()));
     }

@@ -16,7 +16,7 @@ impl Default for Prefix {
 impl Prefix {
     /// Reads one, or says why it cannot be one.
     pub fn parse(text: &str) -> Result<Prefix, String> {
-        let refuse = |why: &str| Err(format!("`{text}` cannot be the prefix: {why}"));
+        let refuse = |reason: &str| Err(format!("`{text}` cannot be the prefix: {reason}"));
         let trimmed = text.trim_end_matches('/');
         if !text.starts_with('/') {
             return refuse("expected an absolute path, such as /usr, /usr/local or /opt/quorate");
@@ -51,7 +51,7 @@ impl Prefix {
     }
 
     /// Whether it is the system's own, where everybody looks.
-    pub fn is_usual(&self) -> bool {
+    pub fn is_default(&self) -> bool {
         self.0 == "/usr"
     }
 
@@ -62,7 +62,7 @@ impl Prefix {
 
     /// The place of a file that would be `/usr/FILE`.
     pub fn path(&self, file: &str) -> PathBuf {
-        if self.is_usual() {
+        if self.is_default() {
             return Path::new("/usr").join(file);
         }
         // Agents have one place by their standard; fence agents are looked for in one folder;
@@ -95,7 +95,7 @@ mod tests {
         {
             assert_eq!(Prefix::parse(text).map(|p| p.0), Ok(path.to_owned()));
         }
-        for (text, why) in [
+        for (text, reason) in [
             ("", "absolute"),
             ("usr", "absolute"),
             ("/", "/share"),
@@ -105,12 +105,12 @@ mod tests {
             ("/tmp/x", "reboot"),
         ] {
             let refusal = Prefix::parse(text).unwrap_err();
-            assert!(refusal.contains(why), "{refusal}");
+            assert!(refusal.contains(reason), "{refusal}");
         }
     }
 
     #[test]
-    fn files_that_others_look_for_stay_where_they_look() {
+    fn fixed_locations_ignore_the_prefix() {
         let local = Prefix::parse("/usr/local").unwrap();
         for (file, path) in [
             ("sbin/corosync", "/usr/local/sbin/corosync"),

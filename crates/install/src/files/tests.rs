@@ -30,38 +30,41 @@ impl Drop for Root {
 }
 
 fn file(path: &str, text: &'static str) -> Entry {
-    let what = What::File { text: Cow::Borrowed(text.as_bytes()), is_executable: true };
-    Entry { path: path.into(), what }
+    let content = Content::File { text: Cow::Borrowed(text.as_bytes()), is_executable: true };
+    Entry { path: path.into(), content }
 }
 
-fn some() -> Vec<Entry> {
+fn sample_entries() -> Vec<Entry> {
     vec![
-        Entry { path: "/usr/bin/quorate".into(), what: What::Program },
-        Entry { path: "/usr/sbin/corosync".into(), what: What::Link("../bin/quorate".into()) },
+        Entry { path: "/usr/bin/quorate".into(), content: Content::Program },
+        Entry {
+            path: "/usr/sbin/corosync".into(),
+            content: Content::Link("../bin/quorate".into()),
+        },
         file("/usr/lib/ocf/resource.d/pacemaker/Dummy", "#!/bin/sh\n"),
         Entry {
             path: "/etc/default/corosync".into(),
-            what: What::Settings(Cow::Borrowed(b"OPTIONS=\n")),
+            content: Content::Settings(Cow::Borrowed(b"OPTIONS=\n")),
         },
     ]
 }
 
 #[test]
-fn a_second_time_changes_nothing() {
+fn installing_twice_changes_nothing() {
     let root = Root::new("twice");
-    let first = root.put("/usr", &some());
+    let first = root.put("/usr", &sample_entries());
     assert_eq!((first.changed.len(), first.unchanged, first.settings.len()), (4, 0, 0));
     assert_eq!(root.read("usr/sbin/corosync").as_deref(), Some("the program"));
-    let second = root.put("/usr", &some());
+    let second = root.put("/usr", &sample_entries());
     assert_eq!((second.changed.len(), second.unchanged, second.settings.len()), (0, 3, 1));
 }
 
 #[test]
 fn settings_outlive_updates_and_removal() {
     let root = Root::new("settings");
-    root.put("/usr", &some());
+    root.put("/usr", &sample_entries());
     fs::write(root.0.join("etc/default/corosync"), "OPTIONS=-x\n").unwrap();
-    root.put("/usr", &some());
+    root.put("/usr", &sample_entries());
     let removed = remove(&root.0, &Prefix::default()).unwrap();
     assert_eq!(removed.changed.len(), 3);
     assert_eq!(root.read("etc/default/corosync").as_deref(), Some("OPTIONS=-x\n"));
@@ -70,9 +73,9 @@ fn settings_outlive_updates_and_removal() {
 }
 
 #[test]
-fn what_somebody_changed_is_not_removed() {
+fn modified_files_are_not_removed() {
     let root = Root::new("changed");
-    root.put("/usr", &some());
+    root.put("/usr", &sample_entries());
     let agent = "usr/lib/ocf/resource.d/pacemaker/Dummy";
     fs::write(root.0.join(agent), "#!/bin/sh\n# mine\n").unwrap();
     let removed = remove(&root.0, &Prefix::default()).unwrap();
@@ -81,43 +84,44 @@ fn what_somebody_changed_is_not_removed() {
 }
 
 #[test]
-fn an_update_takes_away_what_it_no_longer_has() {
+fn an_update_removes_obsolete_files() {
     let root = Root::new("update");
-    let old = [some(), vec![file("/usr/share/quorate/old", "x")]].concat();
+    let old = [sample_entries(), vec![file("/usr/share/quorate/old", "x")]].concat();
     root.put("/usr", &old);
-    root.put("/usr", &some());
+    root.put("/usr", &sample_entries());
     assert_eq!(root.read("usr/share/quorate/old"), None);
     assert!(root.read("usr/share/quorate/installed").is_some());
 }
 
 #[test]
-fn beyond_the_prefix_another_packages_files_stay() {
+fn foreign_files_outside_the_prefix_are_kept() {
     let root = Root::new("shared");
     let agent = "usr/lib/ocf/resource.d/pacemaker/Dummy";
     fs::create_dir_all(root.0.join(agent).parent().unwrap()).unwrap();
     fs::write(root.0.join(agent), "Debian's").unwrap();
-    let way = in_the_way(&root.0, &Prefix::default(), &some()).unwrap();
+    let way = conflicting_files(&root.0, &Prefix::default(), &sample_entries()).unwrap();
     assert_eq!(way, [Path::new("/").join(agent)]);
-    let local = root.put("/usr/local", &some()[2..]);
+    let local = root.put("/usr/local", &sample_entries()[2..]);
     assert_eq!((local.foreign.len(), root.read(agent).as_deref()), (1, Some("Debian's")));
-    root.put("/usr", &some());
+    root.put("/usr", &sample_entries());
     assert_eq!(root.read(agent).as_deref(), Some("#!/bin/sh\n"));
 }
 
 #[test]
-fn a_folder_in_the_way_is_named() {
+fn a_folder_at_a_file_path_is_an_error() {
     let root = Root::new("folder");
     fs::create_dir_all(root.0.join("usr/sbin/corosync")).unwrap();
-    let error = put(&root.0, &Prefix::default(), &some(), &root.0.join("program")).unwrap_err();
+    let error =
+        put(&root.0, &Prefix::default(), &sample_entries(), &root.0.join("program")).unwrap_err();
     assert!(error.to_string().contains("usr/sbin/corosync: expected a file"), "{error}");
 }
 
 #[test]
-fn settings_go_where_the_system_has_them() {
+fn settings_go_to_sysconfig_if_it_exists() {
     let root = Root::new("sysconfig");
     fs::create_dir_all(root.0.join("etc/sysconfig")).unwrap();
-    let made = settings(&root.0, &some()).unwrap();
-    assert_eq!(made.changed, [Path::new("/etc/sysconfig/corosync")]);
+    let created = settings(&root.0, &sample_entries()).unwrap();
+    assert_eq!(created.changed, [Path::new("/etc/sysconfig/corosync")]);
     assert!(!root.0.join("etc/default").exists() && !root.0.join("usr").exists());
 }
 
@@ -125,7 +129,7 @@ fn settings_go_where_the_system_has_them() {
 #[test]
 fn the_manifest_keeps_its_released_format() {
     let root = Root::new("manifest");
-    root.put("/usr", &some()[..2]);
+    root.put("/usr", &sample_entries()[..2]);
     assert_eq!(
         root.read("usr/share/quorate/installed").unwrap(),
         "e9221b876bf1e70aa3b06fbd6914f57b  /usr/bin/quorate\n\
