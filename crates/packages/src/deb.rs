@@ -12,12 +12,12 @@ use md5::{Digest, Md5};
 
 use crate::scripts;
 use crate::table::{PROGRAM, Package};
-use crate::tree::{File, What, c_library};
+use crate::tree::{Content, File, required_glibc};
 
 /// Above every version that Debian may ever have.
 const EPOCH: u32 = 1;
 /// Of files in the archives: the same tree gives the same packages.
-const TIME: u64 = 0;
+const MTIME: u64 = 0;
 
 /// Writes all packages of a tree, and their index, into a folder. Gives their file names.
 pub fn write_all(
@@ -28,13 +28,13 @@ pub fn write_all(
     let mut index = String::new();
     let mut names = Vec::new();
     for (package, files) in packages {
-        let about = control(package, files, version);
-        let bytes = archive(package, files, &about)?;
+        let control_file = control(package, files, version);
+        let bytes = archive(package, files, &control_file)?;
         let name = format!("{}_{version}_{}.deb", package.name, architecture(package));
         fs::write(folder.join(&name), &bytes)?;
         let sum = ring::digest::digest(&ring::digest::SHA256, &bytes);
         index += &format!(
-            "{about}Filename: ./{name}\nSize: {}\nSHA256: {}\n\n",
+            "{summary}Filename: ./{name}\nSize: {}\nSHA256: {}\n\n",
             bytes.len(),
             hex(sum.as_ref())
         );
@@ -70,7 +70,7 @@ fn architecture(package: &Package) -> &'static str {
 
 fn control(package: &Package, files: &[File], version: &str) -> String {
     let version = format!("{EPOCH}:{version}");
-    let bytes: usize = files.iter().map(|file| plain(file).map_or(0, <[u8]>::len)).sum();
+    let bytes: usize = files.iter().map(|file| file_bytes(file).map_or(0, <[u8]>::len)).sum();
     let mut depends: Vec<String> = package.depends.iter().map(|name| (*name).into()).collect();
     let mut lines = vec![
         format!("Package: {}", package.name),
@@ -82,7 +82,9 @@ fn control(package: &Package, files: &[File], version: &str) -> String {
         "Priority: optional".to_owned(),
     ];
     if package.name == PROGRAM {
-        if let Some((major, minor)) = files.iter().filter_map(plain).filter_map(c_library).max() {
+        if let Some((major, minor)) =
+            files.iter().filter_map(file_bytes).filter_map(required_glibc).max()
+        {
             depends.extend([format!("libc6 (>= {major}.{minor})"), "libgcc-s1".to_owned()]);
         }
     } else {
@@ -103,7 +105,7 @@ fn control(package: &Package, files: &[File], version: &str) -> String {
             lines.push(format!("{field}: {}", names.join(", ")));
         }
     }
-    lines.push(format!("Description: {}", package.about));
+    lines.push(format!("Description: {}", package.summary));
     lines.push(
         " Part of Quorate, the high-availability cluster stack in Rust. Takes the place of the"
             .into(),
@@ -112,22 +114,22 @@ fn control(package: &Package, files: &[File], version: &str) -> String {
     lines.join("\n") + "\n"
 }
 
-fn plain(file: &File) -> Option<&[u8]> {
-    match &file.what {
-        What::Plain { bytes, .. } => Some(bytes),
-        What::Link(_) => None,
+fn file_bytes(file: &File) -> Option<&[u8]> {
+    match &file.content {
+        Content::Regular { bytes, .. } => Some(bytes),
+        Content::Link(_) => None,
     }
 }
 
-fn archive(package: &Package, files: &[File], about: &str) -> io::Result<Vec<u8>> {
+fn archive(package: &Package, files: &[File], control_file: &str) -> io::Result<Vec<u8>> {
     let mut control = Tar::new();
     control.folder("")?;
-    control.file("control", about.as_bytes(), false)?;
+    control.file("control", control_file.as_bytes(), false)?;
     let sums: String = files
         .iter()
         .filter_map(|file| {
-            let sum = hex(&Md5::digest(plain(file)?));
-            Some(format!("{sum}  {}\n", place(&file.path).trim_start_matches('/')))
+            let sum = hex(&Md5::digest(file_bytes(file)?));
+            Some(format!("{sum}  {}\n", packaged_path(&file.path).trim_start_matches('/')))
         })
         .collect();
     control.file("md5sums", sums.as_bytes(), false)?;
@@ -151,18 +153,18 @@ fn archive(package: &Package, files: &[File], about: &str) -> io::Result<Vec<u8>
         "\n\n",
         include_str!("../../../LICENSE-APACHE")
     );
-    let copyright = What::Plain { bytes: licences.into(), is_executable: false };
-    for file in files.iter().chain([&File { path: doc, what: copyright }]) {
-        let path = place(&file.path);
+    let copyright = Content::Regular { bytes: licences.into(), is_executable: false };
+    for file in files.iter().chain([&File { path: doc, content: copyright }]) {
+        let path = packaged_path(&file.path);
         let name = path.trim_start_matches('/');
         for (end, _) in name.match_indices('/') {
             if folders.insert(name[..end].to_owned()) {
                 data.folder(&name[..end])?;
             }
         }
-        match &file.what {
-            What::Link(target) => data.link(name, target)?,
-            What::Plain { bytes, is_executable } => data.file(name, bytes, *is_executable)?,
+        match &file.content {
+            Content::Link(target) => data.link(name, target)?,
+            Content::Regular { bytes, is_executable } => data.file(name, bytes, *is_executable)?,
         }
     }
     let mut out = b"!<arch>\n".to_vec();
@@ -171,7 +173,7 @@ fn archive(package: &Package, files: &[File], about: &str) -> io::Result<Vec<u8>
         ("control.tar.xz", control.packed()?),
         ("data.tar.xz", data.packed()?),
     ] {
-        writeln!(out, "{name:<16}{TIME:<12}{:<6}{:<6}{:<8}{:<10}`", 0, 0, 100_644, bytes.len())?;
+        writeln!(out, "{name:<16}{MTIME:<12}{:<6}{:<6}{:<8}{:<10}`", 0, 0, 100_644, bytes.len())?;
         out.extend(&bytes);
         if out.len() % 2 == 1 {
             out.push(b'\n');
@@ -182,7 +184,7 @@ fn archive(package: &Package, files: &[File], about: &str) -> io::Result<Vec<u8>
 
 /// Debian 12 knows its units by the way over `/lib`; that a link leads on to `/usr/lib` is not in
 /// its records, and a second name for one file would cost the file.
-fn place(path: &str) -> String {
+fn packaged_path(path: &str) -> String {
     match path.strip_prefix("/usr/lib/systemd/") {
         Some(rest) => format!("/lib/systemd/{rest}"),
         None => path.to_owned(),
@@ -206,7 +208,7 @@ impl Tar {
         header.set_entry_type(kind);
         header.set_mode(mode);
         header.set_size(size as u64);
-        header.set_mtime(TIME);
+        header.set_mtime(MTIME);
         header.set_uid(0);
         header.set_gid(0);
         header
@@ -242,8 +244,8 @@ mod tests {
     use crate::table::package_of;
 
     fn file(path: &str, text: &str) -> File {
-        let what = What::Plain { bytes: text.into(), is_executable: true };
-        File { path: path.into(), what }
+        let content = Content::Regular { bytes: text.into(), is_executable: true };
+        File { path: path.into(), content }
     }
 
     #[test]

@@ -23,8 +23,8 @@ fn main() -> io::Result<()> {
     };
     let version = format!("{}-{revision}", env!("CARGO_PKG_VERSION"));
     let files = tree::files(Path::new(tree))?;
-    let packages =
-        tree::sort(&files).map_err(|error| io::Error::other(format!("{tree}: {error}")))?;
+    let packages = tree::group_by_package(&files)
+        .map_err(|error| io::Error::other(format!("{tree}: {error}")))?;
     let folder = Path::new(folder);
     std::fs::create_dir_all(folder)?;
     let names = match kind {

@@ -8,7 +8,7 @@ use rpm::{BuildConfig, Dependency, FileOptions, PackageBuilder, Scriptlet};
 
 use crate::scripts;
 use crate::table::{PACKAGES, PROGRAM, Package};
-use crate::tree::{File, What, c_library};
+use crate::tree::{Content, File, required_glibc};
 
 const EPOCH: u32 = 1;
 /// Writes all packages of a tree into a folder. Gives their file names. `files` is the whole tree,
@@ -45,26 +45,26 @@ fn build(
     let (version, release) = version.split_once('-').unwrap_or((version, "1"));
     let full = format!("{EPOCH}:{version}-{release}");
     let main = parts.iter().find(|part| part.0.rpm == Some(part.0.name)).or(parts.first());
-    let about = main.map_or("", |part| part.0.about);
+    let summary = main.map_or("", |part| part.0.summary);
     let arch = std::env::consts::ARCH;
-    let mut builder = PackageBuilder::new(name, version, "MIT OR Apache-2.0", arch, about);
+    let mut builder = PackageBuilder::new(name, version, "MIT OR Apache-2.0", arch, summary);
     builder
         .using_config(BuildConfig::v4().source_date(0_u32))
         .epoch(EPOCH)
         .release(release)
         .description("Part of Quorate, the high-availability cluster stack in Rust.");
-    builder.pre_trans_script(before_everything(name == PROGRAM));
+    builder.pre_trans_script(pretrans(name == PROGRAM));
     if name == PROGRAM {
         builder
             // The interpreter is part of rpm; the library that writes the packages requires it by name.
             .provides(Dependency::any("<lua>"))
             .post_install_script("/usr/bin/quorate install --no-files\n")
-            .post_trans_script(AFTER_EVERYTHING);
+            .post_trans_script(POSTTRANS);
     } else {
         builder.requires(Dependency::eq(PROGRAM, full.as_str()));
     }
     for (package, files) in parts {
-        for needed in package.depends.iter().filter_map(|needed| own_name(needed)) {
+        for needed in package.depends.iter().filter_map(|needed| rpm_name(needed)) {
             if needed != name {
                 builder.requires(Dependency::any(needed));
             }
@@ -74,7 +74,7 @@ fn build(
         }
         for file in tree.iter().filter(|file| package.has_settings(&file.path)) {
             // Without an owner here, rpm would take them away with the package that is replaced.
-            if let What::Plain { bytes, .. } = &file.what {
+            if let Content::Regular { bytes, .. } = &file.content {
                 let path = file.path.replace("/etc/default/", "/etc/sysconfig/");
                 let options = FileOptions::new(path).permissions(0o644).config().noreplace();
                 builder.with_file_contents(bytes.clone(), options)?;
@@ -84,14 +84,14 @@ fn build(
             builder.conflicts(Dependency::any(*conflict));
         }
         for file in files {
-            let path = place(&file.path);
-            match &file.what {
-                What::Link(target) => {
+            let path = packaged_path(&file.path);
+            match &file.content {
+                Content::Link(target) => {
                     let target = target_from(&path, &file.path, target);
                     builder.with_symlink(FileOptions::symlink(path, target))?;
                 }
-                What::Plain { bytes, is_executable } => {
-                    if let Some((major, minor)) = c_library(bytes) {
+                Content::Regular { bytes, is_executable } => {
+                    if let Some((major, minor)) = required_glibc(bytes) {
                         builder
                             .requires(Dependency::greater_eq("glibc", format!("{major}.{minor}")));
                     }
@@ -129,9 +129,9 @@ fn build(
 /// Before rpm changes anything. rpm leaves out the packages whose script fails, so each has it, and one of
 /// them tells why. rpm runs Lua itself, so that systems can be made from nothing, where there is no
 /// shell yet.
-fn before_everything(tells: bool) -> Scriptlet {
-    let quiet = if tells { "" } else { "exec >/dev/null 2>&1\n" };
-    let script = format!("{quiet}{}: >{SWAP}\n", scripts::can_join());
+fn pretrans(is_verbose: bool) -> Scriptlet {
+    let quiet = if is_verbose { "" } else { "exec >/dev/null 2>&1\n" };
+    let script = format!("{quiet}{}: >{TRANSACTION_MARKER}\n", scripts::can_join());
     let lua = format!(
         "if posix.access(\"/bin/sh\", \"x\") then\n    \
          local done = os.execute([==[\n{script}]==])\n    \
@@ -141,11 +141,11 @@ fn before_everything(tells: bool) -> Scriptlet {
 }
 
 /// Marks when a change of packages began.
-const SWAP: &str = "/run/quorate-swap";
+const TRANSACTION_MARKER: &str = "/run/quorate-swap";
 
 /// After rpm removed the packages that ours replace. Settings that these owned and an administrator
 /// had changed were renamed; folders and unchanged settings are gone.
-const AFTER_EVERYTHING: &str = "\
+const POSTTRANS: &str = "\
 if [ -e /run/quorate-swap ]; then
     find /etc/crm /etc/corosync /etc/pacemaker -name '*.rpmsave' -cnewer /run/quorate-swap 2>/dev/null |
         while read -r saved; do
@@ -157,13 +157,13 @@ fi
 ";
 
 /// What Debian's name of one of our packages is here; alternatives are left to the administrator.
-fn own_name(needed: &str) -> Option<&'static str> {
+fn rpm_name(needed: &str) -> Option<&'static str> {
     let first = needed.split(" | ").next();
     PACKAGES.iter().find(|package| Some(package.name) == first)?.rpm
 }
 
 /// The daemons are below `libexec` here.
-fn place(path: &str) -> String {
+fn packaged_path(path: &str) -> String {
     path.replace("/usr/lib/pacemaker/", "/usr/libexec/pacemaker/")
 }
 

@@ -6,7 +6,7 @@ use cib::FeatureSet;
 use crate::table::{PROGRAM, Package};
 
 /// Remembers, between unpacking and configuring, that a package was not there before.
-const NEW: &str = "/run/quorate-new";
+const FIRST_INSTALL_MARKER: &str = "/run/quorate-new";
 
 /// Ends with 1, before anything is replaced, if this node could not join its cluster again. Reads the
 /// document on disk: the daemons that run may be of any version.
@@ -15,11 +15,11 @@ pub fn can_join() -> String {
 }
 
 /// The same for the document of this name, and the process whose presence means that the cluster runs.
-fn join_check(document: &str, daemon: &str) -> String {
+fn join_check(cib_file: &str, daemon: &str) -> String {
     let version = env!("CARGO_PKG_VERSION");
     let (min, max) = (FeatureSet::MIN, FeatureSet::MAX);
     format!(
-        r#"set=$(grep -o 'crm_feature_set="[0-9.]*"' {document} 2>/dev/null | head -n 1 | tr -dc 0-9.)
+        r#"set=$(grep -o 'crm_feature_set="[0-9.]*"' {cib_file} 2>/dev/null | head -n 1 | tr -dc 0-9.)
 # Whether the first feature set is older than the second.
 older() {{
     awk -v a="$1" -v b="$2" 'BEGIN {{ split(a, x, "."); split(b, y, "."); for (i = 1; i <= 3; i++)
@@ -28,7 +28,7 @@ older() {{
 if [ -n "$set" ] && older {max} "$set"; then
     echo "Quorate {version} cannot join this node's cluster, so nothing was replaced: the cluster speaks feature" >&2
     echo "set $set, Quorate {version} speaks {min} to {max}. Install a newer version of Quorate. If this machine" >&2
-    echo "belongs to no cluster any more, remove {document} and install again." >&2
+    echo "belongs to no cluster any more, remove {cib_file} and install again." >&2
     exit 1
 elif [ -n "$set" ] && older "$set" {min} && grep -qsx {daemon} /proc/[0-9]*/comm; then
     echo "Quorate {version} cannot join this node's cluster while it runs, so nothing was replaced: the cluster speaks" >&2
@@ -49,7 +49,7 @@ pub fn before_install(package: &Package) -> Option<String> {
     }
     let service = package.service.as_ref()?;
     Some(format!(
-        "#!/bin/sh\nset -e\nif [ \"$1\" = install ]; then : >{NEW}-{}; fi\n",
+        "#!/bin/sh\nset -e\nif [ \"$1\" = install ]; then : >{FIRST_INSTALL_MARKER}-{}; fi\n",
         service.name
     ))
 }
@@ -66,8 +66,8 @@ pub fn after_install(package: &Package) -> Option<String> {
         );
     }
     let service = package.service.as_ref()?;
-    let (name, new) = (service.name, format!("{NEW}-{}", service.name));
-    let (enable, start) = if service.is_started {
+    let (name, new) = (service.name, format!("{FIRST_INSTALL_MARKER}-{}", service.name));
+    let (enable, start) = if service.starts_on_install {
         (
             format!("if [ -e {new} ]; then deb-systemd-helper enable {name}.service; fi\n"),
             format!("    if [ -e {new} ]; then deb-systemd-invoke start {name}.service || :; fi\n"),
@@ -120,21 +120,21 @@ mod tests {
     use super::*;
 
     /// The script's exit status and words, with a document of this feature set beside this process.
-    fn install_beside(set: &str, daemon: &str) -> (Option<i32>, String) {
+    fn run_check(set: &str, daemon: &str) -> (Option<i32>, String) {
         let folder = std::env::temp_dir().join(format!("can-join-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
-        let document = folder.join("cib.xml");
+        let cib_file = folder.join("cib.xml");
         let text = format!("<cib crm_feature_set=\"{set}\" epoch=\"1\">\n</cib>\n");
-        std::fs::write(&document, text).unwrap();
-        let script = join_check(document.to_str().unwrap(), daemon);
+        std::fs::write(&cib_file, text).unwrap();
+        let script = join_check(cib_file.to_str().unwrap(), daemon);
         let ran = Command::new("sh").args(["-e", "-c", &script]).output().unwrap();
         std::fs::remove_dir_all(&folder).unwrap();
-        let said = [ran.stdout, ran.stderr].concat();
-        (ran.status.code(), String::from_utf8(said).unwrap())
+        let output = [ran.stdout, ran.stderr].concat();
+        (ran.status.code(), String::from_utf8(output).unwrap())
     }
 
     #[test]
-    fn a_node_that_could_not_come_back_is_not_replaced() {
+    fn installation_fails_if_the_node_could_not_rejoin() {
         for (set, daemon, status, word) in [
             ("3.16.1", "sh", 0, "can join it"),
             ("3.20.5", "sh", 0, "can join it"),
@@ -145,9 +145,9 @@ mod tests {
             // Nothing runs: all nodes may be replaced together.
             ("3.2.0", "none", 0, ""),
         ] {
-            let (found, said) = install_beside(set, daemon);
-            assert_eq!(found, Some(status), "{set}: {said}");
-            assert!(said.contains(word), "{set}: {said}");
+            let (found, output) = run_check(set, daemon);
+            assert_eq!(found, Some(status), "{set}: {output}");
+            assert!(output.contains(word), "{set}: {output}");
         }
     }
 }

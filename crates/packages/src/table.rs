@@ -12,7 +12,7 @@ pub struct Package {
     /// that a package of the distribution requires.
     pub rpm_provides: &'static [&'static str],
     /// One line about it.
-    pub about: &'static str,
+    pub summary: &'static str,
     /// What it holds, by path; `*` at the end stands for any rest. The first package that wants a
     /// file gets it, and those that cannot be there beside that one.
     pub files: &'static [&'static str],
@@ -36,17 +36,17 @@ pub struct Service {
     /// Its unit, without the ending.
     pub name: &'static str,
     /// Whether a first installation starts it.
-    pub is_started: bool,
+    pub starts_on_install: bool,
 }
 
 /// The package that holds the executable, and what no other package wants; the first of all.
 pub const PROGRAM: &str = "quorate";
 
-const NONE: Package = Package {
+const DEFAULTS: Package = Package {
     name: "",
     rpm: None,
     rpm_provides: &[],
-    about: "",
+    summary: "",
     files: &[],
     depends: &[],
     recommends: &[],
@@ -61,7 +61,7 @@ pub static PACKAGES: &[Package] = &[
     Package {
         name: PROGRAM,
         rpm: Some(PROGRAM),
-        about: "the executable behind all commands and daemons of the cluster",
+        summary: "the executable behind all commands and daemons of the cluster",
         files: &[
             "/usr/bin/quorate",
             "/usr/lib/ocf/resource.d/quorate/*",
@@ -72,12 +72,12 @@ pub static PACKAGES: &[Package] = &[
         recommends: &["resource-agents", "fence-agents", "dbus"],
         suggests: &["pcs", "sbd", "corosync-qdevice"],
         state: &["/etc/needrestart/conf.d/quorate.conf"],
-        ..NONE
+        ..DEFAULTS
     },
     Package {
         name: "corosync-notifyd",
         rpm: Some("corosync"),
-        about: "tells of membership and quorum over D-Bus and SNMP",
+        summary: "tells of membership and quorum over D-Bus and SNMP",
         files: &[
             "/usr/sbin/corosync-notifyd",
             "/usr/lib/systemd/system/corosync-notifyd.service",
@@ -87,21 +87,21 @@ pub static PACKAGES: &[Package] = &[
         ],
         depends: &["corosync"],
         recommends: &["dbus"],
-        service: Some(Service { name: "corosync-notifyd", is_started: false }),
+        service: Some(Service { name: "corosync-notifyd", starts_on_install: false }),
         state: &["/etc/default/corosync-notifyd"],
-        ..NONE
+        ..DEFAULTS
     },
     Package {
         name: "corosync-vqsim",
         rpm: Some("corosync-vqsim"),
-        about: "plays quorum through without a cluster",
+        summary: "plays quorum through without a cluster",
         files: &["/usr/bin/corosync-vqsim", "/usr/share/man/man8/corosync-vqsim.8"],
-        ..NONE
+        ..DEFAULTS
     },
     Package {
         name: "corosync",
         rpm: Some("corosync"),
-        about: "the cluster engine: membership, ordered messages, quorum",
+        summary: "the cluster engine: membership, ordered messages, quorum",
         files: &[
             "/usr/sbin/corosync*",
             "/usr/bin/corosync*",
@@ -113,7 +113,7 @@ pub static PACKAGES: &[Package] = &[
             "/usr/share/man/man8/corosync*",
         ],
         suggests: &["corosync-qdevice"],
-        service: Some(Service { name: "corosync", is_started: true }),
+        service: Some(Service { name: "corosync", starts_on_install: true }),
         state: &[
             "/etc/corosync/corosync.conf*",
             "/etc/corosync/authkey",
@@ -122,13 +122,13 @@ pub static PACKAGES: &[Package] = &[
             "/var/lib/corosync",
             "/var/log/corosync",
         ],
-        ..NONE
+        ..DEFAULTS
     },
     Package {
         name: "pacemaker",
         rpm: Some("pacemaker"),
         rpm_provides: &["pcmk-cluster-manager", "pacemaker-ticket-support"],
-        about: "the cluster resource manager",
+        summary: "the cluster resource manager",
         files: &[
             "/usr/sbin/pacemakerd",
             "/usr/sbin/crm_node",
@@ -147,13 +147,13 @@ pub static PACKAGES: &[Package] = &[
         recommends: &["fence-agents", "pacemaker-cli-utils", "dbus"],
         suggests: &["crmsh | pcs", "sbd", "cluster-glue"],
         conflicts: &["pacemaker-remote"],
-        service: Some(Service { name: "pacemaker", is_started: true }),
-        ..NONE
+        service: Some(Service { name: "pacemaker", starts_on_install: true }),
+        ..DEFAULTS
     },
     Package {
         name: "pacemaker-remote",
         rpm: Some("pacemaker-remote"),
-        about: "lets a host outside of the ring run the cluster's resources",
+        summary: "lets a host outside of the ring run the cluster's resources",
         files: &[
             "/usr/sbin/pacemaker-remoted",
             "/usr/sbin/pacemaker_remoted",
@@ -165,13 +165,13 @@ pub static PACKAGES: &[Package] = &[
         ],
         depends: &["pacemaker-common", "pacemaker-resource-agents"],
         conflicts: &["pacemaker"],
-        service: Some(Service { name: "pacemaker_remote", is_started: true }),
-        ..NONE
+        service: Some(Service { name: "pacemaker_remote", starts_on_install: true }),
+        ..DEFAULTS
     },
     Package {
         name: "crmsh",
         rpm: Some("crmsh"),
-        about: "the crm shell",
+        summary: "the crm shell",
         files: &[
             "/usr/sbin/crm",
             "/usr/share/man/man8/crm.8",
@@ -182,12 +182,12 @@ pub static PACKAGES: &[Package] = &[
         depends: &["pacemaker-cli-utils"],
         recommends: &["pacemaker"],
         suggests: &["openssh-server"],
-        ..NONE
+        ..DEFAULTS
     },
     Package {
         name: "pacemaker-cli-utils",
         rpm: Some("pacemaker-cli"),
-        about: "the resource manager's commands",
+        summary: "the resource manager's commands",
         files: &[
             "/usr/sbin/*",
             "/usr/lib/systemd/system/crm_mon.service",
@@ -199,15 +199,15 @@ pub static PACKAGES: &[Package] = &[
         depends: &["pacemaker | pacemaker-remote"],
         recommends: &["resource-agents"],
         state: &["/etc/default/crm_mon"],
-        ..NONE
+        ..DEFAULTS
     },
     Package {
         name: "pacemaker-resource-agents",
         rpm: Some("pacemaker"),
-        about: "resource agents of the provider pacemaker",
+        summary: "resource agents of the provider pacemaker",
         files: &["/usr/lib/ocf/resource.d/pacemaker/*", "/usr/lib/ocf/lib/*"],
         recommends: &["resource-agents"],
-        ..NONE
+        ..DEFAULTS
     },
     Package {
         name: "pacemaker-common",
@@ -215,7 +215,7 @@ pub static PACKAGES: &[Package] = &[
         // libraries require these in their own version.
         rpm: Some("pacemaker-schemas"),
         rpm_provides: &["pacemaker-schemas"],
-        about: "schemas and samples of the resource manager",
+        summary: "schemas and samples of the resource manager",
         files: &["/usr/share/pacemaker/*", "/usr/share/pkgconfig/*", "/usr/share/snmp/*"],
         state: &[
             "/etc/pacemaker/authkey",
@@ -224,17 +224,17 @@ pub static PACKAGES: &[Package] = &[
             "/var/lib/pacemaker",
             "/var/log/pacemaker",
         ],
-        ..NONE
+        ..DEFAULTS
     },
 ];
 
 /// The package that a file belongs to. Settings belong to none: an installation makes those that are
 /// missing, so that no package manager ever asks whether to overwrite them.
 pub fn package_of(path: &str) -> Option<&'static Package> {
-    if !path.starts_with("/usr/") || path == LIST {
+    if !path.starts_with("/usr/") || path == MANIFEST {
         return None;
     }
-    PACKAGES.iter().find(|package| package.wants(path)).or(PACKAGES.first())
+    PACKAGES.iter().find(|package| package.matches_path(path)).or(PACKAGES.first())
 }
 
 impl Package {
@@ -246,20 +246,21 @@ impl Package {
         is_kind && self.state.contains(&path)
     }
 
-    fn wants(&self, path: &str) -> bool {
+    fn matches_path(&self, path: &str) -> bool {
         self.files.iter().any(|file| matches(file, path))
     }
 
     /// Whether a file is in this package.
     pub fn has(&self, path: &str) -> bool {
         package_of(path).is_some_and(|first| {
-            std::ptr::eq(first, self) || first.conflicts.contains(&self.name) && self.wants(path)
+            std::ptr::eq(first, self)
+                || first.conflicts.contains(&self.name) && self.matches_path(path)
         })
     }
 }
 
 /// Where an installation without packages remembers itself.
-const LIST: &str = "/usr/share/quorate/installed";
+const MANIFEST: &str = "/usr/share/quorate/installed";
 
 fn matches(pattern: &str, path: &str) -> bool {
     match pattern.strip_suffix('*') {
@@ -308,6 +309,6 @@ mod tests {
         assert_eq!(settings("/etc/logrotate.d/corosync"), ["corosync"]);
         assert_eq!(settings("/etc/corosync/corosync.conf"), Vec::<&str>::new());
         assert!(package_of("/etc/default/pacemaker").is_none());
-        assert!(package_of(LIST).is_none());
+        assert!(package_of(MANIFEST).is_none());
     }
 }

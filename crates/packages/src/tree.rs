@@ -13,16 +13,16 @@ pub struct File {
     /// Its path on the machine.
     pub path: String,
     /// What it is.
-    pub what: What,
+    pub content: Content,
 }
 
 /// What lies at a path.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum Content {
     /// A link, and where it leads.
     Link(String),
     /// A file.
-    Plain {
+    Regular {
         /// Its bytes.
         bytes: Vec<u8>,
         /// Whether it is run.
@@ -38,7 +38,7 @@ pub fn files(tree: &Path) -> io::Result<Vec<File>> {
 }
 
 /// What an installation consists of, by package. Packages without a file are left out.
-pub fn sort(files: &[File]) -> io::Result<Vec<(&'static Package, Vec<File>)>> {
+pub fn group_by_package(files: &[File]) -> io::Result<Vec<(&'static Package, Vec<File>)>> {
     let of = |package: &Package| {
         files.iter().filter(|file| package.has(&file.path)).cloned().collect::<Vec<_>>()
     };
@@ -65,19 +65,19 @@ fn collect(folder: &Path, path: &str, files: &mut Vec<File>) -> io::Result<()> {
             collect(&here, &path, files)?;
             continue;
         }
-        let what = if kind.is_symlink() {
-            What::Link(fs::read_link(&here)?.to_string_lossy().into_owned())
+        let content = if kind.is_symlink() {
+            Content::Link(fs::read_link(&here)?.to_string_lossy().into_owned())
         } else {
             let is_executable = entry.metadata()?.permissions().mode() & 0o100 != 0;
-            What::Plain { bytes: fs::read(&here)?, is_executable }
+            Content::Regular { bytes: fs::read(&here)?, is_executable }
         };
-        files.push(File { path, what });
+        files.push(File { path, content });
     }
     Ok(())
 }
 
 /// The newest version of the C library that an executable asks for, such as 2.34.
-pub fn c_library(program: &[u8]) -> Option<(u32, u32)> {
+pub fn required_glibc(program: &[u8]) -> Option<(u32, u32)> {
     const MARK: &[u8] = b"GLIBC_";
     let version = |at: usize| {
         let rest = &program[at + MARK.len()..];
@@ -95,9 +95,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_c_library_is_the_newest_asked_for() {
+    fn the_highest_glibc_version_is_required() {
         let program = b"\0GLIBC_2.2.5\0GLIBC_2.34\0GLIBC_PRIVATE\0GLIBC_2.9\0";
-        assert_eq!(c_library(program), Some((2, 34)));
-        assert_eq!(c_library(b"static"), None);
+        assert_eq!(required_glibc(program), Some((2, 34)));
+        assert_eq!(required_glibc(b"static"), None);
     }
 }
