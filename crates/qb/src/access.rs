@@ -46,9 +46,9 @@ pub enum Door {
 
 /// Whom a door lets in.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Guests {
+pub enum AllowedCallers {
     /// Root, the group of root, and whom `uidgid` lists, by user or primary group.
-    Listed,
+    UidGid,
     /// Root, the cluster's user, and members of its group, primary or not.
     ClusterGroup,
 }
@@ -68,17 +68,22 @@ pub enum Requests {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rule {
     /// Which door.
-    pub door: Door,
+    pub ipc_service: Door,
     /// The name its socket has.
     pub service: &'static str,
     /// Who gets in.
-    pub guests: Guests,
+    pub callers: AllowedCallers,
     /// What is done there for whom.
     pub requests: Requests,
 }
 
-const fn rule(door: Door, service: &'static str, guests: Guests, requests: Requests) -> Rule {
-    Rule { door, service, guests, requests }
+const fn rule(
+    ipc_service: Door,
+    service: &'static str,
+    callers: AllowedCallers,
+    requests: Requests,
+) -> Rule {
+    Rule { ipc_service, service, callers, requests }
 }
 
 /// Devices and levels that are registered past the CIB would be unknown to the other nodes.
@@ -89,28 +94,28 @@ const EXECUTOR_OPEN: &[&str] = &["register", "lrmd_rsc_poke"];
 
 /// All doors.
 #[rustfmt::skip]
-pub const DOORS: [Rule; 14] = [
-    rule(Door::Cmap,       "cmap",       Guests::Listed,       Requests::All),
-    rule(Door::Cfg,        "cfg",        Guests::Listed,       Requests::All),
-    rule(Door::Cpg,        "cpg",        Guests::Listed,       Requests::All),
-    rule(Door::Quorum,     "quorum",     Guests::Listed,       Requests::All),
-    rule(Door::Votequorum, "votequorum", Guests::Listed,       Requests::All),
-    rule(Door::CibRo,      "cib_ro",     Guests::ClusterGroup, Requests::All),
-    rule(Door::CibRw,      "cib_rw",     Guests::ClusterGroup, Requests::All),
-    rule(Door::CibShm,     "cib_shm",    Guests::ClusterGroup, Requests::All),
-    rule(Door::Fencer,     "stonith-ng", Guests::ClusterGroup, Requests::AllBut(FENCER_RESERVED)),
-    rule(Door::Executor,   "lrmd",       Guests::ClusterGroup, Requests::Only(EXECUTOR_OPEN)),
-    rule(Door::Attributes, "attrd",      Guests::ClusterGroup, Requests::All),
-    rule(Door::Scheduler,  "pengine",    Guests::ClusterGroup, Requests::All),
-    rule(Door::Controller, "crmd",       Guests::ClusterGroup, Requests::AllBut(&["lrm_fail"])),
-    rule(Door::Launcher,   "pacemakerd", Guests::ClusterGroup, Requests::AllBut(&["quit"])),
+pub const RULES: [Rule; 14] = [
+    rule(Door::Cmap,       "cmap",       AllowedCallers::UidGid,       Requests::All),
+    rule(Door::Cfg,        "cfg",        AllowedCallers::UidGid,       Requests::All),
+    rule(Door::Cpg,        "cpg",        AllowedCallers::UidGid,       Requests::All),
+    rule(Door::Quorum,     "quorum",     AllowedCallers::UidGid,       Requests::All),
+    rule(Door::Votequorum, "votequorum", AllowedCallers::UidGid,       Requests::All),
+    rule(Door::CibRo,      "cib_ro",     AllowedCallers::ClusterGroup, Requests::All),
+    rule(Door::CibRw,      "cib_rw",     AllowedCallers::ClusterGroup, Requests::All),
+    rule(Door::CibShm,     "cib_shm",    AllowedCallers::ClusterGroup, Requests::All),
+    rule(Door::Fencer,     "stonith-ng", AllowedCallers::ClusterGroup, Requests::AllBut(FENCER_RESERVED)),
+    rule(Door::Executor,   "lrmd",       AllowedCallers::ClusterGroup, Requests::Only(EXECUTOR_OPEN)),
+    rule(Door::Attributes, "attrd",      AllowedCallers::ClusterGroup, Requests::All),
+    rule(Door::Scheduler,  "pengine",    AllowedCallers::ClusterGroup, Requests::All),
+    rule(Door::Controller, "crmd",       AllowedCallers::ClusterGroup, Requests::AllBut(&["lrm_fail"])),
+    rule(Door::Launcher,   "pacemakerd", AllowedCallers::ClusterGroup, Requests::AllBut(&["quit"])),
 ];
 
 impl Door {
     /// The rules of this door.
     pub fn rule(self) -> &'static Rule {
         // The table is in the order of the doors; a test sees to that.
-        &DOORS[self as usize]
+        &RULES[self as usize]
     }
 
     /// The name of its service.
@@ -190,25 +195,25 @@ pub fn is_listed(uid: u32, gid: u32, has: impl Fn(Listed) -> bool) -> bool {
 }
 
 /// Whose door did not let this process in; the first one.
-static REFUSED_BY: OnceLock<Guests> = OnceLock::new();
+static REFUSED_BY: OnceLock<AllowedCallers> = OnceLock::new();
 
 /// A service did not let this process in.
 pub(crate) fn note_refusal(service: &str) {
-    if let Some(rule) = DOORS.iter().find(|rule| rule.service == service) {
+    if let Some(rule) = RULES.iter().find(|rule| rule.service == service) {
         // Later ones are of no interest: the first is what the program failed by.
-        let _ = REFUSED_BY.set(rule.guests);
+        let _ = REFUSED_BY.set(rule.callers);
     }
 }
 
 /// What somebody can do whose program was not let in by a daemon of this host; for the end of its
 /// messages. Nothing, if it was.
 pub fn advice() -> Option<&'static str> {
-    REFUSED_BY.get().map(|guests| match guests {
-        Guests::Listed => {
+    REFUSED_BY.get().map(|callers| match callers {
+        AllowedCallers::UidGid => {
             "Only root may use corosync, and who is listed under `uidgid` in corosync.conf or has \
              haclient as primary group."
         }
-        Guests::ClusterGroup => {
+        AllowedCallers::ClusterGroup => {
             "Only root and members of group haclient may use the cluster. An administrator makes \
              you one with `usermod -aG haclient USER`; then log in again."
         }
@@ -223,7 +228,7 @@ mod tests {
 
     /// User, primary group, other groups; who that is; whether the engine lets him in when only the
     /// cluster's group is listed. As seen at Debian's doors.
-    const PEOPLE: &[(&str, u32, u32, &[u32], Person, bool)] = &[
+    const CALLERS: &[(&str, u32, u32, &[u32], Person, bool)] = &[
         ("root", 0, 0, &[], Person::Root, true),
         ("root in another group", 0, 2001, &[], Person::Root, true),
         ("the cluster's user", 102, 105, &[], Person::ClusterUser, true),
@@ -236,31 +241,33 @@ mod tests {
     ];
 
     #[test]
-    fn everybody_is_known_at_every_door() {
-        for (name, uid, gid, groups, person, engine) in PEOPLE {
+    fn access_matches_debian_for_every_caller_and_service() {
+        for (name, uid, gid, groups, role, engine) in CALLERS {
             let found = Person::of(CLUSTER, *uid, *gid, groups);
-            assert_eq!(found, *person, "{name}");
-            for rule in &DOORS {
-                let is_in = match rule.guests {
-                    Guests::Listed => is_listed(*uid, *gid, |who| who == Listed::Group(105)),
-                    Guests::ClusterGroup => found.is_welcome(),
+            assert_eq!(found, *role, "{name}");
+            for rule in &RULES {
+                let is_allowed = match rule.callers {
+                    AllowedCallers::UidGid => {
+                        is_listed(*uid, *gid, |entry| entry == Listed::Group(105))
+                    }
+                    AllowedCallers::ClusterGroup => found.is_welcome(),
                 };
-                let wanted = match rule.guests {
-                    Guests::Listed => *engine,
-                    Guests::ClusterGroup => *person != Person::Stranger,
+                let wanted = match rule.callers {
+                    AllowedCallers::UidGid => *engine,
+                    AllowedCallers::ClusterGroup => *role != Person::Stranger,
                 };
-                assert_eq!(is_in, wanted, "{name} at {}", rule.service);
+                assert_eq!(is_allowed, wanted, "{name} at {}", rule.service);
             }
         }
-        assert!(is_listed(7, 8, |who| who == Listed::User(7)));
-        assert!(!is_listed(7, 8, |who| who == Listed::User(8)));
+        assert!(is_listed(7, 8, |entry| entry == Listed::User(7)));
+        assert!(!is_listed(7, 8, |entry| entry == Listed::User(8)));
     }
 
     #[test]
-    fn the_table_has_its_order() {
-        for (at, rule) in DOORS.iter().enumerate() {
-            assert_eq!(rule.door as usize, at, "{}", rule.service);
-            assert_eq!(rule.door.rule(), rule);
+    fn the_table_is_in_enum_order() {
+        for (at, rule) in RULES.iter().enumerate() {
+            assert_eq!(rule.ipc_service as usize, at, "{}", rule.service);
+            assert_eq!(rule.ipc_service.rule(), rule);
         }
     }
 
@@ -286,9 +293,9 @@ mod tests {
             (Door::Scheduler, "pe_calc", true),
             (Door::CibRw, "cib_replace", true),
         ];
-        for (door, request, member) in cases {
-            assert_eq!(door.allows(false, request), *member, "{door:?} {request}");
-            assert!(door.allows(true, request), "{door:?} {request}");
+        for (ipc_service, request, member) in cases {
+            assert_eq!(ipc_service.allows(false, request), *member, "{ipc_service:?} {request}");
+            assert!(ipc_service.allows(true, request), "{ipc_service:?} {request}");
         }
     }
 }

@@ -27,9 +27,9 @@ use std::time::{Duration, Instant};
 /// How long a server may take to let us in.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often a wait for a response looks whether the server still lives.
-const SLICE: Duration = Duration::from_millis(250);
+const LIVENESS_INTERVAL: Duration = Duration::from_millis(250);
 /// So many events are taken before their wakeup bytes are, all in one call.
-const OWED_MAX: usize = 64;
+const UNREAD_WAKEUPS_MAX: usize = 64;
 
 #[derive(Debug)]
 enum Channels {
@@ -49,7 +49,7 @@ pub struct Client {
     /// Set once the connection was found broken; it never mends.
     broken: bool,
     /// Events taken whose wakeup bytes still lie in the stream.
-    owed: usize,
+    unread_wakeups: usize,
     /// The connection's files: the server's to remove, ours if it died before.
     files: Vec<PathBuf>,
 }
@@ -80,7 +80,7 @@ impl Client {
         sockopt::set_socket_passcred(&stream, true)?;
         let wanted = max_msg_size.max(wire::CONNECT_RESPONSE as u32);
         rustix::net::send(&stream, &wire::connect_request(wanted), SendFlags::NOSIGNAL)?;
-        let answer = receive_answer(&stream)?;
+        let answer = receive_handshake(&stream)?;
         sockopt::set_socket_passcred(&stream, false)?;
         let answer = ConnectResponse::parse(&answer).map_err(io::Error::from_raw_os_error)?;
         let server = peer::credentials(&stream)?;
@@ -114,7 +114,7 @@ impl Client {
             max_msg_size: answer.max_msg_size,
             flow_control_max: 1,
             broken: false,
-            owed: 0,
+            unread_wakeups: 0,
             files,
         })
     }
@@ -154,7 +154,7 @@ impl Client {
         !self.broken && !poll(&self.stream, PollFlags::RDHUP, Duration::ZERO).hung_up
     }
 
-    fn gone(&mut self) -> io::Error {
+    fn mark_disconnected(&mut self) -> io::Error {
         self.broken = true;
         error(Errno::NOTCONN)
     }
@@ -176,7 +176,7 @@ impl Client {
             Channels::Socket(d) => (d.flow_control().load(Ordering::Acquire), true),
         };
         if !attached {
-            return Err(self.gone());
+            return Err(self.mark_disconnected());
         }
         if flow_control > 0 && flow_control <= self.flow_control_max {
             return Err(error(Errno::AGAIN));
@@ -189,7 +189,7 @@ impl Client {
             Ok(()) => {}
             Err(RingError::Full) if self.is_connected() => return Err(error(Errno::AGAIN)),
             Err(RingError::TooBig) => return Err(error(Errno::MSGSIZE)),
-            Err(RingError::Full | RingError::Corrupt) => return Err(self.gone()),
+            Err(RingError::Full | RingError::Corrupt) => return Err(self.mark_disconnected()),
         }
         if matches!(self.channels, Channels::Shm { .. }) {
             self.send_wakeup()?;
@@ -203,11 +203,11 @@ impl Client {
             match rustix::net::send(&self.stream, &[0], SendFlags::NOSIGNAL) {
                 Ok(_) => return Ok(()),
                 Err(Errno::AGAIN | Errno::NOBUFS | Errno::INTR) => {
-                    if poll(&self.stream, PollFlags::OUT, SLICE).hung_up {
-                        return Err(self.gone());
+                    if poll(&self.stream, PollFlags::OUT, LIVENESS_INTERVAL).hung_up {
+                        return Err(self.mark_disconnected());
                     }
                 }
-                Err(_) => return Err(self.gone()),
+                Err(_) => return Err(self.mark_disconnected()),
             }
         }
     }
@@ -221,7 +221,7 @@ impl Client {
                 return Err(error(Errno::NOTCONN));
             }
             let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-            let slice = left.unwrap_or(SLICE).min(SLICE);
+            let slice = left.unwrap_or(LIVENESS_INTERVAL).min(LIVENESS_INTERVAL);
             let got = match &mut self.channels {
                 Channels::Shm { response: ring, .. } => ring.read_wait(response, slice),
                 Channels::Socket(datagrams) => match datagrams.recv_response(response) {
@@ -236,10 +236,10 @@ impl Client {
             match got {
                 Ok(true) => return Ok(()),
                 Ok(false) => {}
-                Err(_) => return Err(self.gone()),
+                Err(_) => return Err(self.mark_disconnected()),
             }
             if !self.is_connected() {
-                return Err(self.gone());
+                return Err(self.mark_disconnected());
             }
             if left.is_some_and(|left| left <= slice) {
                 return Err(error(Errno::TIMEDOUT));
@@ -267,7 +267,7 @@ impl Client {
         let got = match &mut self.channels {
             Channels::Shm { event: ring, .. } => match ring.read(event) {
                 // What remains in the stream belongs to events that are still to come.
-                Ok(false) if self.owed > 0 => {
+                Ok(false) if self.unread_wakeups > 0 => {
                     self.take_wakeups();
                     Ok(false)
                 }
@@ -276,7 +276,7 @@ impl Client {
                 Ok(false) => match peek(&self.stream) {
                     Peeked::Byte => match ring.read(event) {
                         Ok(false) => {
-                            self.owed = 1;
+                            self.unread_wakeups = 1;
                             self.take_wakeups();
                             Ok(false)
                         }
@@ -301,15 +301,15 @@ impl Client {
         match got {
             Ok(true) => {
                 if matches!(self.channels, Channels::Shm { .. }) {
-                    self.owed += 1;
-                    if self.owed >= OWED_MAX {
+                    self.unread_wakeups += 1;
+                    if self.unread_wakeups >= UNREAD_WAKEUPS_MAX {
                         self.take_wakeups();
                     }
                 }
                 Ok(true)
             }
             Ok(false) if !self.broken => Ok(false),
-            Ok(false) | Err(_) => Err(self.gone()),
+            Ok(false) | Err(_) => Err(self.mark_disconnected()),
         }
     }
 
@@ -324,29 +324,33 @@ impl Client {
             if left.is_some_and(|left| left.is_zero()) {
                 return Ok(false);
             }
-            poll_two(self.fd(), self.stream.as_fd(), left.unwrap_or(SLICE).min(SLICE));
+            poll_two(
+                self.fd(),
+                self.stream.as_fd(),
+                left.unwrap_or(LIVENESS_INTERVAL).min(LIVENESS_INTERVAL),
+            );
         }
     }
 
     /// Waits until an event is there or the server is gone (true), or until the deadline.
     pub fn wait_readable(&mut self, deadline: Option<Instant>) -> io::Result<bool> {
         let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        Ok(poll_two(self.fd(), self.stream.as_fd(), left.unwrap_or(SLICE)))
+        Ok(poll_two(self.fd(), self.stream.as_fd(), left.unwrap_or(LIVENESS_INTERVAL)))
     }
 
     /// Takes the bytes of the events taken so far. A byte is sent after its event, so the last
     /// ones may be on their way still: they stay owed. Never more bytes are taken than events, so
     /// that the stream is readable as long as an event waits.
     fn take_wakeups(&mut self) {
-        let mut bytes = [0u8; OWED_MAX];
-        while self.owed > 0 {
-            let wanted = self.owed.min(bytes.len());
+        let mut bytes = [0u8; UNREAD_WAKEUPS_MAX];
+        while self.unread_wakeups > 0 {
+            let wanted = self.unread_wakeups.min(bytes.len());
             match rustix::net::recv(&self.stream, &mut bytes[..wanted], RecvFlags::DONTWAIT) {
                 Ok((0, _)) => {
                     self.broken = true;
                     return;
                 }
-                Ok((got, _)) => self.owed = self.owed.saturating_sub(got),
+                Ok((got, _)) => self.unread_wakeups = self.unread_wakeups.saturating_sub(got),
                 Err(Errno::INTR) => {}
                 Err(Errno::AGAIN) => return,
                 Err(_) => {
@@ -400,7 +404,7 @@ impl Drop for Client {
     }
 }
 
-pub(super) fn receive_answer(stream: &OwnedFd) -> io::Result<Vec<u8>> {
+pub(super) fn receive_handshake(stream: &OwnedFd) -> io::Result<Vec<u8>> {
     let deadline = Instant::now() + HANDSHAKE_TIMEOUT;
     let mut answer = vec![0u8; wire::CONNECT_RESPONSE];
     let mut filled = 0;

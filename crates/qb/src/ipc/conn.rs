@@ -67,13 +67,13 @@ pub struct ConnStats {
 const QUEUED_OVERHEAD: usize = 48;
 
 /// Room for so many waiting events is kept.
-const QUEUE_KEPT: usize = 1024;
+const QUEUE_CAPACITY_KEPT: usize = 1024;
 
 /// So many events are not kept from a client for the sake of fewer system calls.
 const WAKE_AFTER: u64 = 64;
 
 /// What a datagram socket takes before somebody reads, with the kernel's usual limit.
-const SOCKET_ROOM: usize = 128 * 1024;
+const SOCKET_CAPACITY: usize = 128 * 1024;
 
 /// Which way a message goes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -104,11 +104,11 @@ pub(crate) struct Open {
     queued_bytes: usize,
     pub(super) queued_bytes_max: usize,
     /// The flow-control word is only for the client: its requests are taken all the same.
-    pub(crate) is_soft: bool,
+    pub(crate) is_advisory: bool,
     /// Bytes that tell the client of events already in the ring, which the socket had no room for.
-    pub(crate) bytes_owed: u64,
+    pub(crate) pending_wakeups: u64,
     /// The server pays the bytes of many events at once.
-    pub(crate) pays_later: bool,
+    pub(crate) defers_wakeups: bool,
     pub(crate) stats: ConnStats,
 }
 
@@ -125,13 +125,13 @@ impl Open {
         queued_bytes_max: usize,
     ) -> Result<(Open, Vec<u8>), Errno> {
         let mut dir = ConnectionDir::create(credentials.pid, stream_fd)?;
-        let prepare = |file: &File| shm::give(file, owner);
+        let prepare = |file: &File| shm::set_owner(file, owner);
         let bytes = |path: &Path| path.as_os_str().as_bytes().to_vec();
         let (channels, names) = match transport {
             Transport::Shm => {
                 let mut ring = |direction: &str| -> Result<(Ring, PathBuf), Errno> {
                     let base = dir.object(&format!("qb-{direction}-{service}"))?;
-                    dir.owns(Ring::files(&base));
+                    dir.remove_on_drop(Ring::files(&base));
                     Ok((Ring::create(&base, max_msg_size, &prepare)?, base))
                 };
                 let (request, request_base) = ring("request")?;
@@ -143,7 +143,7 @@ impl Open {
             Transport::Socket => {
                 let control_path = dir.object(&format!("qb-control-{service}"))?;
                 let base = bytes(&dir.object(&format!("qb-{service}"))?);
-                dir.owns([control_path.clone()]);
+                dir.remove_on_drop([control_path.clone()]);
                 let control = shm::create_file(&control_path, CONTROL_FILE)?;
                 prepare(&control)?;
                 let datagrams = Datagrams::server(&control, &base, max_msg_size)?;
@@ -168,19 +168,19 @@ impl Open {
             events: VecDeque::new(),
             queued_bytes: 0,
             queued_bytes_max,
-            is_soft: false,
-            bytes_owed: 0,
-            pays_later: false,
+            is_advisory: false,
+            pending_wakeups: 0,
+            defers_wakeups: false,
             stats: ConnStats::default(),
         };
         Ok((open, answer.encode()))
     }
 
     /// So many bytes of events fit between server and client, about.
-    pub(crate) fn event_room(&self) -> usize {
+    pub(crate) fn event_capacity(&self) -> usize {
         match self.channels {
             Channels::Shm { .. } => super::ring::data_length(self.max_msg_size),
-            Channels::Socket(_) => SOCKET_ROOM,
+            Channels::Socket(_) => SOCKET_CAPACITY,
         }
     }
 
@@ -233,7 +233,7 @@ impl Open {
     /// Whether requests stay where they are: by flow control, or because the client does not take
     /// the answers it has (it could ask for more for ever).
     pub(crate) fn is_stopped(&self) -> bool {
-        (self.stats.flow_control_state != 0 && !self.is_soft) || !self.responses.is_empty()
+        (self.stats.flow_control_state != 0 && !self.is_advisory) || !self.responses.is_empty()
     }
 
     pub(crate) fn has_backlog(&self) -> bool {
@@ -283,7 +283,7 @@ impl Open {
     pub(crate) fn flush(&mut self, stream: &OwnedFd) -> Result<usize, RingError> {
         let mut most = 0;
         // One call wakes the client for all of them, not one for each.
-        self.pays_later = true;
+        self.defers_wakeups = true;
         for channel in [Channel::Response, Channel::Event] {
             let mut sent = 0;
             loop {
@@ -319,11 +319,11 @@ impl Open {
             }
             most = most.max(sent);
         }
-        if self.events.is_empty() && self.events.capacity() > QUEUE_KEPT {
-            self.events.shrink_to(QUEUE_KEPT);
+        if self.events.is_empty() && self.events.capacity() > QUEUE_CAPACITY_KEPT {
+            self.events.shrink_to(QUEUE_CAPACITY_KEPT);
         }
-        self.pays_later = false;
-        self.pay_bytes(stream)?;
+        self.defers_wakeups = false;
+        self.send_wakeups(stream)?;
         Ok(most)
     }
 
@@ -342,9 +342,9 @@ impl Open {
             Channel::Event => {
                 self.stats.events += 1;
                 if matches!(self.channels, Channels::Shm { .. }) {
-                    self.bytes_owed += 1;
-                    if !self.pays_later || self.bytes_owed >= WAKE_AFTER {
-                        self.pay_bytes(stream)?;
+                    self.pending_wakeups += 1;
+                    if !self.defers_wakeups || self.pending_wakeups >= WAKE_AFTER {
+                        self.send_wakeups(stream)?;
                     }
                 }
             }
@@ -353,13 +353,14 @@ impl Open {
     }
 
     /// Sends as many of the owed wakeup bytes as the socket takes: exactly one per event, ever.
-    pub(crate) fn pay_bytes(&mut self, stream: &OwnedFd) -> Result<(), RingError> {
+    pub(crate) fn send_wakeups(&mut self, stream: &OwnedFd) -> Result<(), RingError> {
         const BYTES: [u8; 256] = [0; 256];
-        while self.bytes_owed > 0 {
-            let count = usize::try_from(self.bytes_owed).unwrap_or(BYTES.len()).min(BYTES.len());
+        while self.pending_wakeups > 0 {
+            let count =
+                usize::try_from(self.pending_wakeups).unwrap_or(BYTES.len()).min(BYTES.len());
             let flags = SendFlags::NOSIGNAL | SendFlags::DONTWAIT;
             match rustix::net::send(stream.as_fd(), &BYTES[..count], flags) {
-                Ok(sent) => self.bytes_owed -= sent as u64,
+                Ok(sent) => self.pending_wakeups -= sent as u64,
                 Err(Errno::AGAIN | Errno::NOBUFS) => break,
                 Err(Errno::INTR) => {}
                 Err(_) => return Err(RingError::Corrupt),

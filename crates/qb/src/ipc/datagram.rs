@@ -26,7 +26,7 @@ const REQUEST: usize = 0;
 const RESPONSE: usize = 8;
 const EVENT: usize = 16;
 /// Datagrams of strangers that are thrown away in search of one of the peer's.
-const STRANGERS_MAX: usize = 16;
+const FOREIGN_DATAGRAMS_MAX: usize = 16;
 
 /// One side's sockets.
 #[derive(Debug)]
@@ -77,7 +77,7 @@ impl Socket {
     /// The next datagram of the peer, replacing the buffer's content.
     fn recv(&self, buffer: &mut Vec<u8>, max: u32) -> Result<bool, RingError> {
         // The kernel lets everybody send here. Whoever does not stop must not keep us.
-        for _ in 0..STRANGERS_MAX {
+        for _ in 0..FOREIGN_DATAGRAMS_MAX {
             buffer.clear();
             buffer.reserve(max as usize);
             let room = rustix::buffer::spare_capacity(buffer);
@@ -160,11 +160,11 @@ impl Datagrams {
     }
 
     fn recv(&self, socket: &Socket, pair: usize, buffer: &mut Vec<u8>) -> Result<bool, RingError> {
-        let came = socket.recv(buffer, self.max_msg_size)?;
-        if came {
+        let received = socket.recv(buffer, self.max_msg_size)?;
+        if received {
             self.control.u32_at(pair).fetch_sub(1, Ordering::AcqRel);
         }
-        Ok(came)
+        Ok(received)
     }
 
     pub(crate) fn send_request(&self, parts: &[&[u8]]) -> Result<(), RingError> {

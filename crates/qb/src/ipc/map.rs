@@ -59,8 +59,8 @@ impl Mapping {
     }
 
     /// Whether the file was truncated under us: what is read now are zeros nobody wrote.
-    pub(crate) fn is_lost(&self) -> bool {
-        SLOTS[self.slot].lost.load(Ordering::Relaxed)
+    pub(crate) fn is_truncated(&self) -> bool {
+        SLOTS[self.slot].truncated.load(Ordering::Relaxed)
     }
 
     /// The u32 at an offset (a multiple of 4 within the mapping; both are the caller's constants
@@ -117,7 +117,7 @@ struct Slot {
     taken: AtomicBool,
     start: AtomicUsize,
     len: AtomicUsize,
-    lost: AtomicBool,
+    truncated: AtomicBool,
 }
 
 /// Six mappings a connection: room for some 2700 connections, more than descriptors allow.
@@ -127,7 +127,7 @@ static SLOTS: [Slot; SLOTS_MAX] = [const {
         taken: AtomicBool::new(false),
         start: AtomicUsize::new(0),
         len: AtomicUsize::new(0),
-        lost: AtomicBool::new(false),
+        truncated: AtomicBool::new(false),
     }
 }; SLOTS_MAX];
 
@@ -137,7 +137,7 @@ impl Slot {
     }
 
     fn guard(&self, start: usize, len: usize) {
-        self.lost.store(false, Ordering::Relaxed);
+        self.truncated.store(false, Ordering::Relaxed);
         self.start.store(start, Ordering::Relaxed);
         self.len.store(len, Ordering::Release);
     }
@@ -169,7 +169,7 @@ extern "C" fn on_bus_error(_: libc::c_int, info: *mut libc::siginfo_t, _: *mut l
     for slot in &SLOTS {
         let (len, start) = (slot.len.load(Ordering::Acquire), slot.start.load(Ordering::Relaxed));
         if len > 0 && address >= start && address - start < len {
-            slot.lost.store(true, Ordering::Relaxed);
+            slot.truncated.store(true, Ordering::Relaxed);
             // SAFETY: replaces exactly one of our own mappings by zero pages, which keeps every
             // reference into it valid. errno may change; the interrupted code is a memory access.
             let mapped = unsafe {
@@ -197,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_truncated_file_costs_the_mapping_not_the_process() {
+    fn truncation_does_not_crash_the_process() {
         let path = std::env::temp_dir().join(format!("qb-map-{}", std::process::id()));
         let file = std::fs::File::options()
             .read(true)
@@ -213,10 +213,10 @@ mod tests {
         let mut bytes = vec![];
         map.read_to(4094, 4, &mut bytes);
         assert_eq!(bytes, [0, 0, 7, 0]);
-        assert!(!map.is_lost());
+        assert!(!map.is_truncated());
         file.set_len(0).unwrap();
         assert_eq!(map.u32_at(4096).load(Ordering::Relaxed), 0);
-        assert!(map.is_lost());
+        assert!(map.is_truncated());
         map.write(0, &[1; 8192]);
     }
 }

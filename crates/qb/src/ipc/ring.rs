@@ -58,7 +58,7 @@ pub(crate) struct Ring {
     /// Words in the data file.
     words: u32,
     /// Our own position: the writer's next chunk or the reader's.
-    mine: u32,
+    position: u32,
 }
 
 impl Ring {
@@ -91,7 +91,7 @@ impl Ring {
         header.u32_at(REF_COUNT).store(1, Ordering::Release);
         // Upstream leaves this mark at the word after the end, which is the first one.
         data.u32_at(0).store(5, Ordering::Relaxed);
-        Ok(Ring { header, data, words, mine: 0 })
+        Ok(Ring { header, data, words, position: 0 })
     }
 
     /// Maps the files a server made. `write`: whether this side is the writer.
@@ -112,12 +112,13 @@ impl Ring {
             return Err(Errno::INVAL);
         }
         let data = Mapping::new(&data_file, length)?;
-        let mine = header.u32_at(if write { WRITE_PT } else { READ_PT }).load(Ordering::Acquire);
-        if mine >= words {
+        let position =
+            header.u32_at(if write { WRITE_PT } else { READ_PT }).load(Ordering::Acquire);
+        if position >= words {
             return Err(Errno::INVAL);
         }
         header.u32_at(REF_COUNT).fetch_add(1, Ordering::AcqRel);
-        Ok(Ring { header, data, words, mine })
+        Ok(Ring { header, data, words, position })
     }
 
     /// The files of a base path.
@@ -149,13 +150,13 @@ impl Ring {
         (index % u64::from(self.words)) as u32
     }
 
-    fn is_lost(&self) -> bool {
-        self.header.is_lost() || self.data.is_lost()
+    fn is_truncated(&self) -> bool {
+        self.header.is_truncated() || self.data.is_truncated()
     }
 
     /// Appends one chunk made of several parts.
     pub(crate) fn write(&mut self, parts: &[&[u8]]) -> Result<(), RingError> {
-        if self.is_lost() {
+        if self.is_truncated() {
             return Err(RingError::Corrupt);
         }
         let length: usize = parts.iter().map(|part| part.len()).sum();
@@ -167,13 +168,13 @@ impl Ring {
         if read >= self.words {
             return Err(RingError::Corrupt);
         }
-        if self.free_words(self.mine, read) as usize * 4 < needed {
+        if self.free_words(self.position, read) as usize * 4 < needed {
             return Err(RingError::Full);
         }
-        let magic_at = self.wrap(u64::from(self.mine) + 1);
-        self.word(self.mine).store(0, Ordering::Relaxed);
+        let magic_at = self.wrap(u64::from(self.position) + 1);
+        self.word(self.position).store(0, Ordering::Relaxed);
         self.word(magic_at).store(MAGIC_ALLOC, Ordering::Release);
-        let mut at = self.wrap(u64::from(self.mine) + 2) as usize * 4;
+        let mut at = self.wrap(u64::from(self.position) + 2) as usize * 4;
         let end = self.words as usize * 4;
         for part in parts {
             let (before, after) = part.split_at(part.len().min(end - at));
@@ -181,9 +182,9 @@ impl Ring {
             self.data.write(0, after);
             at = (at + part.len()) % end;
         }
-        self.word(self.mine).store(length as u32, Ordering::Relaxed);
-        self.mine = self.wrap(u64::from(self.mine) + 2 + length.div_ceil(4) as u64);
-        self.header.u32_at(WRITE_PT).store(self.mine, Ordering::Release);
+        self.word(self.position).store(length as u32, Ordering::Relaxed);
+        self.position = self.wrap(u64::from(self.position) + 2 + length.div_ceil(4) as u64);
+        self.header.u32_at(WRITE_PT).store(self.position, Ordering::Release);
         self.word(magic_at).store(MAGIC, Ordering::Release);
         Semaphore::new(&self.header, SEMAPHORE).post();
         Ok(())
@@ -201,7 +202,7 @@ impl Ring {
     /// Takes the next chunk, replacing the buffer's content. `Ok(false)`: there is none.
     pub(crate) fn read(&mut self, buffer: &mut Vec<u8>) -> Result<bool, RingError> {
         if !Semaphore::new(&self.header, SEMAPHORE).try_wait() {
-            return if self.is_lost() { Err(RingError::Corrupt) } else { Ok(false) };
+            return if self.is_truncated() { Err(RingError::Corrupt) } else { Ok(false) };
         }
         self.take(buffer).map(|()| true)
     }
@@ -213,31 +214,31 @@ impl Ring {
         timeout: Duration,
     ) -> Result<bool, RingError> {
         if !Semaphore::new(&self.header, SEMAPHORE).wait(timeout) {
-            return if self.is_lost() { Err(RingError::Corrupt) } else { Ok(false) };
+            return if self.is_truncated() { Err(RingError::Corrupt) } else { Ok(false) };
         }
         self.take(buffer).map(|()| true)
     }
 
     /// Takes the chunk the semaphore promised.
     fn take(&mut self, buffer: &mut Vec<u8>) -> Result<(), RingError> {
-        let magic_at = self.wrap(u64::from(self.mine) + 1);
+        let magic_at = self.wrap(u64::from(self.position) + 1);
         if self.word(magic_at).load(Ordering::Acquire) != MAGIC {
             return Err(RingError::Corrupt);
         }
-        let bytes = self.word(self.mine).load(Ordering::Relaxed) as usize;
+        let bytes = self.word(self.position).load(Ordering::Relaxed) as usize;
         let end = self.words as usize * 4;
-        if bytes + CHUNK_MARGIN > end || self.is_lost() {
+        if bytes + CHUNK_MARGIN > end || self.is_truncated() {
             return Err(RingError::Corrupt);
         }
-        let at = self.wrap(u64::from(self.mine) + 2) as usize * 4;
+        let at = self.wrap(u64::from(self.position) + 2) as usize * 4;
         let before = bytes.min(end - at);
         buffer.clear();
         self.data.read_to(at, before, buffer);
         self.data.read_to(0, bytes - before, buffer);
-        self.word(self.mine).store(0, Ordering::Relaxed);
+        self.word(self.position).store(0, Ordering::Relaxed);
         self.word(magic_at).store(MAGIC_DEAD, Ordering::Release);
-        self.mine = self.wrap(u64::from(self.mine) + 2 + bytes.div_ceil(4) as u64);
-        self.header.u32_at(READ_PT).store(self.mine, Ordering::Release);
+        self.position = self.wrap(u64::from(self.position) + 2 + bytes.div_ceil(4) as u64);
+        self.header.u32_at(READ_PT).store(self.position, Ordering::Release);
         Ok(())
     }
 }

@@ -44,7 +44,7 @@ impl ConnectionDir {
     }
 
     /// Files to be removed with the directory.
-    pub(crate) fn owns(&mut self, files: impl IntoIterator<Item = PathBuf>) {
+    pub(crate) fn remove_on_drop(&mut self, files: impl IntoIterator<Item = PathBuf>) {
         self.files.extend(files);
     }
 
@@ -76,7 +76,7 @@ impl Drop for ConnectionDir {
 }
 
 /// Gives a file to its owner. Not being allowed to is no error, see above.
-pub(crate) fn give(file: &File, owner: &FileOwner) -> Result<(), Errno> {
+pub(crate) fn set_owner(file: &File, owner: &FileOwner) -> Result<(), Errno> {
     let (uid, gid) = (Uid::from_raw(owner.uid), Gid::from_raw(owner.gid));
     match rustix::fs::fchown(file, Some(uid), Some(gid)) {
         Ok(()) | Err(Errno::PERM) => {}

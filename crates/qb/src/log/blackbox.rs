@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_recorded_can_be_read() {
+    fn records_round_trip() {
         let recorder = Recorder::default();
         for (nth, text) in ["one", "100 % of %s", "with a \0 in it", ""].iter().enumerate() {
             record(&recorder, "TOTEM", text, nth as u64);
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_records_make_room() {
+    fn the_oldest_records_are_dropped() {
         let recorder = Recorder::default();
         let text = "x".repeat(1000);
         for nth in 0..5000 {

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use super::blackbox::Recorder;
 
 /// A daemon that fails again and again must not fill the disk with the same records.
-const PAUSE: Duration = Duration::from_secs(10);
+const MIN_INTERVAL: Duration = Duration::from_secs(10);
 const TRIES: usize = 100;
 
 pub(super) struct Dumps {
@@ -48,7 +48,7 @@ impl Dumps {
     /// An error was logged.
     pub(super) fn write_for_error(&self, recorder: &Recorder) {
         let Ok(mut last) = self.last.lock() else { return };
-        if last.is_none_or(|last| last.elapsed() >= PAUSE) {
+        if last.is_none_or(|last| last.elapsed() >= MIN_INTERVAL) {
             *last = Some(Instant::now());
             // There is nobody to tell: this is the log.
             let _ = self.write(recorder);

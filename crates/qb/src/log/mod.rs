@@ -73,7 +73,7 @@ pub struct Targets {
 }
 
 impl Targets {
-    fn most(&self) -> Option<Priority> {
+    fn max_priority(&self) -> Option<Priority> {
         let file = self.file.as_ref().map(|(_, priority)| *priority);
         [self.stderr, self.syslog, file].into_iter().flatten().max()
     }
@@ -166,7 +166,7 @@ fn reason(error: &io::Error) -> String {
 struct Shared {
     config: RwLock<Config>,
     /// The most verbose priority any target takes: the quick answer for the others.
-    most: AtomicU8,
+    max_priority: AtomicU8,
     files: Mutex<BTreeMap<PathBuf, File>>,
     /// Keeps the last records of all priorities, once asked for.
     recorder: blackbox::Recorder,
@@ -208,7 +208,7 @@ impl Logger {
         Logger {
             shared: Arc::new(Shared {
                 config: RwLock::new(Config { targets: Targets::default(), ..Config::corosync() }),
-                most: AtomicU8::new(0),
+                max_priority: AtomicU8::new(0),
                 files: Mutex::new(BTreeMap::new()),
                 recorder: blackbox::Recorder::default(),
                 is_recording: AtomicBool::new(false),
@@ -222,9 +222,12 @@ impl Logger {
     /// Replaces the configuration. Files are opened at once; those that cannot be are reported.
     pub fn configure(&self, config: Config) -> Vec<FileError> {
         let errors = self.open_files(&config, false);
-        let most = config.all_targets().filter_map(Targets::most).max();
+        let max_priority = config.all_targets().filter_map(Targets::max_priority).max();
         *self.shared.config.write().unwrap_or_else(PoisonError::into_inner) = config;
-        self.shared.most.store(most.map_or(0, |most| most as u8 + 1), Ordering::Relaxed);
+        self.shared.max_priority.store(
+            max_priority.map_or(0, |max_priority| max_priority as u8 + 1),
+            Ordering::Relaxed,
+        );
         errors
     }
 
@@ -266,14 +269,14 @@ impl Logger {
         self.open_files(&self.config(), true)
     }
 
-    fn open_files(&self, config: &Config, anew: bool) -> Vec<FileError> {
+    fn open_files(&self, config: &Config, reopen: bool) -> Vec<FileError> {
         let wanted: Vec<&Path> = config
             .all_targets()
             .filter_map(|targets| targets.file.as_ref())
             .map(|(path, _)| path.as_path())
             .collect();
         let mut files = self.shared.files.lock().unwrap_or_else(PoisonError::into_inner);
-        files.retain(|path, _| !anew && wanted.contains(&path.as_path()));
+        files.retain(|path, _| !reopen && wanted.contains(&path.as_path()));
         let mut errors = Vec::new();
         for path in wanted {
             if !files.contains_key(path) {
@@ -316,11 +319,14 @@ impl Sink for Logger {
         if self.shared.is_recording.load(Ordering::Relaxed) {
             return true;
         }
-        if priority as u8 >= self.shared.most.load(Ordering::Relaxed) {
+        if priority as u8 >= self.shared.max_priority.load(Ordering::Relaxed) {
             return false;
         }
         let config = self.shared.config.read().unwrap_or_else(PoisonError::into_inner);
-        config.targets_of(subsys).most().is_some_and(|most| priority <= most)
+        config
+            .targets_of(subsys)
+            .max_priority()
+            .is_some_and(|max_priority| priority <= max_priority)
     }
 
     fn flush(&self) {
@@ -342,7 +348,7 @@ impl Sink for Logger {
             {
                 dumps.write_for_error(recorder);
             }
-            if targets.most().is_none_or(|most| record.priority > most) {
+            if targets.max_priority().is_none_or(|max_priority| record.priority > max_priority) {
                 return;
             }
         }

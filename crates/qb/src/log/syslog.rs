@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Lines that may wait for the log daemon; some hundred kilobytes.
-const WAITING_MAX: usize = 4096;
+const BACKLOG_MAX: usize = 4096;
 /// The thread that waits does little, and the engine's memory is locked.
 const STACK: usize = 64 << 10;
 
@@ -63,9 +63,9 @@ impl Syslog {
     }
 
     fn at(path: impl Into<PathBuf>) -> Syslog {
-        let line = Line { path: path.into(), socket: None };
-        let backlog = Backlog { lines: VecDeque::new(), missing: None, sender: None };
-        Syslog { state: Arc::new(Mutex::new(State { line, backlog })) }
+        let connection = Connection { path: path.into(), socket: None };
+        let backlog = Backlog { lines: VecDeque::new(), dropped: None, sender: None };
+        Syslog { state: Arc::new(Mutex::new(State { connection, backlog })) }
     }
 
     /// Sends one line without waiting for the log daemon: when that is behind (the kernel keeps as
@@ -85,7 +85,7 @@ impl Syslog {
         let mut state = lock(&self.state);
         // After a fork the thread is the parent's, and what it had not sent is for a new one.
         let is_sending = state.backlog.sender == Some(pid);
-        if !is_sending && state.backlog.lines.is_empty() && state.line.send(&text, false) {
+        if !is_sending && state.backlog.lines.is_empty() && state.connection.send(&text, false) {
             return;
         }
         state.backlog.push(head, text);
@@ -109,7 +109,7 @@ impl Syslog {
 }
 
 struct State {
-    line: Line,
+    connection: Connection,
     backlog: Backlog,
 }
 
@@ -119,8 +119,8 @@ fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
 
 /// Sends what waits, in its order, and ends when there is nothing more.
 fn catch_up(shared: &Mutex<State>) {
-    let path = lock(shared).line.path.clone();
-    let mut line = Line { path, socket: None };
+    let path = lock(shared).connection.path.clone();
+    let mut connection = Connection { path, socket: None };
     loop {
         let next = {
             let mut state = lock(shared);
@@ -131,7 +131,7 @@ fn catch_up(shared: &Mutex<State>) {
             next
         };
         let Some(next) = next else { return };
-        line.send(&next, true);
+        connection.send(&next, true);
     }
 }
 
@@ -139,7 +139,7 @@ fn catch_up(shared: &Mutex<State>) {
 struct Backlog {
     lines: VecDeque<String>,
     /// How many there was no room for after the last of them, and how this program's lines begin.
-    missing: Option<(usize, String)>,
+    dropped: Option<(usize, String)>,
     /// The process whose thread sends them.
     sender: Option<u32>,
 }
@@ -147,33 +147,33 @@ struct Backlog {
 impl Backlog {
     /// `head` is what every line of this program begins with.
     fn push(&mut self, head: String, text: String) {
-        if self.lines.len() >= WAITING_MAX {
-            self.missing.get_or_insert((0, head)).0 += 1;
+        if self.lines.len() >= BACKLOG_MAX {
+            self.dropped.get_or_insert((0, head)).0 += 1;
             return;
         }
-        let missing = self.missing();
-        self.lines.extend(missing);
+        let dropped = self.take_drop_notice();
+        self.lines.extend(dropped);
         self.lines.push_back(text);
     }
 
     fn pop(&mut self) -> Option<String> {
-        self.lines.pop_front().or_else(|| self.missing())
+        self.lines.pop_front().or_else(|| self.take_drop_notice())
     }
 
     /// The line that stands for those that found no room.
-    fn missing(&mut self) -> Option<String> {
-        let (count, head) = self.missing.take()?;
+    fn take_drop_notice(&mut self) -> Option<String> {
+        let (count, head) = self.dropped.take()?;
         Some(format!("{head}lines missing here: {count}; the log daemon was too far behind"))
     }
 }
 
 /// A connection to the log daemon, made when first needed and again when it broke.
-struct Line {
+struct Connection {
     path: PathBuf,
     socket: Option<UnixDatagram>,
 }
 
-impl Line {
+impl Connection {
     /// Sends one line; `false` when the listener is behind and this may not wait for it. A line
     /// that nobody listens to counts as sent.
     fn send(&mut self, text: &str, may_wait: bool) -> bool {
@@ -246,7 +246,7 @@ mod tests {
         String::from_utf8_lossy(&line[..length]).into_owned()
     }
 
-    fn say(syslog: &Syslog, text: &str) {
+    fn send(syslog: &Syslog, text: &str) {
         syslog.send(Facility::DAEMON, 5, "it", super::super::wallclock::now(), text);
     }
 
@@ -256,25 +256,25 @@ mod tests {
         let syslog = Syslog::at(&path);
         // Many more than the kernel keeps, and nobody reads: this must not wait either.
         for nth in 0..2000 {
-            say(&syslog, &format!("line {nth}."));
+            send(&syslog, &format!("line {nth}."));
         }
         for nth in 0..2000 {
             let line = read(&listener);
             assert!(line.ends_with(&format!(": line {nth}.")), "{line}, not {nth}");
         }
         syslog.flush(Duration::from_secs(20));
-        say(&syslog, "direct");
+        send(&syslog, "direct");
         assert!(read(&listener).ends_with(": direct"));
         std::fs::remove_file(path).unwrap();
     }
 
     #[test]
-    fn what_waits_is_bounded_and_what_is_missing_is_said() {
-        let mut backlog = Backlog { lines: VecDeque::new(), missing: None, sender: None };
-        for nth in 0..WAITING_MAX + 7 {
+    fn the_backlog_is_bounded_and_drops_are_reported() {
+        let mut backlog = Backlog { lines: VecDeque::new(), dropped: None, sender: None };
+        for nth in 0..BACKLOG_MAX + 7 {
             backlog.push("me: ".into(), format!("me: {nth}"));
         }
-        assert_eq!(backlog.lines.len(), WAITING_MAX);
+        assert_eq!(backlog.lines.len(), BACKLOG_MAX);
         assert_eq!(backlog.pop().as_deref(), Some("me: 0"));
         backlog.push("me: ".into(), "me: later".into());
         let end: Vec<&String> = backlog.lines.iter().rev().take(2).collect();
@@ -289,9 +289,9 @@ mod tests {
     }
 
     #[test]
-    fn nobody_listens() {
+    fn lines_are_discarded_without_a_log_daemon() {
         let syslog = Syslog::at("/nonexistent/log");
-        say(&syslog, "x");
+        send(&syslog, "x");
         syslog.flush(Duration::from_secs(20));
         assert!(lock(&syslog.state).backlog.lines.is_empty());
     }

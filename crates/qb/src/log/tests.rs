@@ -14,7 +14,7 @@ fn lines(config: &Config, record: &Record<'_>) -> [String; 3] {
 }
 
 #[test]
-fn lines_are_upstreams_to_the_byte() {
+fn lines_match_upstream_exactly() {
     let corosync = |timestamp, fileline, function_name| Config {
         host: "nodeA".to_owned(),
         format: Format::Corosync { timestamp, fileline, function_name },
@@ -118,7 +118,7 @@ fn each_subsystem_has_priorities_and_files_of_its_own() {
 
 /// A pipe is no good place for a log, but who names one must not stop a cluster.
 #[test]
-fn a_pipe_without_a_reader_holds_nobody_up() {
+fn a_pipe_without_a_reader_does_not_block() {
     let path = std::env::temp_dir().join(format!("qb-log-pipe-{}", std::process::id()));
     let (cwd, fifo) = (rustix::fs::CWD, rustix::fs::FileType::Fifo);
     rustix::fs::mknodat(cwd, &path, fifo, 0o600.into(), 0).unwrap();

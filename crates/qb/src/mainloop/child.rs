@@ -14,7 +14,7 @@ use std::io;
 use std::time::Duration;
 
 /// How often a process that is not a child is looked for where there are no pidfds.
-const LOOK: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A descriptor that becomes readable when a process has ended. Whoever started the process still has
 /// to reap it.
@@ -39,7 +39,7 @@ fn watched_by_a_thread(pid: Pid) -> io::Result<OwnedFd> {
             match waitid(WaitId::Pid(pid), options) {
                 Err(Errno::INTR) => {}
                 // Not a child.
-                Err(_) if test_kill_process(pid).is_ok() => std::thread::sleep(LOOK),
+                Err(_) if test_kill_process(pid).is_ok() => std::thread::sleep(POLL_INTERVAL),
                 _ => break,
             }
         }
@@ -121,7 +121,7 @@ mod tests {
     use std::process::Command;
 
     #[test]
-    fn without_pidfds_a_thread_sees_the_end() {
+    fn without_pidfds_a_thread_detects_the_exit() {
         let lp = Loop::new().unwrap();
         let mut child = Command::new("sh").args(["-c", "sleep 0.2; exit 7"]).spawn().unwrap();
         let pid = Pid::from_child(&child);
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn ends_of_children_are_seen() {
+    fn child_exits_are_detected() {
         let lp = Loop::new().unwrap();
         for (script, end) in [("exit 7", ChildExit::Code(7)), ("kill -9 $$", ChildExit::Signal(9))]
         {

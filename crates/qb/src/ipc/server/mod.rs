@@ -16,7 +16,7 @@ mod types;
 
 pub use types::{ConnId, Credentials, ServerConfig, ServerEvent, Transport};
 
-use pass::Took;
+use pass::ReadResult;
 
 use super::address;
 use super::conn::{Channel, ConnStats, FileOwner, Message, Open};
@@ -55,7 +55,7 @@ enum State {
     /// The 24 bytes of the request, as far as they came.
     Handshake(Vec<u8>),
     /// Waiting for the daemon's decision, with the message limit asked for.
-    Asking(u32),
+    AwaitingAccept(u32),
     Open(Box<Open>),
 }
 
@@ -93,8 +93,8 @@ pub struct Server {
     in_pass: bool,
     closed: u64,
     /// Wakeups are put off until [`pay_wakeups`](Server::pay_wakeups).
-    puts_off: bool,
-    debtors: Vec<u64>,
+    defers_wakeups: bool,
+    to_wake: Vec<u64>,
 }
 
 impl Server {
@@ -144,8 +144,8 @@ impl Server {
             events: Vec::new(),
             in_pass: false,
             closed: 0,
-            puts_off: false,
-            debtors: Vec::new(),
+            defers_wakeups: false,
+            to_wake: Vec::new(),
         })
     }
 
@@ -173,20 +173,20 @@ impl Server {
             }
             let Some(id) = self.ready.front().copied() else {
                 self.in_pass = false;
-                self.settle();
+                self.rearm_if_pending();
                 return None;
             };
             match self.take_request(id, request) {
-                Took::Request => {
+                ReadResult::Request => {
                     // The next one is somebody else's.
                     self.ready.rotate_left(1);
-                    self.remember(id);
+                    self.mark_recent(id);
                     return Some(ServerEvent::Request { conn: ConnId(id) });
                 }
-                Took::Nothing => {
+                ReadResult::Nothing => {
                     self.ready.pop_front();
                 }
-                Took::End => {
+                ReadResult::End => {
                     self.ready.pop_front();
                     self.end(id);
                 }
@@ -207,9 +207,9 @@ impl Server {
             }
             conn.turn = 1;
             match self.take_request(id, request) {
-                Took::Request => return Some(ConnId(id)),
-                Took::Nothing => {}
-                Took::End => self.end(id),
+                ReadResult::Request => return Some(ConnId(id)),
+                ReadResult::Nothing => {}
+                ReadResult::End => self.end(id),
             }
         }
         None
@@ -218,7 +218,7 @@ impl Server {
     /// Ends the pass early. What is left makes [`fd`](Self::fd) readable again.
     pub fn break_off(&mut self) {
         self.in_pass = false;
-        self.settle();
+        self.rearm_if_pending();
     }
 
     /// Lets a client in; its files belong to it alone.
@@ -233,7 +233,7 @@ impl Server {
     /// the cluster's group, mode 0660.)
     pub fn accept_as(&mut self, conn: ConnId, owner: FileOwner) {
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
-        let State::Asking(wanted) = client.state else { return };
+        let State::AwaitingAccept(wanted) = client.state else { return };
         let max = wanted.max(self.config.min_msg_size).min(self.config.max_msg_size);
         let made = Open::create(
             self.config.transport,
@@ -279,7 +279,8 @@ impl Server {
     /// Gives a client that is to be accepted a larger message limit than it asks for, if it asks for
     /// at least `from`: it expects long messages.
     pub fn widen(&mut self, conn: ConnId, from: usize, max_msg_size: usize) {
-        if let Some(State::Asking(wanted)) = self.conns.get_mut(&conn.0).map(|conn| &mut conn.state)
+        if let Some(State::AwaitingAccept(wanted)) =
+            self.conns.get_mut(&conn.0).map(|conn| &mut conn.state)
             && *wanted as usize >= from
         {
             *wanted = (*wanted).max(u32::try_from(max_msg_size).unwrap_or(u32::MAX));
@@ -289,7 +290,7 @@ impl Server {
     /// Sends a client away with an errno (`libc::EACCES`, `libc::EAGAIN`, …).
     pub fn reject(&mut self, conn: ConnId, errno: i32) {
         let Some(client) = self.conns.get(&conn.0) else { return };
-        if !matches!(client.state, State::Asking(_)) {
+        if !matches!(client.state, State::AwaitingAccept(_)) {
             return;
         }
         let pid = client.credentials.pid;
@@ -311,7 +312,7 @@ impl Server {
     /// As [`reject`](Self::reject), for a daemon that has logged why.
     pub fn turn_away(&mut self, conn: ConnId, errno: i32) {
         let Some(client) = self.conns.get(&conn.0) else { return };
-        if !matches!(client.state, State::Asking(_)) {
+        if !matches!(client.state, State::AwaitingAccept(_)) {
             return;
         }
         let answer = wire::connect_denial(errno);
@@ -341,20 +342,20 @@ impl Server {
     /// From now on events wake their clients only at [`pay_wakeups`](Self::pay_wakeups): for
     /// servers that send many in a row.
     pub fn put_off_wakeups(&mut self) {
-        self.puts_off = true;
+        self.defers_wakeups = true;
     }
 
     /// Wakes the clients of all events since [`put_off_wakeups`](Self::put_off_wakeups), which
     /// ends here.
     pub fn pay_wakeups(&mut self) {
-        self.puts_off = false;
-        for id in std::mem::take(&mut self.debtors) {
+        self.defers_wakeups = false;
+        for id in std::mem::take(&mut self.to_wake) {
             let Some(client) = self.conns.get_mut(&id) else { continue };
             let State::Open(open) = &mut client.state else { continue };
-            open.pays_later = false;
-            if open.pay_bytes(&client.stream).is_err() {
+            open.defers_wakeups = false;
+            if open.send_wakeups(&client.stream).is_err() {
                 self.end(id);
-            } else if open.bytes_owed > 0 {
+            } else if open.pending_wakeups > 0 {
                 self.update_interest(id);
             }
         }
@@ -370,7 +371,7 @@ impl Server {
     pub fn set_flow_control(&mut self, conn: ConnId, word: u32) {
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
         let State::Open(open) = &mut client.state else { return };
-        open.is_soft = false;
+        open.is_advisory = false;
         let before = open.set_flow_control(word);
         if before != 0 && word == 0 {
             self.wake(conn.0);
@@ -384,7 +385,7 @@ impl Server {
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
         let State::Open(open) = &mut client.state else { return };
         if open.stats.flow_control_state == 0 {
-            open.is_soft = true;
+            open.is_advisory = true;
             open.set_flow_control(word);
         }
     }
@@ -442,7 +443,7 @@ impl Server {
         self.closed
     }
 
-    fn remember(&mut self, id: u64) {
+    fn mark_recent(&mut self, id: u64) {
         if !self.recent.contains(&id) {
             self.recent.truncate(RECENT_MAX - 1);
             self.recent.push_front(id);
@@ -452,7 +453,7 @@ impl Server {
     fn open(&self, conn: ConnId) -> Option<&Open> {
         match &self.conns.get(&conn.0)?.state {
             State::Open(open) => Some(open),
-            State::Handshake(_) | State::Asking(_) => None,
+            State::Handshake(_) | State::AwaitingAccept(_) => None,
         }
     }
 
@@ -460,12 +461,12 @@ impl Server {
         let size = message.len();
         let Some(client) = self.conns.get_mut(&conn.0) else { return false };
         let State::Open(open) = &mut client.state else { return false };
-        open.pays_later = self.puts_off;
-        let debt = open.bytes_owed;
+        open.defers_wakeups = self.defers_wakeups;
+        let pending_before = open.pending_wakeups;
         match open.send(channel, message, &client.stream) {
-            Ok(()) if self.puts_off && channel == Channel::Event => {
-                if debt == 0 && open.bytes_owed > 0 {
-                    self.debtors.push(conn.0);
+            Ok(()) if self.defers_wakeups && channel == Channel::Event => {
+                if pending_before == 0 && open.pending_wakeups > 0 {
+                    self.to_wake.push(conn.0);
                 }
                 if self.retry_nanos == 0 && open.has_backlog() {
                     self.set_timer(RETRY_MIN_NANOS);
@@ -478,7 +479,7 @@ impl Server {
                 if self.retry_nanos == 0 && open.has_backlog() {
                     self.set_timer(RETRY_MIN_NANOS);
                 }
-                if self.conns.get(&conn.0).is_some_and(Conn::wants_change) {
+                if self.conns.get(&conn.0).is_some_and(Conn::needs_interest_update) {
                     self.update_interest(conn.0);
                 }
                 true
@@ -509,12 +510,12 @@ impl Server {
 
 impl Conn {
     /// Whether epoll may have to be told something else.
-    fn wants_change(&self) -> bool {
+    fn needs_interest_update(&self) -> bool {
         self.wants_write() || matches!(&self.state, State::Open(open) if open.is_stopped())
     }
 
     fn wants_write(&self) -> bool {
-        matches!(&self.state, State::Open(open) if open.bytes_owed > 0)
+        matches!(&self.state, State::Open(open) if open.pending_wakeups > 0)
     }
 }
 

@@ -16,7 +16,7 @@ use rustix::net::{RecvFlags, SocketFlags};
 use rustix::time::{Itimerspec, TimerfdTimerFlags, Timespec};
 
 /// What looking for a request gave.
-pub(super) enum Took {
+pub(super) enum ReadResult {
     Request,
     Nothing,
     End,
@@ -98,13 +98,13 @@ impl Server {
         match &mut conn.state {
             State::Handshake(_) => self.handshake(id),
             // It must wait for the answer; if it does not, it is gone.
-            State::Asking(_) => {
+            State::AwaitingAccept(_) => {
                 if event.hangup || event.error {
                     self.conns.remove(&id);
                 }
             }
             State::Open(open) => {
-                if event.writable && open.pay_bytes(&conn.stream).is_err() {
+                if event.writable && open.send_wakeups(&conn.stream).is_err() {
                     conn.hung_up = true;
                 }
                 if event.readable && !is_datagram && !in_turn {
@@ -154,7 +154,7 @@ impl Server {
         }
         match wire::parse_connect_request(so_far) {
             Some(wanted) => {
-                conn.state = State::Asking(wanted);
+                conn.state = State::AwaitingAccept(wanted);
                 let credentials = conn.credentials;
                 self.outbox.push_back(ServerEvent::Connect { conn: ConnId(id), credentials });
             }
@@ -164,12 +164,12 @@ impl Server {
         }
     }
 
-    pub(super) fn take_request(&mut self, id: u64, request: &mut Vec<u8>) -> Took {
-        let Some(conn) = self.conns.get_mut(&id) else { return Took::Nothing };
-        let State::Open(open) = &mut conn.state else { return Took::Nothing };
+    pub(super) fn take_request(&mut self, id: u64, request: &mut Vec<u8>) -> ReadResult {
+        let Some(conn) = self.conns.get_mut(&id) else { return ReadResult::Nothing };
+        let State::Open(open) = &mut conn.state else { return ReadResult::Nothing };
         let stopped = open.is_stopped();
         if (stopped && !conn.hung_up) || conn.turn == 0 {
-            return Took::Nothing;
+            return ReadResult::Nothing;
         }
         conn.turn -= 1;
         match open.recv_request(request) {
@@ -183,22 +183,22 @@ impl Server {
                     {
                         request.truncate(size);
                     }
-                    _ => return Took::End,
+                    _ => return ReadResult::End,
                 }
                 if wire::id(request) == Some(wire::ID_DISCONNECT) {
-                    return Took::End;
+                    return ReadResult::End;
                 }
                 open.stats.requests += 1;
-                Took::Request
+                ReadResult::Request
             }
-            Ok(false) if conn.hung_up => Took::End,
+            Ok(false) if conn.hung_up => ReadResult::End,
             Ok(false) => {
                 if conn.turn == REQUESTS_PER_TURN - 1 {
                     open.stats.recv_retries += 1;
                 }
-                Took::Nothing
+                ReadResult::Nothing
             }
-            Err(_) => Took::End,
+            Err(_) => ReadResult::End,
         }
     }
 
@@ -233,7 +233,7 @@ impl Server {
     }
 
     /// At the end of a pass: what was left to do in it has been done, or is known to epoll.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn rearm_if_pending(&mut self) {
         if !self.outbox.is_empty() || !self.ready.is_empty() {
             self.kick();
         }
@@ -253,7 +253,7 @@ impl Server {
                 let was_stopped = open.is_stopped();
                 match open.flush(&conn.stream) {
                     Ok(sent) => {
-                        freed_quarters = freed_quarters.max(4 * sent / open.event_room());
+                        freed_quarters = freed_quarters.max(4 * sent / open.event_capacity());
                         if was_stopped && !open.is_stopped() {
                             freed.push(*id);
                         }
@@ -271,9 +271,9 @@ impl Server {
             self.wake(id);
         }
         self.set_timer(if backlog { next_retry(self.retry_nanos, freed_quarters) } else { 0 });
-        let owing: Vec<u64> =
+        let to_wake: Vec<u64> =
             self.conns.iter().filter(|(_, c)| c.wants_write()).map(|(id, _)| *id).collect();
-        for id in owing {
+        for id in to_wake {
             self.update_interest(id);
         }
     }

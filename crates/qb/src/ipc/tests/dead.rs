@@ -103,7 +103,7 @@ fn a_killed_client_is_cleaned_up_after() {
 /// Its end is found when its wakeup cannot be delivered, after the pass: the daemon must be woken for
 /// it, or the process group keeps a dead member until somebody else asks something.
 #[test]
-fn a_client_found_dead_while_paying_wakeups_is_told_at_once() {
+fn a_failed_wakeup_reports_the_disconnect_immediately() {
     let name = format!("qb-test-{}-dead-debtor", std::process::id());
     let mut server = Server::bind(ServerConfig::new(&name)).unwrap();
     let client = std::thread::spawn(move || Client::connect(&name, 0).unwrap());

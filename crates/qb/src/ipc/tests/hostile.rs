@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::ipc::address;
-use crate::ipc::client::receive_answer;
+use crate::ipc::client::receive_handshake;
 use crate::ipc::wire::ConnectResponse;
 use rustix::fd::OwnedFd;
 use rustix::net::{AddressFamily, SendFlags, SocketFlags, SocketType};
@@ -94,7 +94,7 @@ fn garbage_instead_of_a_handshake() {
 fn raw_connection(name: &str) -> (OwnedFd, Vec<PathBuf>) {
     let stream = stream(name);
     send(&stream, &wire::connect_request(20_000));
-    let answer = ConnectResponse::parse(&receive_answer(&stream).unwrap()).unwrap();
+    let answer = ConnectResponse::parse(&receive_handshake(&stream).unwrap()).unwrap();
     let files = [&answer.request, &answer.response, &answer.event]
         .into_iter()
         .flat_map(|base| ring::Ring::files(address::path_of(base)))
@@ -176,11 +176,11 @@ fn a_chunk_that_lies_about_its_size_ends_the_connection() {
 fn garbage_datagrams() {
     let mut garbage = Garbage(3);
     let echo = Echo::start(Transport::Socket);
-    let stranger = std::os::unix::net::UnixDatagram::unbound().unwrap();
+    let foreign = std::os::unix::net::UnixDatagram::unbound().unwrap();
     for round in 0..40 {
         let stream = stream(&echo.name);
         send(&stream, &wire::connect_request(20_000));
-        let answer = ConnectResponse::parse(&receive_answer(&stream).unwrap()).unwrap();
+        let answer = ConnectResponse::parse(&receive_handshake(&stream).unwrap()).unwrap();
         let names = address::DatagramNames::new(&answer.response).unwrap();
         let flags = SocketFlags::CLOEXEC;
         let own = rustix::net::socket_with(AddressFamily::UNIX, SocketType::DGRAM, flags, None);
@@ -196,7 +196,7 @@ fn garbage_datagrams() {
             }
             let flags = SendFlags::DONTWAIT;
             let _ = rustix::net::sendto(&own, &bytes, flags, &names.request);
-            let _ = rustix::net::sendto(&stranger, &bytes, flags, &names.request);
+            let _ = rustix::net::sendto(&foreign, &bytes, flags, &names.request);
         }
     }
     still_serves(&echo);
@@ -207,13 +207,13 @@ fn garbage_datagrams() {
 fn an_event_flood_to_a_client_that_does_not_read_does_not_block_the_others() {
     for transport in [Transport::Shm, Transport::Socket] {
         let echo = Echo::start(transport);
-        let mut deaf = Client::connect(&echo.name, 0).unwrap();
+        let mut stalled = Client::connect(&echo.name, 0).unwrap();
         let mut request = message(b"e...");
         wire::put_u32(&mut request, 20, 5_000);
         wire::set_size(&mut request);
-        deaf.send(&[&request]).unwrap();
+        stalled.send(&[&request]).unwrap();
         still_serves(&echo);
-        drop(deaf);
+        drop(stalled);
         still_serves(&echo);
         echo.finish();
     }

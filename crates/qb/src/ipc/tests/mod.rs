@@ -133,7 +133,7 @@ fn events_beyond_the_ring_wait_in_order() {
 }
 
 #[test]
-fn either_side_sees_the_others_end_and_nothing_stays_behind() {
+fn both_sides_detect_a_disconnect_and_no_files_remain() {
     let left_behind = || {
         let stem = format!("qb-{}-", std::process::id());
         std::fs::read_dir("/dev/shm")

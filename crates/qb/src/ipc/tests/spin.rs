@@ -10,7 +10,7 @@ use std::time::Instant;
 
 /// What the server does after it let a client in.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Then {
+enum Behavior {
     Nothing,
     /// Wakeup bytes without events.
     Bytes(usize),
@@ -23,7 +23,7 @@ enum Then {
     /// Closes with a request of the client's unread, which resets the stream.
     Reset,
     /// An event, and its byte, and the end.
-    LastWords,
+    EventThenClose,
     /// Answers the handshake halfway, or not at all.
     HalfAnswer,
     NoAnswer,
@@ -31,7 +31,7 @@ enum Then {
 }
 
 /// A server of one client, by hand: it can do what no server of ours would.
-fn serve(name: &str, then: Then) -> std::thread::JoinHandle<()> {
+fn serve(name: &str, behavior: Behavior) -> std::thread::JoinHandle<()> {
     let flags = SocketFlags::CLOEXEC;
     let listener = rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None);
     let listener = listener.unwrap();
@@ -57,10 +57,10 @@ fn serve(name: &str, then: Then) -> std::thread::JoinHandle<()> {
             event: name_of(2),
         }
         .encode();
-        match then {
-            Then::NoAnswer => {}
-            Then::HalfAnswer => send(&answer[..100]),
-            Then::Refusal => send(&wire::connect_denial(libc::EACCES)),
+        match behavior {
+            Behavior::NoAnswer => {}
+            Behavior::HalfAnswer => send(&answer[..100]),
+            Behavior::Refusal => send(&wire::connect_denial(libc::EACCES)),
             _ => {
                 send(&answer);
                 // Until the client has mapped the rings.
@@ -71,29 +71,29 @@ fn serve(name: &str, then: Then) -> std::thread::JoinHandle<()> {
         }
         let event = wire::response(9, 1, 24);
         let pause = Duration::from_millis(300);
-        match then {
-            Then::Bytes(count) => send(&vec![0; count]),
-            Then::EventWithoutByte => rings[2].write(&[&event]).unwrap(),
-            Then::ShutdownWrite => {
+        match behavior {
+            Behavior::Bytes(count) => send(&vec![0; count]),
+            Behavior::EventWithoutByte => rings[2].write(&[&event]).unwrap(),
+            Behavior::ShutdownWrite => {
                 rustix::net::shutdown(&stream, rustix::net::Shutdown::Write).unwrap();
             }
-            Then::ShutdownBoth => {
+            Behavior::ShutdownBoth => {
                 rustix::net::shutdown(&stream, rustix::net::Shutdown::Both).unwrap();
             }
-            Then::LastWords => {
+            Behavior::EventThenClose => {
                 rings[2].write(&[&event]).unwrap();
                 send(&[0]);
             }
-            Then::Reset => std::thread::sleep(Duration::from_millis(50)),
+            Behavior::Reset => std::thread::sleep(Duration::from_millis(50)),
             _ => {}
         }
         let stays = matches!(
-            then,
-            Then::Nothing
-                | Then::Bytes(_)
-                | Then::EventWithoutByte
-                | Then::ShutdownWrite
-                | Then::ShutdownBoth
+            behavior,
+            Behavior::Nothing
+                | Behavior::Bytes(_)
+                | Behavior::EventWithoutByte
+                | Behavior::ShutdownWrite
+                | Behavior::ShutdownBoth
         );
         if stays {
             std::thread::sleep(3 * pause);
@@ -113,51 +113,56 @@ fn cpu() -> Duration {
 #[test]
 fn a_waiting_client_sleeps_whatever_the_server_does() {
     let cases = [
-        (Then::Nothing, true, false),
-        (Then::Bytes(1), true, false),
-        (Then::Bytes(500), true, false),
-        (Then::EventWithoutByte, false, true),
-        (Then::ShutdownWrite, false, false),
-        (Then::ShutdownBoth, false, false),
-        (Then::Close, false, false),
-        (Then::Reset, false, false),
-        (Then::LastWords, false, true),
-        (Then::HalfAnswer, false, false),
-        (Then::NoAnswer, false, false),
-        (Then::Refusal, false, false),
+        (Behavior::Nothing, true, false),
+        (Behavior::Bytes(1), true, false),
+        (Behavior::Bytes(500), true, false),
+        (Behavior::EventWithoutByte, false, true),
+        (Behavior::ShutdownWrite, false, false),
+        (Behavior::ShutdownBoth, false, false),
+        (Behavior::Close, false, false),
+        (Behavior::Reset, false, false),
+        (Behavior::EventThenClose, false, true),
+        (Behavior::HalfAnswer, false, false),
+        (Behavior::NoAnswer, false, false),
+        (Behavior::Refusal, false, false),
     ];
-    for (at, (then, waits_in_vain, gets_event)) in cases.into_iter().enumerate() {
+    for (at, (behavior, times_out, gets_event)) in cases.into_iter().enumerate() {
         let name = format!("qb-spin-{}-{at}", std::process::id());
-        let server = serve(&name, then);
+        let server = serve(&name, behavior);
         let (began, before) = (Instant::now(), cpu());
         let Ok(mut client) = Client::connect(&name, 0) else {
-            let expected = matches!(then, Then::HalfAnswer | Then::NoAnswer | Then::Refusal);
-            assert!(expected, "{then:?}");
+            let expected =
+                matches!(behavior, Behavior::HalfAnswer | Behavior::NoAnswer | Behavior::Refusal);
+            assert!(expected, "{behavior:?}");
             server.join().unwrap();
             continue;
         };
-        if then == Then::Reset {
+        if behavior == Behavior::Reset {
             let _ = client.send(&[&message(b"unread")]);
         }
         let mut event = vec![];
         let wait = Some(Duration::from_millis(200));
         let got = client.event(&mut event, wait);
-        assert_eq!(matches!(got, Ok(true)), gets_event, "{then:?} {got:?}");
-        assert_eq!(matches!(got, Ok(false)), waits_in_vain, "{then:?} {got:?}");
-        if waits_in_vain {
+        assert_eq!(matches!(got, Ok(true)), gets_event, "{behavior:?} {got:?}");
+        assert_eq!(matches!(got, Ok(false)), times_out, "{behavior:?} {got:?}");
+        if times_out {
             // What woke it is consumed: a loop around the descriptor sleeps, too.
             let deadline = Some(Instant::now() + Duration::from_millis(50));
-            assert!(!client.wait_readable(deadline).unwrap(), "{then:?}");
+            assert!(!client.wait_readable(deadline).unwrap(), "{behavior:?}");
             let error = client.recv(&mut event, wait).unwrap_err();
-            assert_eq!(error.raw_os_error(), Some(libc::ETIMEDOUT), "{then:?}");
+            assert_eq!(error.raw_os_error(), Some(libc::ETIMEDOUT), "{behavior:?}");
         } else {
             let error = client.recv(&mut event, TIMEOUT).unwrap_err();
-            assert_eq!(error.raw_os_error(), Some(libc::ENOTCONN), "{then:?}");
+            assert_eq!(error.raw_os_error(), Some(libc::ENOTCONN), "{behavior:?}");
             let error = client.event(&mut event, TIMEOUT).unwrap_err();
-            assert_eq!(error.raw_os_error(), Some(libc::ENOTCONN), "{then:?}");
+            assert_eq!(error.raw_os_error(), Some(libc::ENOTCONN), "{behavior:?}");
         }
-        assert!(cpu() - before < Duration::from_millis(60), "{then:?} used {:?}", cpu() - before);
-        assert!(began.elapsed() < Duration::from_secs(5), "{then:?}");
+        assert!(
+            cpu() - before < Duration::from_millis(60),
+            "{behavior:?} used {:?}",
+            cpu() - before
+        );
+        assert!(began.elapsed() < Duration::from_secs(5), "{behavior:?}");
         drop(client);
         server.join().unwrap();
     }

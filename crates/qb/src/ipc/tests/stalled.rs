@@ -90,7 +90,7 @@ fn a_client_that_reads_no_events_is_disconnected_when_its_queue_is_full() {
 }
 
 #[test]
-fn a_client_that_reads_no_answers_gets_no_more_of_them() {
+fn unread_responses_pause_a_clients_requests() {
     let (mut server, lp, name) = service(Transport::Shm);
     let join = std::thread::spawn(move || {
         let mut client = Client::connect(&name, 60_000).unwrap();
@@ -156,7 +156,7 @@ fn take(server: &mut Server, lp: &Loop, enough: usize) -> usize {
 }
 
 #[test]
-fn a_pass_that_is_broken_off_forgets_nobody() {
+fn an_interrupted_pass_loses_no_requests() {
     let (mut server, lp, name) = service(Transport::Shm);
     let (sent, has_sent) = std::sync::mpsc::channel();
     let (go_on, going_on) = std::sync::mpsc::channel();
@@ -188,7 +188,7 @@ fn a_pass_that_is_broken_off_forgets_nobody() {
 /// Who asked lately can be asked in passing; no request is lost or taken twice by it, and nothing
 /// keeps the server awake.
 #[test]
-fn requests_can_be_taken_in_passing() {
+fn recent_clients_can_be_read_without_polling() {
     let (mut server, lp, name) = service(Transport::Shm);
     let (go_on, going_on) = std::sync::mpsc::channel();
     let (sent, has_sent) = std::sync::mpsc::channel();
@@ -201,7 +201,7 @@ fn requests_can_be_taken_in_passing() {
             sent.send(()).unwrap();
         }
     });
-    let say = |server: &mut Server, count: u8| {
+    let send = |server: &mut Server, count: u8| {
         go_on.send(count).unwrap();
         if count == 1 {
             assert_eq!(take(server, &lp, usize::MAX), 1);
@@ -209,8 +209,8 @@ fn requests_can_be_taken_in_passing() {
         has_sent.recv().unwrap();
     };
     // Strangers are not looked at; after its first request it is none.
-    say(&mut server, 1);
-    say(&mut server, 5);
+    send(&mut server, 1);
+    send(&mut server, 5);
     let mut request = Vec::new();
     let mut numbers = Vec::new();
     while server.next_at_once(&mut request).is_some() {
@@ -224,14 +224,14 @@ fn requests_can_be_taken_in_passing() {
     let mut events = Vec::new();
     lp.wait(Some(crate::mainloop::now() + Duration::from_millis(5)), &mut events).unwrap();
     assert!(events.is_empty(), "{events:?}");
-    say(&mut server, 2);
+    send(&mut server, 2);
     assert_eq!(take(&mut server, &lp, usize::MAX), 2);
     drop(go_on);
     sender.join().unwrap();
 }
 
 #[test]
-fn what_waited_for_a_client_wakes_it_once_and_not_for_each_event() {
+fn queued_events_share_one_wakeup_call() {
     // Packets, so that the wakeups can be counted.
     let packets = |ends| socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, ends, None);
     let (server, client) = packets(SocketFlags::NONBLOCK).unwrap();
