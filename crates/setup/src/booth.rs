@@ -40,7 +40,7 @@ pub fn address(text: &str) -> Result<IpAddr, String> {
     let address: Option<IpAddr> = text.parse().ok();
     address
         .filter(|ip| !ip.is_unspecified() && !ip.is_loopback() && !ip.is_multicast())
-        .ok_or_else(|| format!("expected an IP address that others can reach, found `{text}`"))
+        .ok_or_else(|| format!("expected an IP address that other hosts can reach, found `{text}`"))
 }
 
 /// Reads `"NAME=IP NAME=IP"`.
@@ -52,8 +52,8 @@ pub fn sites(text: &str) -> Result<Vec<Site>, String> {
     for word in split_list(text) {
         let Some((name, ip)) = word.split_once('=').filter(|(name, _)| is_valid_name(name)) else {
             return Err(format!(
-                "expected NAME=IP for each cluster (letters, digits, dots, dashes and underscores \
-                 make a name), found `{word}`"
+                "expected NAME=IP for each cluster (NAME may contain letters, digits, dots, \
+                 dashes and underscores), found `{word}`"
             ));
         };
         let address = address(ip).map_err(|reason| format!("{name}: {reason}"))?;
@@ -61,7 +61,7 @@ pub fn sites(text: &str) -> Result<Vec<Site>, String> {
             sites.iter().find(|site| site.name == name || site.address == address)
         {
             return Err(format!(
-                "each cluster has a name and an address of its own, found `{}={}` and `{word}`",
+                "each cluster needs a unique name and address, found `{}={}` and `{word}`",
                 duplicate.name, duplicate.address
             ));
         }
@@ -104,8 +104,8 @@ fn is_ticket(word: &str) -> bool {
 /// The text of the file.
 pub fn conf(sites: &[Site], arbitrator: Option<IpAddr>, tickets: &[String]) -> String {
     let mut text = String::from(
-        "# The same file belongs on each node of all sites and on the arbitrator (man boothd).\n\
-         transport=\"UDP\"\nport=\"9929\"\n",
+        "# This file must be identical on all nodes of all sites and on the arbitrator (man \
+         boothd).\ntransport=\"UDP\"\nport=\"9929\"\n",
     );
     let mut line = |name: &str, value: &dyn std::fmt::Display| {
         // Writing to a string cannot fail.
@@ -128,8 +128,8 @@ pub fn weakness(sites: &[Site], arbitrator: Option<IpAddr>) -> Option<String> {
     let members = sites.len() + usize::from(arbitrator.is_some());
     (members < MEMBERS_MIN).then(|| {
         format!(
-            "{members} members have no majority when one is lost, so no ticket moves by itself: \
-             name an arbitrator at a third place with -a"
+            "{members} members have no majority when one is lost, so tickets cannot fail over: \
+             add an arbitrator at a third site with -a"
         )
     })
 }
@@ -148,7 +148,8 @@ impl Members {
     /// # Errors
     /// It is none of booth's.
     pub fn of(conf: &[u8]) -> Result<Members, String> {
-        let text = std::str::from_utf8(conf).map_err(|_| "its booth.conf is no text".to_owned())?;
+        let text = std::str::from_utf8(conf)
+            .map_err(|_| "its booth.conf is not valid UTF-8".to_owned())?;
         let mut members = Members::default();
         for line in text.lines() {
             let Some((name, value)) = line.split_once('=') else { continue };
@@ -161,7 +162,7 @@ impl Members {
             }
         }
         if members.sites.is_empty() {
-            return Err("its booth.conf names no site".into());
+            return Err("its booth.conf lists no site".into());
         }
         Ok(members)
     }
@@ -173,9 +174,12 @@ impl Members {
     pub fn check_key(&self, has_key: bool) -> Result<(), String> {
         match &self.key {
             Some(path) if *path != *KEY => Err(format!(
-                "its booth.conf has the key in {path}, expected {KEY}: copy both files by hand"
+                "its booth.conf uses the key file {path} instead of {KEY}: copy both files \
+                 manually"
             )),
-            Some(_) if !has_key => Err(format!("its booth.conf wants {KEY}, which is not there")),
+            Some(_) if !has_key => {
+                Err(format!("its booth.conf refers to {KEY}, which does not exist"))
+            }
             _ => Ok(()),
         }
     }
@@ -206,9 +210,10 @@ impl Members {
         }
         let own: Vec<String> = own.iter().map(ToString::to_string).collect();
         Err(match &self.arbitrators[..] {
-            [] => "its booth.conf names no arbitrator: `crm cluster geo_init -a IP` does".into(),
+            [] => "its booth.conf lists no arbitrator: add one with `crm cluster geo_init -a IP`"
+                .into(),
             all => format!(
-                "its booth.conf has the arbitrator {}, and this machine has {}",
+                "its booth.conf lists the arbitrator {}, but this host's addresses are {}",
                 all.join(", "),
                 own.join(", ")
             ),
@@ -246,10 +251,10 @@ mod tests {
             ("paris rome=10.2.0.9", "expected NAME=IP for each cluster"),
             ("p'a=10.1.0.9 rome=10.2.0.9", "expected NAME=IP for each cluster"),
             ("=10.1.0.9 rome=10.2.0.9", "expected NAME=IP for each cluster"),
-            ("paris=host rome=10.2.0.9", "paris: expected an IP address that others can reach"),
-            ("paris=127.0.0.1 rome=10.2.0.9", "paris: expected an IP address that others"),
-            ("paris=10.1.0.9 rome=10.1.0.9", "each cluster has a name and an address of its own"),
-            ("paris=10.1.0.9 paris=10.1.0.8", "each cluster has a name and an address of its own"),
+            ("paris=host rome=10.2.0.9", "paris: expected an IP address that other hosts"),
+            ("paris=127.0.0.1 rome=10.2.0.9", "paris: expected an IP address that other hosts"),
+            ("paris=10.1.0.9 rome=10.1.0.9", "each cluster needs a unique name and address"),
+            ("paris=10.1.0.9 paris=10.1.0.8", "each cluster needs a unique name and address"),
         ] {
             let error = sites(text).unwrap_err();
             assert!(error.starts_with(reason), "{text}: {error}");
@@ -292,8 +297,8 @@ mod tests {
             reason.ends_with("no site 10.9.9.9 (x), only ::ffff:10.1.0.9, 10.2.0.9"),
             "{reason}"
         );
-        assert!(members.check_key(true).unwrap_err().contains("has the key in /k"));
-        assert!(members.check_arbitrator(&[]).unwrap_err().contains("names no arbitrator"));
+        assert!(members.check_key(true).unwrap_err().contains("uses the key file /k"));
+        assert!(members.check_arbitrator(&[]).unwrap_err().contains("lists no arbitrator"));
         assert!(Members::of(b"\xff").is_err() && Members::of(b"ticket=a\n").is_err());
     }
 }

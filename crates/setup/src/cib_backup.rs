@@ -69,7 +69,7 @@ impl Drop for CibBackup {
             let restored = remove(&dir).and_then(|()| move_folder(&backup_dir, &dir));
             if let Err(error) = restored {
                 eprintln!(
-                    "cannot move the configuration back to {}: {error}. It is in {}",
+                    "cannot restore the previous CIB to {}: {error}. Its backup is in {}",
                     dir.display(),
                     backup_dir.display()
                 );

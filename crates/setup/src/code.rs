@@ -71,13 +71,15 @@ pub struct JoinCode {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CodeError {
     /// Too few, or too many.
-    #[error("a join code has {LENGTH} letters and digits, this has {0}: copy all of it")]
+    #[error(
+        "invalid join code: expected {LENGTH} letters and digits, found {0}. Copy the whole code"
+    )]
     Length(usize),
     /// Something that no code has.
-    #[error("`{0}` is in no join code: it has letters, digits and dashes")]
+    #[error("invalid character `{0}` in the join code. Copy the code again")]
     InvalidCharacter(char),
     /// It reads well and does not fit together.
-    #[error("the join code has a typing error")]
+    #[error("the join code has a typing error (checksum mismatch). Copy the code again")]
     Checksum,
 }
 

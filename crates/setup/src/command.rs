@@ -15,36 +15,35 @@ use crate::{
 const USAGE: &str = "\
 Usage: quorate cluster COMMAND
 
-  create NAME            make a cluster of this machine, and print a code for the next one
-  create --from DIR      the same with what `quorate import` wrote into that folder
-  join ADDRESS [CODE]    join the cluster of that machine, with the code that it printed
-  code                   print a new code; each lets one machine in, within ten minutes
-  leave                  take this machine out of its cluster
-  remove NODE            take another one out, also one that does not run any more
-  rename NAME            give the cluster another name
-  add-fence              say which fence devices fit this machine
+  create NAME            create a cluster on this host and print a join code for the next host
+  create --from DIR      the same, from the files that `quorate import` wrote to DIR
+  join ADDRESS [CODE]    join the cluster of the node at ADDRESS, with the code it printed
+  code                   print a new join code, valid for one host and for ten minutes
+  leave                  remove this host from its cluster
+  remove NODE            remove another node, even one that is down
+  rename NAME            rename the cluster
+  add-fence              suggest fence devices for this host
   add-fence AGENT [NAME=VALUE]...
-                         try a fence device, and give it to the cluster if it works; a VALUE of -
-                         is asked for
+                         test a fence device and add it to the cluster if it works; use - as a
+                         VALUE to be prompted for it
 
-  -l, --link ADDRESS     with create and join: an address or interface of this machine for the
-                         cluster's packets; several are several links (default: one in each network)
+  -l, --link ADDRESS     with create and join: local address or interface for cluster traffic;
+                         repeat for redundant links (default: one link per network)
       --from DIR         with create: a folder with corosync.conf and cluster.crm
-      --remote           with join: as a remote node, which runs resources and has no vote
-  -n, --node NODE[=NAME] with add-fence: a node that the device can switch off, and what the device
-                         calls it; once for each node
-      --name ID          with add-fence: the name of the device in the configuration
-  -y, --yes              ask nothing: go on in spite of warnings
-  -f, --force            with leave: also when no other node can be told; with remove: the node is off,
-                         though the cluster could not make sure
-  -q, --quiet            with code: only the address of this machine and the code
-  -h, --help             this text
+      --remote           with join: join as a remote node, which runs resources but has no vote
+  -n, --node NODE[=NAME] with add-fence: a node that the device can fence, and its name on the
+                         device; repeat for each node
+      --name ID          with add-fence: the resource id of the device
+  -y, --yes              do not ask for confirmation; continue despite warnings
+  -f, --force            with leave: do not notify the other nodes; with remove: confirm that the
+                         node is powered off although the cluster could not fence it
+  -q, --quiet            with code: print only this host's address and the code
+  -h, --help             show this help
 
-Machines join over TLS at TCP port 5405; no ssh is needed. docs/first-cluster.md begins with bare
-machines and ends with a floating address.
+Hosts join over TLS on TCP port 5405; ssh is not needed. For a tutorial, see docs/first-cluster.md.
 
-Exit status: 0 done, 1 not done (then nothing was changed, or the text says what), 64 wrong command
-line, 77 not allowed.
+Exit status: 0 success, 1 failure (nothing was changed unless the message says so), 64 invalid
+command line, 77 permission denied.
 ";
 
 const OK: i32 = 0;
@@ -125,22 +124,27 @@ pub(crate) fn run(argv: &[String]) -> i32 {
         return USAGE_ERROR;
     }
     let Some((_, counts)) = COMMANDS.iter().find(|(name, _)| *name == args.command) else {
-        return usage_error(&format!("no command `{}`; --help lists them", args.command));
+        return usage_error(&format!("unknown command `{}`; see --help", args.command));
     };
     if !counts.contains(&args.words.len()) {
-        return usage_error(&format!("`{}` takes other words; see --help", args.command));
+        return usage_error(&format!(
+            "wrong number of arguments for `{}`; see --help",
+            args.command
+        ));
     }
     if args.from.is_some() && args.command != "create" {
-        return usage_error("`--from` goes with `create`");
+        return usage_error("`--from` can only be used with `create`");
     }
     if args.command == "create" && args.from.is_none() && args.words.is_empty() {
-        return usage_error("`create` takes a name, or --from with a folder of `quorate import`");
+        return usage_error(
+            "`create` needs a cluster name, or --from with a folder written by `quorate import`",
+        );
     }
     if args.remote && args.command != "join" {
-        return usage_error("`--remote` goes with `join`");
+        return usage_error("`--remote` can only be used with `join`");
     }
     if !rustix::process::geteuid().is_root() {
-        eprintln!("quorate cluster: only root can do this");
+        eprintln!("quorate cluster: permission denied; run this command as root");
         return NOT_ALLOWED;
     }
     match perform(&args) {
@@ -212,14 +216,18 @@ fn review_findings(findings: &[Finding], yes: bool) -> Result<(), String> {
     }
     match worst {
         Some(Level::Problem) => Err(create::refusal(findings)),
-        Some(Level::Warning) if !yes => confirm("Go on in spite of the warnings"),
+        Some(Level::Warning) if !yes => confirm("Continue despite the warnings"),
         _ => Ok(()),
     }
 }
 
 fn confirm(question: &str) -> Result<(), String> {
     if !std::io::stdin().is_terminal() {
-        return Err("nothing was changed; --yes goes on without a question".into());
+        return Err(
+            "cannot ask for confirmation without a terminal; nothing was changed. Add --yes to \
+             continue"
+                .into(),
+        );
     }
     match ask(&format!("{question} (y/n)? ")).to_ascii_lowercase().as_str() {
         "y" | "yes" => Ok(()),
@@ -261,7 +269,9 @@ fn draft(cluster: &str, args: &Args) -> Result<create::Draft, String> {
 /// Makes this machine free again if an earlier `create` or `join` was killed.
 fn clear_unfinished() -> Result<(), String> {
     if machine::clear_unfinished()? {
-        println!("an earlier `quorate cluster` command was interrupted; its changes are removed");
+        println!(
+            "an earlier `quorate cluster` command was interrupted; its changes were rolled back"
+        );
     }
     Ok(())
 }
@@ -300,7 +310,8 @@ fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), String> 
     print_join_command(&create::new_code()?);
     if let Some(file) = later {
         println!(
-            "When all have joined, for their settings:\n\n    crm configure load update {}\n",
+            "After all nodes have joined, load their settings:\n\n    crm configure load update \
+             {}\n",
             file.display()
         );
     }
@@ -313,7 +324,7 @@ fn conflicting_services() -> Vec<Finding> {
         .into_iter()
         .filter(|unit| units::is_active(unit));
     let warn = |unit: &str| {
-        let what = format!("{unit} runs here, and its services would run twice");
+        let what = format!("{unit} is running on this host, so its services would run twice");
         Finding::warning("services", what, format!("on all nodes: systemctl disable --now {unit}"))
     };
     running.map(warn).collect()
@@ -353,14 +364,15 @@ fn add_fence(args: &Args) -> Result<(), String> {
     println!("the cluster has the device {}", added.id);
     if added.without.is_empty() {
         println!(
-            "every node has a device. `stonith_admin --reboot NODE` shows that it works (it does)"
+            "every node has a device. Test it with `stonith_admin --reboot NODE` (this really \
+             reboots the node)"
         );
     } else {
         println!("still without one: {}", added.without.join(", "));
     }
     if let Some(line) = added.delay {
         println!(
-            "two nodes that lose sight of each other both shoot; one survives with\n    {line}"
+            "two nodes that lose contact fence each other; add a delay so that one survives:\n    {line}"
         );
     }
     Ok(())
@@ -368,21 +380,28 @@ fn add_fence(args: &Args) -> Result<(), String> {
 
 fn leave(args: &Args) -> Result<(), String> {
     if !args.yes {
-        confirm("This machine's resources move away, and it forgets the cluster. Go on")?;
+        confirm(
+            "This moves all resources off this host and removes it from the cluster. Continue",
+        )?;
     }
     if units::is_active(remote::UNIT) {
         remote::stop()?;
         machine::remove_remote_key()?;
         let name = machine::name();
-        println!("{name} runs no resources any more. On a node of the cluster, to forget it:\n");
+        println!(
+            "{name} runs no resources any more. To remove it from the configuration, run on a \
+             cluster node:\n"
+        );
         println!("    crm resource stop {name} && crm configure delete {name}\n");
         return Ok(());
     }
     if machine::clear_unfinished()? {
-        println!("a `quorate cluster` command was interrupted here; its changes are removed");
+        println!(
+            "an earlier `quorate cluster` command was interrupted; its changes were rolled back"
+        );
         return Ok(());
     }
-    println!("stopping; that takes half a minute when no other node answers");
+    println!("stopping cluster services; this takes about 30 s if no other node responds");
     remove::leave(args.force)?;
     println!("{} is no node any more", machine::name());
     Ok(())

@@ -147,7 +147,8 @@ impl Participant {
             (CommitMessage::Propose { .. }, Some((by, phase)))
                 if by != from && phase != Phase::Applied =>
             {
-                let reason = format!("another change is under way, from node {}", by.node);
+                let reason =
+                    format!("node {} is already changing corosync.conf; try again later", by.node);
                 Some(Output::Send(CommitMessage::Vote(Err(reason))))
             }
             (CommitMessage::Propose { old, new, .. }, _) => {
@@ -287,14 +288,14 @@ impl Coordinator {
     /// A node has no process in the group any more.
     fn on_node_left(&self, node: NodeId) -> Option<CoordinatorOutput> {
         let name = self.all.get(&node)?;
-        Some(CoordinatorOutput::Aborted(format!("{name} went away meanwhile")))
+        Some(CoordinatorOutput::Aborted(format!("lost contact with {name} during the change")))
     }
 
     /// Nobody says anything any more.
     fn on_timeout(&self) -> CoordinatorOutput {
         let names: Vec<&str> = self.missing.values().map(String::as_str).collect();
         CoordinatorOutput::Aborted(format!(
-            "no answer from {}: `systemctl status quorate-member` tells more there",
+            "no reply from {}: check `systemctl status quorate-member` there",
             names.join(", ")
         ))
     }

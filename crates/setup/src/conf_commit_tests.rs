@@ -174,9 +174,9 @@ fn a_leaving_node_is_skipped_and_a_lost_node_is_reported() {
     assert_eq!(coordinator.poll_output(), None);
     coordinator.handle_timeout(coordinator.next_deadline().unwrap());
     let Some(CoordinatorOutput::Aborted(reason)) = coordinator.poll_output() else { panic!() };
-    assert!(reason.starts_with("no answer from m3:"), "{reason}");
+    assert!(reason.starts_with("no reply from m3:"), "{reason}");
     assert_eq!(
         coordinator.feed(CoordinatorInput::NodeLeft(NodeId(3))),
-        Some(CoordinatorOutput::Aborted("m3 went away meanwhile".into()))
+        Some(CoordinatorOutput::Aborted("lost contact with m3 during the change".into()))
     );
 }

@@ -80,14 +80,18 @@ fn host_findings() -> Vec<Finding> {
     if !base::paths::SYSTEMD.path().exists() {
         found.push(Finding::problem(
             "services",
-            "systemd does not run here",
-            "start the daemons as your system does, with a corosync.conf that you wrote (man \
-             corosync.conf)",
+            "systemd is not running on this host",
+            "write corosync.conf by hand (man corosync.conf) and start the daemons with your init \
+             system",
         ));
     }
     if let Some(reason) = ExistingCluster::detect().conflict() {
         let (what, advice) = reason.split_once("; ").unwrap_or((&reason, ""));
-        found.push(Finding::problem("cluster", format!("this machine is taken: {what}"), advice));
+        found.push(Finding::problem(
+            "cluster",
+            format!("this host is already in use: {what}"),
+            advice,
+        ));
     }
     found.extend(firewall());
     found
@@ -109,7 +113,7 @@ fn firewall() -> Option<Finding> {
     if succeeds("firewall-cmd", &["--state"]) && !is_open() {
         return Some(Finding::warning(
             "firewall",
-            "firewalld stops the cluster's packets",
+            "firewalld blocks cluster traffic",
             format!(
                 "firewall-cmd --permanent --add-service=high-availability --add-port={PORT}/tcp && \
                  firewall-cmd --reload"
@@ -124,7 +128,7 @@ fn firewall() -> Option<Finding> {
         let last = PORT + 7;
         Finding::warning(
             "firewall",
-            "ufw stops the cluster's packets",
+            "ufw blocks cluster traffic",
             format!("ufw allow {PORT}/tcp && ufw allow {PORT}:{last}/udp"),
         )
     })
@@ -134,7 +138,9 @@ fn files(draft: &Draft) -> Result<Files, String> {
     let random = |size: usize| {
         let mut bytes = vec![0; size];
         let filled = SystemRandom::new().fill(&mut bytes);
-        filled.map(|()| bytes).map_err(|_| "the system has no random numbers".to_owned())
+        filled
+            .map(|()| bytes)
+            .map_err(|_| "cannot generate a key: no source of randomness".to_owned())
     };
     let remote_key = match std::fs::read(&REMOTE_KEY) {
         Ok(key) if !key.is_empty() => key,
@@ -185,19 +191,21 @@ pub fn is_running() -> bool {
 /// Why nobody can join.
 pub fn new_code() -> Result<String, String> {
     if !units::is_active("corosync.service") {
-        return Err("this machine is no running node: `systemctl start pacemaker` starts one, \
-                    `quorate cluster create NAME` makes one"
-            .into());
+        return Err(
+            "cannot create a join code: corosync is not running on this host. Start the cluster \
+             with `systemctl start pacemaker`, or create one with `quorate cluster create NAME`"
+                .into(),
+        );
     }
     if let Ok(name) = std::fs::read_to_string(&PENDING_FILE) {
         return Err(format!(
-            "{name} is joining with the last code; when it is in, it prints the next one"
+            "cannot create a join code while {name} is joining. Wait until it has joined; it then \
+             prints the next code"
         ));
     }
     units::systemctl(&["stop", units::JOIN])?;
-    TcpListener::bind(("0.0.0.0", PORT)).map_err(|error| {
-        format!("machines join at TCP port {PORT}, and that cannot be used: {error}")
-    })?;
+    TcpListener::bind(("0.0.0.0", PORT))
+        .map_err(|error| format!("the join server cannot listen on TCP port {PORT}: {error}"))?;
     if !units::is_active(units::MEMBER) {
         units::systemctl(&["enable", "--now", "--quiet", units::MEMBER])?;
     }

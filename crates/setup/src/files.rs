@@ -77,7 +77,7 @@ impl Drop for FileTransaction {
                 (None, false) => Ok(()),
             };
             if let Err(error) = undone {
-                eprintln!("{} could not be changed back: {error}", item.target.display());
+                eprintln!("cannot restore {}: {error}", item.target.display());
             }
         }
     }

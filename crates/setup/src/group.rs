@@ -63,7 +63,7 @@ fn verify(from: Peer, message: &[u8]) -> Option<&[u8]> {
 }
 
 fn corosync_error(error: CsError) -> String {
-    format!("the engine of this node does not answer ({error}); `systemctl status corosync`")
+    format!("cannot reach corosync on this node ({error}); check `systemctl status corosync`")
 }
 
 impl Group {
@@ -79,7 +79,7 @@ impl Group {
         let mut group = Group { cpg, own, ring: Vec::new(), peers: Vec::new() };
         let until = Instant::now() + JOIN_TIMEOUT;
         while group.ring.is_empty() || !group.peers.contains(&own) {
-            group.next(Some(until))?.ok_or("the engine lets nobody into its groups")?;
+            group.next(Some(until))?.ok_or("timed out joining the corosync process group")?;
         }
         Ok(group)
     }
@@ -183,15 +183,15 @@ impl Group {
         let down = names(&|id| !self.has_node(id));
         if !down.is_empty() {
             return Err(format!(
-                "{down} is not running, and all nodes change their corosync.conf together: start \
-                 it (`systemctl start pacemaker`), or take it out (`quorate cluster remove {down}`)"
+                "cannot change corosync.conf on all nodes: {down} is not running. Start it \
+                 (`systemctl start pacemaker`) or remove it (`quorate cluster remove {down}`)"
             ));
         }
         let without_service = names(&|id| !self.has_participant(id));
         if !without_service.is_empty() {
             return Err(format!(
-                "nobody changes corosync.conf on {without_service}: run `systemctl enable --now \
-                 quorate-member` there"
+                "cannot change corosync.conf: quorate-member is not running on {without_service}. \
+                 Run `systemctl enable --now quorate-member` there"
             ));
         }
         Ok(())
@@ -226,8 +226,8 @@ pub(crate) fn reload() -> Result<(), String> {
     let mut cfg = Cfg::connect().map_err(corosync_error)?;
     retry(50, Duration::from_millis(100), || cfg.reload()).map_err(|error| {
         format!(
-            "the nodes have the new corosync.conf, but did not read it: {error}; run \
-                 `corosync-cfgtool -R`"
+            "all nodes have the new corosync.conf, but reloading it failed: {error}; run \
+             `corosync-cfgtool -R`"
         )
     })
 }

@@ -30,7 +30,7 @@ const DEFERRED_FILE: &str = "nodes.crm";
 
 fn read(path: &Path) -> Result<Vec<u8>, String> {
     std::fs::read(path).map_err(|error| {
-        format!("cannot read {}: {error}; `quorate import` writes it", path.display())
+        format!("cannot read {}: {error}; create it with `quorate import`", path.display())
     })
 }
 
@@ -98,9 +98,8 @@ impl Imported {
         let failed = |reason: String| {
             let file = self.folder.join("cluster.crm");
             format!(
-                "the cluster runs, and its resources could not be loaded: {reason}. Correct {0}, \
-                 then `crm configure load \
-                 update {0}`",
+                "the cluster is running, but its resources could not be loaded: {reason}. Fix \
+                 {0}, then run `crm configure load update {0}`",
                 file.display()
             )
         };

@@ -37,8 +37,8 @@ impl From<CallError> for String {
     fn from(failure: CallError) -> String {
         match failure {
             CallError::Closed(host) => format!(
-                "{host} stopped answering: `systemctl status quorate-join` there tells more. Make a new \
-                 code (`quorate cluster code`) and join again"
+                "{host} closed the connection; check `systemctl status quorate-join` there. Then \
+                 create a new code (`quorate cluster code`) and join again"
             ),
             CallError::Other(reason) => reason,
         }
@@ -67,9 +67,9 @@ impl Connection {
                 }
                 Err(error) => {
                     reason = format!(
-                        "no join server is listening at {address} ({error}): is the code older than \
-                         ten minutes (`quorate cluster code` makes a new one there), or does a firewall \
-                         block TCP port {PORT}?"
+                        "no join server is listening at {address} ({error}). Codes expire after \
+                         ten minutes: create a new one there with `quorate cluster code`. Also \
+                         check that no firewall blocks TCP port {PORT}"
                     );
                 }
             }
@@ -87,15 +87,17 @@ impl Connection {
                 );
             let host = &self.host;
             if is_wrong_certificate {
-                let text =
-                    format!("{host} is not the machine that made this code, or made a newer one");
+                let text = format!(
+                    "the join code does not match the certificate of {host}. Check the \
+                         address, and use the latest code from that node"
+                );
                 return CallError::Other(text);
             }
             match error.kind() {
                 ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => {
                     CallError::Closed(host.clone())
                 }
-                _ => CallError::Other(format!("the connection to {host} broke: {error}")),
+                _ => CallError::Other(format!("the connection to {host} failed: {error}")),
             }
         })
     }
@@ -126,7 +128,7 @@ pub fn join(
     };
     let (mut conn, files) = request_admission(host, code, role, joiner, progress)?;
     if role == Role::Node {
-        progress("all nodes know this machine; starting");
+        progress("this host was added on all nodes; starting cluster services");
     }
     let mut key_change = None;
     let started = match (role, &files.remote_key) {
@@ -138,7 +140,7 @@ pub fn join(
     if let Err(reason) = started {
         let after = match conn.call(&Request::Failed(reason.clone())) {
             Ok(Reply::Refused(after)) => after,
-            Ok(_) | Err(_) => "the cluster takes this machine out again by itself".to_owned(),
+            Ok(_) | Err(_) => "the cluster will remove this host automatically".to_owned(),
         };
         return Err(format!("{reason}; {after}"));
     }
@@ -151,7 +153,7 @@ pub fn join(
     }
     let reply = reply.map_err(|failure| {
         let reason = String::from(failure);
-        format!("this machine is online, but {reason}. `crm status` shows whether it is a node")
+        format!("this host is online, but {reason}. `crm status` shows whether it has joined")
     })?;
     match reply {
         Reply::Welcome { next } => Ok(next),
@@ -192,7 +194,7 @@ fn request_admission(
             if let Err(reason) = check(role, &files) {
                 // The reason is ours, whatever it answers.
                 let _ = conn.call(&Request::Decline(reason.clone()));
-                return Err(format!("this machine cannot be a node of that cluster: {reason}"));
+                return Err(format!("this host cannot join that cluster: {reason}"));
             }
             reply = match conn.call(&Request::Ready)? {
                 Reply::Start => return Ok((conn, files)),
@@ -223,6 +225,8 @@ fn check(role: Role, files: &Files) -> Result<(), String> {
 fn unexpected(host: &str, reply: &Reply) -> String {
     match reply {
         Reply::Refused(reason) => reason.clone(),
-        _ => format!("{host} answered something unexpected: is the same Quorate on both machines?"),
+        _ => format!(
+            "unexpected reply from {host}; check that both hosts run the same Quorate release"
+        ),
     }
 }

@@ -57,8 +57,8 @@ pub(crate) fn run() -> Result<(), String> {
     let (config, fingerprint) = tls::server()?;
     let any: [IpAddr; 2] = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];
     let any = any.map(|ip| SocketAddr::new(ip, PORT));
-    let listener =
-        TcpListener::bind(&any[..]).map_err(|error| format!("TCP port {PORT}: {error}"))?;
+    let listener = TcpListener::bind(&any[..])
+        .map_err(|error| format!("cannot listen on TCP port {PORT}: {error}"))?;
     let mut join_listener = JoinListener {
         server: JoinServer::default(),
         fingerprint,
@@ -141,7 +141,9 @@ impl JoinListener {
 
     fn new_code(&mut self) -> Result<JoinCode, String> {
         let mut random = [0; 8];
-        SystemRandom::new().fill(&mut random).map_err(|_| "the system has no random numbers")?;
+        SystemRandom::new()
+            .fill(&mut random)
+            .map_err(|_| "cannot generate a join code: no source of randomness")?;
         let secret = Secret::new(random);
         self.feed(Input::NewCode(secret));
         Ok(JoinCode { fingerprint: self.fingerprint, secret })
@@ -164,7 +166,9 @@ impl JoinListener {
                     self.feed(Input::Disconnected(conn));
                 }
                 Err(RecvTimeoutError::Timeout) => {}
-                Err(RecvTimeoutError::Disconnected) => return Err("nobody listens".into()),
+                Err(RecvTimeoutError::Disconnected) => {
+                    return Err("the listener thread exited".into());
+                }
             }
             let is_expired = |since: &Instant| since.elapsed() > HANDSHAKE_TIMEOUT;
             for (stream, _) in self.handshaking.values().filter(|(_, since)| is_expired(since)) {
@@ -216,7 +220,7 @@ impl JoinListener {
                         None => Rejection::Refused(reason),
                     });
                     if result.is_ok() {
-                        eprintln!("{name} is in corosync.conf");
+                        eprintln!("added {name} to corosync.conf");
                     }
                     self.feed(Input::NodeAdded(result));
                 }
@@ -225,7 +229,7 @@ impl JoinListener {
                 }
                 Output::RemoveNode(name, conn) => {
                     let text = match remove::take_out(&name, false) {
-                        Ok(_) => format!("the cluster is as it was, without {name}"),
+                        Ok(_) => format!("{name} was removed again; the cluster is unchanged"),
                         Err(reason) => format!("{name} is still in corosync.conf: {reason}"),
                     };
                     eprintln!("{text}");

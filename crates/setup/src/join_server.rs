@@ -212,7 +212,7 @@ impl JoinServer {
             _ => {}
         }
         let Some(pending) = self.pending.as_mut().filter(|pending| pending.conn == conn) else {
-            return refuse("this was not expected now: run `quorate cluster join` again");
+            return refuse("unexpected join request; run `quorate cluster join` again");
         };
         match (pending.phase, request) {
             (Phase::Offered, Request::Ready) => match &pending.kind {
@@ -241,12 +241,12 @@ impl JoinServer {
                     NodeKind::Node { .. } => {
                         vec![Output::RemoveNode(pending.name.clone(), Some(conn))]
                     }
-                    NodeKind::Remote(_) => refuse("the cluster is as it was"),
+                    NodeKind::Remote(_) => refuse("the cluster is unchanged"),
                 };
                 self.pending = None;
                 [vec![log], after].concat()
             }
-            _ => refuse("this was not expected now: run `quorate cluster join` again"),
+            _ => refuse("unexpected join request; run `quorate cluster join` again"),
         }
     }
 
@@ -276,23 +276,28 @@ impl JoinServer {
             self.used_codes.iter().find(|(secret, _)| secret.matches(&joiner.secret))
         {
             outputs.extend(refuse(format!(
-                "this code let {by} in, and works once; {by} printed the next one, and `quorate \
-                 cluster code` makes another"
+                "this join code was already used by {by}. Use the code that {by} printed, or \
+                 create a new one with `quorate cluster code`"
             )));
             return outputs;
         }
         if !self.code.as_ref().is_some_and(|(secret, _)| secret.matches(&joiner.secret)) {
             self.invalid_codes += 1;
             outputs.push(Output::Log(format!(
-                "{from} came with a wrong code ({})",
+                "invalid join code from {from} (attempt {})",
                 self.invalid_codes
             )));
             outputs.extend(refuse(
-                "the code is wrong or too old; `quorate cluster code` on a node makes a new one"
+                "the join code is invalid or has expired. Create a new one with `quorate cluster \
+                 code` on a cluster node"
                     .to_owned(),
             ));
             if self.invalid_codes >= INVALID_CODES_MAX {
-                outputs.push(Output::Log("too many wrong codes: nobody can join now".into()));
+                outputs.push(Output::Log(
+                    "too many invalid join codes; joining is disabled. Create a new code with \
+                     `quorate cluster code`"
+                        .into(),
+                ));
                 self.code = None;
                 outputs.extend(self.close_if_idle());
             }
@@ -300,8 +305,8 @@ impl JoinServer {
         }
         if joiner.protocol != PROTOCOL {
             outputs.extend(refuse(format!(
-                "this node speaks version {PROTOCOL} of joining, the new one version {}: install \
-                 the same Quorate on both",
+                "the cluster uses join protocol version {PROTOCOL}, the joining host version {}: \
+                 install the same Quorate release on both",
                 joiner.protocol
             )));
             return outputs;
@@ -360,7 +365,7 @@ impl JoinServer {
             return Vec::new();
         };
         let Err(reason) = result else { return self.welcome() };
-        let log = Output::Log(format!("there is no connection to {}: {reason}", pending.name));
+        let log = Output::Log(format!("cannot connect to {}: {reason}", pending.name));
         let reply = Output::Reply(pending.conn, Reply::Refused(reason));
         self.pending = None;
         vec![log, reply]
@@ -379,7 +384,7 @@ impl JoinServer {
                 let is_node = matches!(pending.kind, NodeKind::Node { .. });
                 self.pending = None;
                 let mut outputs =
-                    vec![Output::Log(format!("{name} went away before it was online"))];
+                    vec![Output::Log(format!("lost contact with {name} before it was online"))];
                 outputs.extend(is_node.then_some(Output::RemoveNode(name, None)));
                 return outputs;
             }

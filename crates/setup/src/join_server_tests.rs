@@ -76,7 +76,7 @@ fn a_successful_join_uses_up_the_code() {
     server.handle_input(at(9), Input::NewCode(Secret::new([8; 8])));
     // The same words again, heard by somebody on the way or typed twice.
     let outputs = send(&mut server, 2, join_request("m3", SECRET), at(10));
-    assert!(refused(&outputs).starts_with("this code let m2 in"), "{outputs:?}");
+    assert!(refused(&outputs).starts_with("this join code was already used by m2"), "{outputs:?}");
     let outputs = send(&mut server, 3, join_request("m3", [8; 8]), at(11));
     assert_eq!(outputs, [Output::Reply(3, Reply::Offer(files()))]);
 }
@@ -107,7 +107,7 @@ fn a_remote_node_changes_no_file() {
     let mut failed = server();
     remote(&mut failed);
     let outputs = send(&mut failed, 1, Request::Failed("no unit".into()), at(3));
-    assert_eq!(refused(&outputs), "the cluster is as it was");
+    assert_eq!(refused(&outputs), "the cluster is unchanged");
 
     let mut gone = server();
     remote(&mut gone);
@@ -122,12 +122,12 @@ fn ten_invalid_codes_disable_joining() {
     let mut server = server();
     for guess in 1..=INVALID_CODES_MAX {
         let outputs = send(&mut server, 1, join_request("x", [guess as u8 + 10; 8]), at(1));
-        assert!(refused(&outputs).starts_with("the code is wrong"), "{outputs:?}");
+        assert!(refused(&outputs).starts_with("the join code is invalid"), "{outputs:?}");
         assert_eq!(outputs.contains(&Output::Close), guess == INVALID_CODES_MAX);
     }
     assert!(
         refused(&send(&mut server, 1, join_request("m2", SECRET), at(2)))
-            .starts_with("the code is")
+            .starts_with("the join code is invalid")
     );
 }
 
@@ -210,7 +210,7 @@ fn another_version_is_refused() {
     let Request::Join(joiner) = join_request("m2", SECRET) else { panic!() };
     let outputs =
         send(&mut server(), 1, Request::Join(JoinRequest { protocol: 2, ..joiner }), at(1));
-    assert!(refused(&outputs).contains("speaks version 1"), "{outputs:?}");
+    assert!(refused(&outputs).contains("protocol version 1"), "{outputs:?}");
 }
 
 #[test]

@@ -18,28 +18,32 @@ const NAME_MAX: usize = 64;
 pub enum LayoutError {
     /// It would be no name for a cluster.
     #[error(
-        "`{0}` cannot be a cluster's name: expected up to 64 letters, digits, dots, dashes and \
+        "invalid cluster name `{0}`: expected up to 64 letters, digits, dots, dashes and \
          underscores"
     )]
     InvalidClusterName(String),
     /// It would be no name for a node.
     #[error(
-        "`{0}` cannot be a node's name: expected up to 64 letters, digits, dots, dashes and \
-         underscores (`hostnamectl hostname NAME` changes it)"
+        "invalid node name `{0}`: expected up to 64 letters, digits, dots, dashes and \
+         underscores. Rename the host with `hostnamectl hostname NAME`"
     )]
     InvalidNodeName(String),
     /// Nothing to send packets from.
-    #[error("this machine has no address but those of the loopback: give it one")]
+    #[error(
+        "this host has no address that other nodes can reach; configure one, or select one with \
+         --link"
+    )]
     NoAddress,
     /// Somebody else's, or a typing error.
-    #[error("{0} is no address or interface of this machine; it has {1}")]
+    #[error("{0} is not an address or interface of this host; available: {1}")]
     NotLocal(String, String),
     /// What only knet can.
-    #[error("the transport {0} has one link, and {1} addresses were named: knet has up to 8")]
+    #[error("transport {0} supports one link, but {1} addresses were given; knet supports up to 8")]
     OneLink(&'static str, usize),
     /// Other than the number of links.
     #[error(
-        "the cluster has {wanted} links (networks {networks}), and {found} addresses were named"
+        "the cluster has {wanted} links (networks {networks}), but --link gave {found}; specify \
+         one address per link"
     )]
     LinkCount {
         /// The cluster's.
@@ -51,9 +55,8 @@ pub enum LayoutError {
     },
     /// Not connected to a network of the cluster.
     #[error(
-        "{name} has no address in {network}, the network of the cluster's link {link}: give it \
-         one, \
-         or name its address for each link with --link"
+        "{name} has no address in {network}, the network of the cluster's link {link}. Configure \
+         one, or specify an address for each link with --link"
     )]
     NoLink {
         /// The new machine.
@@ -65,9 +68,9 @@ pub enum LayoutError {
     },
     /// Each of them in a network of its own.
     #[error(
-        "{name} and a node of the cluster both have the address {ip}, so that network does not \
-         connect them (hypervisors give it to every guest): make the cluster with --link and an \
-         address that the others can reach"
+        "{name} and a node of the cluster both have the address {ip}, which is typical of virtual \
+         machines behind NAT. Create the cluster again with --link and an address that the other \
+         hosts can reach"
     )]
     SameAddress {
         /// The new machine.
@@ -77,8 +80,8 @@ pub enum LayoutError {
     },
     /// The name is taken.
     #[error(
-        "the cluster has a node {0}: if this is that machine, installed anew, run `quorate cluster \
-         remove {0}` on another node first; else give it another name"
+        "the cluster already has a node {0}. If you reinstalled that host, first run `quorate \
+         cluster remove {0}` on another node; otherwise rename this host"
     )]
     NameTaken(String),
     /// The file is not as expected.
@@ -227,8 +230,8 @@ pub fn initial_conf(
         Transport::Udpu | Transport::Udp => "",
     };
     let mut text = format!(
-        "# The same on all nodes. `quorate cluster` changes it on all of them at once.\n\
-         # What can stand here: man corosync.conf\n\
+        "# Must be identical on all nodes. `quorate cluster` updates all copies at once.\n\
+         # Available options: man corosync.conf\n\
          totem {{\n    version: 2\n    cluster_name: {cluster}\n    transport: {}\n{crypto}}}\n\n\
          nodelist {{\n    node {{\n",
         transport.as_str()
@@ -372,9 +375,8 @@ pub fn only_own_node(
     let names: Vec<String> = nodes.iter().map(name_of).collect();
     let own = by_name.or_else(by_address).ok_or_else(|| {
         format!(
-            "this machine is called {name}, and the nodes are {}. Constraints use these names: \
-             repeat the import with \
-             the machines' names, or correct both files",
+            "this host, {name}, is not one of the imported nodes ({}). Repeat the import with the \
+             real host names, or correct the names in corosync.conf and cluster.crm",
             names.join(", ")
         )
     })?;
@@ -397,7 +399,7 @@ pub fn with_own_addresses(
     chosen: bool,
 ) -> Result<(Vec<u8>, Vec<(IpAddr, String)>), String> {
     let mut conf = Conf::parse(conf).map_err(|error| error.to_string())?;
-    let node = conf.nodes().into_iter().next().ok_or("it has no node")?;
+    let node = conf.nodes().into_iter().next().ok_or("the nodelist is empty")?;
     let mut found = Vec::new();
     for (at, (link, word)) in node.addresses.iter().enumerate() {
         let known = word.parse::<IpAddr>().ok().filter(|_| !chosen);
@@ -408,9 +410,7 @@ pub fn with_own_addresses(
             continue;
         }
         let own = links.get(at).ok_or_else(|| {
-            format!(
-                "link {link} needs an address of this machine: name one for each link with --link"
-            )
+            format!("this host has no address for link {link}; specify one per link with --link")
         })?;
         conf.set(&format!("nodelist.node.ring{link}_addr"), &own.ip.to_string())
             .map_err(|error| error.to_string())?;

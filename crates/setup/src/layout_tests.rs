@@ -68,7 +68,8 @@ fn every_network_is_a_link_and_the_default_route_comes_first() {
     let error = named_links(&words(&["eth9"]), &all[..3], false).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "eth9 is no address or interface of this machine; it has 172.17.0.1 (docker0), 10.1.0.1 (eth1)"
+        "eth9 is not an address or interface of this host; available: 172.17.0.1 (docker0), \
+         10.1.0.1 (eth1)"
     );
 }
 
@@ -117,12 +118,12 @@ fn an_unsuitable_host_is_rejected_with_a_reason() {
     let reason = |joiner: &JoinRequest| joined(joiner, "10.0.0.2").unwrap_err().to_string();
     let text = reason(&joiner("m2", &["10.0.0.2"]));
     assert!(text.starts_with("m2 has no address in 10.1.0.0/24, the network of"), "{text}");
-    assert!(reason(&joiner("m1", &["10.0.0.2"])).starts_with("the cluster has a node m1"));
-    assert!(reason(&joiner("m\n2", &["10.0.0.2"])).contains("cannot be a node's name"));
+    assert!(reason(&joiner("m1", &["10.0.0.2"])).starts_with("the cluster already has a node m1"));
+    assert!(reason(&joiner("m\n2", &["10.0.0.2"])).contains("invalid node name"));
     let mut named = joiner("m2", &["10.0.0.2", "10.9.0.2"]);
     named.links = ips(&["10.0.0.2"]);
-    let text =
-        "the cluster has 2 links (networks 10.0.0.0/24, 10.1.0.0/24), and 1 addresses were named";
+    let text = "the cluster has 2 links (networks 10.0.0.0/24, 10.1.0.0/24), but --link gave 1; specify \
+         one address per link";
     assert_eq!(reason(&named), text);
     named.links = ips(&["10.0.0.2", "10.9.0.2"]);
     assert!(joined(&named, "10.0.0.2").unwrap().contains("ring1_addr: 10.9.0.2"));

@@ -96,11 +96,11 @@ impl ExistingCluster {
         let what = if self.nodes.len() > 1 {
             format!("it is a node of the cluster `{name}` ({nodes})")
         } else if self.resources > 0 {
-            format!("it is the cluster `{name}`, with {} resources", self.resources)
+            format!("it runs the cluster `{name}`, with {} resources", self.resources)
         } else {
             return None;
         };
-        Some(format!("{what}; `quorate cluster leave` ends that"))
+        Some(format!("{what}; run `quorate cluster leave` first"))
     }
 }
 
@@ -162,7 +162,7 @@ fn make_log_folder(conf: &[u8]) -> Result<(), String> {
 pub(crate) fn check(files: &Files) -> Result<(), String> {
     make_log_folder(&files.conf)?;
     if files.sbd.is_some() && !sbd::is_installed() {
-        return Err("its nodes run sbd: install the package sbd here, too".into());
+        return Err("the cluster uses sbd, which is not installed: install the package sbd".into());
     }
     let mut parsed = parse::Parsed::default();
     parse::parse(&file::PATH, &files.conf, &Machine, &mut parsed)
@@ -196,8 +196,7 @@ pub(crate) fn files() -> Result<Files, String> {
 /// The configuration of the cluster that this machine was in, out of the way.
 fn back_up_cib() -> Result<CibBackup, String> {
     let dir = cib::store::DIRECTORY.path();
-    CibBackup::move_aside(dir)
-        .map_err(|error| format!("cannot move {} out of the way: {error}", dir.display()))
+    CibBackup::move_aside(dir).map_err(|error| format!("cannot back up {}: {error}", dir.display()))
 }
 
 fn stage(files: &Files) -> Result<FileTransaction, String> {
@@ -307,11 +306,13 @@ fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(
             let seconds = START_TIMEOUT.as_secs();
             return Err(match view {
                 Ok(_) if has_others => format!(
-                    "{own} does not see the other nodes after {seconds} s: is UDP port 5405 (and \
-                     the next one for each further link) open on all of them?"
+                    "{own} does not see the other nodes after {seconds} s. Check that UDP port \
+                     5405 (5406 for the second link, and so on) is open on all nodes"
                 ),
-                Ok(_) => format!("{own} is not online after {seconds} s"),
-                Err(rc) => format!("the cluster does not answer after {seconds} s: {rc}"),
+                Ok(_) => {
+                    format!("{own} is not online after {seconds} s; see `journalctl -u pacemaker`")
+                }
+                Err(rc) => format!("cannot connect to the cluster after {seconds} s: {rc}"),
             });
         }
         std::thread::sleep(Duration::from_millis(250));
@@ -365,8 +366,8 @@ pub(crate) fn clear_unfinished() -> Result<bool, String> {
     match unfinished::current_state() {
         State::Free => Ok(false),
         State::Busy(pid) => Err(format!(
-            "another `quorate cluster` command (process {pid}) is changing this machine: wait until it \
-             ends"
+            "another `quorate cluster` command (process {pid}) is running on this host; wait \
+             until it finishes"
         )),
         State::Interrupted => {
             leave(false, &mut || Ok(()))?;
@@ -399,7 +400,7 @@ mod tests {
         assert_eq!(reason("", None), None);
         assert_eq!(reason(&one, Some(&cib(""))), None);
         let busy = reason(&one, Some(&cib("<primitive id='a'/>"))).unwrap();
-        assert!(busy.starts_with("it is the cluster `web`, with 1 resources"), "{busy}");
+        assert!(busy.starts_with("it runs the cluster `web`, with 1 resources"), "{busy}");
         let busy = reason(&two, None).unwrap();
         assert!(busy.starts_with("it is a node of the cluster `web` (a, b)"), "{busy}");
     }

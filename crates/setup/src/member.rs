@@ -27,8 +27,8 @@ impl StagedConf {
         self.0 = None;
         if file::read()? != old {
             return Err(format!(
-                "its {} is not the same: `crm corosync diff` shows where, `crm corosync push` from \
-                 a node that has the right one mends it",
+                "{} differs between the nodes. Compare the copies with `crm corosync diff`, then \
+                 run `crm corosync push` on a node with the correct one",
                 file::PATH
             ));
         }
@@ -40,7 +40,7 @@ impl StagedConf {
     }
 
     fn apply(&mut self) -> Result<(), String> {
-        let change = self.0.take().ok_or("there is no new file")?;
+        let change = self.0.take().ok_or("no new corosync.conf was staged")?;
         self.0 = Some(change.apply()?);
         Ok(())
     }
@@ -87,7 +87,7 @@ fn spawn_removal(name: String, failures: Sender<(String, String)>) {
             Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
             Err(error) => error.to_string(),
         };
-        eprintln!("{name} was not taken out: {reason}");
+        eprintln!("cannot remove {name}: {reason}");
         // Nobody listens any more when the engine is gone.
         let _ = failures.send((name, reason));
     });

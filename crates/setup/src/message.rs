@@ -139,7 +139,7 @@ pub fn receive<T: DeserializeOwned>(from: &mut impl Read, limit: usize) -> io::R
     from.read_exact(&mut length)?;
     let length = u32::from_be_bytes(length) as usize;
     if length > limit {
-        let text = format!("a message of {length} bytes, where {limit} are the most");
+        let text = format!("message of {length} bytes exceeds the limit of {limit}");
         return Err(io::Error::new(io::ErrorKind::InvalidData, text));
     }
     // Only what really comes takes memory.

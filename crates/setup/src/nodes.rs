@@ -18,7 +18,7 @@ pub(crate) fn from_conf(
         let first = node.addresses.first().map(|(_, address)| address.clone());
         let name = node.name.or(first).unwrap_or_default();
         let id =
-            id.ok_or_else(|| format!("{}: node {name} has no `nodeid`: give it one", file::PATH))?;
+            id.ok_or_else(|| format!("{}: node {name} has no `nodeid`; add one", file::PATH))?;
         if leaving != Some(id) {
             nodes.insert(id, name);
         }

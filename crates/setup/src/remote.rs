@@ -26,9 +26,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Why it is not; the configuration is as it was.
 pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
     let mut source = Source::open_live(&Wish { tool: TOOL, user: None, writes: true }, None)
-        .map_err(|rc| format!("the cluster does not answer: {rc}"))?;
-    let mut read =
-        || source.document().map_err(|rc| format!("the configuration cannot be read: {rc}"));
+        .map_err(|rc| format!("cannot connect to the cluster: {rc}"))?;
+    let mut read = || source.document().map_err(|rc| format!("cannot read the CIB: {rc}"));
     let before = read()?;
     conflict(&before, name).map_or(Ok(()), Err)?;
     let mut after = before.clone();
@@ -38,20 +37,20 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
     let started = Instant::now();
     change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
     loop {
-        let now = source.document().map_err(|rc| format!("the cluster does not answer: {rc}"))?;
+        let now = source.document().map_err(|rc| format!("cannot connect to the cluster: {rc}"))?;
         if is_online(&now, name) {
             return Ok(());
         }
         if started.elapsed() > CONNECT_TIMEOUT {
             let reason = format!(
-                "the cluster does not reach {name} at {address} after {} s: is TCP port {PORT} open \
-                 there?",
+                "the cluster could not connect to {name} at {address} within {} s. Check that TCP \
+                 port {PORT} is open there.",
                 CONNECT_TIMEOUT.as_secs()
             );
             let reverted = change::commit(&mut source, &after, &before);
             return Err(match reverted {
-                Ok(_) => format!("{reason} The connection is taken out again"),
-                Err(error) => format!("{reason} The resource {name} is still there: {error}"),
+                Ok(_) => format!("{reason} The connection resource was removed"),
+                Err(error) => format!("{reason} Cannot remove the resource {name}: {error}"),
             });
         }
         std::thread::sleep(Duration::from_millis(500));
@@ -67,8 +66,8 @@ pub(crate) fn conflict(cib: &Element, name: &str) -> Option<String> {
     };
     let taken = configuration.descendants().find(|element| is_taken(element))?;
     Some(format!(
-        "the configuration has a {} `{name}` already: give this machine another name, or delete \
-         that (`crm configure delete {name}`)",
+        "the configuration already has a {} `{name}`. Rename this host, or run `crm configure \
+         delete {name}`",
         taken.name()
     ))
 }

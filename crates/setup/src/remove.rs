@@ -42,10 +42,10 @@ pub fn take_out(word: &str, force: bool) -> Result<String, String> {
     let after = crate::nodes::from_conf(&new, None)?;
     let leaving =
         crate::nodes::from_conf(&old, None)?.into_iter().find(|(id, _)| !after.contains_key(id));
-    let (id, name) = leaving.ok_or_else(|| format!("{word} is no node of this cluster"))?;
+    let (id, name) = leaving.ok_or_else(|| format!("{word} is not a node of this cluster"))?;
     let mut group = Group::join()?;
     if id == group.own.node {
-        return Err(format!("{name} is this node: `quorate cluster leave` takes it out"));
+        return Err(format!("{name} is the local node; use `quorate cluster leave` instead"));
     }
     let is_running = group.has_node(id);
     change_and_reload(&mut group, &old, &new, Some(id), &mut |group| {
@@ -58,7 +58,10 @@ pub fn take_out(word: &str, force: bool) -> Result<String, String> {
         if force { Ok(()) } else { await_fencing(&name) }
     })?;
     admin::nodes::forget(TOOL, &name).map_err(|error| {
-        format!("{name} is out of corosync.conf; `crm_node --force --remove {name}` is left to do: {error}")
+        format!(
+            "{name} was removed from corosync.conf, but not from Pacemaker: {error}. Run \
+             `crm_node --force --remove {name}`"
+        )
     })?;
     Ok(name)
 }
@@ -76,7 +79,7 @@ fn await_departure(group: &mut Group, id: NodeId, name: &str) -> Result<bool, St
             }
             Some(GroupEvent::Message(_, CommitMessage::Left(node))) => has_left |= node == id.0,
             Some(_) => {}
-            None => return Err(format!("{name} still runs resources")),
+            None => return Err(format!("timed out waiting for {name} to stop its resources")),
         }
     }
     Ok(has_left)
@@ -87,15 +90,19 @@ fn await_fencing(name: &str) -> Result<(), String> {
     let until = Instant::now() + FENCING_TIMEOUT;
     loop {
         let view = admin::look::look(TOOL).map_err(|rc| {
-            format!("nobody here knows whether {name} is off ({rc}): make sure, and add --force")
+            format!(
+                "cannot determine whether {name} is powered off ({rc}). Check it, then repeat \
+                 with --force"
+            )
         })?;
         if !view.takes_part(name) && !view.is_unclean(name) {
             return Ok(());
         }
         if Instant::now() > until {
             return Err(format!(
-                "{name} was lost and not fenced, so it may still run its resources: make sure that \
-                 it is off, then `stonith_admin --confirm {name}` or --force"
+                "{name} was lost and not fenced, so it may still run its resources. Make sure \
+                 that it is powered off, then run `stonith_admin --confirm {name}` or repeat with \
+                 --force"
             ));
         }
         std::thread::sleep(Duration::from_millis(500));
@@ -116,15 +123,17 @@ pub fn leave(force: bool) -> Result<(), String> {
     let nodes = nodes?;
     if !units::is_active("corosync.service") {
         return Err(format!(
-            "the cluster does not run here, and the other nodes should know that this one leaves: \
-             start it (`systemctl start pacemaker`), or run `quorate cluster remove {own}` on \
-             another node and `quorate cluster leave --force` here"
+            "cannot notify the other nodes: corosync is not running on this host. Start it \
+             (`systemctl start pacemaker`), or run `quorate cluster remove {own}` on another node \
+             and `quorate cluster leave --force` here"
         ));
     }
     let mut group = Group::join()?;
     let id = group.own.node;
     let by = nodes.keys().find(|node| **node != id && group.has_node(**node)).ok_or_else(|| {
-        "no other node is running: start one, or leave without a word with --force".to_owned()
+        "no other node is running. Start one, or use --force to leave without notifying the \
+         others"
+            .to_owned()
     })?;
     let name = nodes.get(&id).cloned().unwrap_or(own);
     group.send(&CommitMessage::Remove { by: by.0, name })?;
@@ -137,7 +146,7 @@ pub fn leave(force: bool) -> Result<(), String> {
                 return Err(reason);
             }
             Ok(Some(_)) => {}
-            Ok(None) => return Err("this node still runs resources".into()),
+            Ok(None) => return Err("timed out waiting for this node to stop its resources".into()),
             // The engine ends last.
             Err(_) => return check_has_left(),
         }
@@ -146,7 +155,9 @@ pub fn leave(force: bool) -> Result<(), String> {
 
 fn check_has_left() -> Result<(), String> {
     if file::PATH.path().exists() {
-        return Err("the engine of this node ended, and it is a node still".into());
+        return Err(
+            "corosync stopped before this node had left the cluster; start it and try again".into(),
+        );
     }
     Ok(())
 }

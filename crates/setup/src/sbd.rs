@@ -48,24 +48,26 @@ pub(crate) fn is_installed() -> bool {
 /// What is missing; the file is as it was.
 pub fn prepare(request: &Wish, confirm: &dyn Fn(&str) -> bool) -> Result<Vec<u8>, String> {
     if !is_installed() {
-        return Err("there is no sbd here: install the package sbd on all nodes".into());
+        return Err("sbd is not installed: install the package sbd on all nodes".into());
     }
     if request.devices.len() > DEVICES_MAX {
         return Err(format!(
-            "sbd takes {DEVICES_MAX} disks, and {} were named",
+            "sbd supports at most {DEVICES_MAX} disks, but {} were given",
             request.devices.len()
         ));
     }
     for device in &request.devices {
         let meta = std::fs::metadata(device).map_err(|error| format!("{device}: {error}"))?;
         if !meta.file_type().is_block_device() {
-            return Err(format!("{device} is no block device"));
+            return Err(format!("{device} is not a block device"));
         }
     }
     let watchdog = watchdog(request.watchdog.as_deref())?;
     for device in request.devices.iter().filter(|device| !has_sbd_header(Path::new(device))) {
         if !confirm(device) {
-            return Err(format!("{device} was left as it is"));
+            return Err(format!(
+                "{device} was not initialized for sbd: overwriting it was not confirmed"
+            ));
         }
         // The message must be read before the target counts as dead: twice the watchdog's time.
         let (wait, timeout) = ((2 * WATCHDOG_TIMEOUT).to_string(), WATCHDOG_TIMEOUT.to_string());
@@ -91,7 +93,7 @@ fn run(program: &str, args: &[&str]) -> Result<(), String> {
         return Ok(());
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
-    Err(format!("`{line}`: {}", stderr.lines().next_back().unwrap_or("it failed")))
+    Err(format!("`{line}`: {}", stderr.lines().next_back().unwrap_or("failed without a message")))
 }
 
 /// The watchdog that was named, or the best one; the kernel's timer when there is none.
@@ -108,7 +110,7 @@ fn watchdog(named: Option<&str>) -> Result<String, String> {
     // What is said of a missing module says less than the sentence below.
     let _ = run("modprobe", &["softdog"]);
     best(&detect()).map(|found| found.device.clone()).ok_or_else(|| {
-        "sbd needs a watchdog, and this machine has none: name a device or a driver with -w".into()
+        "sbd needs a watchdog, but none was found; specify a device or a driver with -w".into()
     })
 }
 

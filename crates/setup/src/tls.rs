@@ -16,10 +16,7 @@ use crate::code::Fingerprint;
 /// What stands in the certificate; nobody looks at it.
 const NAME: &str = "quorate";
 
-#[expect(
-    deprecated,
-    reason = "what it lacks are key exchanges for a future with quantum computers"
-)]
+#[expect(deprecated, reason = "this provider only lacks post-quantum key exchange")]
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
@@ -30,7 +27,7 @@ fn provider() -> Arc<CryptoProvider> {
 /// The library's words.
 pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), String> {
     let generated = rcgen::generate_simple_self_signed([NAME.to_owned()])
-        .map_err(|error| format!("no certificate could be made: {error}"))?;
+        .map_err(|error| format!("cannot generate a TLS certificate: {error}"))?;
     let certificate = generated.cert.der().clone();
     let fingerprint = Fingerprint::of(&certificate);
     let key = PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der());
@@ -95,7 +92,7 @@ impl ServerCertVerifier for Pinned {
         _: &CertificateDer<'_>,
         _: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        Err(Error::General("TLS 1.2 is not spoken here".into()))
+        Err(Error::General("TLS 1.2 is not supported".into()))
     }
 
     fn verify_tls13_signature(

@@ -19,12 +19,13 @@ pub(crate) fn systemctl(args: &[&str]) -> Result<(), String> {
         .args(args)
         .stdin(Stdio::null())
         .output()
-        .map_err(|error| format!("`{line}` cannot be run: {error}"))?;
+        .map_err(|error| format!("cannot run `{line}`: {error}"))?;
     if output.status.success() {
         return Ok(());
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
-    let first = stderr.lines().find(|line| !line.trim().is_empty()).unwrap_or("it failed");
+    let first =
+        stderr.lines().find(|line| !line.trim().is_empty()).unwrap_or("failed without a message");
     Err(format!("`{line}`: {first}"))
 }
 

@@ -34,7 +34,7 @@ pub fn check_installed() -> Result<(), String> {
     if Path::new(PROGRAM).exists() {
         return Ok(());
     }
-    Err("there is no booth here: install the package booth".into())
+    Err("booth is not installed: install the package booth".into())
 }
 
 /// Those of its files that are there.

@@ -32,8 +32,9 @@ fn by_bmc(bmc: Bmc, node: &str) -> Proposal {
     };
     Proposal {
         description: format!(
-            "This machine has a management controller with {name}, which can switch it off whatever \
-             its system does. Once for each node, with the address of its controller:"
+            "This host has a management controller ({name}) that can power it off even if the \
+             operating system hangs. Run this once per node, with the address of that node's \
+             controller:"
         ),
         lines: vec![add(
             agent,
@@ -58,11 +59,11 @@ fn by_hypervisor(host: &Host, node: &str) -> Option<Proposal> {
         Kind::VirtualBox => ("VirtualBox", "fence_vbox", "ip=HOST username=USER password=-"),
         Kind::Xen => ("Xen", "fence_xenapi", "session_url=https://HOST username=USER password=-"),
     };
-    let own = host.instance.as_deref().unwrap_or("ITS-NAME-THERE");
+    let own = host.instance.as_deref().unwrap_or("VM-NAME");
     Some(Proposal {
         description: format!(
-            "This is a virtual machine of {name}, which can switch it off. Once for all nodes, each \
-             with the name that it has there:"
+            "This is a virtual machine on {name}, which can power it off. Run this once for the \
+             whole cluster, with the VM name of each node:"
         ),
         lines: vec![add(agent, &format!("--node {node}={own} --node NODE=NAME … {words}"))],
     })
@@ -78,22 +79,26 @@ fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
     let watchdog = watchdog.map_or("/dev/watchdog", |watchdog| watchdog.device.as_str());
     let mut lines = vec![
         format!(
-            "SBD_DEVICE={} and SBD_WATCHDOG_DEV={watchdog} in /etc/default/sbd, on every node",
+            "on every node, set SBD_DEVICE={} and SBD_WATCHDOG_DEV={watchdog} in /etc/default/sbd",
             disk.device
         ),
-        "systemctl enable sbd, on every node, then crm cluster restart --all".to_owned(),
+        "run `systemctl enable sbd` on every node, then `crm cluster restart --all`".to_owned(),
         add("fence_sbd", &format!("--node NODE … devices={}", disk.device)),
     ];
     if !disk.is_sbd {
         lines.insert(
             0,
-            format!("sbd -d {} create      # destroys what is on it; once", disk.device),
+            format!(
+                "sbd -d {} create      # on one node only; destroys the data on the disk",
+                disk.device
+            ),
         );
     }
-    let state = if disk.is_sbd { "has sbd's mailboxes" } else { "is free" };
+    let state = if disk.is_sbd { "has an sbd header" } else { "appears to be unused" };
     Some(Proposal {
         description: format!(
-            "The disk {} ({}, {} MB) {state}. If all nodes see it, sbd can fence over it:",
+            "The disk {} ({}, {} MB) {state}. If all nodes can access it, sbd can use it for \
+             fencing:",
             disk.device,
             disk.bus,
             disk.size >> 20
@@ -105,18 +110,17 @@ fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
 fn by_watchdog(host: &Host, count: usize) -> Option<Proposal> {
     let watchdog =
         host.watchdogs.iter().find(|watchdog| !watchdog.is_software).or(host.watchdogs.first())?;
-    let weak =
-        if watchdog.is_software { "; it is a timer of the kernel, and dies with it" } else { "" };
+    let weak = if watchdog.is_software { "; it fails if the kernel hangs" } else { "" };
     let votes = if count < 3 { " It needs three nodes or a quorum device." } else { "" };
     Some(Proposal {
         description: format!(
-            "A watchdog alone ({}, {}{weak}) resets a node that is cut off, without any other \
-             device.{votes}",
+            "A watchdog alone ({}, {}{weak}) can reset a node that has lost quorum, without any \
+             other device.{votes}",
             watchdog.device, watchdog.identity
         ),
         lines: vec![
-            format!("SBD_WATCHDOG_DEV={} in /etc/default/sbd, on every node", watchdog.device),
-            "systemctl enable sbd, on every node, then crm cluster restart --all".to_owned(),
+            format!("on every node, set SBD_WATCHDOG_DEV={} in /etc/default/sbd", watchdog.device),
+            "run `systemctl enable sbd` on every node, then `crm cluster restart --all`".to_owned(),
             "crm configure property stonith-enabled=true stonith-watchdog-timeout=-1".to_owned(),
         ],
     })
@@ -125,8 +129,8 @@ fn by_watchdog(host: &Host, count: usize) -> Option<Proposal> {
 /// All of it for people.
 pub fn text(proposals: &[Proposal]) -> String {
     if proposals.is_empty() {
-        return "Neither devices nor firmware of this machine tell how it could be switched off. A \
-                power switch or another agent (`stonith_admin --list-installed`) can do it:\n\n    \
+        return "No fence device was detected on this host. You can still use a network \
+                power switch or another agent (`stonith_admin --list-installed`):\n\n    \
                 quorate cluster add-fence AGENT --node NODE … NAME=VALUE …\n\n"
             .to_owned();
     }
@@ -172,7 +176,7 @@ mod tests {
                 .description
                 .starts_with("The disk /dev/b (SAS, 1024 MB) has")
         );
-        assert!(text(&[]).starts_with("Neither devices nor firmware"));
+        assert!(text(&[]).starts_with("No fence device was detected"));
     }
 
     #[test]
@@ -188,7 +192,7 @@ mod tests {
         let found = proposals(&host, "m1", 2);
         assert!(found[0].lines[0].contains("--node m1=i-5"), "{found:?}");
         assert!(
-            found[1].description.contains("dies with it")
+            found[1].description.contains("if the kernel hangs")
                 && found[1].description.contains("three nodes")
         );
     }

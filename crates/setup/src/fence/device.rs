@@ -26,14 +26,15 @@ pub enum DeviceError {
     },
     /// Whom it fences was not said.
     #[error(
-        "whom can it fence? --node NODE says so, or --node NODE=ITS-NAME-THERE; several times for several nodes"
+        "no nodes to fence were given. Add --node NODE for each, or --node NODE=NAME if the \
+         device uses a different name"
     )]
     NoTargets,
     /// No node of the cluster.
-    #[error("`{0}` is no node of this cluster (nodes: {1})")]
+    #[error("`{0}` is not a node of this cluster (nodes: {1})")]
     UnknownNode(String, String),
     /// The id is taken.
-    #[error("the configuration has a `{0}` already: --name gives this one another name")]
+    #[error("the id `{0}` is already in use; choose another one with --name")]
     DuplicateId(String),
 }
 
@@ -109,7 +110,7 @@ impl Device {
             return Err(DeviceError::UnknownParameter {
                 agent: self.agent.clone(),
                 name: name.clone(),
-                hint: near.map_or(String::new(), |(_, near)| format!("; is it `{near}`?")),
+                hint: near.map_or(String::new(), |(_, near)| format!("; did you mean `{near}`?")),
             });
         }
         let all = node_names(cib);
@@ -253,11 +254,11 @@ mod tests {
         assert!(
             error_text("ip", "m1").starts_with("expected a parameter as NAME=VALUE, found `ip`")
         );
-        let text = "fence_x has no parameter `usernam`; is it `username`?";
+        let text = "fence_x has no parameter `usernam`; did you mean `username`?";
         assert_eq!(error_text("usernam=x", "m1"), text);
         assert_eq!(error_text("color=x", "m1"), "fence_x has no parameter `color`");
-        assert_eq!(error_text("ip=x", "m3"), "`m3` is no node of this cluster (nodes: m1, m2)");
-        assert!(error_text("ip=x", "").starts_with("whom can it fence?"));
+        assert_eq!(error_text("ip=x", "m3"), "`m3` is not a node of this cluster (nodes: m1, m2)");
+        assert!(error_text("ip=x", "").starts_with("no nodes to fence"));
         let mut taken = cib();
         device("ip=x", "m1").unwrap().add(&mut taken);
         let again = device("ip=y", "m1").unwrap().check(&meta(), &taken);

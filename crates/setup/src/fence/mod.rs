@@ -30,7 +30,7 @@ const OFF: i32 = 2;
 
 fn source() -> Result<Source, String> {
     Source::open_live(&Wish { tool: TOOL, user: None, writes: true }, None)
-        .map_err(|rc| format!("the cluster does not answer: {rc}"))
+        .map_err(|rc| format!("cannot connect to the cluster: {rc}"))
 }
 
 fn read(source: &mut Source) -> Result<Element, String> {
@@ -55,7 +55,8 @@ pub fn propose() -> String {
 
 fn prompt_secret(name: &str) -> Result<String, String> {
     if std::io::stdin().is_terminal() {
-        let typed = admin::password::ask().ok_or_else(|| format!("{name} is missing"))?;
+        let typed =
+            admin::password::ask().ok_or_else(|| format!("no value was entered for {name}"))?;
         return Ok(typed.reveal().to_owned());
     }
     let mut line = String::new();
@@ -88,7 +89,7 @@ pub fn add(
     let mut device = Device::read(agent, words, nodes, name).map_err(|error| error.to_string())?;
     let places = Places::system();
     let program = places.fence_agent(agent).ok_or_else(|| {
-        format!("there is no agent {agent} here; `stonith_admin --list-installed` lists them")
+        format!("fence agent {agent} is not installed; see `stonith_admin --list-installed`")
     })?;
     let meta = run::metadata(&AgentName::new(Class::Stonith, None, agent), &places)
         .map_err(|error| error.to_string())?;
@@ -105,8 +106,13 @@ pub fn add(
             _ => false,
         };
         let (success, failure) = match &call.target {
-            None => ("the device answers".to_owned(), "the device does not answer".to_owned()),
-            Some(node) => (format!("it knows {node}"), format!("it does not know {node}")),
+            None => {
+                ("the device answers".to_owned(), "the device failed its monitor action".to_owned())
+            }
+            Some(node) => (
+                format!("it knows {node}"),
+                format!("the device cannot report the status of {node}"),
+            ),
         };
         if !passed {
             let reason = judge(&ran.ended, &ran.stderr).reason.unwrap_or_default();
