@@ -11,24 +11,24 @@ use std::time::Duration;
 const USAGE: &str = "\
 Usage: quorate doctor [OPTIONS]
 
-Looks for what breaks clusters and says what to do: the configuration file, names, interfaces, the
-key, votes, the clock, the ring, fencing. Changes nothing.
+Finds common causes of cluster failures and suggests fixes. Checks corosync.conf, name resolution,
+interfaces, the key, votes, the clock, the ring and fencing. Changes nothing.
 
-To try the network between nodes, run `quorate doctor --answer` on the others, then
-`quorate doctor --peers` here: are packets stopped on the way there or back, long ones, multicasts;
-is the key the same, the configuration, the time? Best before the engine is started, since it then
-goes through the ring's own port.
+To test the network between nodes, run `quorate doctor --answer` on the other nodes, then
+`quorate doctor --peers` here. This detects blocked or one-way traffic, MTU and multicast problems,
+and differences in key, configuration and time. If possible, do it before starting corosync, so
+that the ring's own port is tested.
 
-  -p, --peers           ask the other nodes too
-  -a, --answer          answer other nodes' questions (until interrupted, or --seconds)
-  -s, --seconds S       how long to ask (default 5) or to answer (default 3600)
-  -c, --config FILE     the configuration (default /etc/corosync/corosync.conf)
-  -v, --verbose         show what was found right, too
-      --json            for programs
-  -h, --help            this text
+  -p, --peers           also check the other nodes
+  -a, --answer          reply to checks from other nodes (until interrupted, or for --seconds)
+  -s, --seconds S       how long to check (default 5) or to reply (default 3600)
+  -c, --config FILE     configuration file (default /etc/corosync/corosync.conf)
+  -v, --verbose         also show checks that passed
+      --json            print the findings as JSON
+  -h, --help            show this help
 
-Exit status: 0 nothing wrong (or merely warnings), 1 problems, 64 wrong command line, 71 the
-network cannot be used.
+Exit status: 0 no problems (warnings are possible), 1 problems found, 64 invalid command line,
+71 socket error.
 ";
 
 const OK: i32 = 0;
@@ -80,7 +80,7 @@ fn parse(argv: &[String]) -> Result<Args, String> {
         help: parsed.has("help"),
     };
     if args.peers && args.answer {
-        return Err("--peers and --answer are for different nodes".into());
+        return Err("--peers and --answer cannot be combined; run them on different nodes".into());
     }
     Ok(args)
 }
@@ -103,7 +103,9 @@ pub(crate) fn run(argv: &[String]) -> i32 {
         let mut probe = match Probe::open(&facts, args.answer) {
             Ok(probe) => probe,
             Err(error) if error.kind() == std::io::ErrorKind::AddrInUse => {
-                eprintln!("quorate doctor: another doctor answers here already");
+                eprintln!(
+                    "quorate doctor: port in use; another doctor is already running on this host"
+                );
                 return OS_ERROR;
             }
             Err(error) => {
@@ -114,12 +116,12 @@ pub(crate) fn run(argv: &[String]) -> i32 {
         let duration =
             Duration::from_secs(args.seconds.unwrap_or(if args.answer { 3600 } else { 5 }));
         if args.answer && !args.json {
-            println!("answering on UDP port {}; interrupt to end", probe.port);
+            println!("answering on UDP port {}; press Ctrl-C to stop", probe.port);
         }
         let mut announced = BTreeSet::new();
         let ran = probe.run(duration, args.peers, |peer| {
             if args.answer && !args.json && announced.insert(peer.address) {
-                println!("{} ({}) can be heard", peer.name, peer.address);
+                println!("received packets from {} ({})", peer.name, peer.address);
             }
         });
         if let Err(error) = ran {

@@ -119,8 +119,8 @@ fn key_path(facts: &Facts) -> String {
 
 /// Folders that the cluster writes to, and what it keeps there.
 const DISKS: [(&paths::Place, &str); 3] = [
-    (&paths::PACEMAKER_STATE, "the configuration of resources"),
-    (&paths::COROSYNC_STATE, "the number of the ring"),
+    (&paths::PACEMAKER_STATE, "the CIB"),
+    (&paths::COROSYNC_STATE, "the ring id"),
     (&paths::LOGS, "the logs"),
 ];
 

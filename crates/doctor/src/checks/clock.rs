@@ -7,12 +7,12 @@ const CHECK: &str = "clock";
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     match facts.clock_synchronised {
-        Some(true) => vec![Finding::good(CHECK, "the kernel holds its clock for synchronised")],
+        Some(true) => vec![Finding::good(CHECK, "the system clock is synchronised")],
         Some(false) => vec![Finding::warning(
             CHECK,
-            "the kernel holds its clock for unsynchronised",
-            "run chrony or systemd-timesyncd: rules with dates, failure timeouts and logs of all \
-             nodes go by the clock",
+            "the system clock is not synchronised",
+            "run chrony or systemd-timesyncd: date rules, failure timeouts and log timestamps \
+             depend on the clock",
         )],
         None => Vec::new(),
     }

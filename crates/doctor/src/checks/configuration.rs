@@ -12,7 +12,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         None => {
             found.push(Finding::problem(
                 CHECK,
-                format!("there is no {path}"),
+                format!("{path} does not exist"),
                 "copy it from another node of the cluster, or write one from \
                  corosync.conf.example",
             ));
@@ -22,7 +22,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             found.push(Finding::problem(
                 CHECK,
                 reason.clone(),
-                format!("mend that line; `corosync -t -c {path}` tells when it is right"),
+                format!("fix that line, then verify the file with `corosync -t -c {path}`"),
             ));
             return found;
         }
@@ -34,8 +34,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     match &facts.validated_node_id {
         Some(Err(reason)) => found.push(Finding::problem(
             CHECK,
-            format!("the engine refuses {path}: {reason}"),
-            "the engine will not start before that is mended",
+            format!("corosync rejects {path}: {reason}"),
+            "fix the file; corosync will not start until then",
         )),
         Some(Ok(id)) => {
             found.push(Finding::good(CHECK, format!("{path} is accepted; this is node {id}")));
@@ -46,7 +46,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     if facts.text("totem.cluster_name").is_none() && facts.transport() != "udp" {
         found.push(Finding::note(
             CHECK,
-            "totem.cluster_name is not set; clusters in one network are told apart by it",
+            "totem.cluster_name is not set; it distinguishes clusters on the same network",
         ));
     }
     found
@@ -57,14 +57,15 @@ fn start_blocker(found: &StartBlocker) -> Finding {
     match found {
         StartBlocker::Folder { purpose, path } => Finding::problem(
             CHECK,
-            format!("the engine will not start: the folder for its {purpose}, {path}, is missing"),
-            format!("mkdir -p {path}; `quorate install` makes the usual ones"),
+            format!("corosync will not start: the folder for its {purpose}, {path}, is missing"),
+            format!("mkdir -p {path}; `quorate install` creates the default folders"),
         ),
         StartBlocker::Port { address, port } => Finding::problem(
             CHECK,
-            format!("the engine will not start: another program has UDP port {port} of {address}"),
+            format!("corosync will not start: another program uses UDP port {port} on {address}"),
             format!(
-                "`ss -lupn 'sport = :{port}'` names it; end it, or set another mcastport on all nodes"
+                "find it with `ss -lupn 'sport = :{port}'` and stop it, or set a different \
+                 mcastport on all nodes"
             ),
         ),
     }
@@ -85,16 +86,16 @@ mod tests {
         assert_eq!(
             messages(&check(&broken))[..2],
             [
-                "PROBLEM: the engine will not start: the folder for its log, /var/log/cluster, is missing",
-                "PROBLEM: the engine will not start: another program has UDP port 5405 of 10.0.0.1",
+                "PROBLEM: corosync will not start: the folder for its log, /var/log/cluster, is missing",
+                "PROBLEM: corosync will not start: another program uses UDP port 5405 on 10.0.0.1",
             ]
         );
         broken.start_blockers.clear();
         broken.validated_node_id = Some(Err("no".into()));
-        assert_eq!(messages(&check(&broken))[0], "PROBLEM: the engine refuses corosync.conf: no");
+        assert_eq!(messages(&check(&broken))[0], "PROBLEM: corosync rejects corosync.conf: no");
         broken.config = Some(Err("parser error: corosync.conf:3: what".into()));
         assert_eq!(messages(&check(&broken)), ["PROBLEM: parser error: corosync.conf:3: what"]);
         broken.config = None;
-        assert_eq!(messages(&check(&broken)), ["PROBLEM: there is no corosync.conf"]);
+        assert_eq!(messages(&check(&broken)), ["PROBLEM: corosync.conf does not exist"]);
     }
 }

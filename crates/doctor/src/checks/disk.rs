@@ -14,13 +14,13 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let found: Vec<Finding> = low
         .map(|disk| {
             let what = format!(
-                "{} has {} MB free, and the cluster keeps {} there",
+                "{} has only {} MB free; the cluster stores {} there",
                 disk.path,
                 disk.free >> 20,
                 disk.purpose
             );
             let advice = format!(
-                "make room: `df -h {0}` and `du -xh {0} | sort -h` show what is there",
+                "free some space; `df -h {0}` and `du -xh {0} | sort -h` show the usage",
                 disk.path
             );
             match disk.free < FAIL_BELOW {
@@ -30,7 +30,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         })
         .collect();
     if found.is_empty() && !facts.disks.is_empty() {
-        return vec![Finding::good(CHECK, "there is room for the configuration and the logs")];
+        return vec![Finding::good(CHECK, "enough free space for the configuration and the logs")];
     }
     found
 }

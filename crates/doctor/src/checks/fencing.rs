@@ -9,7 +9,7 @@ const CHECK: &str = "fencing";
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let Some(cluster) = &facts.cluster else {
-        return vec![Finding::note(CHECK, "no CIB can be read here, so fencing was not looked at")];
+        return vec![Finding::note(CHECK, "fencing was not checked: cannot read the CIB")];
     };
     let nodes = cluster.nodes.len().max(facts.listed().len());
     let mut found = Vec::new();
@@ -19,18 +19,19 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::problem(
             CHECK,
             "stonith-enabled is true, but there is no fencing device: no resource will start",
-            "configure a fencing device (`stonith_admin -I` lists agents); only for a test: \
+            "configure a fencing device (`stonith_admin -I` lists agents); on test clusters only: \
              crm configure property stonith-enabled=false",
         ));
     }
     if !options.fencing && nodes > 1 {
         let two = nodes == 2;
         let what = if two {
-            "two nodes without fencing: when they lose sight of each other, both run everything"
+            "two nodes without fencing: if they lose contact, both run all resources"
         } else {
-            "fencing is off: a node that hangs keeps its resources, and what it writes"
+            "fencing is off: an unresponsive node may keep running resources and corrupt shared \
+             data"
         };
-        let advice = "configure fencing devices and set stonith-enabled=true before data matters";
+        let advice = "configure fencing devices and set stonith-enabled=true before production use";
         found.push(if two {
             Finding::problem(CHECK, what, advice)
         } else {
@@ -40,13 +41,13 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     if options.no_quorum == NoQuorum::Ignore && nodes > 2 {
         found.push(Finding::problem(
             CHECK,
-            "no-quorum-policy=ignore with more than two nodes: parts of a split cluster all run \
-             everything",
+            "no-quorum-policy=ignore with more than two nodes: after a split, every partition \
+             runs all resources",
             "set no-quorum-policy=stop (the default)",
         ));
     }
     if options.maintenance {
-        found.push(Finding::note(CHECK, "maintenance-mode is on: the cluster changes nothing"));
+        found.push(Finding::note(CHECK, "maintenance-mode is on: resources are not managed"));
     }
     if found.is_empty() {
         let devices = cluster.fencing_devices.join(", ");

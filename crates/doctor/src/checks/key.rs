@@ -31,17 +31,17 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         Err(reason) => found.push(Finding::problem(
             CHECK,
             format!("the key {path} cannot be read: {reason}"),
-            "copy it from another node, or make one with corosync-keygen and copy it to all nodes",
+            "copy it from another node, or create one with corosync-keygen and copy it to all nodes",
         )),
         Ok(size) if *size < MIN_KEY_SIZE => found.push(Finding::problem(
             CHECK,
             format!("the key {path} has {size} bytes, at least {MIN_KEY_SIZE} are needed"),
-            "make a new one with corosync-keygen and copy it to all nodes",
+            "create a new one with corosync-keygen and copy it to all nodes",
         )),
         Ok(_) if key.mode & 0o077 != 0 => found.push(Finding::problem(
             CHECK,
-            format!("the key {path} has mode {:04o}: others than root can read it", key.mode),
-            format!("chmod 0400 {path}; if strangers had accounts here, make a new key"),
+            format!("the key {path} has mode {:04o}: other users can access it", key.mode),
+            format!("chmod 0400 {path}; replace the key if untrusted users could have read it"),
         )),
         Ok(size) => found.push(Finding::good(CHECK, format!("{path}: {size} bytes, private"))),
     }
@@ -61,7 +61,7 @@ mod tests {
         assert!(is_secure(&facts));
         for (size, mode, expected) in [
             (Ok(256), 0o400, None),
-            (Ok(256), 0o644, Some("has mode 0644: others than root can read it")),
+            (Ok(256), 0o644, Some("has mode 0644: other users can access it")),
             (Ok(16), 0o400, Some("has 16 bytes, at least 128 are needed")),
             (Err("gone".to_owned()), 0, Some("cannot be read: gone")),
         ] {

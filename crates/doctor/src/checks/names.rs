@@ -23,13 +23,16 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                 None => found.push(Finding::problem(
                     CHECK,
                     format!("`{address}` (link {link} of node {}) cannot be resolved", node.name),
-                    "add it to /etc/hosts on every node, or write the address itself",
+                    "add it to /etc/hosts on every node, or use the IP address in corosync.conf",
                 )),
                 Some(ip) if facts.is_unreachable(*ip) => found.push(Finding::problem(
                     CHECK,
-                    format!("`{address}` of node {} stands for {ip}, the loopback", node.name),
-                    "take the name off the 127.* line of /etc/hosts: the other nodes cannot reach \
-                     this one there",
+                    format!(
+                        "`{address}` of node {} resolves to the loopback address {ip}",
+                        node.name
+                    ),
+                    "remove the name from the 127.* line of /etc/hosts: other nodes cannot reach \
+                     that address",
                 )),
                 Some(ip) => {
                     if let Some(other) = seen.insert(*ip, node.name.clone())
@@ -52,8 +55,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                 found.push(Finding::note(
                     CHECK,
                     format!(
-                        "`{address}` stands for IPv4 and IPv6 addresses; totem.ip_version decides \
-                         which is used"
+                        "`{address}` resolves to both IPv4 and IPv6 addresses; totem.ip_version \
+                         decides which is used"
                     ),
                 ));
             }
@@ -64,15 +67,15 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     match local {
         None => found.push(Finding::problem(
             CHECK,
-            format!("none of the listed addresses is one of this host, {}", facts.node),
-            "this node is not in the nodelist, or its interface is down or has another address",
+            format!("no address in the nodelist belongs to this host, {}", facts.node),
+            "check that this node is in the nodelist, and that its interface is up and has the \
+             listed address",
         )),
         Some(name) if name != facts.node && listed.iter().any(|n| n.named && n.name == name) => {
             found.push(Finding::note(
                 CHECK,
                 format!(
-                    "this host calls itself {}, the nodelist calls it {name}; the cluster uses \
-                     the nodelist's name",
+                    "the host name is {}, but the cluster uses the name {name} from the nodelist",
                     facts.node
                 ),
             ));
@@ -94,13 +97,13 @@ fn own_name(facts: &Facts, found: &mut Vec<Finding>) {
         None | Some([]) => found.push(Finding::warning(
             CHECK,
             format!("this host's own name, {}, cannot be resolved", facts.node),
-            "add it to /etc/hosts on every node; agents and crm_node go by it",
+            "add it to /etc/hosts on every node; agents and crm_node depend on it",
         )),
         Some(ips) if ips.iter().all(|ip| facts.is_unreachable(*ip)) => {
             found.push(Finding::warning(
                 CHECK,
-                format!("this host's own name, {}, stands for the loopback only", facts.node),
-                "give the name its real address in /etc/hosts (installers write 127.0.1.1)",
+                format!("this host's own name, {}, resolves only to loopback", facts.node),
+                "map the name to its real address in /etc/hosts (installers often use 127.0.1.1)",
             ))
         }
         Some(_) => found.push(Finding::good(CHECK, format!("{} resolves", facts.node))),
@@ -126,8 +129,8 @@ fn ids(listed: &[ListedNode], found: &mut Vec<Finding>) {
         found.push(Finding::note(
             CHECK,
             format!(
-                "{unnamed} of {} listed nodes have no `name`; pacemaker then goes by each host's \
-                 own name",
+                "{unnamed} of {} listed nodes have no `name`; Pacemaker uses their host names \
+                 instead",
                 listed.len()
             ),
         ));
@@ -162,11 +165,10 @@ mod tests {
         assert_eq!(
             messages(&check(&facts)),
             [
-                "warning: this host's own name, n1, stands for the loopback only",
+                "warning: this host's own name, n1, resolves only to loopback",
                 "PROBLEM: `two` (link 0 of node n2) cannot be resolved",
                 "PROBLEM: nodes n1 and n3 both have the address 10.0.0.1",
-                "note: this host calls itself n1, the nodelist calls it n3; the cluster uses the \
-                 nodelist's name",
+                "note: the host name is n1, but the cluster uses the name n3 from the nodelist",
             ]
         );
     }
@@ -179,7 +181,7 @@ mod tests {
             messages(&check(&facts)),
             [
                 "PROBLEM: nodes n1 and n2 both have nodeid 1",
-                "PROBLEM: none of the listed addresses is one of this host, n1",
+                "PROBLEM: no address in the nodelist belongs to this host, n1",
             ]
         );
     }

@@ -47,7 +47,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::problem(
             CHECK,
             "no interface has an address in a totem.interface.bindnetaddr network",
-            "write the network's (or the interface's) address; `ip address` shows them",
+            "set bindnetaddr to the address of the network or interface; see `ip address`",
         ));
     }
     for own in used {
@@ -63,7 +63,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         if facts.is_unreachable(ip) && facts.listed().len() != 1 {
             found.push(Finding::problem(
                 CHECK,
-                format!("the ring would use the loopback, {ip}"),
+                format!("the ring would use the loopback address {ip}"),
                 "use an address that the other nodes can reach",
             ));
         }
@@ -76,7 +76,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             {
                 found.push(Finding::problem(
                     CHECK,
-                    format!("{name} carries {mtu} bytes; totem sends up to {DEFAULT_MTU}"),
+                    format!("{name} has MTU {mtu}, but totem sends up to {DEFAULT_MTU} bytes"),
                     format!("set totem.netmtu: {mtu} on all nodes, or raise the interface's MTU"),
                 ));
             }
@@ -87,8 +87,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::note(
             CHECK,
             format!(
-                "this host's firewall drops packets by rule: {}; the ring needs {} port {} \
-                 between all nodes",
+                "this host's firewall has rules that drop packets: {}; the ring needs {} port {} \
+                 open between all nodes",
                 facts.firewall.join("; "),
                 if is_sctp(facts) { "SCTP" } else { "UDP" },
                 port(facts)
@@ -120,7 +120,7 @@ mod tests {
         facts.mtus.insert("eth0".into(), 1400);
         assert_eq!(
             messages(&check(&facts)),
-            ["PROBLEM: eth0 carries 1400 bytes; totem sends up to 1500"]
+            ["PROBLEM: eth0 has MTU 1400, but totem sends up to 1500 bytes"]
         );
         let mut knet = crate::checks::tests::facts(&conf(3, "").replace("udpu", "knet"));
         knet.mtus.insert("eth0".into(), 1400);

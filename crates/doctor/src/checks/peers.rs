@@ -19,7 +19,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     if !facts.peers_probed {
         return vec![Finding::note(
             CHECK,
-            "the other nodes were not asked; run `quorate doctor --answer` on them first, then \
+            "the other nodes were not checked; run `quorate doctor --answer` on them first, then \
              `quorate doctor --peers` here",
         )];
     }
@@ -36,8 +36,8 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
             Finding::note(
                 CHECK,
                 format!(
-                    "{name} is in the ring, but no doctor answers there: its configuration, clock \
-                     and MTU were not compared (run `quorate doctor --answer` there)"
+                    "{name} is in the ring, but did not reply: its configuration, clock and MTU \
+                     were not compared (run `quorate doctor --answer` there)"
                 ),
             )
         } else if is_sctp(facts) {
@@ -45,27 +45,29 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
             Finding::note(
                 CHECK,
                 format!(
-                    "no doctor answers from {name} ({address}) on UDP port {port}; that says \
-                     nothing of link 0, which uses SCTP (corosync-cfgtool -n tells its state)"
+                    "no reply from {name} ({address}) on UDP port {port}; link 0 uses SCTP and \
+                     may still work (check with corosync-cfgtool -n)"
                 ),
             )
         } else if peer.requests > 0 {
             Finding::problem(
                 CHECK,
-                format!("{name}'s packets arrive here, but nothing gets from here to {name}"),
                 format!(
-                    "a one-way link: open UDP port {port} in {name}'s firewall for this host, and \
-                     in this host's for outgoing packets"
+                    "{name}'s packets arrive here, but packets from this node do not reach {name}"
+                ),
+                format!(
+                    "one-way link: allow UDP port {port} inbound on {name} and outbound on this \
+                     host"
                 ),
             )
         } else {
             Finding::problem(
                 CHECK,
-                format!("nothing comes back from {name} ({address}, UDP port {port})"),
+                format!("no reply from {name} ({address}, UDP port {port})"),
                 format!(
-                    "is `quorate doctor --answer` running there? If so, the network or a firewall \
-                     stops UDP port {port}: try `ping {address}`, then look at nft/iptables on \
-                     both"
+                    "check that `quorate doctor --answer` is running there. If it is, the network \
+                     or a firewall blocks UDP port {port}: try `ping {address}`, then check \
+                     nft/iptables on both hosts"
                 ),
             )
         });
@@ -74,7 +76,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
     if peer.requests > 2 && peer.acknowledged == 0 {
         found.push(Finding::problem(
             CHECK,
-            format!("{name} does not get our answers to its questions"),
+            format!("{name} does not receive this node's replies"),
             format!("open UDP port {port} in {name}'s firewall for this host"),
         ));
     }
@@ -86,13 +88,14 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
             too_long + headers
         );
         found.push(if facts.transport() == "knet" {
-            Finding::note(CHECK, format!("{what}; knet finds that out and sends shorter ones"))
+            Finding::note(CHECK, format!("{what}; knet detects this and sends smaller packets"))
         } else {
             Finding::problem(
                 CHECK,
                 what,
                 format!(
-                    "a smaller MTU on the way: mend that, or set totem.netmtu: {fits} everywhere"
+                    "the path has a smaller MTU: fix the network, or set totem.netmtu: {fits} on \
+                     all nodes"
                 ),
             )
         });
@@ -101,7 +104,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
         Signature::SameKey => found.push(Finding::good(CHECK, format!("{name} has the same key"))),
         Signature::DifferentKey if is_secure(facts) => found.push(Finding::problem(
             CHECK,
-            format!("{name} has another key"),
+            format!("{name} has a different key"),
             "copy the key file from one node to all others (mode 0400)",
         )),
         Signature::DifferentKey => found.push(Finding::problem(
@@ -130,11 +133,11 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
         differences.push(format!("{} more set only there", peer.unnamed));
     }
     if !differences.is_empty() {
-        let what = format!("{name} has another configuration: {}", differences.join("; "));
+        let what = format!("{name} has a different configuration: {}", differences.join("; "));
         found.push(Finding::problem(
             CHECK,
             what,
-            "copy the file of the right node to all others, then corosync-cfgtool -R",
+            "copy the correct corosync.conf to all nodes, then run corosync-cfgtool -R",
         ));
     }
     let skew = peer.clock_offset.unsigned_abs();
@@ -150,7 +153,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
     if wants_multicast && !peer.engine && !peer.multicast {
         found.push(Finding::problem(
             CHECK,
-            format!("multicasts do not reach {name}, plain packets do"),
+            format!("multicasts do not reach {name}, but unicast packets do"),
             "enable the IGMP querier of the switch or turn its snooping off, or use transport \
              knet or udpu",
         ));
@@ -197,16 +200,13 @@ mod tests {
             engine: false,
         };
         let mut facts = facts(&conf(2, ""));
-        assert!(messages(&check(&facts))[0].starts_with("note: the other nodes were not asked"));
+        assert!(messages(&check(&facts))[0].starts_with("note: the other nodes were not checked"));
         facts.peers_probed = true;
         for (peer, expected) in [
             (good.clone(), ""),
             (PeerResult { replies: 0, ..good.clone() }, "PROBLEM: n2's packets arrive here, but"),
-            (PeerResult { replies: 0, requests: 0, ..good.clone() }, "PROBLEM: nothing comes back"),
-            (
-                PeerResult { acknowledged: 0, ..good.clone() },
-                "PROBLEM: n2 does not get our answers",
-            ),
+            (PeerResult { replies: 0, requests: 0, ..good.clone() }, "PROBLEM: no reply from n2"),
+            (PeerResult { acknowledged: 0, ..good.clone() }, "PROBLEM: n2 does not receive"),
             (
                 PeerResult { largest: 1300, too_long: Some(1308), ..good.clone() },
                 "PROBLEM: packets of 1328 bytes get to n2 and back, those of 1336 do not",
@@ -222,7 +222,7 @@ mod tests {
                     unnamed: 2,
                     ..good.clone()
                 },
-                "PROBLEM: n2 has another configuration: totem.token differ; totem.join set only \
+                "PROBLEM: n2 has a different configuration: totem.token differ; totem.join set only \
                  there; 2 more set only there",
             ),
             (
@@ -242,7 +242,9 @@ mod tests {
         facts.peers = vec![PeerResult { replies: 0, requests: 0, ..good.clone() }];
         let members = vec![NodeId(1), NodeId(2)];
         facts.engine = Some(crate::facts::Engine { members, ..Default::default() });
-        assert!(messages(&check(&facts))[0].starts_with("note: n2 is in the ring, but no doctor"));
+        assert!(
+            messages(&check(&facts))[0].starts_with("note: n2 is in the ring, but did not reply")
+        );
         // The doctor does not speak SCTP.
         let sctp = "interface {\nlinknumber: 0\nknet_transport: sctp\n}\n";
         let text =
@@ -250,7 +252,7 @@ mod tests {
         let mut silent = crate::checks::tests::facts(&text);
         silent.peers_probed = true;
         silent.peers = vec![PeerResult { replies: 0, requests: 0, ..good.clone() }];
-        assert!(messages(&check(&silent))[0].starts_with("note: no doctor answers from n2"));
+        assert!(messages(&check(&silent))[0].starts_with("note: no reply from n2"));
         // knet finds the size of a path itself.
         let mut knet = crate::checks::tests::facts(&conf(2, "").replace("udpu", "knet"));
         knet.peers_probed = true;

@@ -9,12 +9,11 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     if facts.engine_access_denied {
         return vec![Finding::note(
             CHECK,
-            "this user may not ask the engine (permission denied), so the ring was not looked at: \
-             run this as root",
+            "the ring was not checked: permission denied by corosync; run this as root",
         )];
     }
     let Some(engine) = &facts.engine else {
-        return vec![Finding::note(CHECK, "no engine runs here, so the ring was not looked at")];
+        return vec![Finding::note(CHECK, "the ring was not checked: corosync is not running")];
     };
     let mut found = Vec::new();
     let listed = facts.listed();
@@ -25,14 +24,14 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         .collect();
     if missing.is_empty() {
         let count = engine.members.len();
-        found.push(Finding::good(CHECK, format!("{count} members, nobody listed is missing")));
+        found.push(Finding::good(CHECK, format!("{count} members, all listed nodes are present")));
     } else {
         found.push(Finding::problem(
             CHECK,
             format!("listed, but not in the ring: {}", missing.join(", ")),
-            "is it switched on, and does corosync run there (systemctl status corosync)? If so, run \
-             `quorate doctor --answer` there and `quorate doctor --peers` here: that tells what \
-             does not get through",
+            "check that the host is up and runs corosync (systemctl status corosync). If so, run \
+             `quorate doctor --answer` there and `quorate doctor --peers` here to find out which \
+             packets are lost",
         ));
     }
     let unlisted: Vec<String> = engine
@@ -45,7 +44,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::problem(
             CHECK,
             format!("in the ring, but not in this node's nodelist: {}", unlisted.join(", ")),
-            "the nodes have different configuration files: make them equal, then \
+            "corosync.conf differs between the nodes: copy the correct one to all, then run \
              corosync-cfgtool -R",
         ));
     }
@@ -61,8 +60,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::problem(
             CHECK,
             "this partition has no quorum",
-            "bring the missing nodes back; only when they are surely dead: \
-             corosync-quorumtool -e",
+            "start the missing nodes; only if you are sure that they are powered off, lower the \
+             expected votes with corosync-quorumtool -e",
         ));
     }
     found

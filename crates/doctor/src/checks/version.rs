@@ -41,11 +41,11 @@ pub(crate) fn compatibility(cluster: &Cluster) -> Compatibility {
     let (min, max) = (FeatureSet::MIN, FeatureSet::MAX);
     let version = env!("CARGO_PKG_VERSION");
     let what = format!(
-        "Quorate {version} cannot join this node's cluster: the cluster speaks feature set {set}, \
-         Quorate {version} speaks {min} to {max}"
+        "Quorate {version} cannot join this node's cluster: the cluster uses feature set {set}, \
+         Quorate {version} supports {min} to {max}"
     );
     if set > max {
-        let advice = "keep the programs that run, and install a newer version of Quorate";
+        let advice = "keep the current software running, and install a newer version of Quorate";
         Compatibility::Incompatible { what, advice }
     } else if set < min && cluster.is_live {
         let advice = "update the cluster to Pacemaker 2.1.5 or later first; or stop the cluster on all \

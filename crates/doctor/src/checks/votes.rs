@@ -14,9 +14,9 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     if facts.text("quorum.provider").as_deref() != Some("corosync_votequorum") {
         found.push(Finding::warning(
             CHECK,
-            "no quorum.provider is configured: every partition believes it has quorum",
-            "add `quorum { provider: corosync_votequorum }`, or two halves of a parted cluster \
-             run the same services",
+            "no quorum.provider is configured: every partition counts as quorate",
+            "add `quorum { provider: corosync_votequorum }`; otherwise both halves of a split \
+             cluster run the same services",
         ));
         return found;
     }
@@ -31,7 +31,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     if total == 0 {
         found.push(Finding::problem(
             CHECK,
-            "neither a nodelist nor quorum.expected_votes says how many votes there are",
+            "the number of votes is unknown: neither a nodelist nor quorum.expected_votes is set",
             "set quorum.expected_votes to the number of nodes",
         ));
         return found;
@@ -44,29 +44,29 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::warning(
             CHECK,
             format!("expected_votes is {expected}, but the listed nodes have {votes}"),
-            "leave expected_votes out: the nodelist tells it",
+            "remove expected_votes; it is derived from the nodelist",
         ));
     }
     match total {
         _ if two_node && total != 2 => found.push(Finding::problem(
             CHECK,
             format!("two_node is set, but there are {total} votes"),
-            "take two_node out",
+            "remove two_node",
         )),
-        _ if device => found.push(Finding::good(CHECK, "a quorum device has a say")),
-        1 => found.push(Finding::note(CHECK, "a single node is no high availability")),
+        _ if device => found.push(Finding::good(CHECK, "a quorum device is configured")),
+        1 => found.push(Finding::note(CHECK, "a single node is not highly available")),
         2 if !two_node => found.push(Finding::problem(
             CHECK,
-            "two nodes without two_node: when one dies, the other has no quorum and stops \
-             everything",
-            "set quorum.two_node: 1 (and have fencing), or add a quorum device or a third node",
+            "two nodes without two_node: if one fails, the other loses quorum and stops all \
+             resources",
+            "set quorum.two_node: 1 (requires fencing), or add a quorum device or a third node",
         )),
         2 if facts.text("quorum.wait_for_all").as_deref() == Some("0") => {
             found.push(Finding::warning(
                 CHECK,
-                "two_node with wait_for_all: 0: two nodes that start while parted fence each \
-                 other in turn",
-                "take wait_for_all: 0 out",
+                "two_node with wait_for_all: 0: nodes that boot without contact fence each other \
+                 in a loop",
+                "remove wait_for_all: 0",
             ));
         }
         _ if total.is_multiple_of(2) && !two_node && !on("quorum.auto_tie_breaker") => {
@@ -84,8 +84,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::warning(
             CHECK,
             "last_man_standing without wait_for_all",
-            "set quorum.wait_for_all: 1 beside it, or a part that shrank and one that just \
-             started may both have quorum",
+            "also set quorum.wait_for_all: 1; otherwise a shrunken partition and a newly started \
+             one may both have quorum",
         ));
     }
     found
