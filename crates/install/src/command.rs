@@ -15,25 +15,25 @@ use crate::prefix::Prefix;
 const INSTALL: &str = "\
 Usage: quorate install [--root DIR] [--prefix PREFIX] [--enable SERVICE... [--now]]
 
-Puts this executable, its commands, units, agents, schemas, manual pages and completions onto this
-machine, and makes the user, the group and the folders that a cluster needs. Settings in /etc that
-are there stay as they are. To run it again is harmless; a newer executable updates what is there.
+Installs this executable with its commands, units, agents, schemas, manual pages and completions,
+and creates the user, the group and the folders that a cluster needs. Existing settings in /etc are
+kept. It is safe to run again; a newer executable updates the installation.
 
-  --prefix PREFIX      where programs go: /usr (as packages do), /usr/local, /opt/quorate, ...
-  --root DIR           the system whose root is DIR; a folder that is none gets the files alone
-  --enable SERVICE...  start these with the machine: corosync pacemaker corosync-notifyd
-  --now                start them at once, too
-  --no-files           only what is missing of user, group, folders, keys and settings: for packages,
-                       which bring the files
+  --prefix PREFIX      where to install: /usr (default), /usr/local, /opt/quorate, ...
+  --root DIR           install under DIR; if DIR has no etc/passwd, only the files are written
+  --enable SERVICE...  start these services at boot: corosync pacemaker corosync-notifyd
+  --now                with --enable: also start them now
+  --no-files           only create the missing user, group, folders, keys and settings (for
+                       packages, which contain the files)
 
-`quorate uninstall` takes it away again.
+To remove the installation, run `quorate uninstall`.
 ";
 
 const UNINSTALL: &str = "\
 Usage: quorate uninstall [--root DIR] [--prefix PREFIX]
 
-Removes what `quorate install` put onto this machine. Settings in /etc, the configuration of the
-cluster, logs, and the user hacluster stay.
+Removes the files that `quorate install` wrote. Settings in /etc, the cluster configuration, logs
+and the user hacluster are kept.
 ";
 
 /// What was asked for.
@@ -87,7 +87,7 @@ fn parse(argv: &[String]) -> Result<Args, String> {
         help: parsed.has("help"),
     };
     if args.now && args.enable.is_empty() {
-        return Err("--now goes with --enable SERVICE".into());
+        return Err("--now requires --enable SERVICE".into());
     }
     Ok(args)
 }
@@ -136,7 +136,7 @@ fn do_install(args: &Args) -> io::Result<()> {
     let services = services(&entries);
     if let Some(unknown) = args.enable.iter().find(|name| !services.contains(&unit_of(name))) {
         return Err(io::Error::other(format!(
-            "there is no service `{unknown}` to enable; there are: {}",
+            "cannot enable unknown service `{unknown}`; available: {}",
             services.join(", ")
         )));
     }
@@ -144,8 +144,8 @@ fn do_install(args: &Args) -> io::Result<()> {
         require_root(machine)?;
         if let Some(inaccessible) = machine.inaccessible_folder(&prefix.program()) {
             return Err(io::Error::other(format!(
-                "{prefix} cannot be the prefix: the cluster's daemons run as a user of their own, \
-                 who may not enter {}",
+                "invalid prefix {prefix}: the daemons run as user `hacluster`, which has no \
+                 access to {}",
                 inaccessible.display(),
                 prefix = prefix.as_str(),
             )));
@@ -164,8 +164,8 @@ fn do_install(args: &Args) -> io::Result<()> {
     }
     let Some(machine) = machine else {
         println!(
-            "{} is no system's root (it has no /etc/passwd): users, folders and services are left \
-             to the machine that gets these files.",
+            "{} is not a system root (it has no /etc/passwd): users, folders and services must be \
+             set up on the target host.",
             root.display()
         );
         return Ok(());
@@ -212,18 +212,19 @@ fn put_files(
         done.unchanged
     );
     print_list("kept your settings", &paths(&done.settings));
-    print_list("kept files of others, which serve as well", &paths(&done.foreign));
+    print_list("kept files installed by other software", &paths(&done.foreign));
     if prefix.is_default() && !owners.is_empty() {
         let names: Vec<String> = owners.into_iter().collect();
         println!(
-            "Files of the packages {} were replaced: their next update or removal takes ours away. \
-             Quorate's own packages replace them for good (`make deb`, `make rpm`).",
+            "Files of the packages {} were replaced. Updating or removing those packages will \
+             break this installation. To avoid that, install Quorate's own packages (`make deb`, \
+             `make rpm`).",
             names.join(", ")
         );
     }
     if !running.is_empty() && done.changed.contains(&prefix.program()) {
         println!(
-            "{} run the version before until: systemctl restart {}",
+            "Still running the previous version: {}. To switch: systemctl restart {}",
             running.join(" and "),
             running.join(" ")
         );
@@ -254,7 +255,8 @@ fn do_uninstall(args: &Args) -> io::Result<()> {
             // What a stop does to resources is the administrator's decision.
             let reversed: Vec<&str> = running.iter().rev().copied().collect();
             return Err(io::Error::other(format!(
-                "{} still run here; stop them first: systemctl stop {}",
+                "cannot uninstall while services are running ({}); stop them first: systemctl \
+                 stop {}",
                 running.join(" and "),
                 reversed.join(" ")
             )));
@@ -283,7 +285,7 @@ fn do_uninstall(args: &Args) -> io::Result<()> {
     }
     if !owners.is_empty() {
         println!(
-            "The packages {names} had files in the same places. To have these again: \
+            "The installation had replaced files of the packages {names}. To restore them: \
              apt-get install --reinstall {names}",
             names = owners.join(" ")
         );
@@ -306,8 +308,8 @@ fn require_root(machine: &Machine) -> io::Result<()> {
     }
     Err(io::Error::new(
         io::ErrorKind::PermissionDenied,
-        "only root changes this machine: run it with sudo, or see what it would write with \
-         --root FOLDER",
+        "permission denied: run this command as root, or try it on an empty folder with --root \
+         FOLDER",
     ))
 }
 

@@ -206,7 +206,7 @@ fn digest_of(path: &Path) -> io::Result<Option<String>> {
     }
     if !kind.is_file() {
         return Err(io::Error::other(format!(
-            "{}: expected a file or nothing there, found something else; move it away",
+            "{}: expected a file or a symbolic link; move it away and try again",
             path.display()
         )));
     }
@@ -238,7 +238,7 @@ fn link(path: &Path, target: &Path) -> io::Result<()> {
 /// A name in the same folder, which is made if need be; nothing is there.
 fn temp_path(path: &Path) -> io::Result<PathBuf> {
     let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else {
-        return Err(io::Error::other(format!("{}: expected a path of a file", path.display())));
+        return Err(io::Error::other(format!("{}: not a valid file path", path.display())));
     };
     fs::DirBuilder::new().recursive(true).mode(0o755).create(folder).map_err(with_path(folder))?;
     let temp = folder.join(format!(".{}.new", name.to_string_lossy()));

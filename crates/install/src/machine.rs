@@ -145,8 +145,8 @@ impl Machine {
         }
         let names: Vec<&str> = commands.iter().map(|words| words[0]).collect();
         Err(io::Error::other(format!(
-            "found none of the commands {} to make the user {USER} and the group {GROUP}: make \
-             them, and run this again",
+            "cannot create the user {USER} and the group {GROUP}: none of the commands {} was \
+             found. Create both manually and try again",
             names.join(", ")
         )))
     }
@@ -343,7 +343,7 @@ mod tests {
         fs::write(root.join("etc/group"), "haclient:x:190:\n").unwrap();
         let machine = Machine::at(&root).unwrap();
         assert_eq!((machine.uid(USER).unwrap(), machine.gid(GROUP).unwrap()), (189, 190));
-        assert!(machine.uid("somebody").unwrap_err().to_string().contains("no user somebody"));
+        assert!(machine.uid("alice").unwrap_err().to_string().contains("no user alice"));
         fs::remove_dir_all(root).unwrap();
     }
 }

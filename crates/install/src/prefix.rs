@@ -16,19 +16,19 @@ impl Default for Prefix {
 impl Prefix {
     /// Reads one, or says why it cannot be one.
     pub fn parse(text: &str) -> Result<Prefix, String> {
-        let refuse = |reason: &str| Err(format!("`{text}` cannot be the prefix: {reason}"));
+        let refuse = |reason: &str| Err(format!("invalid prefix `{text}`: {reason}"));
         let trimmed = text.trim_end_matches('/');
         if !text.starts_with('/') {
             return refuse("expected an absolute path, such as /usr, /usr/local or /opt/quorate");
         }
         if trimmed.is_empty() {
-            return refuse("there is no /share; programs of the system go below /usr");
+            return refuse("it would create /share; use /usr instead");
         }
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._+-".contains(c);
         if let Some(odd) = trimmed.chars().find(|c| !is_plain(*c)) {
             return refuse(&format!(
-                "it has the character {odd:?}; unit files and scripts name the programs there, so \
-                 only letters, digits and . _ + - may be in it"
+                "it contains {odd:?}; the path is used in unit files and scripts, so only \
+                 letters, digits and . _ + - are allowed"
             ));
         }
         let parts: Vec<_> = Path::new(trimmed).components().collect();
@@ -38,7 +38,7 @@ impl Prefix {
         for volatile in ["/tmp", "/run", "/proc", "/sys", "/dev", "/var/run", "/var/tmp"] {
             if Path::new(trimmed).starts_with(volatile) {
                 return refuse(&format!(
-                    "what lies below {volatile} does not outlive a reboot or a clean-up"
+                    "files under {volatile} do not survive a reboot or a clean-up"
                 ));
             }
         }
