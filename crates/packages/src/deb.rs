@@ -148,7 +148,7 @@ fn archive(package: &Package, files: &[File], control_file: &str) -> io::Result<
     let mut folders = BTreeSet::new();
     let doc = format!("/usr/share/doc/{}/copyright", package.name);
     let licences = concat!(
-        "Quorate is licensed under either of these, as you like.\n\n",
+        "Quorate is licensed under either of these, at your option.\n\n",
         include_str!("../../../LICENSE-MIT"),
         "\n\n",
         include_str!("../../../LICENSE-APACHE")

@@ -26,13 +26,13 @@ older() {{
         if (x[i] + 0 != y[i] + 0) exit !(x[i] + 0 < y[i] + 0); exit 1 }}'
 }}
 if [ -n "$set" ] && older {max} "$set"; then
-    echo "Quorate {version} cannot join this node's cluster, so nothing was replaced: the cluster speaks feature" >&2
-    echo "set $set, Quorate {version} speaks {min} to {max}. Install a newer version of Quorate. If this machine" >&2
-    echo "belongs to no cluster any more, remove {cib_file} and install again." >&2
+    echo "Quorate {version} cannot join this node's cluster, so nothing was replaced: the cluster uses feature" >&2
+    echo "set $set, Quorate {version} supports {min} to {max}. Install a newer version of Quorate. If this machine" >&2
+    echo "is no longer in a cluster, remove {cib_file} and install again." >&2
     exit 1
 elif [ -n "$set" ] && older "$set" {min} && grep -qsx {daemon} /proc/[0-9]*/comm; then
-    echo "Quorate {version} cannot join this node's cluster while it runs, so nothing was replaced: the cluster speaks" >&2
-    echo "feature set $set, Quorate {version} speaks {min} to {max}. Update the cluster to Pacemaker 2.1.5 or later" >&2
+    echo "Quorate {version} cannot join this node's cluster while it runs, so nothing was replaced: the cluster uses" >&2
+    echo "feature set $set, Quorate {version} supports {min} to {max}. Update the cluster to Pacemaker 2.1.5 or later" >&2
     echo "first, or stop the cluster on all nodes, install, and start it." >&2
     exit 1
 elif [ -n "$set" ] && ! older "$set" {min}; then
@@ -60,8 +60,8 @@ pub fn after_install(package: &Package) -> Option<String> {
         return Some(
             "#!/bin/sh\nset -e\n[ \"$1\" = configure ] || exit 0\nquorate install --no-files\n\
              if [ -d /run/systemd/system ] && systemctl is-active --quiet corosync; then\n    \
-             echo \"The cluster's daemons on this node keep running as they are. The new version begins\"\n    \
-             echo \"with: systemctl restart corosync pacemaker (one node after the other)\"\nfi\n"
+             echo \"The cluster's daemons on this node keep running as they are. Switch to the new version\"\n    \
+             echo \"with: systemctl restart corosync pacemaker (one node at a time)\"\nfi\n"
                 .into(),
         );
     }
@@ -77,7 +77,7 @@ pub fn after_install(package: &Package) -> Option<String> {
     };
     Some(format!(
         "#!/bin/sh\nset -e\n[ \"$1\" = configure ] || exit 0\n\
-         # Folders that an older package had are gone with it where they were empty.\n\
+         # Recreate the empty folders that were removed with the previous package.\n\
          quorate install --no-files\n{enable}\
          if [ -d /run/systemd/system ]; then\n    systemctl daemon-reload || :\n{start}fi\n\
          rm -f {new}\n"

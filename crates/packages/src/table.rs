@@ -77,7 +77,7 @@ pub static PACKAGES: &[Package] = &[
     Package {
         name: "corosync-notifyd",
         rpm: Some("corosync"),
-        summary: "tells of membership and quorum over D-Bus and SNMP",
+        summary: "reports membership and quorum changes over D-Bus and SNMP",
         files: &[
             "/usr/sbin/corosync-notifyd",
             "/usr/lib/systemd/system/corosync-notifyd.service",
@@ -94,7 +94,7 @@ pub static PACKAGES: &[Package] = &[
     Package {
         name: "corosync-vqsim",
         rpm: Some("corosync-vqsim"),
-        summary: "plays quorum through without a cluster",
+        summary: "simulates quorum without a cluster",
         files: &["/usr/bin/corosync-vqsim", "/usr/share/man/man8/corosync-vqsim.8"],
         ..DEFAULTS
     },
@@ -153,7 +153,7 @@ pub static PACKAGES: &[Package] = &[
     Package {
         name: "pacemaker-remote",
         rpm: Some("pacemaker-remote"),
-        summary: "lets a host outside of the ring run the cluster's resources",
+        summary: "runs cluster resources on a host that is not a cluster member",
         files: &[
             "/usr/sbin/pacemaker-remoted",
             "/usr/sbin/pacemaker_remoted",

@@ -46,7 +46,7 @@ pub fn group_by_package(files: &[File]) -> io::Result<Vec<(&'static Package, Vec
     let all: Vec<_> = all.filter(|(_, files)| !files.is_empty()).collect();
     if all.is_empty() {
         return Err(io::Error::other(
-            "the folder has none of the files of an installation: make it with `make packed`",
+            "the folder contains no installed files; create them with `make packed`",
         ));
     }
     Ok(all)
@@ -57,7 +57,10 @@ fn collect(folder: &Path, path: &str, files: &mut Vec<File>) -> io::Result<()> {
     entries.sort_by_key(fs::DirEntry::file_name);
     for entry in entries {
         let name = entry.file_name().into_string().map_err(|name| {
-            io::Error::other(format!("{}: a name that is no text: {name:?}", folder.display()))
+            io::Error::other(format!(
+                "{}: file name is not valid UTF-8: {name:?}",
+                folder.display()
+            ))
         })?;
         let (here, path) = (entry.path(), format!("{path}/{name}"));
         let kind = entry.file_type()?;
