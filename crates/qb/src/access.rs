@@ -210,12 +210,12 @@ pub(crate) fn note_refusal(service: &str) {
 pub fn advice() -> Option<&'static str> {
     REFUSED_BY.get().map(|callers| match callers {
         AllowedCallers::UidGid => {
-            "Only root may use corosync, and who is listed under `uidgid` in corosync.conf or has \
-             haclient as primary group."
+            "Only root may use corosync by default. Other users need a `uidgid` entry in \
+             corosync.conf, or haclient as their primary group."
         }
         AllowedCallers::ClusterGroup => {
-            "Only root and members of group haclient may use the cluster. An administrator makes \
-             you one with `usermod -aG haclient USER`; then log in again."
+            "Only root and members of group haclient may use the cluster. Ask an administrator to \
+             run `usermod -aG haclient USER`, then log in again."
         }
     })
 }
@@ -234,10 +234,10 @@ mod tests {
         ("the cluster's user", 102, 105, &[], Person::ClusterUser, true),
         ("a member by primary group", 1001, 105, &[], Person::Member, true),
         ("a member by another group", 1002, 2001, &[27, 105], Person::Member, false),
-        ("a stranger", 1005, 2001, &[], Person::Stranger, false),
-        ("a stranger in many groups", 1005, 2001, &[4, 27, 100], Person::Stranger, false),
-        ("a stranger in root's group", 1005, 0, &[], Person::Stranger, true),
-        ("root's group is not his first", 1005, 2001, &[0], Person::Stranger, false),
+        ("another user", 1005, 2001, &[], Person::Stranger, false),
+        ("another user in many groups", 1005, 2001, &[4, 27, 100], Person::Stranger, false),
+        ("another user in root's group", 1005, 0, &[], Person::Stranger, true),
+        ("root's group as a supplementary one", 1005, 2001, &[0], Person::Stranger, false),
     ];
 
     #[test]

@@ -202,10 +202,10 @@ pub struct Entry {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// Not a flight recorder's file.
-    #[error("this is no flight data of libqb's format")]
+    #[error("not a libqb blackbox file")]
     Header,
     /// A crash before anything was recorded leaves such files.
-    #[error("there are no records in it")]
+    #[error("the file contains no records")]
     Empty,
 }
 

@@ -496,8 +496,8 @@ impl Server {
                     let stats = open.stats();
                     base::log!(
                         Priority::Error, sub: "QB",
-                        "a client does not read: {} events ({} bytes) wait for it; it is \
-                         disconnected ({})",
+                        "disconnecting a client that is not reading: {} events ({} bytes) are \
+                         queued ({})",
                         stats.queued, stats.queued_bytes, open.description()
                     );
                 }

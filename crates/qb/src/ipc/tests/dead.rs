@@ -92,7 +92,7 @@ fn a_killed_client_is_cleaned_up_after() {
         }
         lp.wait(None, &mut vec![]).unwrap();
     };
-    let ServerEvent::Connect { conn, .. } = next() else { panic!("nobody connects") };
+    let ServerEvent::Connect { conn, .. } = next() else { panic!("expected a connection") };
     assert_eq!(directories(&stem), 1);
     client.kill().unwrap();
     assert_eq!(next(), ServerEvent::Disconnect { conn });
@@ -131,6 +131,6 @@ fn a_failed_wakeup_reports_the_disconnect_immediately() {
     server.pay_wakeups();
     let soon = crate::mainloop::now() + Duration::from_secs(5);
     lp.wait(Some(soon), &mut events).unwrap();
-    assert!(!events.is_empty(), "nobody is told");
+    assert!(!events.is_empty(), "the disconnect did not wake the loop");
     assert_eq!(server.next(&mut vec![]), Some(ServerEvent::Disconnect { conn }));
 }

@@ -185,6 +185,6 @@ fn a_denied_client_gets_the_errno() {
     }
     let error = client.join().unwrap().unwrap_err();
     assert_eq!(error.raw_os_error(), Some(libc::EACCES));
-    let missing = Client::connect("qb-test-nobody-is-here", 0).unwrap_err();
+    let missing = Client::connect("qb-test-no-such-service", 0).unwrap_err();
     assert_eq!(missing.raw_os_error(), Some(libc::ECONNREFUSED));
 }

@@ -84,7 +84,7 @@ fn a_client_that_reads_no_events_is_disconnected_when_its_queue_is_full() {
             ended |= matches!(event, ServerEvent::Disconnect { conn: who } if *who == conn);
             ended
         });
-        assert!(ended, "{transport:?}: the daemon was not told");
+        assert!(ended, "{transport:?}: no Disconnect event");
         drop(stalled);
     }
 }
