@@ -1,12 +1,12 @@
 //! Attributes of nodes: those in the configuration, and those that go with a node's next start.
 
+use cib::Rc;
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use regex_lite::Regex;
 
 use crate::nodes;
 use crate::nvpairs::{self, Found, Section, Selector, Trouble};
-use crate::rc::Rc;
-use crate::source::{PATIENCE, Source, Wish};
+use crate::source::{PATIENCE, Source, Wish, result_code};
 use crate::stale;
 
 /// Until when an attribute counts.
@@ -234,5 +234,5 @@ fn through_attrd(
         Update { value, node: Some(node), set: selector.set.as_deref(), ..Update::default() };
     Attrd::connect_patiently(tool, PATIENCE)
         .and_then(|mut attrd| attrd.update(which, &change))
-        .map_err(|error| Trouble::Cib(Rc::from(error)))
+        .map_err(|error| Trouble::Cib(result_code(error)))
 }

@@ -3,10 +3,10 @@
 //! The document is read, the change merged into it ([`cib::merge`]), and the difference sent as a
 //! patch that fits this version of the document only. When somebody was faster, all begins anew.
 
+use cib::Rc;
 use cib::merge::{self, Conflict};
 use xml::Element;
 
-use crate::rc::Rc;
 use crate::source::{Call, Source, call};
 
 /// Patches that are tried. Every refusal means that somebody else's change went through; on a busy

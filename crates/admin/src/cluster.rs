@@ -3,6 +3,7 @@
 use std::fmt::{self, Display};
 use std::sync::Arc;
 
+use cib::Rc;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
 use status::View;
@@ -10,7 +11,6 @@ use status::clock::now;
 use xml::Element;
 
 use crate::log;
-use crate::rc::Rc;
 use crate::source::{Call, Source, Wish};
 use crate::trouble::Trouble;
 

@@ -9,6 +9,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use cib::Rc;
 use cib::operation::{Op, call};
 use cib::request::{self, Request};
 use pacemaker_client::account;
@@ -16,7 +17,6 @@ use xml::Element;
 
 use crate::in_place::{self, Open, Seen};
 use crate::log::complain;
-use crate::rc::Rc;
 use crate::source::{self, Answer, Call};
 
 /// An open file.
@@ -82,7 +82,7 @@ impl FileCib {
             ..Request::default()
         };
         let outcome = request::perform(&self.document, op, &request);
-        let rc = Rc::from_legacy(outcome.rc.wire());
+        let rc = outcome.rc;
         if let (Rc::OK, Some(mut document), false) = (rc, outcome.document, stays) {
             if op == Op::Upgrade {
                 crate::log::schema_upgrade(&outcome.upgrade_steps, &document);
@@ -114,12 +114,14 @@ fn unreadable(path: &Path, error: &io::Error) -> Rc {
 
 fn unwritable(path: &Path, error: &io::Error) -> Rc {
     complain(&format!("Cannot write {}: {}", path.display(), reason(error)));
-    Rc(error.raw_os_error().unwrap_or(Rc::EIO.0))
+    Rc::of_io(error)
 }
 
 /// The system's words for an error of its own.
 fn reason(error: &io::Error) -> String {
-    error.raw_os_error().map_or_else(|| error.to_string(), |errno| Rc(errno).text())
+    error
+        .raw_os_error()
+        .map_or_else(|| error.to_string(), |errno| Rc::from_standard(errno).description())
 }
 
 fn parsed(path: &Path, bytes: Vec<u8>) -> Result<Arc<Element>, Rc> {
@@ -198,6 +200,6 @@ fn save_live(path: &Path, document: &Element) -> Result<(), Rc> {
     let store = cib::store::Store::new(cib::store::DIRECTORY.path(), account::daemon_ids());
     store.write(document, &status::clock::ctime(status::clock::now())).map_err(|trouble| {
         complain(&format!("Cannot write {}: {trouble}", path.display()));
-        Rc::from_legacy(trouble.rc().wire())
+        trouble.rc()
     })
 }

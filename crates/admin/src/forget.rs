@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use cib::Rc;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::controld::Controld;
 use scheduler::ids::{NodeIx, RscIx};
@@ -12,8 +13,7 @@ use xml::Element;
 use crate::cluster::Cluster;
 use crate::nodes::{self, Node};
 use crate::nvpairs;
-use crate::rc::Rc;
-use crate::source::{FEATURE_SET, PATIENCE};
+use crate::source::{FEATURE_SET, PATIENCE, result_code};
 use crate::stale::{self, Pair};
 use crate::told::{Tell, Told};
 use crate::trouble::Trouble;
@@ -214,12 +214,12 @@ impl Requests {
             Some(controller) => controller,
             none => none.insert(
                 Controld::connect_patiently(self.tool, PATIENCE)
-                    .map_err(|error| Trouble::NoController(Rc::from(error)))?,
+                    .map_err(|error| Trouble::NoController(result_code(error)))?,
             ),
         };
         controller
             .send(task, to, host, Some(data))
-            .map_err(|error| Trouble::Unasked(Rc::from(error)))?;
+            .map_err(|error| Trouble::Unasked(result_code(error)))?;
         self.open += 1;
         Ok(())
     }
@@ -285,7 +285,7 @@ impl Requests {
                     tell(Told::Answered { left: self.open });
                 }
                 Ok(None) => return Err(Trouble::NoReply(REPLY_TIMEOUT.as_secs())),
-                Err(error) => return Err(Trouble::Unasked(Rc::from(error))),
+                Err(error) => return Err(Trouble::Unasked(result_code(error))),
             }
         }
         Ok(())
@@ -354,7 +354,7 @@ fn forget_failures(
     let operation = what.operation.map(|(name, interval)| (name, Some(interval)));
     Attrd::connect_patiently(cluster.tool, PATIENCE)
         .and_then(|mut attrd| attrd.clear_failures(node, resource, operation, None, false))
-        .map_err(|error| Trouble::NotForgotten(Rc::from(error)))
+        .map_err(|error| Trouble::NotForgotten(result_code(error)))
 }
 
 fn forget_one(

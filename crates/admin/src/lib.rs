@@ -20,7 +20,6 @@ pub mod params;
 pub mod password;
 pub mod past;
 pub mod plan;
-pub mod rc;
 pub mod remote_key;
 pub mod restart;
 pub mod settle;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use cib::Rc;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::brake::{self, Notice};
 use pacemaker_client::fenced::Fenced;
@@ -10,8 +11,7 @@ use status::clock::now;
 use status::{FenceEvent, FenceState, Live, View};
 
 use crate::nodes;
-use crate::rc::Rc;
-use crate::source::{self, Source, Wish};
+use crate::source::{self, Source, Wish, result_code};
 
 /// Reads the state once.
 pub fn look(tool: &'static str) -> Result<View, Rc> {
@@ -29,7 +29,7 @@ pub fn look(tool: &'static str) -> Result<View, Rc> {
 /// What pacemakerd and the fencer have to say; `node` is this host's name, if it is known already.
 pub fn ask_daemons(tool: &'static str, node: Option<String>) -> Result<Live, Rc> {
     let ping = Pacemakerd::connect(tool).and_then(|mut daemon| daemon.ping(Duration::from_secs(5)));
-    let pacemakerd = match ping.map_err(Rc::from) {
+    let pacemakerd = match ping.map_err(result_code) {
         Ok(status) => Some((status.friendly().to_owned(), status.state.clone())),
         // A remote node has none, but is connected with the cluster.
         Err(Rc::EREMOTEIO) => None,

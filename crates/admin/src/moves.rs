@@ -2,13 +2,13 @@
 //! Source: `spec/cli-pacemaker.md` §8.2.
 
 use base::dates::{DateTime, Duration};
+use cib::Rc;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::Variant;
 use status::clock;
 use xml::Element;
 
 use crate::cluster::Cluster;
-use crate::rc::Rc;
 use crate::source::{Call, call};
 use crate::told::{Tell, Told};
 use crate::trouble::Trouble;

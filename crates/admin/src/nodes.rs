@@ -2,17 +2,16 @@
 
 use std::time::Duration;
 
-use scheduler::ids::NodeIx;
-use status::View;
-use xml::Element;
-
+use cib::Rc;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::client::{Client, ClientError};
 use pacemaker_client::controld::Controld;
 use pacemaker_client::envelope;
+use scheduler::ids::NodeIx;
+use status::View;
+use xml::Element;
 
-use crate::rc::Rc;
-use crate::source::{self, Call, PATIENCE, Source, Wish};
+use crate::source::{self, Call, PATIENCE, Source, Wish, result_code};
 use crate::trouble::Trouble;
 
 /// How long the controller may take to answer.
@@ -49,7 +48,9 @@ pub fn local_name() -> Result<String, Rc> {
             return Ok(name);
         }
     }
-    let info = Controld::connect_patiently("crm_node", PATIENCE)?.node_info(None, None, TIMEOUT)?;
+    let info = Controld::connect_patiently("crm_node", PATIENCE)
+        .and_then(|mut controller| controller.node_info(None, None, TIMEOUT))
+        .map_err(result_code)?;
     info.uname.ok_or(Rc::ENXIO)
 }
 
@@ -142,12 +143,12 @@ pub fn forget(tool: &'static str, name: &str) -> Result<(), Trouble> {
             return Err(Trouble::Refused(answer.rc));
         }
     }
-    let refused = |error: ClientError| Trouble::Refused(Rc::from(error));
+    let refused = |error: ClientError| Trouble::Refused(result_code(error));
     Attrd::connect_patiently(tool, PATIENCE)
         .and_then(|mut attrd| attrd.remove_node(Some(name), None))
         .map_err(refused)?;
     let mut controller = Controld::connect_patiently(tool, PATIENCE)
-        .map_err(|error| Trouble::NoController(Rc::from(error)))?;
+        .map_err(|error| Trouble::NoController(result_code(error)))?;
     controller.forget_node(id, Some(name).filter(|_| id.is_none())).map_err(refused)?;
     let sender = envelope::sender(tool);
     for service in ["pacemakerd", "stonith-ng"] {

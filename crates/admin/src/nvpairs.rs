@@ -5,12 +5,12 @@
 
 use base::CrmExit;
 use base::text::shown;
+use cib::Rc;
 use regex_lite::Regex;
 use xml::Element;
 
 use crate::log::complain;
 use crate::nodes::{Kind, Node};
-use crate::rc::Rc;
 use crate::source::{Call, Source, call};
 
 /// Which part of the CIB holds the pairs.

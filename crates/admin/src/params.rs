@@ -1,13 +1,13 @@
 //! What a resource is configured with: instance attributes, meta-attributes, utilization, and the
 //! attributes of its element. Source: `spec/cli-pacemaker.md` §8.2.
 
+use cib::Rc;
 use scheduler::ids::RscIx;
 use scheduler::model::Variant;
 use xml::Element;
 
 use crate::cluster::Cluster;
 use crate::nvpairs::sanitized_id;
-use crate::rc::Rc;
 use crate::source::{Call, call};
 use crate::told::{Setting, Tell, Told};
 use crate::trouble::Trouble;

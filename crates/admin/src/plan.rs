@@ -6,10 +6,10 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::{io, process};
 
+use cib::Rc;
 use xml::Element;
 
 use crate::file_cib;
-use crate::rc::Rc;
 use crate::source::{self, Source, Wish};
 
 /// The copies' names begin with this.
@@ -47,7 +47,7 @@ impl Trial {
         let before = source.document()?;
         let name = format!("{PREFIX}{}", process::id());
         let file = source::shadow_file(&name);
-        make_private(&file).map_err(|error| Rc(error.raw_os_error().unwrap_or(Rc::EIO.0)))?;
+        make_private(&file).map_err(|error| Rc::of_io(&error))?;
         file_cib::save(&file, &before)?;
         source::use_shadow(&name);
         Ok(Trial { before, is_live: source.is_live(), file })

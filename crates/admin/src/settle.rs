@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use cib::Rc;
 use pacemaker_client::controld::Controld;
 use scheduler::{Input, PlanOptions};
 use status::clock;
 use xml::Element;
 
-use crate::rc::Rc;
-use crate::source::{PATIENCE, Source, Wish};
+use crate::source::{PATIENCE, Source, Wish, result_code};
 use crate::trouble::Trouble;
 
 /// How often the cluster is asked.
@@ -73,7 +73,7 @@ impl Work {
         let controller = match source.is_live() {
             true => Some(
                 Controld::connect_patiently(tool, PATIENCE)
-                    .map_err(|error| Trouble::Unasked(Rc::from(error)))?,
+                    .map_err(|error| Trouble::Unasked(result_code(error)))?,
             ),
             false => None,
         };
@@ -86,7 +86,10 @@ impl Work {
     /// [`Trouble::Unasked`], [`Trouble::Unread`].
     pub(crate) fn is_over(&mut self, source: &mut Source) -> Result<bool, Trouble> {
         let ping = self.controller.as_mut().map(|controller| {
-            controller.ping(None, Duration::from_secs(5)).map(|ping| ping.state).map_err(Rc::from)
+            controller
+                .ping(None, Duration::from_secs(5))
+                .map(|ping| ping.state)
+                .map_err(result_code)
         });
         let is_idle = match ping {
             None => true,

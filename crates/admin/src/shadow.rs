@@ -4,11 +4,11 @@
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
+use cib::Rc;
 use rustix::fs::Mode;
 use xml::Element;
 
 use crate::file_cib;
-use crate::rc::Rc;
 use crate::source::{self, Call, Source, Wish, call};
 
 /// Why a shadow copy was not read or written.
@@ -40,10 +40,6 @@ pub enum ShadowError {
     Refused(String, Rc),
 }
 
-fn rc(error: &std::io::Error) -> Rc {
-    Rc(error.raw_os_error().unwrap_or(Rc::EIO.0))
-}
-
 /// The names of all.
 pub fn names() -> Vec<String> {
     let files = std::fs::read_dir(source::shadow_dir()).into_iter().flatten().flatten();
@@ -60,7 +56,7 @@ pub fn names() -> Vec<String> {
 /// [`ShadowError::Unread`], [`ShadowError::NoXml`].
 pub fn read(name: &str) -> Result<Element, ShadowError> {
     let text = std::fs::read_to_string(source::shadow_file(name))
-        .map_err(|error| ShadowError::Unread(name.to_owned(), rc(&error)))?;
+        .map_err(|error| ShadowError::Unread(name.to_owned(), Rc::of_io(&error)))?;
     xml::parse(&text).map_err(|error| ShadowError::NoXml(name.to_owned(), error.to_string()))
 }
 
@@ -89,7 +85,7 @@ fn make_own_dir(file: &Path) -> Result<(), ShadowError> {
     std::fs::DirBuilder::new()
         .mode(0o700)
         .create(dir)
-        .map_err(|error| ShadowError::NoFolder(dir.display().to_string(), rc(&error)))
+        .map_err(|error| ShadowError::NoFolder(dir.display().to_string(), Rc::of_io(&error)))
 }
 
 /// Removes one. That there is none is no error.
@@ -99,7 +95,7 @@ fn make_own_dir(file: &Path) -> Result<(), ShadowError> {
 pub fn remove(name: &str) -> Result<(), ShadowError> {
     match std::fs::remove_file(source::shadow_file(name)) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(ShadowError::Kept(name.to_owned(), rc(&error)))
+            Err(ShadowError::Kept(name.to_owned(), Rc::of_io(&error)))
         }
         _ => Ok(()),
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use bzip2::Compression;
 use bzip2::read::{BzEncoder, MultiBzDecoder};
+use cib::Rc;
 use pacemaker_client::cib::remote::Target;
 use pacemaker_client::cib::{Live, Op, Request};
 use pacemaker_client::client::{ClientError, default_buffer};
@@ -19,7 +20,6 @@ use xml::Element;
 
 use crate::file_cib::FileCib;
 use crate::log::complain;
-use crate::rc::Rc;
 
 pub use cib::FEATURE_SET;
 pub use cib::operation::call;
@@ -169,16 +169,25 @@ pub fn user_name(uid: u32) -> Option<String> {
     account::user_name(uid)
 }
 
+/// The result code that tools report for an IPC error.
+pub fn result_code(error: ClientError) -> Rc {
+    match error {
+        // A stopped daemon has no socket; tools report that as a refused connection.
+        ClientError::Io(io) if io.kind() == io::ErrorKind::NotFound => Rc::ECONNREFUSED,
+        other => other.rc(),
+    }
+}
+
 /// Why there is no connection to a daemon of this host, as far as tools tell.
 pub fn no_connection(error: ClientError) -> Rc {
-    if Rc::from(error) == Rc::EACCES { Rc::NOT_LET_IN } else { Rc::ENOTCONN }
+    if result_code(error) == Rc::EACCES { Rc::CONNECTION_DENIED } else { Rc::ENOTCONN }
 }
 
 impl Source {
     /// Opens what the environment says: a shadow copy, a file, or the cluster.
     ///
     /// # Errors
-    /// `ENXIO` when the file is not there, `ENOTCONN` when the cluster is not, [`Rc::NOT_LET_IN`]
+    /// `ENXIO` when the file is not there, `ENOTCONN` when the cluster is not, [`Rc::CONNECTION_DENIED`]
     /// when this user may not use it.
     pub fn open(wish: &Wish) -> Result<Source, Rc> {
         let user = wish.user.clone().or_else(|| variable("CIB_user"));
@@ -254,7 +263,7 @@ impl Source {
                      remote-tls-port and remote-clear-port",
                     target.host, target.user
                 ));
-                Err(Rc::from_legacy(error.rc().wire()))
+                Err(error.rc())
             }
         }
     }
@@ -293,10 +302,10 @@ impl Source {
                 Ok(match live.call(op, &request, self.timeout) {
                     Ok(output) => Answer { rc: Rc::OK, output },
                     Err(failure) => {
-                        if failure.rc == cib::Rc::EMSGSIZE {
+                        if failure.rc == Rc::EMSGSIZE {
                             complain(&too_long(call));
                         }
-                        Answer { rc: Rc::from_legacy(failure.rc.wire()), output: failure.output }
+                        Answer { rc: failure.rc, output: failure.output }
                     }
                 })
             }
@@ -316,7 +325,7 @@ impl Source {
     /// Asks for notifications of changes; they come as events of [`connection`](Self::connection).
     pub fn subscribe(&mut self) -> Result<(), Rc> {
         let Some(live) = self.connection() else { return Err(Rc::EOPNOTSUPP) };
-        live.subscribe().map_err(Rc::from)
+        live.subscribe().map_err(result_code)
     }
 
     /// The connection to the cluster.

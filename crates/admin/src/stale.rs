@@ -4,13 +4,13 @@
 //! that left; one that stays in the document all the same cannot be deleted through them, since they
 //! write nothing about what they do not know.
 
+use cib::Rc;
 use pacemaker_client::attrd::Attrd;
 use xml::Element;
 
 use crate::nodes::Node;
 use crate::nvpairs::Trouble;
-use crate::rc::Rc;
-use crate::source::{Call, PATIENCE, Source, call};
+use crate::source::{Call, PATIENCE, Source, call, result_code};
 
 /// One that the document has.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,7 +70,7 @@ pub fn remove(
     if found.is_empty() {
         return Ok(());
     }
-    let asked = |error| Trouble::Cib(Rc::from(error));
+    let asked = |error| Trouble::Cib(result_code(error));
     let mut attrd = Attrd::connect_patiently(tool, PATIENCE).map_err(asked)?;
     for pair in found {
         let known = attrd.query(&pair.name, Some(&node.name)).map_err(asked)?;

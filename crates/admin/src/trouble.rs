@@ -1,8 +1,7 @@
 //! Why something was not done.
 
 use base::CrmExit;
-
-use crate::rc::Rc;
+use cib::Rc;
 
 /// Why something was not done. What was done before is told.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

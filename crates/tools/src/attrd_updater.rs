@@ -1,18 +1,18 @@
 //! `attrd_updater`: transient node attributes, in the attribute manager.
 //! Source: `spec/cli-pacemaker.md` §8.3.
 
+use admin::attributes;
+use admin::nvpairs::Trouble;
+use admin::source::{PATIENCE, result_code};
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, old, value};
 use base::text::shown;
+use cib::Rc;
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use regex_lite::Regex;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::attributes;
-use admin::nvpairs::Trouble;
-use admin::rc::Rc;
-use admin::source::PATIENCE;
-use base::options::{Arg, Parsed, Table, flag, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -122,7 +122,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let node = parsed.value("node").filter(|node| !node.is_empty());
     if command == "refresh" {
         open()
-            .and_then(|mut attrd| Ok(attrd.refresh()?))
+            .and_then(|mut attrd| attrd.refresh().map_err(result_code))
             .map_err(|rc| could_not("update", "all attributes", None, rc))?;
         return Ok(CrmExit::Ok);
     }
@@ -194,12 +194,12 @@ fn delete_forgotten(which: &Which<'_>, node: Option<&str>) -> Result<(), Fail> {
 }
 
 fn open() -> Result<Attrd, Rc> {
-    Ok(Attrd::connect_patiently("attrd_updater", PATIENCE)?)
+    Attrd::connect_patiently("attrd_updater", PATIENCE).map_err(result_code)
 }
 
 fn could_not(what: &str, name: &str, value: Option<&str>, rc: Rc) -> Fail {
     let shown = value.map(|value| format!("={value}")).unwrap_or_default();
-    Fail::new(rc.exit(), format!("Could not {what} {name}{shown}: {rc} ({})", rc.0))
+    Fail::new(rc.exit(), format!("Could not {what} {name}{shown}: {rc} ({})", rc.standard()))
 }
 
 /// What this machine calls itself: mostly its name in the cluster, too, which takes longer to ask for.
@@ -210,7 +210,7 @@ fn own_host() -> Option<String> {
 fn query(name: &str, node: Option<&str>, all: bool, out: &mut Out) -> Result<CrmExit, Fail> {
     // A query that names no node is about the local one, unless --all widens it.
     let host = if all { None } else { Some(node.unwrap_or("localhost")) };
-    let mut answer = open().and_then(|mut attrd| Ok(attrd.query(name, host)?));
+    let mut answer = open().and_then(|mut attrd| attrd.query(name, host).map_err(result_code));
     if host == Some("localhost")
         && let Ok(Some(values)) = &answer
         && values.iter().any(|(host, _)| Some(host) != own_host().as_ref())
@@ -218,10 +218,10 @@ fn query(name: &str, node: Option<&str>, all: bool, out: &mut Out) -> Result<Crm
         && values.iter().any(|(host, _)| *host != own)
     {
         // On a remote node a manager of the cluster answered, for its own node.
-        answer = open().and_then(|mut attrd| Ok(attrd.query(name, Some(&own))?));
+        answer = open().and_then(|mut attrd| attrd.query(name, Some(&own)).map_err(result_code));
     }
     let answer = answer.map_err(|rc| {
-        Fail::new(rc.exit(), format!("Could not query value of {name}: {rc} ({})", rc.0))
+        Fail::new(rc.exit(), format!("Could not query value of {name}: {rc} ({})", rc.standard()))
     })?;
     let Some(values) = answer else {
         return Err(Fail::new(

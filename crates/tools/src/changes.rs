@@ -7,13 +7,13 @@ use admin::change::CommitError;
 use admin::past::{UndoError, described, last_by_hand, number, told, undo, version_of};
 use admin::plan;
 use admin::source::{Source, Wish};
+use base::options::{Parsed, Table, flag, value};
 use base::{CrmExit, Json};
 use cib::journal::{Journal, Walk};
 use cib::store::{DIRECTORY, Store};
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use base::options::{Parsed, Table, flag, value};
 
 /// The journal is written up to three seconds after the change.
 const TRIES: u32 = 25;
@@ -57,7 +57,7 @@ pub fn undo_one(args: &[String]) -> i32 {
 fn open(writes: bool) -> Result<Source, Fail> {
     let wish = Wish { tool: "quorate", user: None, writes };
     let unreadable =
-        |rc: admin::rc::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
+        |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
     let source = Source::open(&wish).map_err(unreadable)?;
     if !source.is_local() && !plan::is_on() {
         let message = "changes are kept by the nodes of a cluster: run this on one of them, \
@@ -71,9 +71,8 @@ fn open(writes: bool) -> Result<Source, Fail> {
 fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
     let store = Store::new(DIRECTORY.path(), None);
     for left in (0..TRIES).rev() {
-        let unreadable = |rc: admin::rc::Rc| {
-            Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"))
-        };
+        let unreadable =
+            |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
         let now = source.document().map_err(unreadable)?;
         match store.journal() {
             // Not all that changes is kept: in the end the right epoch has to do.

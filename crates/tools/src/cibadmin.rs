@@ -4,13 +4,13 @@
 mod access;
 mod data;
 
+use admin::source::{self, Call, Source, call};
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
+use cib::Rc;
 use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
-use admin::rc::Rc;
-use admin::source::{self, Call, Source, call};
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 const SCOPES: &[&str] = &[
     "all",

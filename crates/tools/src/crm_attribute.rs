@@ -3,16 +3,16 @@
 
 mod list_options;
 
+use admin::attributes::{self, Until};
+use admin::nvpairs::{self, Section, Selector, Trouble};
+use admin::source::{self, Source, call};
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use base::text::shown;
+use cib::Rc;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::attributes::{self, Until};
-use admin::nvpairs::{self, Section, Selector, Trouble};
-use admin::rc::Rc;
-use admin::source::{self, Source, call};
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// As the cluster records it.
 const TOOL: &str = "crm_attribute";

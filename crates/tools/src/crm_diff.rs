@@ -1,12 +1,12 @@
 //! `crm_diff`: patches between documents. Source: `spec/cli-pacemaker.md` §7.4.
 
+use admin::source;
 use base::CrmExit;
+use base::options::{Parsed, Table, flag, value};
+use cib::FeatureSet;
 use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
-use admin::source;
-use base::options::{Parsed, Table, flag, value};
-use cib::FeatureSet;
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -143,8 +143,7 @@ fn without_versions(old: &Element, new: &Element) -> Option<Element> {
 
 fn apply(old: &Element, patch: &Element, out: &mut Out) -> Result<CrmExit, Fail> {
     let failed = |text: String| Fail::new(CrmExit::Error, format!("Could not apply patch: {text}"));
-    let new = cib::patch::apply(old, patch)
-        .map_err(|rc| failed(admin::rc::Rc::from_legacy(rc.wire()).text()))?;
+    let new = cib::patch::apply(old, patch).map_err(|rc| failed(rc.description()))?;
     if let Some(digest) = patch.get("digest")
         && !cib::digest::is_for_feature_set(&new, writer_of(&new), digest)
     {

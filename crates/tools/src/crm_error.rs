@@ -7,8 +7,8 @@ use base::CrmExit;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::rc::{ERRNO, LEGACY, PCMK, Rc};
 use base::options::{Parsed, Table, flag};
+use cib::rc::{ERRNO, LEGACY, PCMK, Rc};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -45,9 +45,6 @@ pub fn main(args: &[String]) -> i32 {
 }
 
 fn describe(kind: Kind, code: i32) -> (String, String) {
-    let known = |table: &[(i32, &'static str, &'static str)], code| {
-        table.iter().find(|row| row.0 == code).map(|row| (row.1.to_owned(), row.2.to_owned()))
-    };
     match kind {
         Kind::Exit => match CrmExit::from_code(code) {
             Some(exit) => (exit.symbol().to_owned(), exit.description().to_owned()),
@@ -56,12 +53,17 @@ fn describe(kind: Kind, code: i32) -> (String, String) {
             }
             None => ("CRM_EX_UNKNOWN".to_owned(), "Unknown exit status".to_owned()),
         },
-        Kind::Rc => (Rc(code).name().to_owned(), Rc(code).text()),
+        Kind::Rc => {
+            (Rc::from_standard(code).name().to_owned(), Rc::from_standard(code).description())
+        }
         Kind::Legacy => {
             let code = code.saturating_abs();
-            known(LEGACY, code)
-                .or_else(|| known(ERRNO, code))
-                .unwrap_or_else(|| ("Unknown".to_owned(), format!("Unknown error {code}")))
+            if all(kind).contains(&code) {
+                let rc = Rc::from_wire(code);
+                (rc.symbol().to_owned(), rc.description())
+            } else {
+                ("Unknown".to_owned(), format!("Unknown error {code}"))
+            }
         }
     }
 }
@@ -70,8 +72,8 @@ fn describe(kind: Kind, code: i32) -> (String, String) {
 fn exit_of(kind: Kind, code: i32) -> CrmExit {
     match kind {
         Kind::Exit => CrmExit::from_code(code).unwrap_or(CrmExit::Error),
-        Kind::Rc => Rc(code).exit(),
-        Kind::Legacy => Rc::from_legacy(-code.saturating_abs()).exit(),
+        Kind::Rc => Rc::from_standard(code).exit(),
+        Kind::Legacy => Rc::from_wire(code).exit(),
     }
 }
 
@@ -81,7 +83,11 @@ fn all(kind: Kind) -> Vec<i32> {
         Kind::Rc => {
             PCMK.iter().map(|row| row.0).chain([0]).chain(ERRNO.iter().map(|row| row.0)).collect()
         }
-        Kind::Legacy => ERRNO.iter().chain(LEGACY).map(|row| row.0).collect(),
+        Kind::Legacy => {
+            // The list of upstream's `crm_error` omits this code.
+            let listed = LEGACY.iter().filter(|row| row.2 != Rc::SCHEMA_UNCHANGED);
+            ERRNO.iter().map(|row| row.0).chain(listed.map(|row| row.0)).collect()
+        }
     }
 }
 

@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
+use admin::nodes;
+use admin::source::{PATIENCE, result_code};
+use admin::trouble::Trouble;
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, old, value};
+use cib::Rc;
 use pacemaker_client::client::ClientError;
 use pacemaker_client::controld::Controld;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::nodes;
-use admin::rc::Rc;
-use admin::source::PATIENCE;
-use admin::trouble::Trouble;
-use base::options::{Arg, Parsed, Table, flag, old, value};
 
 /// How long a daemon may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -158,11 +158,12 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
 }
 
 fn open() -> Result<Controld, Fail> {
-    Controld::connect_patiently("crm_node", PATIENCE).map_err(|error| connection(Rc::from(error)))
+    Controld::connect_patiently("crm_node", PATIENCE)
+        .map_err(|error| connection(result_code(error)))
 }
 
 fn asked<T>(answer: Result<T, ClientError>) -> Result<T, Fail> {
-    answer.map_err(|error| performing(Rc::from(error)))
+    answer.map_err(|error| performing(result_code(error)))
 }
 
 /// Makes Pacemaker forget a node: its entries in the CIB, its attributes, the daemons' caches.

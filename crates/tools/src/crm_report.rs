@@ -17,10 +17,10 @@ use std::path::{Path, PathBuf};
 
 use admin::history::{archive, logs, times};
 use base::CrmExit;
+use base::options::{Arg, Opt, Outcome, Parsed, Table, VERSION, flag, old, value};
 use jiff::tz::TimeZone;
 
 use crate::output::{complain, print_best_effort};
-use base::options::{Arg, Opt, Outcome, Parsed, Table, VERSION, flag, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

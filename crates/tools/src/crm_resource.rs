@@ -8,18 +8,18 @@ mod params;
 mod wait;
 mod why;
 
+use admin::cluster::Cluster;
+use admin::forget::{self, History};
+use admin::moves::{self, Move, Which};
+use admin::told::{Tell, Told};
+use admin::trouble::Trouble;
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
+use cib::Rc;
 use scheduler::ids::{NodeIx, RscIx};
 
 use crate::list_options;
 use crate::output::{self, Fail, Out};
-use admin::cluster::Cluster;
-use admin::forget::{self, History};
-use admin::moves::{self, Move, Which};
-use admin::rc::Rc;
-use admin::told::{Tell, Told};
-use admin::trouble::Trouble;
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

@@ -1,14 +1,14 @@
 //! `crm_rule`: whether rules are in effect. Source: `spec/cli-pacemaker.md` §8.7.
 
+use admin::source::{self, Source, Wish};
 use base::CrmExit;
 use base::dates::{DateTime, Duration};
+use base::options::{Arg, Parsed, Table, flag, old, value};
+use cib::Rc;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
 use crate::xml_input;
-use admin::rc::Rc;
-use admin::source::{self, Source, Wish};
-use base::options::{Arg, Parsed, Table, flag, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -99,7 +99,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
                     Rc::AFTER_RANGE => format!("Rule {id} is expired"),
                     Rc::BEFORE_RANGE => format!("Rule {id} has not yet taken effect"),
                     Rc::OP_UNSATISFIED => format!("Rule {id} does not satisfy conditions"),
-                    Rc(-1024) => format!("Rule {id} is still in effect"),
+                    Rc::WITHIN_RANGE => format!("Rule {id} is still in effect"),
                     _ => format!("Rule {id} satisfies conditions"),
                 });
                 rc
@@ -109,7 +109,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
                 rc
             }
         };
-        let exit = if rc == Rc(-1024) { CrmExit::Ok } else { rc.exit() };
+        let exit = if rc == Rc::WITHIN_RANGE { CrmExit::Ok } else { rc.exit() };
         out.xml(|| {
             Element::new("rule-check").with("rule-id", id).with("rc", exit.code().to_string())
         });
@@ -147,12 +147,12 @@ fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Ver
             ),
         },
         "gt" => match start {
-            Some(start) if at.epoch > start.epoch => Verdict::Is(Rc(-1024)),
+            Some(start) if at.epoch > start.epoch => Verdict::Is(Rc::WITHIN_RANGE),
             Some(_) => Verdict::Is(Rc::BEFORE_RANGE),
             None => Verdict::Unknown(Rc::UNPACK_ERROR, "Rule has an invalid start date"),
         },
         "lt" => match end {
-            Some(end) if at.epoch < end.epoch => Verdict::Is(Rc(-1024)),
+            Some(end) if at.epoch < end.epoch => Verdict::Is(Rc::WITHIN_RANGE),
             Some(_) => Verdict::Is(Rc::AFTER_RANGE),
             None => Verdict::Unknown(Rc::UNPACK_ERROR, "Rule has an invalid end date"),
         },
@@ -163,7 +163,7 @@ fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Ver
             } else if end.is_some_and(|end| at.epoch > end.epoch) {
                 Verdict::Is(Rc::AFTER_RANGE)
             } else {
-                Verdict::Is(Rc(-1024))
+                Verdict::Is(Rc::WITHIN_RANGE)
             }
         }
     }
@@ -243,7 +243,7 @@ mod tests {
         let exit = |id: &str, date: &str| {
             let at = DateTime::parse(date, 0, 0).unwrap();
             match check(&document, id, at, 0, 0) {
-                Verdict::Is(rc) | Verdict::Unknown(rc, _) => rc.0,
+                Verdict::Is(rc) | Verdict::Unknown(rc, _) => rc.standard(),
             }
         };
         for (id, date, rc) in [

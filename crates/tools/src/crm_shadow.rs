@@ -3,14 +3,14 @@
 use std::path::Path;
 use std::process::Command;
 
+use admin::shadow::{self, ShadowError};
+use admin::source::{self, Source, Wish};
 use base::CrmExit;
+use base::options::{Parsed, Table, flag, maybe, value};
 use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
 use crate::patch_text;
-use admin::shadow::{self, ShadowError};
-use admin::source::{self, Source, Wish};
-use base::options::{Parsed, Table, flag, maybe, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

@@ -1,14 +1,14 @@
 //! `crm_ticket`: which cluster of several may run what. Source: `spec/cli-pacemaker.md` §8.6.
 
+use admin::source::{Call, Source, Wish, call};
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, old, value};
+use cib::Rc;
+use status::clock::ctime;
+use status::tickets::awaited;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::rc::Rc;
-use admin::source::{Call, Source, Wish, call};
-use base::options::{Arg, Parsed, Table, flag, old, value};
-use status::clock::ctime;
-use status::tickets::awaited;
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

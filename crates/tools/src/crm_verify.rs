@@ -1,15 +1,15 @@
 //! `crm_verify`: is a configuration one that the cluster can work with?
 //! Source: `spec/cli-pacemaker.md` §7.5.
 
+use admin::source::{self, Source, Wish};
+use admin::verify::{Findings, verify};
 use base::CrmExit;
+use base::options::{Parsed, Table, flag, value};
 use scheduler::model::Severity;
+use status::Words;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::source::{self, Source, Wish};
-use admin::verify::{Findings, verify};
-use base::options::{Parsed, Table, flag, value};
-use status::Words;
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {

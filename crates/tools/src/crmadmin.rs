@@ -2,17 +2,16 @@
 
 use std::time::{Duration, Instant};
 
+use admin::nodes::{self, Kind};
+use admin::source::{self, Call, PATIENCE, Source, call, result_code};
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
+use cib::Rc;
 use pacemaker_client::controld::Controld;
 use pacemaker_client::pacemakerd::Pacemakerd;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::nodes::{self, Kind};
-use admin::rc::Rc;
-use admin::source::PATIENCE;
-use admin::source::{self, Call, Source};
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -89,7 +88,7 @@ fn unanswered(rc: Rc, out: &mut Out, timeout: Duration) -> Fail {
 
 fn open(out: &mut Out) -> Result<Controld, Fail> {
     Controld::connect_patiently("crmadmin", PATIENCE).map_err(|error| {
-        let rc = Rc::from(error);
+        let rc = result_code(error);
         out.err(&format!("error: Could not connect to controller: {rc}"));
         failed(rc)
     })
@@ -127,7 +126,7 @@ fn designated(out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> {
     let mut patience = Duration::from_millis(500);
     let answer = loop {
         let left = deadline.saturating_duration_since(Instant::now());
-        match controller.ping(None, patience.min(left)).map_err(Rc::from) {
+        match controller.ping(None, patience.min(left)).map_err(result_code) {
             Err(Rc::ETIMEDOUT) if left > patience => patience *= 2,
             Err(rc) => return Err(unanswered(rc, out, timeout)),
             Ok(answer) => break answer,
@@ -147,7 +146,7 @@ fn state(node: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> 
     let mut controller = open(out)?;
     let ping = controller
         .ping(Some(node), timeout)
-        .map_err(|error| unanswered(Rc::from(error), out, timeout))?;
+        .map_err(|error| unanswered(result_code(error), out, timeout))?;
     let (system, state, result) = (ping.subsystem, ping.state, ping.result);
     let from = if ping.node.is_empty() { node.to_owned() } else { ping.node };
     if out.quiet {
@@ -169,7 +168,7 @@ fn state(node: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> 
 fn pacemakerd(name: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> {
     let status = Pacemakerd::connect(name).and_then(|mut daemon| daemon.ping(timeout));
     let status = status.map_err(|error| {
-        let rc = Rc::from(error);
+        let rc = result_code(error);
         // A remote node has none; that it is one is what was asked.
         if rc != Rc::EREMOTEIO {
             out.err(&format!("error: Could not connect to launcher: {rc}"));

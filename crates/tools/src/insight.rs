@@ -11,14 +11,14 @@ pub mod whatif;
 
 use std::sync::Arc;
 
+use admin::source::{self, Source, Wish};
 use base::CrmExit;
+use base::options::{Opt, Parsed, flag, value};
 use scheduler::Input;
+use status::clock;
 use xml::Element;
 
 use crate::output::Fail;
-use admin::source::{self, Source, Wish};
-use base::options::{Opt, Parsed, flag, value};
-use status::clock;
 
 /// `--xml-file`, which all of them have.
 const FILE: Opt = value(
@@ -51,7 +51,7 @@ impl State {
             Some(path) => State::from_file(&path),
             None => {
                 let wish = Wish { tool, user: None, writes: false };
-                let unreadable = |rc: admin::rc::Rc| {
+                let unreadable = |rc: cib::Rc| {
                     Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"))
                 };
                 let mut source = Source::open(&wish).map_err(unreadable)?;

@@ -10,13 +10,13 @@ use agents::find::Places;
 use agents::judge::Ended;
 use agents::plugin::FenceProgram;
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
+use cib::Rc;
 use pacemaker_client::ClientError;
 use pacemaker_client::fenced::{Fenced, Outcome, options};
 use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
-use admin::rc::Rc;
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -181,8 +181,8 @@ const COMMANDS: &[&str] = &[
 ];
 
 fn went(error: &ClientError) -> Fail {
-    let rc = Rc::from_legacy(error.rc().wire());
-    Fail::new(rc.exit(), rc.text())
+    let rc = error.rc();
+    Fail::new(rc.exit(), rc.description())
 }
 
 fn open(parsed: &Parsed) -> Result<Fenced, Fail> {
@@ -199,13 +199,13 @@ fn open(parsed: &Parsed) -> Result<Fenced, Fail> {
 
 /// Where an operation failed, the code and the words for it.
 fn refused(outcome: &Outcome) -> (CrmExit, String) {
-    let rc = Rc::from_legacy(outcome.legacy.wire());
+    let rc = outcome.legacy;
     if rc != Rc::OK {
-        return (rc.exit(), rc.text());
+        return (rc.exit(), rc.description());
     }
     // Execution status 10: no device can do it.
     if outcome.status == 10 {
-        return (CrmExit::Nosuch, Rc::ENODEV.text());
+        return (CrmExit::Nosuch, Rc::ENODEV.description());
     }
     (CrmExit::Error, outcome.reason.clone().unwrap_or_else(|| "Error occurred".to_owned()))
 }

@@ -1,12 +1,12 @@
 //! `crm_standby`, `crm_failcount` and `crm_master`: shorthands for other tools.
 //! Source: `spec/cli-pacemaker.md` §7.6.
 
-use base::{CrmExit, Score};
-
-use crate::output::{complain, print_best_effort, print_shown};
 use admin::nodes;
 use admin::source::{Call, Source, Wish};
 use base::options::{Arg, Outcome, Parsed, Table, flag, old, value};
+use base::{CrmExit, Score};
+
+use crate::output::{complain, print_best_effort, print_shown};
 
 /// The command line of `crm_standby`.
 pub(crate) const STANDBY: Table = Table {
@@ -301,7 +301,7 @@ fn count(
     interval: Option<&str>,
 ) -> Result<Score, i32> {
     let wish = Wish { tool: "crm_failcount", user: None, writes: false };
-    let tell = |rc: admin::rc::Rc| {
+    let tell = |rc: cib::Rc| {
         complain(&format!("crm_failcount: Could not connect to the CIB: {rc}"));
         rc.exit().code()
     };

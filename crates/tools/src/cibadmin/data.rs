@@ -1,11 +1,11 @@
 //! The XML that is given to `cibadmin`.
 
+use admin::source;
 use base::CrmExit;
+use base::options::Parsed;
 use xml::Element;
 
 use crate::output::Fail;
-use admin::source;
-use base::options::Parsed;
 
 /// Reads the XML of `-X`, `-x` or `-p`; nothing when none of them was given.
 pub(super) fn read(parsed: &Parsed, _command: &str) -> Result<Option<Element>, Fail> {

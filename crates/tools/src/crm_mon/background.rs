@@ -13,18 +13,18 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use base::CrmExit;
+use base::options::Parsed;
+use cib::Rc;
 use pacemaker_client::cib::Event;
 use pacemaker_client::fenced::Fenced;
 use qb::mainloop::Signals;
 use rustix::process::{Pid, Signal};
+use status::html::{self, Page};
+use status::{Show, View, text};
 use xml::Element;
 
 use super::screen::{self, Known};
 use crate::output::{Fail, Format};
-use admin::rc::Rc;
-use base::options::Parsed;
-use status::html::{self, Page};
-use status::{Show, View, text};
 
 /// Set for the process in the background.
 const BACKGROUND: &str = "QUORATE_CRM_MON_BACKGROUND";
@@ -164,7 +164,11 @@ fn fencing(event: &Element) -> Option<Happening> {
     let result = match notify.get("exit-reason").filter(|reason| !reason.is_empty()) {
         _ if rc == 0 => "OK".to_owned(),
         Some(reason) => reason.to_owned(),
-        None => i32::try_from(rc).map_or(Rc::ERROR, Rc::from_legacy).text(),
+        None => i32::try_from(rc)
+            .ok()
+            .filter(|rc| *rc <= 0)
+            .map_or(Rc::GENERIC, Rc::from_wire)
+            .description(),
     };
     Some(Happening {
         node: target.to_owned(),

@@ -9,17 +9,17 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
 
 use base::CrmExit;
+use base::options::Parsed;
+use cib::Rc;
 use qb::mainloop::Signals;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::Signal;
 use rustix::termios::{self, OptionalActions, Termios};
+use status::{Show, text};
 
 use super::keys;
 use super::watch::Watch;
 use crate::output::{Fail, print_best_effort};
-use admin::rc::Rc;
-use base::options::Parsed;
-use status::{Show, text};
 
 /// Changes come in bursts: the screen is drawn at most this often.
 const QUIET: Duration = Duration::from_millis(250);
@@ -34,11 +34,12 @@ struct Terminal {
 impl Terminal {
     fn take() -> Result<Terminal, Rc> {
         let stdin = rustix::stdio::stdin();
-        let before = termios::tcgetattr(stdin).map_err(|error| Rc(error.raw_os_error()))?;
+        let before =
+            termios::tcgetattr(stdin).map_err(|error| Rc::from_standard(error.raw_os_error()))?;
         let mut raw = before.clone();
         raw.local_modes.remove(termios::LocalModes::ICANON | termios::LocalModes::ECHO);
         termios::tcsetattr(stdin, OptionalActions::Now, &raw)
-            .map_err(|error| Rc(error.raw_os_error()))?;
+            .map_err(|error| Rc::from_standard(error.raw_os_error()))?;
         print_best_effort("\x1b[?1049h\x1b[?25l");
         Ok(Terminal { before })
     }

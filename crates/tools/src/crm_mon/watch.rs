@@ -5,13 +5,12 @@
 
 use std::os::fd::BorrowedFd;
 
+use admin::source::{Source, Wish, result_code};
+use cib::Rc;
 use pacemaker_client::cib::Event;
 use pacemaker_client::fenced::Fenced;
-use xml::Element;
-
-use admin::rc::Rc;
-use admin::source::{Source, Wish};
 use status::View;
+use xml::Element;
 
 /// The state, and the connections that tell when it is old.
 pub(super) struct Watch {
@@ -34,7 +33,7 @@ impl Watch {
         if !source.is_local() && source.is_live() {
             source.subscribe()?;
         } else if let Some(connection) = source.connection() {
-            connection.keep_copy().map_err(Rc::from)?;
+            connection.keep_copy().map_err(result_code)?;
         }
         let document = document(&mut source)?;
         let view = View::new(document, status::clock::now(), live);
@@ -51,7 +50,7 @@ impl Watch {
     /// is a lost cluster.
     pub(super) fn hear(&mut self, mut tell: impl FnMut(&View, &Event)) -> Result<(), Rc> {
         if let Some(connection) = self.source.connection() {
-            while let Some(event) = connection.try_event()? {
+            while let Some(event) = connection.try_event().map_err(result_code)? {
                 self.has_new_document = true;
                 self.has_old_answers = true;
                 tell(&self.view, &event);
@@ -104,8 +103,7 @@ fn document(source: &mut Source) -> Result<Element, Rc> {
     if source.is_local()
         && let Some(connection) = source.connection()
     {
-        let document =
-            connection.document().map_err(|failure| Rc::from_legacy(failure.rc.wire()))?;
+        let document = connection.document().map_err(|failure| failure.rc)?;
         return Ok(Element::clone(&document));
     }
     source.document()

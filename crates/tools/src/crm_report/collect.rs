@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use admin::history::{logs, times};
+use admin::source::{Source, Wish};
 use jiff::tz::TimeZone;
 use regex_lite::Regex;
 
 use super::mask::Masker;
-use admin::history::{logs, times};
-use admin::source::{Source, Wish};
 
 /// How long one program may take.
 const TIMEOUT: Duration = Duration::from_secs(20);

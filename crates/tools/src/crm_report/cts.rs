@@ -1,9 +1,8 @@
 //! When the tests of Pacemaker's cluster test suite ran, as its log tells:
 //! `… Running test NAME (NODE) [  3]`.
 
-use jiff::tz::TimeZone;
-
 use admin::history::times;
+use jiff::tz::TimeZone;
 
 /// The tests that are named: `3`, `3-5`, `3,7`.
 ///

@@ -8,13 +8,13 @@ use agents::call::Call;
 use agents::class::{AgentName, Class};
 use agents::find::Places;
 use base::CrmExit;
+use base::options::Parsed;
+use cib::Rc;
+use status::Words;
 use xml::Element;
 
 use super::{Job, failing, performing};
 use crate::output::{Fail, Out, text_element};
-use admin::rc::Rc;
-use base::options::Parsed;
-use status::Words;
 
 fn list(out: &mut Out, tag: &str, item: &str, names: &[String]) -> CrmExit {
     for name in names {

@@ -1,15 +1,15 @@
 //! Parameters: instance attributes, meta-attributes, utilization, attributes of the element.
 
+use admin::params::{self, Kind, Parameter};
+use admin::source::Call;
+use admin::told::{Setting, Told};
+use admin::trouble::Trouble;
 use base::CrmExit;
+use cib::Rc;
 use xml::Element;
 
 use super::{Job, say};
 use crate::output::{Fail, text_element};
-use admin::params::{self, Kind, Parameter};
-use admin::rc::Rc;
-use admin::source::Call;
-use admin::told::{Setting, Told};
-use admin::trouble::Trouble;
 
 fn wanted<'a>(job: &Job<'a>, name: &'a str) -> Result<Parameter<'a>, Fail> {
     let kind = job.parsed.items.iter().rev().find_map(|item| match item.name {

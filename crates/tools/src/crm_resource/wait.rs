@@ -2,15 +2,15 @@
 
 use std::time::{Duration, Instant};
 
+use admin::restart::{self, Restart};
+use admin::settle;
+use admin::trouble::Trouble;
 use base::CrmExit;
+use base::options::Parsed;
 use qb::mainloop::Signals;
 
 use super::{Job, say};
 use crate::output::{Fail, Out};
-use admin::restart::{self, Restart};
-use admin::settle;
-use admin::trouble::Trouble;
-use base::options::Parsed;
 
 fn timeout(parsed: &Parsed) -> Result<Option<Duration>, Fail> {
     match parsed.value("timeout") {

@@ -4,17 +4,17 @@
 use std::io::Write;
 use std::path::PathBuf;
 
+use admin::file_cib;
+use admin::source::{self, Source, Wish};
 use base::CrmExit;
 use base::dates::DateTime;
+use base::options::Parsed;
 use cib::schema::{self, Version};
+use status::Words;
+use status::clock;
 use xml::Element;
 
 use crate::output::{Fail, complain};
-use admin::file_cib;
-use admin::source::{self, Source, Wish};
-use base::options::Parsed;
-use status::Words;
-use status::clock;
 
 /// A document, and what is to become of what the simulation makes of it.
 pub(super) struct Start {
@@ -54,7 +54,7 @@ pub(super) fn read(parsed: &Parsed) -> Result<Start, Fail> {
     let mut stores = Vec::new();
     let (mut cib, text) = if parsed.has("live-check") {
         let wish = Wish { tool: "crm_simulate", user: None, writes: false };
-        let fail = |rc: admin::rc::Rc| {
+        let fail = |rc: cib::Rc| {
             Fail::new(rc.exit_without_input(), format!("Live CIB query failed: {rc}"))
         };
         let cib = Source::open(&wish).and_then(|mut source| source.document()).map_err(fail)?;

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use admin::source;
 use base::CrmExit;
 use scheduler::{Input, PlanOptions};
+use status::clock;
 use xml::Element;
 
 use crate::output::{Fail, Out};
-use admin::source;
-use status::clock;
 
 pub(super) fn profile(dir: &str, repeat: Option<&str>, out: &mut Out) -> Result<CrmExit, Fail> {
     let repeat = match repeat {

@@ -1,6 +1,7 @@
 //! `quorate whatif`: what would happen, and where everything would run in the end.
 
 use admin::plan::Outcome;
+use base::options::{Arg, Parsed, Table, flag, old, value};
 use base::{CrmExit, Json};
 use ecow::EcoString;
 use scheduler::explain::{json, list};
@@ -12,7 +13,6 @@ use xml::Element;
 use super::{FILE, JSON, State, read_document};
 use crate::crm_simulate::events;
 use crate::output::{self, Fail, Out};
-use base::options::{Arg, Parsed, Table, flag, old, value};
 
 const TABLE: Table = Table {
     tool: "quorate whatif",

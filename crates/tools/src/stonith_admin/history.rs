@@ -1,17 +1,17 @@
 //! `--history` and `--last`: who was fenced when.
 
+use admin::source::result_code;
 use base::CrmExit;
+use base::options::Parsed;
 use pacemaker_client::controld::Controld;
 use pacemaker_client::fenced::{Fenced, options};
+use status::clock::{ctime, iso_local};
+use status::xml_view::fence_event_xml;
+use status::{FenceEvent, FenceState};
 use xml::Element;
 
 use super::went;
 use crate::output::{Fail, Out};
-use admin::rc::Rc;
-use base::options::Parsed;
-use status::clock::{ctime, iso_local};
-use status::xml_view::fence_event_xml;
-use status::{FenceEvent, FenceState};
 
 fn events(fencer: &mut Fenced, target: &str, timeout: u32) -> Result<Vec<FenceEvent>, Fail> {
     let target = (target != "*" && !target.is_empty()).then_some(target);
@@ -121,8 +121,8 @@ pub(super) fn last(
                 controller.node_info(id, None, std::time::Duration::from_secs(30))
             })
             .map_err(|error| {
-                let rc = Rc::from(error);
-                Fail::new(rc.exit(), rc.text())
+                let rc = result_code(error);
+                Fail::new(rc.exit(), rc.description())
             })?;
         info.uname.unwrap_or_else(|| target.to_owned())
     } else {
