@@ -6,7 +6,7 @@ use regex_lite::Regex;
 
 use crate::nodes;
 use crate::nvpairs::{self, Found, Section, Selector, Trouble};
-use crate::source::{PATIENCE, Source, Wish, result_code};
+use crate::source::{CibLocation, OpenMode, PATIENCE, Source, result_code};
 use crate::stale;
 
 /// Until when an attribute counts.
@@ -53,13 +53,13 @@ impl Attributes {
     /// # Errors
     /// [`Trouble::NoCib`], and as [`section_of`].
     pub fn open(
+        location: &CibLocation,
         tool: &'static str,
         node: &str,
         until: Until,
         utilization: bool,
     ) -> Result<Attributes, Trouble> {
-        let wish = Wish { tool, user: None, writes: true };
-        let mut source = Source::open(&wish).map_err(Trouble::NoCib)?;
+        let mut source = location.open(tool, OpenMode::ReadWrite).map_err(Trouble::NoCib)?;
         let section = section_of(&mut source, Some(node), until, utilization)?;
         Ok(Attributes { source, section, tool })
     }
@@ -130,8 +130,14 @@ impl Excuse {
 ///
 /// # Errors
 /// As [`Attributes::open`] and [`set`].
-pub fn excuse(tool: &'static str, node: &str, what: Excuse, until: Until) -> Result<(), Trouble> {
-    Attributes::open(tool, node, until, false)?.set(what.attribute(), "on")
+pub fn excuse(
+    location: &CibLocation,
+    tool: &'static str,
+    node: &str,
+    what: Excuse,
+    until: Until,
+) -> Result<(), Trouble> {
+    Attributes::open(location, tool, node, until, false)?.set(what.attribute(), "on")
 }
 
 /// Takes a node back to work: also where the excuse was to end with its next start, which would go
@@ -139,14 +145,19 @@ pub fn excuse(tool: &'static str, node: &str, what: Excuse, until: Until) -> Res
 ///
 /// # Errors
 /// As [`excuse`].
-pub fn resume(tool: &'static str, node: &str, what: Excuse) -> Result<(), Trouble> {
+pub fn resume(
+    location: &CibLocation,
+    tool: &'static str,
+    node: &str,
+    what: Excuse,
+) -> Result<(), Trouble> {
     let name = what.attribute();
-    let mut transient = Attributes::open(tool, node, Until::Reboot, false)?;
+    let mut transient = Attributes::open(location, tool, node, Until::Reboot, false)?;
     let was_until_reboot = transient.has(name)?;
     if was_until_reboot {
         transient.delete(name)?;
     }
-    let mut lasting = Attributes::open(tool, node, Until::Forever, false)?;
+    let mut lasting = Attributes::open(location, tool, node, Until::Forever, false)?;
     if was_until_reboot && !lasting.has(name)? {
         return Ok(());
     }
@@ -208,12 +219,12 @@ pub fn delete(
 /// # Errors
 /// As [`section_of`] and [`delete`].
 pub fn delete_forgotten(
+    location: &CibLocation,
     tool: &'static str,
     node: Option<&str>,
     is_meant: &dyn Fn(&str) -> bool,
 ) -> Result<(), Trouble> {
-    let wish = Wish { tool, user: None, writes: true };
-    let mut source = Source::open(&wish).map_err(Trouble::NoCib)?;
+    let mut source = location.open(tool, OpenMode::ReadWrite).map_err(Trouble::NoCib)?;
     match section_of(&mut source, node, Until::Reboot, false)? {
         Section::Status { node } => stale::remove(&mut source, tool, &node, is_meant),
         _ => Ok(()),

@@ -11,7 +11,7 @@ use status::clock::now;
 use xml::Element;
 
 use crate::log;
-use crate::source::{Call, Source, Wish};
+use crate::source::{Call, CibLocation, OpenMode, Source};
 use crate::trouble::Trouble;
 
 /// An open document, and the state that it described when it was last read.
@@ -29,9 +29,8 @@ impl Cluster {
     ///
     /// # Errors
     /// [`Trouble::NoCib`], [`Trouble::Unread`].
-    pub fn open(tool: &'static str) -> Result<Cluster, Trouble> {
-        let wish = Wish { tool, user: None, writes: true };
-        let mut source = Source::open(&wish).map_err(Trouble::NoCib)?;
+    pub fn open(location: &CibLocation, tool: &'static str) -> Result<Cluster, Trouble> {
+        let mut source = location.open(tool, OpenMode::ReadWrite).map_err(Trouble::NoCib)?;
         let view = read(&mut source)?;
         log::scheduler_messages(&view);
         Ok(Cluster { source, view, tool })

@@ -11,18 +11,17 @@ use status::clock::now;
 use status::{FenceEvent, FenceState, Live, View};
 
 use crate::nodes;
-use crate::source::{self, Source, Wish, result_code};
+use crate::source::{CibLocation, OpenMode, result_code};
 
 /// Reads the state once.
-pub fn look(tool: &'static str) -> Result<View, Rc> {
+pub fn look(location: &CibLocation, tool: &'static str) -> Result<View, Rc> {
     // The daemons of this host know nothing of a file or of another host's cluster.
-    let wish = Wish { tool, user: None, writes: false };
-    if !source::is_here() {
-        let document = Source::open(&wish)?.document()?;
+    if !location.is_local() {
+        let document = location.open(tool, OpenMode::ReadOnly)?.document()?;
         return Ok(View::new(document, now(), None));
     }
     let live = ask_daemons(tool, None)?;
-    let document = Source::open(&wish)?.document()?;
+    let document = location.open(tool, OpenMode::ReadOnly)?.document()?;
     Ok(View::new(document, now(), Some(live)))
 }
 

@@ -11,7 +11,7 @@ use scheduler::ids::NodeIx;
 use status::View;
 use xml::Element;
 
-use crate::source::{self, Call, PATIENCE, Source, Wish, result_code};
+use crate::source::{Call, CibLocation, OpenMode, PATIENCE, Source, result_code};
 use crate::trouble::Trouble;
 
 /// How long the controller may take to answer.
@@ -55,10 +55,10 @@ pub fn local_name() -> Result<String, Rc> {
 }
 
 /// This host among the nodes of a state.
-pub fn on_this_host(view: &View) -> Option<NodeIx> {
+pub fn on_this_host(location: &CibLocation, view: &View) -> Option<NodeIx> {
     let host = base::paths::host_name();
     let by_cluster = || {
-        let name = source::is_here().then(local_name)?.ok()?;
+        let name = location.is_local().then(local_name)?.ok()?;
         view.sched.node_by_name(&name)
     };
     view.sched.node_by_name(&host).or_else(by_cluster)
@@ -129,11 +129,10 @@ pub fn of_name(source: &mut Source, name: &str) -> Result<Option<Node>, Rc> {
 ///
 /// # Errors
 /// A daemon did not do its part; those before it did.
-pub fn forget(tool: &'static str, name: &str) -> Result<(), Trouble> {
+pub fn forget(location: &CibLocation, tool: &'static str, name: &str) -> Result<(), Trouble> {
     let id = name.parse::<u32>().ok();
     let attr = if id.is_some() { "id" } else { "uname" };
-    let mut source =
-        Source::open(&Wish { tool, user: None, writes: true }).map_err(Trouble::NoCib)?;
+    let mut source = location.open(tool, OpenMode::ReadWrite).map_err(Trouble::NoCib)?;
     for (section, tag) in [("nodes", "node"), ("status", "node_state")] {
         let data = Element::new(tag).with(attr, name);
         let call =

@@ -3,7 +3,6 @@
 //! Source: `spec/cli-pacemaker.md` §4 (`CIB_passwd`).
 
 use std::io::{self, BufRead, IsTerminal, Write};
-use std::sync::OnceLock;
 
 use pacemaker_client::cib::remote::Password;
 use rustix::termios::{self, LocalModes, OptionalActions, Termios};
@@ -33,14 +32,8 @@ impl Drop for Quiet {
     }
 }
 
-/// Asks, the first time; `None` if stdin is no terminal or nothing was typed.
+/// Returns `None` if stdin is not a terminal or nothing was typed.
 pub fn ask() -> Option<Password> {
-    // Who connects again (`crm_mon`) does not ask again.
-    static ASKED: OnceLock<Option<Password>> = OnceLock::new();
-    ASKED.get_or_init(read).clone()
-}
-
-fn read() -> Option<Password> {
     if !io::stdin().is_terminal() {
         return None;
     }

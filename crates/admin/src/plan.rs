@@ -4,20 +4,23 @@
 use std::fs::{DirBuilder, OpenOptions};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::{io, process};
 
 use cib::Rc;
 use xml::Element;
 
 use crate::file_cib;
-use crate::source::{self, Source, Wish};
+use crate::source::{CibLocation, OpenMode, Source};
 
 /// The copies' names begin with this.
 const PREFIX: &str = "plan-";
+/// Keeps the names of concurrent copies in one process distinct.
+static NEXT_SERIAL: AtomicU64 = AtomicU64::new(0);
 
 /// Whether this process only tries.
-pub fn is_on() -> bool {
-    source::shadow().is_some_and(|name| name.starts_with(PREFIX))
+pub fn is_on(location: &CibLocation) -> bool {
+    location.shadow.as_ref().is_some_and(|name| name.starts_with(PREFIX))
 }
 
 /// A trial under way. The copy goes with it.
@@ -25,6 +28,7 @@ pub struct Trial {
     before: Element,
     is_live: bool,
     file: PathBuf,
+    location: CibLocation,
 }
 
 /// What a trial came to.
@@ -42,15 +46,21 @@ impl Trial {
     ///
     /// # Errors
     /// The document cannot be read, or there is no room for a copy.
-    pub fn begin() -> Result<Trial, Rc> {
-        let mut source = Source::open(&Wish { tool: "quorate", user: None, writes: false })?;
+    pub fn begin(location: &CibLocation) -> Result<Trial, Rc> {
+        let mut source = location.open("quorate", OpenMode::ReadOnly)?;
         let before = source.document()?;
-        let name = format!("{PREFIX}{}", process::id());
-        let file = source::shadow_file(&name);
+        let serial = NEXT_SERIAL.fetch_add(1, Ordering::Relaxed);
+        let name = format!("{PREFIX}{}-{serial}", process::id());
+        let file = location.shadow_file(&name);
         make_private(&file).map_err(|error| Rc::of_io(&error))?;
         file_cib::save(&file, &before)?;
-        source::use_shadow(&name);
-        Ok(Trial { before, is_live: source.is_live(), file })
+        let location = location.with_shadow(Some(&name));
+        Ok(Trial { before, is_live: source.is_live(), file, location })
+    }
+
+    /// The copy, for the command to work on.
+    pub fn location(&self) -> &CibLocation {
+        &self.location
     }
 
     /// The command is over.

@@ -9,7 +9,7 @@ use scheduler::{Input, PlanOptions};
 use status::clock;
 use xml::Element;
 
-use crate::source::{PATIENCE, Source, Wish, result_code};
+use crate::source::{CibLocation, OpenMode, PATIENCE, Source, result_code};
 use crate::trouble::Trouble;
 
 /// How often the cluster is asked.
@@ -23,10 +23,9 @@ const IDLE_ENOUGH: u32 = 4;
 ///
 /// # Errors
 /// [`Trouble::Unsettled`] after that time; what keeps from asking.
-pub fn settle(tool: &'static str, span: Duration) -> Result<(), Trouble> {
+pub fn settle(location: &CibLocation, tool: &'static str, span: Duration) -> Result<(), Trouble> {
     let deadline = Instant::now() + span;
-    let wish = Wish { tool, user: None, writes: false };
-    let mut source = Source::open(&wish).map_err(Trouble::Refused)?;
+    let mut source = location.open(tool, OpenMode::ReadOnly).map_err(Trouble::Refused)?;
     until_idle(&mut source, tool, deadline)
 }
 

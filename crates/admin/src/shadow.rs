@@ -9,7 +9,7 @@ use rustix::fs::Mode;
 use xml::Element;
 
 use crate::file_cib;
-use crate::source::{self, Call, Source, Wish, call};
+use crate::source::{Call, CibLocation, OpenMode, call};
 
 /// Why a shadow copy was not read or written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,8 +41,8 @@ pub enum ShadowError {
 }
 
 /// The names of all.
-pub fn names() -> Vec<String> {
-    let files = std::fs::read_dir(source::shadow_dir()).into_iter().flatten().flatten();
+pub fn names(location: &CibLocation) -> Vec<String> {
+    let files = std::fs::read_dir(location.effective_shadow_dir()).into_iter().flatten().flatten();
     let names = files
         .filter_map(|file| file.file_name().to_str()?.strip_prefix("shadow.").map(str::to_owned));
     let mut names: Vec<String> = names.collect();
@@ -54,8 +54,8 @@ pub fn names() -> Vec<String> {
 ///
 /// # Errors
 /// [`ShadowError::Unread`], [`ShadowError::NoXml`].
-pub fn read(name: &str) -> Result<Element, ShadowError> {
-    let text = std::fs::read_to_string(source::shadow_file(name))
+pub fn read(location: &CibLocation, name: &str) -> Result<Element, ShadowError> {
+    let text = std::fs::read_to_string(location.shadow_file(name))
         .map_err(|error| ShadowError::Unread(name.to_owned(), Rc::of_io(&error)))?;
     xml::parse(&text).map_err(|error| ShadowError::NoXml(name.to_owned(), error.to_string()))
 }
@@ -64,9 +64,9 @@ pub fn read(name: &str) -> Result<Element, ShadowError> {
 ///
 /// # Errors
 /// [`ShadowError::NoFolder`], [`ShadowError::Unwritten`].
-pub fn save(name: &str, document: &Element) -> Result<(), ShadowError> {
-    let file = source::shadow_file(name);
-    make_own_dir(&file)?;
+pub fn save(location: &CibLocation, name: &str, document: &Element) -> Result<(), ShadowError> {
+    let file = location.shadow_file(name);
+    make_own_dir(location, &file)?;
     // The configuration may hold passwords: whatever the caller's umask, it is not for everybody.
     rustix::process::umask(Mode::from_raw_mode(0o026));
     file_cib::save(&file, document).map_err(|rc| ShadowError::Unwritten(name.to_owned(), rc))
@@ -74,12 +74,12 @@ pub fn save(name: &str, document: &Element) -> Result<(), ShadowError> {
 
 /// Makes the user's own directory for shadow copies, which nobody else looks into. One that
 /// `CIB_shadow_dir` names is for whoever named it to make.
-fn make_own_dir(file: &Path) -> Result<(), ShadowError> {
+fn make_own_dir(location: &CibLocation, file: &Path) -> Result<(), ShadowError> {
     let is_own = |dir: &Path| dir.file_name().is_some_and(|name| name == ".cib");
     let Some(dir) = file.parent().filter(|dir| is_own(dir) && !dir.exists()) else {
         return Ok(());
     };
-    if std::env::var_os("CIB_shadow_dir").is_some() {
+    if location.shadow_dir.is_some() {
         return Ok(());
     }
     std::fs::DirBuilder::new()
@@ -92,8 +92,8 @@ fn make_own_dir(file: &Path) -> Result<(), ShadowError> {
 ///
 /// # Errors
 /// [`ShadowError::Kept`].
-pub fn remove(name: &str) -> Result<(), ShadowError> {
-    match std::fs::remove_file(source::shadow_file(name)) {
+pub fn remove(location: &CibLocation, name: &str) -> Result<(), ShadowError> {
+    match std::fs::remove_file(location.shadow_file(name)) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(ShadowError::Kept(name.to_owned(), Rc::of_io(&error)))
         }
@@ -105,10 +105,14 @@ pub fn remove(name: &str) -> Result<(), ShadowError> {
 ///
 /// # Errors
 /// It cannot be read, is empty, or the cluster refuses it.
-pub fn commit(tool: &'static str, name: &str, all: bool) -> Result<(), ShadowError> {
-    let wish = Wish { tool, user: None, writes: true };
-    let document = read(name);
-    let mut real = Source::open_real(&wish).map_err(ShadowError::NoCluster)?;
+pub fn commit(
+    location: &CibLocation,
+    tool: &'static str,
+    name: &str,
+    all: bool,
+) -> Result<(), ShadowError> {
+    let document = read(location, name);
+    let mut real = location.open_real(tool, OpenMode::ReadWrite).map_err(ShadowError::NoCluster)?;
     let document = document?;
     let (section, data) = match all {
         true => (None, Some(&document)),

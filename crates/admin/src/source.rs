@@ -6,13 +6,13 @@
 
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bzip2::Compression;
 use bzip2::read::{BzEncoder, MultiBzDecoder};
 use cib::Rc;
-use pacemaker_client::cib::remote::Target;
+use pacemaker_client::cib::remote::{Password, Target};
 use pacemaker_client::cib::{Live, Op, Request};
 use pacemaker_client::client::{ClientError, default_buffer};
 use pacemaker_client::{account, frame};
@@ -20,6 +20,7 @@ use xml::Element;
 
 use crate::file_cib::FileCib;
 use crate::log::complain;
+use crate::password;
 
 pub use cib::FEATURE_SET;
 pub use cib::operation::call;
@@ -41,15 +42,11 @@ fn client_name(tool: &str) -> String {
     }
 }
 
-/// What a tool wants of a CIB.
-#[derive(Clone, Debug)]
-pub struct Wish {
-    /// The tool, which the CIB records as the client of a change.
-    pub tool: &'static str,
-    /// The user to act as.
-    pub user: Option<String>,
-    /// Whether it will change anything.
-    pub writes: bool,
+/// Whether a connection to the local CIB manager may change the CIB.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OpenMode {
+    ReadOnly,
+    ReadWrite,
 }
 
 /// One operation.
@@ -93,75 +90,113 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
-/// Where shadow copies live: `CIB_shadow_dir`, else root's and hacluster's place, else the user's.
-pub fn shadow_dir() -> PathBuf {
-    if let Some(dir) = variable("CIB_shadow_dir") {
-        return dir.into();
+/// Which CIB to use, and as which user.
+///
+/// `shadow` takes precedence over `file`, and `file` over `remote`. The default is the cluster that
+/// this host belongs to.
+#[derive(Clone, Debug, Default)]
+pub struct CibLocation {
+    /// The name of a shadow CIB (`CIB_shadow`).
+    pub shadow: Option<String>,
+    /// Overrides the default directory for shadow CIBs (`CIB_shadow_dir`).
+    pub shadow_dir: Option<PathBuf>,
+    /// The path of a CIB file (`CIB_file`).
+    pub file: Option<String>,
+    /// The CIB manager of another host (`CIB_port`, `CIB_server`, …).
+    pub remote: Option<Target>,
+    /// The user whose ACLs apply (`CIB_user`).
+    pub user: Option<String>,
+    /// The password typed for `remote`. Clones share it, so reconnecting does not prompt again.
+    pub typed_password: Arc<OnceLock<Option<Password>>>,
+}
+
+/// A command that works on a given CIB: takes the command line and returns the exit status.
+pub type CibCommand = fn(&CibLocation, &[String]) -> i32;
+
+impl CibLocation {
+    /// The local cluster, regardless of the environment.
+    pub fn local() -> CibLocation {
+        CibLocation::default()
     }
-    let uid = rustix::process::geteuid().as_raw();
-    if uid == 0 || user_name(uid).as_deref() == Some("hacluster") {
-        return base::paths::CIB.path().to_owned();
+
+    /// The CIB that the `CIB_*` environment variables select.
+    pub fn from_environment() -> CibLocation {
+        CibLocation {
+            shadow: variable("CIB_shadow"),
+            shadow_dir: variable("CIB_shadow_dir").map(PathBuf::from),
+            file: variable("CIB_file"),
+            remote: Target::from_environment(|name| std::env::var(name).ok()),
+            user: variable("CIB_user"),
+            typed_password: Arc::default(),
+        }
     }
-    match variable("HOME").map(PathBuf::from).or_else(|| account::home(uid)) {
-        Some(home) => home.join(".cib"),
-        None => variable("TMPDIR").map_or_else(|| "/tmp".into(), PathBuf::from),
+
+    /// A copy that selects another shadow CIB, or with `None` the real CIB.
+    #[must_use]
+    pub fn with_shadow(&self, name: Option<&str>) -> CibLocation {
+        CibLocation { shadow: name.map(str::to_owned), ..self.clone() }
     }
-}
 
-/// The file of the shadow copy of this name.
-pub fn shadow_file(name: &str) -> PathBuf {
-    shadow_dir().join(format!("shadow.{name}"))
-}
-
-/// What this process works on.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Choice {
-    /// What the environment says.
-    Environment,
-    /// No shadow copy, whatever the environment says.
-    Real,
-    /// This shadow copy.
-    Shadow(String),
-}
-
-static CHOICE: RwLock<Choice> = RwLock::new(Choice::Environment);
-
-/// From now on this process works on the shadow copy of this name. The first one named counts.
-pub fn use_shadow(name: &str) {
-    let mut choice = CHOICE.write().unwrap_or_else(|poisoned| poisoned.into_inner());
-    if *choice == Choice::Environment {
-        *choice = Choice::Shadow(name.to_owned());
+    /// Whether this is the local cluster, so that its other daemons can be queried too.
+    pub fn is_local(&self) -> bool {
+        self.shadow.is_none() && self.file.is_none() && self.remote.is_none()
     }
-}
 
-/// From now on this process works on another shadow copy, or on none.
-pub fn switch_to(shadow: Option<&str>) {
-    let choice = shadow.map_or(Choice::Real, |name| Choice::Shadow(name.to_owned()));
-    *CHOICE.write().unwrap_or_else(|poisoned| poisoned.into_inner()) = choice;
-}
-
-/// The name of the shadow copy that is worked on, if one is.
-pub fn shadow() -> Option<String> {
-    match &*CHOICE.read().unwrap_or_else(|poisoned| poisoned.into_inner()) {
-        Choice::Environment => variable("CIB_shadow"),
-        Choice::Real => None,
-        Choice::Shadow(name) => Some(name.clone()),
+    /// The directory for shadow CIBs. By default, root and `hacluster` use the cluster's CIB
+    /// directory and other users `~/.cib`.
+    pub fn effective_shadow_dir(&self) -> PathBuf {
+        if let Some(dir) = &self.shadow_dir {
+            return dir.clone();
+        }
+        let uid = rustix::process::geteuid().as_raw();
+        if uid == 0 || user_name(uid).as_deref() == Some("hacluster") {
+            return base::paths::CIB.path().to_owned();
+        }
+        match variable("HOME").map(PathBuf::from).or_else(|| account::home(uid)) {
+            Some(home) => home.join(".cib"),
+            None => variable("TMPDIR").map_or_else(|| "/tmp".into(), PathBuf::from),
+        }
     }
-}
 
-/// The file of the shadow copy that is worked on, if one is.
-pub fn active_shadow() -> Option<PathBuf> {
-    shadow().map(|name| shadow_file(&name))
-}
+    pub fn shadow_file(&self, name: &str) -> PathBuf {
+        self.effective_shadow_dir().join(format!("shadow.{name}"))
+    }
 
-/// Whether the document is that of this host's cluster, whose daemons can tell more.
-pub fn is_here() -> bool {
-    shadow().is_none() && ["CIB_file", "CIB_port"].iter().all(|name| variable(name).is_none())
-}
+    pub fn active_shadow_file(&self) -> Option<PathBuf> {
+        self.shadow.as_deref().map(|name| self.shadow_file(name))
+    }
 
-/// The other host's cluster that commands work on, if they do: `CIB_port` and its companions.
-pub fn remote_target() -> Option<Target> {
-    Target::from_environment(|name| std::env::var(name).ok())
+    /// Opens the CIB. `tool` is recorded as the client of any change. For a remote CIB without a
+    /// password, prompts on the terminal.
+    ///
+    /// # Errors
+    /// `ENXIO` if the file does not exist, `ENOTCONN` if the cluster is unreachable,
+    /// `CONNECTION_DENIED` if this user may not connect.
+    pub fn open(&self, tool: &str, mode: OpenMode) -> Result<Source, Rc> {
+        if let Some(path) = self.active_shadow_file() {
+            return Source::open_file(&path.to_string_lossy(), self.user.clone());
+        }
+        self.open_real(tool, mode).inspect_err(|rc| {
+            if let (Some(path), Rc::ENXIO) = (&self.file, *rc) {
+                complain(&format!("CIB_file names {path}, which is not there"));
+            }
+        })
+    }
+
+    /// Like [`open`](Self::open), but ignores the shadow CIB.
+    pub fn open_real(&self, tool: &str, mode: OpenMode) -> Result<Source, Rc> {
+        let user = self.user.clone();
+        match (&self.file, self.remote.clone()) {
+            (Some(path), _) => Source::open_file(path, user),
+            (None, Some(mut target)) => {
+                if target.password.is_none() {
+                    target.password.clone_from(self.typed_password.get_or_init(password::ask));
+                }
+                Source::open_remote(tool, &target, user)
+            }
+            (None, None) => Source::open_local(tool, mode, user),
+        }
+    }
 }
 
 /// The login name of a user.
@@ -184,40 +219,6 @@ pub fn no_connection(error: ClientError) -> Rc {
 }
 
 impl Source {
-    /// Opens what the environment says: a shadow copy, a file, or the cluster.
-    ///
-    /// # Errors
-    /// `ENXIO` when the file is not there, `ENOTCONN` when the cluster is not, [`Rc::CONNECTION_DENIED`]
-    /// when this user may not use it.
-    pub fn open(wish: &Wish) -> Result<Source, Rc> {
-        let user = wish.user.clone().or_else(|| variable("CIB_user"));
-        if let Some(path) = active_shadow() {
-            return Source::open_file(&path.to_string_lossy(), user);
-        }
-        if let Some(path) = variable("CIB_file") {
-            return Source::open_file(&path, user).inspect_err(|rc| {
-                if *rc == Rc::ENXIO {
-                    complain(&format!("CIB_file names {path}, which is not there"));
-                }
-            });
-        }
-        match remote_target() {
-            Some(target) => Source::open_remote(wish, target, user),
-            None => Source::open_live(wish, user),
-        }
-    }
-
-    /// Opens as [`open`](Self::open), but never a shadow copy.
-    pub fn open_real(wish: &Wish) -> Result<Source, Rc> {
-        let user = wish.user.clone().or_else(|| variable("CIB_user"));
-        match (variable("CIB_file"), remote_target()) {
-            (Some(path), _) => Source::open_file(&path, user),
-            (None, Some(target)) => Source::open_remote(wish, target, user),
-            (None, None) => Source::open_live(wish, user),
-        }
-    }
-
-    /// Opens a file.
     pub fn open_file(path: &str, user: Option<String>) -> Result<Source, Rc> {
         Ok(Source { inner: Inner::File(FileCib::open(path)?), user, timeout: TIMEOUT })
     }
@@ -227,17 +228,15 @@ impl Source {
         Source { inner: Inner::File(FileCib::on_paper(document)), user: None, timeout: TIMEOUT }
     }
 
-    /// Opens the cluster's CIB, whatever the environment says.
-    pub fn open_live(wish: &Wish, user: Option<String>) -> Result<Source, Rc> {
-        let service = if wish.writes { "cib_rw" } else { "cib_ro" };
-        let live = Live::connect_patiently(service, &client_name(wish.tool), PATIENCE).map_err(
-            |error| {
+    fn open_local(tool: &str, mode: OpenMode, user: Option<String>) -> Result<Source, Rc> {
+        let service = if mode == OpenMode::ReadWrite { "cib_rw" } else { "cib_ro" };
+        let live =
+            Live::connect_patiently(service, &client_name(tool), PATIENCE).map_err(|error| {
                 if matches!(error, ClientError::Untrusted { .. }) {
                     complain(&error.to_string());
                 }
                 no_connection(error)
-            },
-        )?;
+            })?;
         Ok(Source { inner: Inner::Live(Box::new(live)), user, timeout: TIMEOUT })
     }
 
@@ -245,15 +244,8 @@ impl Source {
     ///
     /// # Errors
     /// `ENOTCONN` when nobody answers, `EPERM` when TLS fails, `EPROTO` when the login is refused.
-    pub fn open_remote(
-        wish: &Wish,
-        mut target: Target,
-        user: Option<String>,
-    ) -> Result<Source, Rc> {
-        if target.password.is_none() {
-            target.password = crate::password::ask();
-        }
-        match Live::connect_to(&target, wish.tool) {
+    fn open_remote(tool: &str, target: &Target, user: Option<String>) -> Result<Source, Rc> {
+        match Live::connect_to(target, tool) {
             Ok(live) => Ok(Source { inner: Inner::Remote(Box::new(live)), user, timeout: TIMEOUT }),
             Err(error) => {
                 let port = target.port.map_or_else(|| "?".to_owned(), |port| port.to_string());

@@ -3,7 +3,7 @@
 
 use admin::attributes;
 use admin::nvpairs::Trouble;
-use admin::source::{PATIENCE, result_code};
+use admin::source::{CibLocation, PATIENCE, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
 use base::text::shown;
@@ -97,11 +97,11 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let command = parsed.items.iter().rev().map(|item| item.name).find(|name| {
         matches!(*name, "update" | "update-both" | "update-delay" | "query" | "delete" | "refresh")
     });
@@ -152,7 +152,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         ..Update::default()
     };
     if command == "delete" {
-        delete_forgotten(&which, change.node)?;
+        delete_forgotten(location, &which, change.node)?;
     }
     open()
         .and_then(|mut attrd| {
@@ -168,7 +168,11 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
 }
 
 /// What the managers do not know they cannot delete; the document may have it all the same.
-fn delete_forgotten(which: &Which<'_>, node: Option<&str>) -> Result<(), Fail> {
+fn delete_forgotten(
+    location: &CibLocation,
+    which: &Which<'_>,
+    node: Option<&str>,
+) -> Result<(), Fail> {
     let (name, pattern) = match which {
         Which::Name(name) => (*name, None),
         Which::Regex(pattern) => (*pattern, Some(Regex::new(pattern))),
@@ -186,7 +190,7 @@ fn delete_forgotten(which: &Which<'_>, node: Option<&str>) -> Result<(), Fail> {
         Some(Err(_)) => false,
         None => found == name,
     };
-    match attributes::delete_forgotten("attrd_updater", node, &is_meant) {
+    match attributes::delete_forgotten(location, "attrd_updater", node, &is_meant) {
         // A node without an entry has no attributes, and without a CIB there is nothing to delete.
         Ok(()) | Err(Trouble::NoNode(_) | Trouble::NoCib(_) | Trouble::NoLocalName(_)) => Ok(()),
         Err(trouble) => Err(Fail::new(trouble.exit(), trouble.to_string())),

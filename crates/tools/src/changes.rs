@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::change::CommitError;
 use admin::past::{UndoError, described, last_by_hand, number, told, undo, version_of};
 use admin::plan;
-use admin::source::{Source, Wish};
+use admin::source::{CibLocation, OpenMode, Source};
 use base::options::{Parsed, Table, flag, value};
 use base::{CrmExit, Json};
 use cib::journal::{Journal, Walk};
@@ -45,21 +45,20 @@ const UNDO: Table = Table {
 };
 
 /// The applet `changes`.
-pub fn changes(args: &[String]) -> i32 {
-    output::run(&CHANGES, args, list)
+pub fn changes(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&CHANGES, args, |parsed, out| list(location, parsed, out))
 }
 
 /// The applet `undo`.
-pub fn undo_one(args: &[String]) -> i32 {
-    output::run(&UNDO, args, take_back)
+pub fn undo_one(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&UNDO, args, |parsed, out| take_back(location, parsed, out))
 }
 
-fn open(writes: bool) -> Result<Source, Fail> {
-    let wish = Wish { tool: "quorate", user: None, writes };
+fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
     let unreadable =
         |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
-    let source = Source::open(&wish).map_err(unreadable)?;
-    if !source.is_local() && !plan::is_on() {
+    let source = location.open("quorate", mode).map_err(unreadable)?;
+    if !source.is_local() && !plan::is_on(location) {
         let message = "changes are kept by the nodes of a cluster: run this on one of them, \
                        without CIB_file, CIB_shadow and CIB_server";
         return Err(Fail::new(CrmExit::Usage, message));
@@ -105,14 +104,14 @@ fn steps<'a>(journal: &'a Journal, now: &Element) -> Result<Walk<'a>, Fail> {
     journal.walk(now).map_err(behind)
 }
 
-fn list(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let most = match parsed.value("number") {
         None => 20,
         Some(word) => word
             .parse()
             .map_err(|_| Fail::usage(format!("`{word}` is no number of changes (--number)")))?,
     };
-    let (journal, now) = journal(&mut open(false)?)?;
+    let (journal, now) = journal(&mut open(location, OpenMode::ReadOnly)?)?;
     let mut all = Vec::new();
     for step in steps(&journal, &now)?.take(most) {
         let change = step.change;
@@ -145,8 +144,8 @@ fn list(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
-fn take_back(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    let mut source = open(true)?;
+fn take_back(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+    let mut source = open(location, OpenMode::ReadWrite)?;
     let (journal, now) = journal(&mut source)?;
     let version = match parsed.rest.as_slice() {
         [] => last_by_hand(&journal).ok_or_else(|| {

@@ -4,7 +4,7 @@
 mod access;
 mod data;
 
-use admin::source::{self, Call, Source, call};
+use admin::source::{self, Call, CibLocation, OpenMode, Source, call};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use cib::Rc;
@@ -135,8 +135,8 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 const COMMANDS: &[&str] = &[
@@ -155,7 +155,7 @@ const COMMANDS: &[&str] = &[
     "md5-sum-versioned",
 ];
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let Some(command) =
         parsed.items.iter().rev().map(|item| item.name).find(|name| COMMANDS.contains(name))
     else {
@@ -236,11 +236,11 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     }
     // The rights of a user can only be shown by somebody who sees all.
     let user = parsed.value("user").filter(|_| !shows_access).map(str::to_owned);
-    let mut source =
-        Source::open(&source::Wish { tool: "cibadmin", user, writes: command != "query" })
-            .map_err(|rc| {
-                Fail::new(rc.exit(), format!("Could not connect to the CIB API: {rc}"))
-            })?;
+    let location = CibLocation { user: user.or_else(|| location.user.clone()), ..location.clone() };
+    let mode = if command == "query" { OpenMode::ReadOnly } else { OpenMode::ReadWrite };
+    let mut source = location
+        .open("cibadmin", mode)
+        .map_err(|rc| Fail::new(rc.exit(), format!("Could not connect to the CIB API: {rc}")))?;
     if let Some(text) = parsed.value("timeout") {
         match base::interval::parse(text) {
             Ok(span) if !span.is_zero() => source.set_timeout(span),

@@ -13,12 +13,13 @@ mod world;
 #[cfg(test)]
 mod tests;
 
+use admin::source::CibLocation;
 use base::CrmExit;
+use base::options::{Table, flag, version_text};
 
 use self::store::Store;
 use self::world::{Real, World};
 use crate::output::print_best_effort;
-use base::options::{Table, flag, version_text};
 
 /// What stands in the CIB for a secret.
 const PLACEHOLDER: &str = "lrm://";
@@ -85,9 +86,9 @@ fn help() -> String {
 type Ended = Result<(), CrmExit>;
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     let words: Vec<&str> = args.iter().skip(1).map(String::as_str).collect();
-    let mut real = Real::default();
+    let mut real = Real::new(location.clone());
     match run(&mut real, &Store::default(), &words) {
         Ok(()) => CrmExit::Ok.code(),
         Err(exit) => exit.code(),

@@ -5,7 +5,7 @@ mod list_options;
 
 use admin::attributes::{self, Until};
 use admin::nvpairs::{self, Section, Selector, Trouble};
-use admin::source::{self, Source, call};
+use admin::source::{CibLocation, OpenMode, Source, call};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use base::text::shown;
@@ -139,15 +139,15 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 fn performing(rc: Rc) -> Fail {
     Fail::new(rc.exit(), format!("Error performing operation: {rc}"))
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if parsed.has("list-options") {
         return list_options::run(parsed, out);
     }
@@ -190,8 +190,9 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             "Error: pattern can only be used with query, or with update or delete of a node's attributes",
         ));
     }
-    let wish = source::Wish { tool: TOOL, user: None, writes: command != "query" };
-    let mut source = Source::open(&wish)
+    let mode = if command == "query" { OpenMode::ReadOnly } else { OpenMode::ReadWrite };
+    let mut source = location
+        .open(TOOL, mode)
         .map_err(|rc| Fail::new(rc.exit(), format!("Could not connect to the CIB: {rc}")))?;
     let section = section_of(parsed, lifetime.as_deref(), &mut source)?;
     let named = selector.name.is_some() || selector.pattern.is_some();

@@ -8,12 +8,13 @@ mod watch;
 
 use std::time::Duration;
 
+use admin::source::CibLocation;
 use base::CrmExit;
-
-use crate::output::{self, Fail, Format, Out};
 use base::options::{Arg, Outcome, Parsed, Table, flag, maybe, old, value};
 use status::html::{self, Page};
 use status::{Sections, Show, View, document, text};
+
+use crate::output::{self, Fail, Format, Out};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -164,7 +165,7 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     let mut args = args.to_vec();
     if args.first().is_some_and(|name| name.ends_with(".cgi")) {
         args.extend(["--output-as=html".to_owned(), "--html-cgi".to_owned()]);
@@ -189,7 +190,7 @@ pub fn main(args: &[String]) -> i32 {
     if !has_format && parsed.has("one-shot") {
         args.push("--output-as=text".to_owned());
     }
-    output::run(&TABLE, &args, |parsed, out| work(&args, parsed, out))
+    output::run(&TABLE, &args, |parsed, out| work(location, &args, parsed, out))
 }
 
 /// What the options ask to be shown.
@@ -256,7 +257,12 @@ fn restrict(parsed: &Parsed, view: &View, show: &mut Show) {
     show.only_resources = parsed.value("resource").map(|word| view.resources_of(word));
 }
 
-fn work(args: &[String], parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(
+    location: &CibLocation,
+    args: &[String],
+    parsed: &Parsed,
+    out: &mut Out,
+) -> Result<CrmExit, Fail> {
     let show = wanted(parsed, out.format)?;
     let interval = match parsed.value("interval") {
         None => Duration::from_secs(5),
@@ -276,7 +282,7 @@ fn work(args: &[String], parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail
         return background::start(parsed, args);
     }
     if parsed.has("simple-status") {
-        return simple::run();
+        return simple::run(location);
     }
     let terminal = rustix::termios::isatty(rustix::stdio::stdout());
     let to_file = parsed.value("output-to").is_some_and(|file| file != "-");
@@ -284,20 +290,25 @@ fn work(args: &[String], parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail
         || parsed.has("external-agent")
         || out.format == Format::Html && to_file && !parsed.has("one-shot");
     if in_background {
-        return background::run(parsed, &show, interval, out.format);
+        return background::run(location, parsed, &show, interval, out.format);
     }
     let once = parsed.has("one-shot")
         || matches!(out.format, Format::Xml | Format::None)
         || out.format == Format::Html && !to_file;
     if once {
-        return one_shot(parsed, &show, out);
+        return one_shot(location, parsed, &show, out);
     }
-    screen::run(parsed, show, interval, out.format == Format::Console && terminal)
+    screen::run(location, parsed, show, interval, out.format == Format::Console && terminal)
 }
 
-fn one_shot(parsed: &Parsed, show: &Show, out: &mut Out) -> Result<CrmExit, Fail> {
+fn one_shot(
+    location: &CibLocation,
+    parsed: &Parsed,
+    show: &Show,
+    out: &mut Out,
+) -> Result<CrmExit, Fail> {
     let mut show = show.clone();
-    let mut view = match admin::look::look("crm_mon") {
+    let mut view = match admin::look::look(location, "crm_mon") {
         Ok(view) => view,
         Err(rc) => return Err(Fail::new(rc.exit(), format!("Connection to cluster failed: {rc}"))),
     };

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use admin::nodes;
-use admin::source::{PATIENCE, result_code};
+use admin::source::{CibLocation, PATIENCE, result_code};
 use admin::trouble::Trouble;
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
@@ -57,8 +57,8 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 fn connection(rc: Rc) -> Fail {
@@ -72,7 +72,7 @@ fn performing(rc: Rc) -> Fail {
 const COMMANDS: &[&str] =
     &["cluster-id", "list", "name", "partition", "quorum", "name-for-id", "remove"];
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let Some(command) = parsed.items.iter().rev().find(|item| COMMANDS.contains(&item.name)) else {
         out.text(&TABLE.help(false, None));
         return Err(Fail::silent(CrmExit::Usage));
@@ -151,7 +151,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
                      cluster, the --force flag is required in order to proceed.",
                 ));
             }
-            remove(argument)?;
+            remove(location, argument)?;
         }
     }
     Ok(CrmExit::Ok)
@@ -167,8 +167,8 @@ fn asked<T>(answer: Result<T, ClientError>) -> Result<T, Fail> {
 }
 
 /// Makes Pacemaker forget a node: its entries in the CIB, its attributes, the daemons' caches.
-fn remove(name: &str) -> Result<(), Fail> {
-    nodes::forget("crm_node", name).map_err(|trouble| match trouble {
+fn remove(location: &CibLocation, name: &str) -> Result<(), Fail> {
+    nodes::forget(location, "crm_node", name).map_err(|trouble| match trouble {
         Trouble::NoController(rc) => connection(rc),
         trouble => Fail::new(trouble.exit(), format!("error: {trouble}")),
     })

@@ -11,6 +11,7 @@ mod why;
 use admin::cluster::Cluster;
 use admin::forget::{self, History};
 use admin::moves::{self, Move, Which};
+use admin::source::CibLocation;
 use admin::told::{Tell, Told};
 use admin::trouble::Trouble;
 use base::CrmExit;
@@ -349,8 +350,8 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 const COMMANDS: &[&str] = &[
@@ -393,6 +394,7 @@ const COMMANDS: &[&str] = &[
 
 /// What the commands work with.
 struct Job<'a> {
+    location: &'a CibLocation,
     parsed: &'a Parsed,
     out: &'a mut Out,
     cluster: Cluster,
@@ -420,13 +422,17 @@ fn say(out: &mut Out, told: &Told) {
 }
 
 impl<'a> Job<'a> {
-    fn open(parsed: &'a Parsed, out: &'a mut Out) -> Result<Job<'a>, Fail> {
-        let cluster = Cluster::open("crm_resource").inspect_err(|trouble| {
+    fn open(
+        location: &'a CibLocation,
+        parsed: &'a Parsed,
+        out: &'a mut Out,
+    ) -> Result<Job<'a>, Fail> {
+        let cluster = Cluster::open(location, "crm_resource").inspect_err(|trouble| {
             if *trouble == Trouble::Unread(Rc::EACCES) {
                 out.err(&trouble.to_string());
             }
         })?;
-        Ok(Job { parsed, out, cluster })
+        Ok(Job { location, parsed, out, cluster })
     }
 
     /// The name given with `-r`.
@@ -508,7 +514,7 @@ impl<'a> Job<'a> {
     }
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let command = parsed.items.iter().rev().find(|item| COMMANDS.contains(&item.name));
     let name = command.map_or("list", |command| command.name);
     let argument = command.and_then(|command| command.value.as_deref());
@@ -550,7 +556,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             };
             return Ok(list_options::show(list, parsed.has("all"), out));
         }
-        "wait" => return wait::run(parsed, out),
+        "wait" => return wait::run(location, parsed, out),
         _ => {}
     }
     let needs_resource = !matches!(
@@ -570,7 +576,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if name == "clear" && !parsed.has("resource") && !parsed.has("expired") {
         return Err(Fail::usage("Must supply a resource id with -r"));
     }
-    let mut job = Job::open(parsed, out)?;
+    let mut job = Job::open(location, parsed, out)?;
     match name {
         "list" => list::all(&mut job),
         "list-raw" => list::raw(&mut job),

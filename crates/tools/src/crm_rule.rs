@@ -1,6 +1,6 @@
 //! `crm_rule`: whether rules are in effect. Source: `spec/cli-pacemaker.md` §8.7.
 
-use admin::source::{self, Source, Wish};
+use admin::source::{self, CibLocation, OpenMode};
 use base::CrmExit;
 use base::dates::{DateTime, Duration};
 use base::options::{Arg, Parsed, Table, flag, old, value};
@@ -46,8 +46,8 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 /// What is to be said of a rule.
@@ -56,7 +56,7 @@ enum Verdict {
     Unknown(Rc, &'static str),
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if !parsed.has("check") {
         return Err(Fail::usage("No mode operation given"));
     }
@@ -73,12 +73,12 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         })?,
     };
     let document = match parsed.value("xml-text") {
-        None => {
-            let wish = Wish { tool: "crm_rule", user: None, writes: false };
-            Source::open(&wish).and_then(|mut source| source.document()).map_err(|rc| {
+        None => location
+            .open("crm_rule", OpenMode::ReadOnly)
+            .and_then(|mut source| source.document())
+            .map_err(|rc| {
                 Fail::new(rc.exit_without_input(), format!("Could not connect to CIB: {rc}"))
-            })?
-        }
+            })?,
         Some("-") => {
             let text = source::read_stdin().map_err(|error| {
                 Fail::new(CrmExit::Dataerr, format!("Couldn't read input from STDIN: {error}"))

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use admin::shadow::{self, ShadowError};
-use admin::source::{self, Source, Wish};
+use admin::source::{self, CibLocation, OpenMode, Source};
 use base::CrmExit;
 use base::options::{Parsed, Table, flag, maybe, value};
 use xml::Element;
@@ -84,8 +84,8 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 const COMMANDS: &[&str] = &[
@@ -102,22 +102,18 @@ const COMMANDS: &[&str] = &[
     "switch",
 ];
 
-fn active() -> Option<String> {
-    source::shadow()
-}
-
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let Some(command) = parsed.items.iter().rev().find(|item| COMMANDS.contains(&item.name)) else {
         return Err(Fail::usage("A query or command is required"));
     };
-    let name = match (&command.value, active()) {
+    let name = match (&command.value, location.shadow.as_deref()) {
         (Some(name), _) => name.clone(),
-        (None, Some(name)) => name,
+        (None, Some(name)) => name.to_owned(),
         (None, None) => {
             return Err(Fail::new(CrmExit::Nosuch, "No active shadow configuration defined"));
         }
     };
-    let file = source::shadow_file(&name);
+    let file = location.shadow_file(&name);
     match command.name {
         "which" => {
             out.line(&name);
@@ -133,7 +129,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             Ok(CrmExit::Ok)
         }
         "display" => {
-            let document = read(&name)?;
+            let document = read(location, &name)?;
             out.element(&document);
             out.xml(|| {
                 let content = text_element("content", &document.to_pretty());
@@ -141,18 +137,18 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             });
             Ok(CrmExit::Ok)
         }
-        "diff" => diff(&name, out),
+        "diff" => diff(location, &name, out),
         "edit" => edit(&file),
         "switch" => {
-            read(&name)?;
+            read(location, &name)?;
             enter(parsed, out, &name, "To switch to the named shadow instance");
             Ok(CrmExit::Ok)
         }
-        "create" => create(parsed, out, &name, &file),
-        "create-empty" => create_empty(parsed, out, &name, &file),
-        "reset" => reset(parsed, out, &name, &file),
-        "commit" => commit(parsed, &name),
-        _ => delete(parsed, out, &name),
+        "create" => create(location, parsed, out, &name, &file),
+        "create-empty" => create_empty(location, parsed, out, &name, &file),
+        "reset" => reset(location, parsed, out, &name, &file),
+        "commit" => commit(location, parsed, &name),
+        _ => delete(location, parsed, out, &name),
     }
 }
 
@@ -169,26 +165,26 @@ fn fail(error: ShadowError) -> Fail {
     Fail::new(exit, error.to_string())
 }
 
-fn read(name: &str) -> Result<Element, Fail> {
-    shadow::read(name).map_err(fail)
+fn read(location: &CibLocation, name: &str) -> Result<Element, Fail> {
+    shadow::read(location, name).map_err(fail)
 }
 
 /// The CIB behind all shadows: a file or the cluster's.
-fn real() -> Result<Source, Fail> {
-    let wish = Wish { tool: "crm_shadow", user: None, writes: false };
-    Source::open_real(&wish)
+fn real(location: &CibLocation) -> Result<Source, Fail> {
+    location
+        .open_real("crm_shadow", OpenMode::ReadOnly)
         .map_err(|rc| Fail::new(rc.exit(), format!("Could not connect to CIB: {rc}")))
 }
 
-fn real_document() -> Result<Element, Fail> {
-    real()?
+fn real_document(location: &CibLocation) -> Result<Element, Fail> {
+    real(location)?
         .document()
         .map_err(|rc| Fail::new(rc.exit(), format!("Could not connect to the CIB manager: {rc}")))
 }
 
-fn diff(name: &str, out: &mut Out) -> Result<CrmExit, Fail> {
-    let old = real_document()?;
-    let new = read(name)?;
+fn diff(location: &CibLocation, name: &str, out: &mut Out) -> Result<CrmExit, Fail> {
+    let old = real_document(location)?;
+    let new = read(location, name)?;
     let patch = cib::diff::diff(&old, &new);
     out.xml(|| {
         let mut shadow = Element::new("shadow").with("instance", name);
@@ -232,21 +228,33 @@ fn exists_already(parsed: &Parsed, name: &str, file: &Path) -> Result<(), Fail> 
     Ok(())
 }
 
-fn create(parsed: &Parsed, out: &mut Out, name: &str, file: &Path) -> Result<CrmExit, Fail> {
+fn create(
+    location: &CibLocation,
+    parsed: &Parsed,
+    out: &mut Out,
+    name: &str,
+    file: &Path,
+) -> Result<CrmExit, Fail> {
     exists_already(parsed, name, file)?;
-    let document = real_document()?;
-    shadow::save(name, &document).map_err(fail)?;
+    let document = real_document(location)?;
+    shadow::save(location, name, &document).map_err(fail)?;
     enter(parsed, out, name, "A new shadow instance was created. To begin using it");
     Ok(CrmExit::Ok)
 }
 
-fn create_empty(parsed: &Parsed, out: &mut Out, name: &str, file: &Path) -> Result<CrmExit, Fail> {
+fn create_empty(
+    location: &CibLocation,
+    parsed: &Parsed,
+    out: &mut Out,
+    name: &str,
+    file: &Path,
+) -> Result<CrmExit, Fail> {
     exists_already(parsed, name, file)?;
     let schema = parsed.value("validate-with");
     let Some(document) = source::empty_cib(schema) else {
         return Err(Fail::usage(format!("Invalid schema '{}'", schema.unwrap_or(""))));
     };
-    shadow::save(name, &document).map_err(fail)?;
+    shadow::save(location, name, &document).map_err(fail)?;
     out.line(&format!(
         "Created new {} configuration",
         document.get("validate-with").unwrap_or("pacemaker")
@@ -255,10 +263,17 @@ fn create_empty(parsed: &Parsed, out: &mut Out, name: &str, file: &Path) -> Resu
     Ok(CrmExit::Ok)
 }
 
-fn reset(parsed: &Parsed, out: &mut Out, name: &str, file: &Path) -> Result<CrmExit, Fail> {
+fn reset(
+    location: &CibLocation,
+    parsed: &Parsed,
+    out: &mut Out,
+    name: &str,
+    file: &Path,
+) -> Result<CrmExit, Fail> {
     // A copy of a running cluster is made anew as easily as it was made.
-    let is_live = std::env::var_os("CIB_file").is_none();
+    let is_live = location.file.is_none();
     let refusal = refuse_without_force(
+        location,
         parsed,
         name,
         "The reset command overwrites the active shadow configuration.",
@@ -268,20 +283,26 @@ fn reset(parsed: &Parsed, out: &mut Out, name: &str, file: &Path) -> Result<CrmE
         refusal?;
     }
     if !file.exists() && !parsed.has("force") {
-        read(name)?;
+        read(location, name)?;
     }
-    let document = real_document()?;
-    shadow::save(name, &document).map_err(fail)?;
+    let document = real_document(location)?;
+    shadow::save(location, name, &document).map_err(fail)?;
     enter(parsed, out, name, "A new shadow instance was created. To begin using it");
     Ok(CrmExit::Ok)
 }
 
-fn refuse_without_force(parsed: &Parsed, name: &str, what: &str, why: &str) -> Result<(), Fail> {
+fn refuse_without_force(
+    location: &CibLocation,
+    parsed: &Parsed,
+    name: &str,
+    what: &str,
+    why: &str,
+) -> Result<(), Fail> {
     if parsed.has("force") {
         return Ok(());
     }
     let mut message = what.to_owned();
-    if let Some(active) = active()
+    if let Some(active) = location.shadow.as_deref()
         && active != name
     {
         message.push_str(&format!(
@@ -291,26 +312,33 @@ fn refuse_without_force(parsed: &Parsed, name: &str, what: &str, why: &str) -> R
     Err(Fail::usage(format!("{message}\n{why}")))
 }
 
-fn commit(parsed: &Parsed, name: &str) -> Result<CrmExit, Fail> {
+fn commit(location: &CibLocation, parsed: &Parsed, name: &str) -> Result<CrmExit, Fail> {
     refuse_without_force(
+        location,
         parsed,
         name,
         "The commit command overwrites the active cluster configuration.",
         "To prevent accidental destruction of the cluster, the --force flag is required in order to proceed.",
     )?;
-    shadow::commit("crm_shadow", name, parsed.has("all")).map_err(fail)?;
+    shadow::commit(location, "crm_shadow", name, parsed.has("all")).map_err(fail)?;
     Ok(CrmExit::Ok)
 }
 
-fn delete(parsed: &Parsed, out: &mut Out, name: &str) -> Result<CrmExit, Fail> {
+fn delete(
+    location: &CibLocation,
+    parsed: &Parsed,
+    out: &mut Out,
+    name: &str,
+) -> Result<CrmExit, Fail> {
     refuse_without_force(
+        location,
         parsed,
         name,
         "The delete command removes the specified shadow file.",
         "To prevent accidental destruction of the shadow file, the --force flag is required in order to proceed.",
     )?;
-    shadow::remove(name).map_err(fail)?;
-    leave(out, name);
+    shadow::remove(location, name).map_err(fail)?;
+    leave(location, out, name);
     Ok(CrmExit::Ok)
 }
 
@@ -321,9 +349,7 @@ fn instruct(out: &mut Out, text: &str) {
 
 /// Starts a shell that works on the shadow, or tells how to.
 fn enter(parsed: &Parsed, out: &mut Out, name: &str, intro: &str) {
-    if parsed.has("batch")
-        || active().is_some() && std::env::var_os("CIB_shadow").is_some() && parsed.has("batch")
-    {
+    if parsed.has("batch") {
         instruct(
             out,
             &format!("{intro}, enter the following into your shell:\n\texport CIB_shadow={name}"),
@@ -350,8 +376,8 @@ fn enter(parsed: &Parsed, out: &mut Out, name: &str, intro: &str) {
 }
 
 /// Reminds of the variable that still names a shadow.
-fn leave(out: &mut Out, name: &str) {
-    if active().as_deref() == Some(name) {
+fn leave(location: &CibLocation, out: &mut Out, name: &str) {
+    if location.shadow.as_deref() == Some(name) {
         instruct(
             out,
             "Remember to unset the CIB_shadow variable by entering the following into your shell:\n\tunset CIB_shadow",

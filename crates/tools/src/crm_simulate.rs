@@ -10,10 +10,11 @@ mod input;
 mod profile;
 mod run;
 
+use admin::source::CibLocation;
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, old, value};
 
 use crate::output::{self, Fail, Out};
-use base::options::{Arg, Parsed, Table, flag, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -142,15 +143,15 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// The applet.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if let Some(dir) = parsed.value("profile") {
         return profile::profile(dir, parsed.value("repeat"), out);
     }
-    let mut run = run::Run::new(parsed, out.quiet)?;
+    let mut run = run::Run::new(location, parsed, out.quiet)?;
     run.go(parsed, out)?;
     // The program ends here; to take a big document apart would only cost time.
     std::mem::forget(run);

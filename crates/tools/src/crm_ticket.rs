@@ -1,6 +1,6 @@
 //! `crm_ticket`: which cluster of several may run what. Source: `spec/cli-pacemaker.md` §8.6.
 
-use admin::source::{Call, Source, Wish, call};
+use admin::source::{Call, CibLocation, OpenMode, Source, call};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
 use cib::Rc;
@@ -71,8 +71,8 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 fn failed(rc: Rc) -> Fail {
@@ -95,7 +95,7 @@ const COMMANDS: &[&str] = &[
     "cleanup",
 ];
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let mut changes: Vec<(String, Option<String>)> = Vec::new();
     let mut command = "";
     let mut attribute = String::new();
@@ -129,8 +129,9 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         return Err(Fail::usage("Must supply a command"));
     }
     let writes = !changes.is_empty() || command == "cleanup";
-    let wish = Wish { tool: "crm_ticket", user: None, writes };
-    let mut source = Source::open(&wish)
+    let mode = if writes { OpenMode::ReadWrite } else { OpenMode::ReadOnly };
+    let mut source = location
+        .open("crm_ticket", mode)
         .map_err(|rc| Fail::new(rc.exit(), format!("Could not connect to the CIB: {rc}")))?;
     let document = source.document().map_err(failed)?;
     let ticket = parsed.value("ticket");

@@ -1,7 +1,7 @@
 //! `crm_verify`: is a configuration one that the cluster can work with?
 //! Source: `spec/cli-pacemaker.md` §7.5.
 
-use admin::source::{self, Source, Wish};
+use admin::source::{self, CibLocation, OpenMode};
 use admin::verify::{Findings, verify};
 use base::CrmExit;
 use base::options::{Parsed, Table, flag, value};
@@ -35,19 +35,19 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// The applet.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 /// The configuration and, if it came from one, the file's name.
-fn read_input(parsed: &Parsed) -> Result<(Element, Option<String>), Fail> {
+fn read_input(location: &CibLocation, parsed: &Parsed) -> Result<(Element, Option<String>), Fail> {
     let parse = |text: &str, from: &str| {
         crate::xml_input::parse(text)
             .map_err(|error| Fail::new(CrmExit::Dataerr, format!("Couldn't parse {from}: {error}")))
     };
     if parsed.has("live-check") {
-        let wish = Wish { tool: "crm_verify", user: None, writes: false };
-        let cib = Source::open_real(&wish)
+        let cib = location
+            .open_real("crm_verify", OpenMode::ReadOnly)
             .and_then(|mut source| source.document())
             .map_err(|rc| Fail::new(rc.exit_without_input(), format!("CIB query failed: {rc}")))?;
         return Ok((cib, None));
@@ -69,9 +69,9 @@ fn read_input(parsed: &Parsed) -> Result<(Element, Option<String>), Fail> {
     Err(Fail::usage("No configuration source specified.\nUse -L, -x, -X or -p (see --help)."))
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let verbose = parsed.count("verbose");
-    let (cib, file) = read_input(parsed)?;
+    let (cib, file) = read_input(location, parsed)?;
     if cib.name() != "cib" {
         return Err(Fail::new(
             CrmExit::Dataerr,

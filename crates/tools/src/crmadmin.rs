@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use admin::nodes::{self, Kind};
-use admin::source::{self, Call, PATIENCE, Source, call, result_code};
+use admin::source::{Call, CibLocation, OpenMode, PATIENCE, call, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use cib::Rc;
@@ -69,8 +69,8 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 fn failed(rc: Rc) -> Fail {
@@ -94,7 +94,7 @@ fn open(out: &mut Out) -> Result<Controld, Fail> {
     })
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let timeout = match parsed.value("timeout") {
         None => Duration::from_secs(30),
         Some(text) => base::interval::parse(text)
@@ -110,7 +110,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         return Err(Fail::usage("error: Must specify a command option"));
     };
     match command.name {
-        "nodes" => list(parsed, command.value.as_deref(), out),
+        "nodes" => list(location, parsed, command.value.as_deref(), out),
         "dc_lookup" => designated(out, timeout),
         "status" => state(command.value.as_deref().unwrap_or(""), out, timeout),
         "shutdown" => Err(Fail::usage("error: -K is not supported by any current cluster")),
@@ -191,7 +191,12 @@ fn pacemakerd(name: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, F
     Ok(CrmExit::Ok)
 }
 
-fn list(parsed: &Parsed, types: Option<&str>, out: &mut Out) -> Result<CrmExit, Fail> {
+fn list(
+    location: &CibLocation,
+    parsed: &Parsed,
+    types: Option<&str>,
+    out: &mut Out,
+) -> Result<CrmExit, Fail> {
     let types = types.unwrap_or("all");
     let wanted: Vec<&str> = types.split(',').filter(|word| !word.is_empty()).collect();
     for word in &wanted {
@@ -199,8 +204,7 @@ fn list(parsed: &Parsed, types: Option<&str>, out: &mut Out) -> Result<CrmExit, 
             return Err(Fail::usage(format!("error: Invalid node type '{word}'")));
         }
     }
-    let wish = source::Wish { tool: "crmadmin", user: None, writes: false };
-    let mut source = Source::open(&wish).map_err(failed)?;
+    let mut source = location.open("crmadmin", OpenMode::ReadOnly).map_err(failed)?;
     let answer = source.call(&Call { op: "cib_query", ..Call::default() }).map_err(failed)?;
     let cib = answer.output.ok_or_else(|| failed(answer.rc))?;
     let word = |kind: Kind| match kind {

@@ -11,7 +11,7 @@ pub mod whatif;
 
 use std::sync::Arc;
 
-use admin::source::{self, Source, Wish};
+use admin::source::{self, CibLocation, OpenMode};
 use base::CrmExit;
 use base::options::{Opt, Parsed, flag, value};
 use scheduler::Input;
@@ -43,18 +43,16 @@ struct State {
 }
 
 impl State {
-    fn read(tool: &'static str, parsed: &Parsed) -> Result<State, Fail> {
+    fn read(location: &CibLocation, tool: &'static str, parsed: &Parsed) -> Result<State, Fail> {
         let named = parsed.value("xml-file").map(str::to_owned);
-        let from_environment =
-            || std::env::var("CIB_file").ok().filter(|path| path.ends_with(".bz2"));
-        match named.or_else(from_environment) {
+        let compressed_file = || location.file.clone().filter(|path| path.ends_with(".bz2"));
+        match named.or_else(compressed_file) {
             Some(path) => State::from_file(&path),
             None => {
-                let wish = Wish { tool, user: None, writes: false };
                 let unreadable = |rc: cib::Rc| {
                     Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"))
                 };
-                let mut source = Source::open(&wish).map_err(unreadable)?;
+                let mut source = location.open(tool, OpenMode::ReadOnly).map_err(unreadable)?;
                 let live = source.is_live();
                 let cib = source.document().map_err(unreadable)?;
                 Ok(State::new(cib, live))

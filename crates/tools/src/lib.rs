@@ -4,6 +4,7 @@
 //! cluster (or works on `CIB_file`), and says what it found in the format it was asked for
 //! ([`output`]). Start reading at a small one, [`crm_error`].
 
+use admin::source::{CibCommand, CibLocation};
 use base::Applet;
 
 pub mod api;
@@ -38,34 +39,67 @@ pub mod stonith_admin;
 pub mod wrappers;
 pub mod xml_input;
 
+/// The entry point of the named tool, if it works on a CIB. The crm shell and `--plan` use this to
+/// run a tool on another CIB than the one that the environment selects.
+pub fn cib_command(name: &str) -> Option<CibCommand> {
+    Some(match name {
+        "attrd_updater" => attrd_updater::main,
+        "cibadmin" => cibadmin::main,
+        "cibsecret" => cibsecret::main,
+        "crm_attribute" => crm_attribute::main,
+        "crm_failcount" => wrappers::failcount,
+        "crm_master" => wrappers::master,
+        "crm_mon" => crm_mon::main,
+        "crm_node" => crm_node::main,
+        "crm_resource" => crm_resource::main,
+        "crm_rule" => crm_rule::main,
+        "crm_shadow" => crm_shadow::main,
+        "crm_simulate" => crm_simulate::main,
+        "crm_standby" => wrappers::standby,
+        "crm_verify" => crm_verify::main,
+        "crm_ticket" => crm_ticket::main,
+        "crmadmin" => crmadmin::main,
+        "explain" => insight::explain::main,
+        "survive" => insight::survive::main,
+        "whatif" => insight::whatif::main,
+        "changes" => changes::changes,
+        "undo" => changes::undo_one,
+        _ => return None,
+    })
+}
+
+fn run(command: CibCommand, args: &[String]) -> i32 {
+    command(&CibLocation::from_environment(), args)
+}
+
 /// The commands this crate contributes to the `quorate` executable.
 pub fn applets() -> Vec<Applet> {
     let sbin = |name, run| Applet { name, dir: "sbin", run };
     vec![
-        sbin("attrd_updater", attrd_updater::main),
-        sbin("cibadmin", cibadmin::main),
-        sbin("cibsecret", cibsecret::main),
-        sbin("crm_attribute", crm_attribute::main),
+        sbin("attrd_updater", |args| run(attrd_updater::main, args)),
+        sbin("cibadmin", |args| run(cibadmin::main, args)),
+        sbin("cibsecret", |args| run(cibsecret::main, args)),
+        sbin("crm_attribute", |args| run(crm_attribute::main, args)),
         sbin("crm_diff", crm_diff::main),
         sbin("crm_error", crm_error::main),
-        sbin("crm_failcount", wrappers::failcount),
-        sbin("crm_master", wrappers::master),
-        sbin("crm_mon", crm_mon::main),
-        sbin("crm_node", crm_node::main),
+        sbin("crm_failcount", |args| run(wrappers::failcount, args)),
+        sbin("crm_master", |args| run(wrappers::master, args)),
+        sbin("crm_mon", |args| run(crm_mon::main, args)),
+        sbin("crm_node", |args| run(crm_node::main, args)),
         sbin("crm_report", crm_report::main),
-        sbin("crm_resource", crm_resource::main),
-        sbin("crm_rule", crm_rule::main),
-        sbin("crm_shadow", crm_shadow::main),
-        sbin("crm_simulate", crm_simulate::main),
-        sbin("crm_standby", wrappers::standby),
-        sbin("crm_verify", crm_verify::main),
-        sbin("crm_ticket", crm_ticket::main),
-        sbin("crmadmin", crmadmin::main),
-        Applet { name: "explain", dir: "", run: insight::explain::main },
-        Applet { name: "survive", dir: "", run: insight::survive::main },
-        Applet { name: "whatif", dir: "", run: insight::whatif::main },
-        Applet { name: "changes", dir: "", run: changes::changes },
-        Applet { name: "undo", dir: "", run: changes::undo_one },
+        sbin("crm_resource", |args| run(crm_resource::main, args)),
+        sbin("crm_rule", |args| run(crm_rule::main, args)),
+        sbin("crm_shadow", |args| run(crm_shadow::main, args)),
+        sbin("crm_simulate", |args| run(crm_simulate::main, args)),
+        sbin("crm_standby", |args| run(wrappers::standby, args)),
+        sbin("crm_verify", |args| run(crm_verify::main, args)),
+        sbin("crm_ticket", |args| run(crm_ticket::main, args)),
+        sbin("crmadmin", |args| run(crmadmin::main, args)),
+        Applet { name: "explain", dir: "", run: |args| run(insight::explain::main, args) },
+        Applet { name: "survive", dir: "", run: |args| run(insight::survive::main, args) },
+        Applet { name: "whatif", dir: "", run: |args| run(insight::whatif::main, args) },
+        Applet { name: "changes", dir: "", run: |args| run(changes::changes, args) },
+        Applet { name: "undo", dir: "", run: |args| run(changes::undo_one, args) },
         sbin("fence_legacy", fence_agents::legacy),
         sbin("fence_watchdog", fence_agents::watchdog),
         sbin("iso8601", iso8601::main),

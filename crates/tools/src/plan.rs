@@ -2,7 +2,8 @@
 
 use admin::past::described;
 use admin::plan::{Outcome, Trial};
-use base::{Applet, CrmExit};
+use admin::source::{CibCommand, CibLocation};
+use base::CrmExit;
 
 use crate::insight::whatif;
 
@@ -72,20 +73,23 @@ fn refusal(name: &str, args: &[String]) -> Option<String> {
     })
 }
 
-/// Tries a command. `args` are without the option.
-pub fn run(applet: &Applet, args: &[String]) -> i32 {
-    if let Some(refusal) = refusal(applet.name, args) {
-        eprintln!("{}: {refusal}", applet.name);
+/// Runs the command `name` on a copy of the CIB. `args` exclude `--plan`; `shell` is the entry point
+/// of `crm`.
+pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
+    if let Some(refusal) = refusal(name, args) {
+        eprintln!("{name}: {refusal}");
         return CrmExit::Usage.code();
     }
-    let trial = match Trial::begin() {
+    let trial = match Trial::begin(&CibLocation::from_environment()) {
         Ok(trial) => trial,
         Err(rc) => {
-            eprintln!("{}: cannot make a copy of the configuration: {rc}", applet.name);
+            eprintln!("{name}: cannot make a copy of the configuration: {rc}");
             return rc.exit().code();
         }
     };
-    let status = (applet.run)(args);
+    // `crm` is the only one of `COMMANDS` that is not in this crate.
+    let command = crate::cib_command(name).unwrap_or(shell);
+    let status = command(trial.location(), args);
     if status != 0 {
         return status;
     }
@@ -95,7 +99,7 @@ pub fn run(applet: &Applet, args: &[String]) -> i32 {
             0
         }
         Err(rc) => {
-            eprintln!("{}: cannot read the copy of the configuration: {rc}", applet.name);
+            eprintln!("{name}: cannot read the copy of the configuration: {rc}");
             rc.exit().code()
         }
     }

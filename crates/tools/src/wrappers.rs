@@ -2,7 +2,7 @@
 //! Source: `spec/cli-pacemaker.md` §7.6.
 
 use admin::nodes;
-use admin::source::{Call, Source, Wish};
+use admin::source::{Call, CibLocation, OpenMode};
 use base::options::{Arg, Outcome, Parsed, Table, flag, old, value};
 use base::{CrmExit, Score};
 
@@ -122,10 +122,10 @@ fn parse(table: &'static Table, args: &[String]) -> Result<Parsed, i32> {
     }
 }
 
-fn attribute(words: &[&str]) -> i32 {
+fn attribute(location: &CibLocation, words: &[&str]) -> i32 {
     let args: Vec<String> =
         std::iter::once("crm_attribute").chain(words.iter().copied()).map(str::to_owned).collect();
-    crate::crm_attribute::main(&args)
+    crate::crm_attribute::main(location, &args)
 }
 
 /// The named node, or the local one.
@@ -155,7 +155,7 @@ fn common<'a>(parsed: &'a Parsed, words: &mut Vec<&'a str>) {
 }
 
 /// Runs `crm_standby`.
-pub fn standby(args: &[String]) -> i32 {
+pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
     let parsed = match parse(&STANDBY, args) {
         Ok(parsed) => parsed,
         Err(exit) => return exit,
@@ -168,40 +168,39 @@ pub fn standby(args: &[String]) -> i32 {
     common(&parsed, &mut words);
     if let Some(value) = parsed.value("update") {
         words.extend(["-v", value, "-l", parsed.value("lifetime").unwrap_or("forever")]);
-        return attribute(&words);
+        return attribute(location, &words);
     }
     if parsed.has("delete") {
         if let Some(lifetime) = parsed.value("lifetime") {
             words.extend(["-D", "-l", lifetime]);
-            return attribute(&words);
+            return attribute(location, &words);
         }
         // Without a lifetime both are meant; the permanent one first, as it was set by default.
         let mut both = words.clone();
         both.extend(["-D", "-l", "forever"]);
-        let exit = attribute(&both);
+        let exit = attribute(location, &both);
         if exit != 0
-            || std::env::var_os("CIB_file").is_some()
-            || std::env::var_os("CIB_shadow").is_some()
+            || location.file.is_some()
+            || location.shadow.is_some() && !admin::plan::is_on(location)
         {
             return exit;
         }
         words.extend(["-D", "-l", "reboot"]);
-        return attribute(&words);
+        return attribute(location, &words);
     }
     match parsed.value("lifetime") {
         Some(lifetime) => words.extend(["-G", "-d", "off", "-l", lifetime]),
         None => {
-            let lifetime = if is_set(&node, "standby") { "forever" } else { "reboot" };
+            let lifetime = if is_set(location, &node, "standby") { "forever" } else { "reboot" };
             words.extend(["-G", "-d", "off", "-l", lifetime]);
         }
     }
-    attribute(&words)
+    attribute(location, &words)
 }
 
 /// Whether a permanent attribute of the node exists.
-fn is_set(node: &str, name: &str) -> bool {
-    let wish = Wish { tool: "crm_attribute", user: None, writes: false };
-    let Ok(mut source) = Source::open(&wish) else { return false };
+fn is_set(location: &CibLocation, node: &str, name: &str) -> bool {
+    let Ok(mut source) = location.open("crm_attribute", OpenMode::ReadOnly) else { return false };
     let Ok(Some(node)) = nodes::of_name(&mut source, node) else { return false };
     let section = admin::nvpairs::Section::Nodes { node, utilization: false };
     let selector = admin::nvpairs::Selector { name: Some(name.to_owned()), ..Default::default() };
@@ -209,7 +208,7 @@ fn is_set(node: &str, name: &str) -> bool {
 }
 
 /// Runs `crm_master`.
-pub fn master(args: &[String]) -> i32 {
+pub fn master(location: &CibLocation, args: &[String]) -> i32 {
     let parsed = match parse(&MASTER, args) {
         Ok(parsed) => parsed,
         Err(exit) => return exit,
@@ -238,11 +237,11 @@ pub fn master(args: &[String]) -> i32 {
         None if parsed.has("delete") => words.push("-D"),
         None => words.push("-G"),
     }
-    attribute(&words)
+    attribute(location, &words)
 }
 
 /// Runs `crm_failcount`.
-pub fn failcount(args: &[String]) -> i32 {
+pub fn failcount(location: &CibLocation, args: &[String]) -> i32 {
     let parsed = match parse(&FAILCOUNT, args) {
         Ok(parsed) => parsed,
         Err(exit) => return exit,
@@ -275,12 +274,12 @@ pub fn failcount(args: &[String]) -> i32 {
             }
         }
         let args: Vec<String> = words.into_iter().map(str::to_owned).collect();
-        return crate::crm_resource::main(&args);
+        return crate::crm_resource::main(location, &args);
     }
     if !parsed.has("query") {
         return wrong("error: must specify --query or --delete");
     }
-    match count(resource, &node, parsed.value("operation"), parsed.value("interval")) {
+    match count(location, resource, &node, parsed.value("operation"), parsed.value("interval")) {
         Ok(count) => {
             if parsed.has("quiet") {
                 print_best_effort(&format!("{count}\n"));
@@ -295,17 +294,17 @@ pub fn failcount(args: &[String]) -> i32 {
 
 /// Adds up the fail counts of a resource's operations on a node.
 fn count(
+    location: &CibLocation,
     resource: &str,
     node: &str,
     operation: Option<&str>,
     interval: Option<&str>,
 ) -> Result<Score, i32> {
-    let wish = Wish { tool: "crm_failcount", user: None, writes: false };
     let tell = |rc: cib::Rc| {
         complain(&format!("crm_failcount: Could not connect to the CIB: {rc}"));
         rc.exit().code()
     };
-    let mut source = Source::open(&wish).map_err(tell)?;
+    let mut source = location.open("crm_failcount", OpenMode::ReadOnly).map_err(tell)?;
     let answer = source.call(&Call { op: "cib_query", ..Call::default() }).map_err(tell)?;
     let Some(cib) = answer.output else { return Err(tell(answer.rc)) };
     let nodes = nodes::all(&cib);

@@ -82,7 +82,7 @@ fn run(dir: &Path, scratch: &Path, name: &str, args: &[String]) -> Vec<&'static 
         line.extend(extra.iter().map(|word| (*word).to_owned()));
         line.push(format!("--output-to={to}"));
         line.extend(args.iter().cloned());
-        tools::crm_simulate::main(&line)
+        tools::crm_simulate::main(&admin::source::CibLocation::local(), &line)
     };
     let (summary, scores, graph, dot) =
         (file("summary"), file("scores"), file("graph"), file("dot"));

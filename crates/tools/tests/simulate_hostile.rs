@@ -164,7 +164,7 @@ fn damaged_inputs_are_simulated_without_panic() {
         fs::write(&file, &text).unwrap();
         let args = arguments(&mut random, &words, &file);
         let begin = Instant::now();
-        let status = tools::crm_simulate::main(&args);
+        let status = tools::crm_simulate::main(&admin::source::CibLocation::local(), &args);
         let took = begin.elapsed();
         let what = format!("seed {seed}, {}: {}", source.display(), args.join(" "));
         // 1: what was executed went wrong, as a document that contradicts itself may have it.

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use admin::cluster::Cluster;
 use admin::nodes;
 use admin::params::{self, Parameter};
-use admin::source::{PATIENCE, Source, Wish};
+use admin::source::{CibLocation, OpenMode, PATIENCE};
 use admin::told::Told;
 use base::CrmExit;
 use pacemaker_client::client::ClientError;
@@ -67,10 +67,16 @@ impl dyn World + '_ {
 }
 
 /// The machine.
-#[derive(Default)]
 pub(super) struct Real {
+    location: CibLocation,
     quiet: bool,
     verbose: bool,
+}
+
+impl Real {
+    pub(super) fn new(location: CibLocation) -> Real {
+        Real { location, quiet: false, verbose: false }
+    }
 }
 
 /// A program of `PATH`.
@@ -108,14 +114,17 @@ impl World for Real {
     }
 
     fn nodes(&mut self) -> Option<Vec<String>> {
-        let wish = Wish { tool: TOOL, user: None, writes: false };
-        let document = Source::open(&wish).and_then(|mut source| source.document()).ok()?;
+        let document = self
+            .location
+            .open(TOOL, OpenMode::ReadOnly)
+            .and_then(|mut source| source.document())
+            .ok()?;
         Some(nodes::all(&document).into_iter().map(|node| node.name).collect())
     }
 
     fn value(&mut self, resource: &str, parameter: &str) -> Result<Option<String>, String> {
         let wanted = Parameter { resource, name: parameter, ..Parameter::default() };
-        let cluster = Cluster::open(TOOL).map_err(|trouble| trouble.to_string())?;
+        let cluster = Cluster::open(&self.location, TOOL).map_err(|trouble| trouble.to_string())?;
         params::get(&cluster, &wanted).map_err(|trouble| trouble.to_string())
     }
 
@@ -125,9 +134,10 @@ impl World for Real {
         parameter: &str,
         value: Option<&str>,
     ) -> Result<(), CrmExit> {
+        let cluster = Cluster::open(&self.location, TOOL);
         let wanted = Parameter { resource, name: parameter, ..Parameter::default() };
         let mut say = |told: Told| self.remark(&told.to_string());
-        let done = Cluster::open(TOOL).and_then(|mut cluster| match value {
+        let done = cluster.and_then(|mut cluster| match value {
             Some(value) => params::set(&mut cluster, &wanted, value, &mut say),
             None => params::delete(&mut cluster, &wanted, &mut say),
         });

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::Parsed;
 use cib::Rc;
@@ -250,6 +251,7 @@ fn write_file(
 
 /// Keeps the file up to date and tells the agent, until a signal comes.
 pub(super) fn run(
+    location: &CibLocation,
     parsed: &Parsed,
     show: &Show,
     interval: Duration,
@@ -274,7 +276,7 @@ pub(super) fn run(
         recipient: parsed.value("external-recipient").unwrap_or(""),
         children: Vec::new(),
     });
-    let mut known = screen::connect();
+    let mut known = screen::connect(location);
     let mut fencer = watch_fencing(parsed);
     loop {
         if let (Known::State(watch), Some(path)) = (&mut known, file) {
@@ -320,11 +322,11 @@ pub(super) fn run(
             fencer = watch_fencing(parsed);
         }
         known = match known {
-            Known::Nothing(_) => screen::connect(),
+            Known::Nothing(_) => screen::connect(location),
             Known::State(mut watch) => {
                 match watch.hear(|view, event| tell_operations(view, event, &mut agent)) {
-                    Ok(()) => screen::again(Known::State(watch), true),
-                    Err(_) => screen::connect(),
+                    Ok(()) => screen::again(location, Known::State(watch), true),
+                    Err(_) => screen::connect(location),
                 }
             }
         };

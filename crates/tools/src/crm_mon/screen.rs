@@ -8,6 +8,7 @@ use std::io::Write;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
 
+use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::Parsed;
 use cib::Rc;
@@ -108,8 +109,8 @@ pub(super) enum Known {
     State(Box<Watch>),
 }
 
-pub(super) fn connect() -> Known {
-    match Watch::open() {
+pub(super) fn connect(location: &CibLocation) -> Known {
+    match Watch::open(location) {
         Ok(watch) => Known::State(Box::new(watch)),
         Err(Rc::ENOTCONN | Rc::ECONNREFUSED) => {
             Known::Nothing("Waiting until cluster is available on this node ...".to_owned())
@@ -132,6 +133,7 @@ pub(super) fn wait(fds: &[BorrowedFd<'_>], timeout: Duration) -> Vec<bool> {
 /// Shows the status until a signal or `q`. With `console` on a terminal it is redrawn in place
 /// and keys change what is shown; otherwise one display follows the other.
 pub(super) fn run(
+    location: &CibLocation,
     parsed: &Parsed,
     mut show: Show,
     interval: Duration,
@@ -148,7 +150,7 @@ pub(super) fn run(
         ),
         false => None,
     };
-    let mut known = connect();
+    let mut known = connect(location);
     let mut help = false;
     let mut next_poll = Instant::now() + interval;
     loop {
@@ -211,14 +213,14 @@ pub(super) fn run(
             next_poll = Instant::now() + interval;
         }
         if stale {
-            known = again(known, due);
+            known = again(location, known, due);
         }
     }
 }
 
 /// The state anew; a cluster that is lost is sought again.
-pub(super) fn again(known: Known, due: bool) -> Known {
-    let Known::State(mut watch) = known else { return connect() };
+pub(super) fn again(location: &CibLocation, known: Known, due: bool) -> Known {
+    let Known::State(mut watch) = known else { return connect(location) };
     match watch.hear(|_, _| {}).and_then(|()| watch.renew(due)) {
         Ok(()) => Known::State(watch),
         Err(_) => Known::Nothing("Reconnecting...".to_owned()),

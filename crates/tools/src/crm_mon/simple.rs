@@ -1,12 +1,13 @@
 //! One line for Nagios. Source: `spec/cli-pacemaker.md` §6.8.
 
+use admin::source::CibLocation;
 use base::CrmExit;
 
 use crate::output::{Fail, print_shown};
 
 /// Prints the line; the exit status is one of the plugin's states 0, 1, 2.
-pub(super) fn run() -> Result<CrmExit, Fail> {
-    let line = match admin::look::look("crm_mon") {
+pub(super) fn run(location: &CibLocation) -> Result<CrmExit, Fail> {
+    let line = match admin::look::look(location, "crm_mon") {
         Ok(view) => view.one_line(),
         Err(rc) => status::OneLine::unreachable(&rc),
     };

@@ -5,7 +5,7 @@
 
 use std::os::fd::BorrowedFd;
 
-use admin::source::{Source, Wish, result_code};
+use admin::source::{CibLocation, OpenMode, Source, result_code};
 use cib::Rc;
 use pacemaker_client::cib::Event;
 use pacemaker_client::fenced::Fenced;
@@ -25,8 +25,8 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    pub(super) fn open() -> Result<Watch, Rc> {
-        let mut source = Source::open(&Wish { tool: "crm_mon", user: None, writes: false })?;
+    pub(super) fn open(location: &CibLocation) -> Result<Watch, Rc> {
+        let mut source = location.open("crm_mon", OpenMode::ReadOnly)?;
         let fencer = if source.is_local() { listen() } else { None };
         let live =
             if source.is_local() { Some(admin::look::ask_daemons("crm_mon", None)?) } else { None };

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use admin::history::{logs, times};
-use admin::source::{Source, Wish};
+use admin::source::{CibLocation, OpenMode};
 use jiff::tz::TimeZone;
 use regex_lite::Regex;
 
@@ -154,8 +154,9 @@ impl Collector {
 
     /// The CIB: live, of `CIB_file`, or what is on disk. Its secrets are masked everywhere.
     fn configuration(&mut self, dir: &Path) -> io::Result<Vec<String>> {
-        let wish = Wish { tool: "crm_report", user: None, writes: false };
-        let live = Source::open_real(&wish).and_then(|mut source| source.document());
+        let live = CibLocation::from_environment()
+            .open_real("crm_report", OpenMode::ReadOnly)
+            .and_then(|mut source| source.document());
         let (text, state) = match live {
             Ok(document) => (document.to_pretty(), "RUNNING"),
             Err(rc) => {

@@ -228,7 +228,7 @@ pub(super) fn by_resource(
     let agent = AgentName::new(class, provider, kind);
     let overrides = overrides(job.parsed)?;
     // The agent is run on this host.
-    let here = admin::nodes::on_this_host(&job.cluster.view);
+    let here = admin::nodes::on_this_host(job.location, &job.cluster.view);
     let mut params: BTreeMap<String, String> =
         job.cluster.view.parameters_on(rsc, here).into_iter().collect();
     for (name, value) in &sched.rscs[rsc].meta {

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use admin::restart::{self, Restart};
 use admin::settle;
+use admin::source::CibLocation;
 use admin::trouble::Trouble;
 use base::CrmExit;
 use base::options::Parsed;
@@ -34,9 +35,9 @@ fn say_pending(out: &mut Out, result: Result<(), Trouble>) -> Result<CrmExit, Fa
 }
 
 /// `--wait`: waits until the cluster settles; an hour unless told otherwise.
-pub(super) fn run(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+pub(super) fn run(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let span = timeout(parsed)?.unwrap_or(settle::USUAL);
-    say_pending(out, settle::settle("crm_resource", span))
+    say_pending(out, settle::settle(location, "crm_resource", span))
 }
 
 /// What ends a restart early, but not before the resource may start again.

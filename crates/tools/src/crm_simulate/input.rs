@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::PathBuf;
 
 use admin::file_cib;
-use admin::source::{self, Source, Wish};
+use admin::source::{self, CibLocation, OpenMode};
 use base::CrmExit;
 use base::dates::DateTime;
 use base::options::Parsed;
@@ -49,17 +49,19 @@ impl Store {
 }
 
 /// Reads the input, and finds out where the result goes.
-pub(super) fn read(parsed: &Parsed) -> Result<Start, Fail> {
+pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Start, Fail> {
     let in_place = parsed.has("in-place");
     let mut stores = Vec::new();
     let (mut cib, text) = if parsed.has("live-check") {
-        let wish = Wish { tool: "crm_simulate", user: None, writes: false };
         let fail = |rc: cib::Rc| {
             Fail::new(rc.exit_without_input(), format!("Live CIB query failed: {rc}"))
         };
-        let cib = Source::open(&wish).and_then(|mut source| source.document()).map_err(fail)?;
+        let cib = location
+            .open("crm_simulate", OpenMode::ReadOnly)
+            .and_then(|mut source| source.document())
+            .map_err(fail)?;
         // A simulation never touches a cluster. A shadow copy is there to be played with.
-        if let Some(path) = source::active_shadow().filter(|_| in_place) {
+        if let Some(path) = location.active_shadow_file().filter(|_| in_place) {
             stores.push(Store::Shadow(path));
         }
         (cib, Text::default())

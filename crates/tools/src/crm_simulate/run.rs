@@ -3,20 +3,21 @@
 
 use std::sync::Arc;
 
+use admin::source::CibLocation;
 use base::CrmExit;
+use base::options::Parsed;
 use scheduler::present::{Line, Style, render};
 use scheduler::scores::ScoreLine;
 use scheduler::simulate::{Injections, OpSpec, Step, execute, inject};
 use scheduler::{Input, PlanOptions};
+use status::clock;
+use status::text::Block;
+use status::{Sections, Show, View};
 use xml::Element;
 
 use super::document;
 use super::input::{self, Store, effective_time, write_file};
 use crate::output::{Fail, Out};
-use base::options::Parsed;
-use status::clock;
-use status::text::Block;
-use status::{Sections, Show, View};
 
 /// One simulation.
 pub(super) struct Run {
@@ -40,8 +41,8 @@ pub(super) struct Run {
 }
 
 impl Run {
-    pub(super) fn new(parsed: &Parsed, quiet: bool) -> Result<Run, Fail> {
-        let start = input::read(parsed)?;
+    pub(super) fn new(location: &CibLocation, parsed: &Parsed, quiet: bool) -> Result<Run, Fail> {
+        let start = input::read(location, parsed)?;
         let list = |name: &'static str| parsed.values(name).map(Into::into).collect();
         let injections = Injections {
             quorum: parsed.value("quorum").map(Into::into),

@@ -1,12 +1,13 @@
 //! `quorate explain`: why a resource is where it is, why an action is done, what ails a node.
 
+use admin::source::CibLocation;
+use base::options::{Parsed, Table, value};
 use base::{CrmExit, Json};
 use scheduler::explain::{Subject, json, text};
 use scheduler::{Input, PlanOptions};
 
 use super::{FILE, JSON, State, node_named};
 use crate::output::{self, Fail, Out};
-use base::options::{Parsed, Table, value};
 
 const TABLE: Table = Table {
     tool: "quorate explain",
@@ -29,18 +30,18 @@ const TABLE: Table = Table {
 };
 
 /// The applet.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if parsed.rest.is_empty() {
         return Err(Fail::usage(
             "name a resource, a node or an action (like `vip_start_0`, or `#12` for its number in \
              the transition)",
         ));
     }
-    let state = State::read("explain", parsed)?;
+    let state = State::read(location, "explain", parsed)?;
     let input = Input { trace: true, ..state.input() };
     let plan = scheduler::schedule(&state.cib, PlanOptions { input, ..PlanOptions::default() });
     let sched = &plan.sched;

@@ -5,6 +5,8 @@ use std::num::NonZero;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use admin::source::CibLocation;
+use base::options::{Parsed, Table, flag, value};
 use base::{CrmExit, Json};
 use ecow::EcoString;
 use scheduler::explain::{json, list};
@@ -13,7 +15,6 @@ use scheduler::survive::{Quorum, Study, Verdict};
 
 use super::{FILE, JSON, State, placement_json};
 use crate::output::{self, Fail, Out};
-use base::options::{Parsed, Table, flag, value};
 
 const TABLE: Table = Table {
     tool: "quorate survive",
@@ -40,8 +41,8 @@ const TABLE: Table = Table {
 const FAILURES_MAX: usize = 2;
 
 /// The applet.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 fn number(
@@ -60,7 +61,7 @@ fn number(
     }
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if let Some(word) = parsed.rest.first() {
         return Err(Fail::usage(format!("what about `{word}`? There are only options")));
     }
@@ -68,7 +69,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let threads = number(parsed, "threads", 1..=1024)?
         .or_else(|| std::thread::available_parallelism().ok().map(NonZero::get))
         .unwrap_or(1);
-    let state = State::read("survive", parsed)?;
+    let state = State::read(location, "survive", parsed)?;
     let quorum = if parsed.has("keep-quorum") { Quorum::Always } else { Quorum::Count };
     let study = Study::new(&state.cib, state.input(), quorum);
     let sets = study.sets(failures);

@@ -1,6 +1,7 @@
 //! `quorate whatif`: what would happen, and where everything would run in the end.
 
 use admin::plan::Outcome;
+use admin::source::CibLocation;
 use base::options::{Arg, Parsed, Table, flag, old, value};
 use base::{CrmExit, Json};
 use ecow::EcoString;
@@ -52,8 +53,8 @@ const TABLE: Table = Table {
 };
 
 /// The applet.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 fn typed_events(parsed: &Parsed) -> Result<Events, Fail> {
@@ -118,7 +119,7 @@ pub fn of_configuration(outcome: Outcome) -> String {
     }
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if let Some(word) = parsed.rest.first() {
         return Err(Fail::usage(format!("what about `{word}`? Events are options: --node-fail …")));
     }
@@ -128,7 +129,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         .map(OpSpec::parse)
         .collect::<Result<Vec<_>, _>>()
         .map_err(Fail::usage)?;
-    let mut state = State::read("whatif", parsed)?;
+    let mut state = State::read(location, "whatif", parsed)?;
     let before = scheduler::status(&state.cib, state.input());
     let happens = apply(&mut state.cib, &events, &before, state.now).map_err(impossible)?;
     let report = Report::new(happens, &before, &state, &op_fail);
