@@ -5,13 +5,13 @@ use pacemaker_client::attrd::{Attrd, Update, Which};
 use regex_lite::Regex;
 
 use crate::nodes;
-use crate::nvpairs::{self, Found, Section, Selector, Trouble};
+use crate::nvpairs::{self, AttributeError, Found, Section, Selector};
 use crate::source::{CibLocation, OpenMode, PATIENCE, Source, result_code};
 use crate::stale;
 
 /// Until when an attribute counts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Until {
+pub enum Lifetime {
     /// Until somebody takes it back: it is in the configuration.
     Forever,
     /// Until the node's next start: the attribute managers have it.
@@ -28,22 +28,22 @@ pub struct Attributes {
 /// Where the attributes of a node are; without a name those of the node that we are on.
 ///
 /// # Errors
-/// [`Trouble::NoLocalName`], [`Trouble::NoNode`], [`Trouble::Cib`].
+/// [`AttributeError::NoLocalName`], [`AttributeError::NoNode`], [`AttributeError::Cib`].
 pub fn section_of(
     source: &mut Source,
     node: Option<&str>,
-    until: Until,
+    until: Lifetime,
     utilization: bool,
-) -> Result<Section, Trouble> {
+) -> Result<Section, AttributeError> {
     let name = match node {
         Some(node) if !nodes::is_here(node) => node.to_owned(),
-        _ => nodes::local_name().map_err(Trouble::NoLocalName)?,
+        _ => nodes::local_name().map_err(AttributeError::NoLocalName)?,
     };
-    let known = nodes::of_name(source, &name).map_err(Trouble::Cib)?;
-    let node = known.ok_or(Trouble::NoNode(name))?;
+    let known = nodes::of_name(source, &name).map_err(AttributeError::Cib)?;
+    let node = known.ok_or(AttributeError::NoNode(name))?;
     Ok(match until {
-        Until::Forever => Section::Nodes { node, utilization },
-        Until::Reboot => Section::Status { node },
+        Lifetime::Forever => Section::Nodes { node, utilization },
+        Lifetime::Reboot => Section::Status { node },
     })
 }
 
@@ -51,15 +51,15 @@ impl Attributes {
     /// Opens those of a node.
     ///
     /// # Errors
-    /// [`Trouble::NoCib`], and as [`section_of`].
+    /// [`AttributeError::NoCib`], and as [`section_of`].
     pub fn open(
         location: &CibLocation,
         tool: &'static str,
         node: &str,
-        until: Until,
+        until: Lifetime,
         utilization: bool,
-    ) -> Result<Attributes, Trouble> {
-        let mut source = location.open(tool, OpenMode::ReadWrite).map_err(Trouble::NoCib)?;
+    ) -> Result<Attributes, AttributeError> {
+        let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AttributeError::NoCib)?;
         let section = section_of(&mut source, Some(node), until, utilization)?;
         Ok(Attributes { source, section, tool })
     }
@@ -72,11 +72,11 @@ impl Attributes {
     /// Those of a name.
     ///
     /// # Errors
-    /// [`Trouble::Cib`]; also when there is none.
-    pub fn get(&mut self, name: &str) -> Result<Vec<Found>, Trouble> {
+    /// [`AttributeError::Cib`]; also when there is none.
+    pub fn get(&mut self, name: &str) -> Result<Vec<Found>, AttributeError> {
         let found = nvpairs::find(&mut self.source, &self.section, &named(name));
-        match found.map_err(Trouble::Cib)? {
-            none if none.is_empty() => Err(Trouble::Cib(Rc::ENXIO)),
+        match found.map_err(AttributeError::Cib)? {
+            none if none.is_empty() => Err(AttributeError::Cib(Rc::ENXIO)),
             found => Ok(found),
         }
     }
@@ -84,17 +84,17 @@ impl Attributes {
     /// Whether there is one of this name.
     ///
     /// # Errors
-    /// [`Trouble::Cib`].
-    pub fn has(&mut self, name: &str) -> Result<bool, Trouble> {
+    /// [`AttributeError::Cib`].
+    pub fn has(&mut self, name: &str) -> Result<bool, AttributeError> {
         let found = nvpairs::find(&mut self.source, &self.section, &named(name));
-        found.map(|found| !found.is_empty()).map_err(Trouble::Cib)
+        found.map(|found| !found.is_empty()).map_err(AttributeError::Cib)
     }
 
     /// Sets one.
     ///
     /// # Errors
     /// As [`set`].
-    pub fn set(&mut self, name: &str, value: &str) -> Result<(), Trouble> {
+    pub fn set(&mut self, name: &str, value: &str) -> Result<(), AttributeError> {
         set(&mut self.source, self.tool, &self.section, &named(name), value, 0)
     }
 
@@ -102,26 +102,26 @@ impl Attributes {
     ///
     /// # Errors
     /// As [`delete`].
-    pub fn delete(&mut self, name: &str) -> Result<Vec<Found>, Trouble> {
+    pub fn delete(&mut self, name: &str) -> Result<Vec<Found>, AttributeError> {
         delete(&mut self.source, self.tool, &self.section, &named(name))
     }
 }
 
 /// What a node can be excused from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Excuse {
+pub enum NodeMode {
     /// From running resources: they go elsewhere.
     Standby,
     /// From the cluster's care: what runs there stays, and nobody looks after it.
     Maintenance,
 }
 
-impl Excuse {
+impl NodeMode {
     /// The attribute that says so.
     pub fn attribute(self) -> &'static str {
         match self {
-            Excuse::Standby => "standby",
-            Excuse::Maintenance => "maintenance",
+            NodeMode::Standby => "standby",
+            NodeMode::Maintenance => "maintenance",
         }
     }
 }
@@ -130,13 +130,13 @@ impl Excuse {
 ///
 /// # Errors
 /// As [`Attributes::open`] and [`set`].
-pub fn excuse(
+pub fn enter_mode(
     location: &CibLocation,
     tool: &'static str,
     node: &str,
-    what: Excuse,
-    until: Until,
-) -> Result<(), Trouble> {
+    what: NodeMode,
+    until: Lifetime,
+) -> Result<(), AttributeError> {
     Attributes::open(location, tool, node, until, false)?.set(what.attribute(), "on")
 }
 
@@ -144,20 +144,20 @@ pub fn excuse(
 /// before what the configuration says.
 ///
 /// # Errors
-/// As [`excuse`].
-pub fn resume(
+/// As [`enter_mode`].
+pub fn leave_mode(
     location: &CibLocation,
     tool: &'static str,
     node: &str,
-    what: Excuse,
-) -> Result<(), Trouble> {
+    what: NodeMode,
+) -> Result<(), AttributeError> {
     let name = what.attribute();
-    let mut transient = Attributes::open(location, tool, node, Until::Reboot, false)?;
+    let mut transient = Attributes::open(location, tool, node, Lifetime::Reboot, false)?;
     let was_until_reboot = transient.has(name)?;
     if was_until_reboot {
         transient.delete(name)?;
     }
-    let mut lasting = Attributes::open(location, tool, node, Until::Forever, false)?;
+    let mut lasting = Attributes::open(location, tool, node, Lifetime::Forever, false)?;
     if was_until_reboot && !lasting.has(name)? {
         return Ok(());
     }
@@ -180,7 +180,7 @@ pub fn set(
     selector: &Selector,
     value: &str,
     options: u32,
-) -> Result<(), Trouble> {
+) -> Result<(), AttributeError> {
     match section {
         Section::Status { node } if source.is_live() => {
             through_attrd(tool, selector, &node.name, Some(value))
@@ -198,7 +198,7 @@ pub fn delete(
     tool: &'static str,
     section: &Section,
     selector: &Selector,
-) -> Result<Vec<Found>, Trouble> {
+) -> Result<Vec<Found>, AttributeError> {
     match section {
         Section::Status { node } if source.is_live() => {
             let pattern = selector.pattern.as_deref().and_then(|text| Regex::new(text).ok());
@@ -223,9 +223,9 @@ pub fn delete_forgotten(
     tool: &'static str,
     node: Option<&str>,
     is_meant: &dyn Fn(&str) -> bool,
-) -> Result<(), Trouble> {
-    let mut source = location.open(tool, OpenMode::ReadWrite).map_err(Trouble::NoCib)?;
-    match section_of(&mut source, node, Until::Reboot, false)? {
+) -> Result<(), AttributeError> {
+    let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AttributeError::NoCib)?;
+    match section_of(&mut source, node, Lifetime::Reboot, false)? {
         Section::Status { node } => stale::remove(&mut source, tool, &node, is_meant),
         _ => Ok(()),
     }
@@ -236,7 +236,7 @@ fn through_attrd(
     selector: &Selector,
     node: &str,
     value: Option<&str>,
-) -> Result<(), Trouble> {
+) -> Result<(), AttributeError> {
     let which = match (&selector.name, &selector.pattern) {
         (_, Some(pattern)) => Which::Regex(pattern),
         (name, None) => Which::Name(name.as_deref().unwrap_or("")),
@@ -245,5 +245,5 @@ fn through_attrd(
         Update { value, node: Some(node), set: selector.set.as_deref(), ..Update::default() };
     Attrd::connect_patiently(tool, PATIENCE)
         .and_then(|mut attrd| attrd.update(which, &change))
-        .map_err(|error| Trouble::Cib(result_code(error)))
+        .map_err(|error| AttributeError::Cib(result_code(error)))
 }

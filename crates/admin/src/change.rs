@@ -14,7 +14,7 @@ use crate::source::{Call, Source, call};
 const TRIES_MAX: u32 = 200;
 
 /// Who keeps the document.
-pub trait Keeper {
+pub trait CibStore {
     /// The document as it is now. `Err` is a sentence for people.
     fn read(&mut self) -> Result<Element, String>;
 
@@ -50,7 +50,7 @@ pub enum CommitError {
     Overtaken(u32),
 }
 
-impl Keeper for Source {
+impl CibStore for Source {
     fn read(&mut self) -> Result<Element, String> {
         let query = Call { op: "cib_query", options: call::SCOPE_LOCAL, ..Call::default() };
         let failed = |rc: Rc| format!("cannot read the CIB: {rc}");
@@ -77,7 +77,7 @@ impl Keeper for Source {
 /// # Errors
 /// See [`CommitError`]; nothing was written then.
 pub fn commit(
-    keeper: &mut dyn Keeper,
+    keeper: &mut dyn CibStore,
     read: &Element,
     wanted: &Element,
 ) -> Result<(), CommitError> {
@@ -114,7 +114,7 @@ mod tests {
         cib.set("epoch", (epoch + 1).to_string());
     }
 
-    impl Keeper for Busy {
+    impl CibStore for Busy {
         fn read(&mut self) -> Result<Element, String> {
             Ok(self.cib.clone())
         }

@@ -10,9 +10,9 @@ use status::View;
 use status::clock::now;
 use xml::Element;
 
+use crate::error::AdminError;
 use crate::log;
 use crate::source::{Call, CibLocation, OpenMode, Source};
-use crate::trouble::Trouble;
 
 /// An open document, and the state that it described when it was last read.
 pub struct Cluster {
@@ -28,9 +28,9 @@ impl Cluster {
     /// Opens the document that the environment names, to change it.
     ///
     /// # Errors
-    /// [`Trouble::NoCib`], [`Trouble::Unread`].
-    pub fn open(location: &CibLocation, tool: &'static str) -> Result<Cluster, Trouble> {
-        let mut source = location.open(tool, OpenMode::ReadWrite).map_err(Trouble::NoCib)?;
+    /// [`AdminError::NoCib`], [`AdminError::Unread`].
+    pub fn open(location: &CibLocation, tool: &'static str) -> Result<Cluster, AdminError> {
+        let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AdminError::NoCib)?;
         let view = read(&mut source)?;
         log::scheduler_messages(&view);
         Ok(Cluster { source, view, tool })
@@ -39,19 +39,19 @@ impl Cluster {
     /// A copy of the document as it was read last. What is done to it changes nothing.
     ///
     /// # Errors
-    /// [`Trouble::Unread`].
-    pub(crate) fn on_paper(&self) -> Result<Cluster, Trouble> {
+    /// [`AdminError::Unread`].
+    pub(crate) fn on_paper(&self) -> Result<Cluster, AdminError> {
         Cluster::of_document(self.view.cib.clone(), self.tool)
     }
 
     /// A cluster that is only this document.
     ///
     /// # Errors
-    /// [`Trouble::Unread`].
+    /// [`AdminError::Unread`].
     pub(crate) fn of_document(
         document: Arc<Element>,
         tool: &'static str,
-    ) -> Result<Cluster, Trouble> {
+    ) -> Result<Cluster, AdminError> {
         let mut source = Source::on_paper(document);
         let view = read(&mut source)?;
         Ok(Cluster { source, view, tool })
@@ -60,8 +60,8 @@ impl Cluster {
     /// Reads the state again.
     ///
     /// # Errors
-    /// [`Trouble::Unread`].
-    pub fn refresh(&mut self) -> Result<(), Trouble> {
+    /// [`AdminError::Unread`].
+    pub fn refresh(&mut self) -> Result<(), AdminError> {
         self.view = read(&mut self.source)?;
         Ok(())
     }
@@ -81,28 +81,28 @@ impl Cluster {
     /// As [`find`](Self::find).
     ///
     /// # Errors
-    /// [`Trouble::NoResource`].
-    pub fn resource(&self, name: &str) -> Result<RscIx, Trouble> {
-        self.find(name).ok_or_else(|| Trouble::NoResource(name.to_owned()))
+    /// [`AdminError::NoResource`].
+    pub fn resource(&self, name: &str) -> Result<RscIx, AdminError> {
+        self.find(name).ok_or_else(|| AdminError::NoResource(name.to_owned()))
     }
 
     /// As [`resource`](Self::resource), but the id that the instances of a unique clone share
     /// stands for them, too: what a configuration says is the same for all.
     ///
     /// # Errors
-    /// [`Trouble::NoResource`].
-    pub fn configured_as(&self, name: &str) -> Result<RscIx, Trouble> {
+    /// [`AdminError::NoResource`].
+    pub fn configured_as(&self, name: &str) -> Result<RscIx, AdminError> {
         let sched = &self.view.sched;
         let inner = || sched.rscs.ids().find(|rsc| sched.rscs[*rsc].xml.id() == Some(name));
-        self.find(name).or_else(inner).ok_or_else(|| Trouble::NoResource(name.to_owned()))
+        self.find(name).or_else(inner).ok_or_else(|| AdminError::NoResource(name.to_owned()))
     }
 
     /// A node by name.
     ///
     /// # Errors
-    /// [`Trouble::NoNode`].
-    pub fn node(&self, name: &str) -> Result<NodeIx, Trouble> {
-        self.view.sched.node_by_name(name).ok_or_else(|| Trouble::NoNode(name.to_owned()))
+    /// [`AdminError::NoNode`].
+    pub fn node(&self, name: &str) -> Result<NodeIx, AdminError> {
+        self.view.sched.node_by_name(name).ok_or_else(|| AdminError::NoNode(name.to_owned()))
     }
 
     /// A node's name.
@@ -142,8 +142,8 @@ impl Cluster {
     /// Where a resource runs, in the order of the nodes' names.
     ///
     /// # Errors
-    /// [`Trouble::NoResource`].
-    pub fn whereabouts(&self, name: &str) -> Result<Vec<Place>, Trouble> {
+    /// [`AdminError::NoResource`].
+    pub fn running_on(&self, name: &str) -> Result<Vec<Place>, AdminError> {
         let rsc = self.resource(name)?;
         let sched = &self.view.sched;
         // The inner id of an anonymous clone stands for all its instances.
@@ -191,10 +191,10 @@ impl Cluster {
     /// One operation on the document.
     ///
     /// # Errors
-    /// [`Trouble::Refused`].
-    pub fn change(&mut self, call: &Call<'_>) -> Result<(), Trouble> {
-        let answer = self.source.call(call).map_err(Trouble::Refused)?;
-        if answer.rc == Rc::OK { Ok(()) } else { Err(Trouble::Refused(answer.rc)) }
+    /// [`AdminError::Refused`].
+    pub fn change(&mut self, call: &Call<'_>) -> Result<(), AdminError> {
+        let answer = self.source.call(call).map_err(AdminError::Refused)?;
+        if answer.rc == Rc::OK { Ok(()) } else { Err(AdminError::Refused(answer.rc)) }
     }
 }
 
@@ -213,7 +213,7 @@ impl Display for Place {
     }
 }
 
-fn read(source: &mut Source) -> Result<View, Trouble> {
-    let document = source.document().map_err(Trouble::Unread)?;
+fn read(source: &mut Source) -> Result<View, AdminError> {
+    let document = source.document().map_err(AdminError::Unread)?;
     Ok(View::new(document, now(), None))
 }

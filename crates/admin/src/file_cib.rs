@@ -16,7 +16,7 @@ use pacemaker_client::account;
 use xml::Element;
 
 use crate::in_place::{self, Open, Seen};
-use crate::log::complain;
+use crate::log::print_error;
 use crate::source::{self, Answer, Call};
 
 /// An open file.
@@ -108,12 +108,12 @@ fn unreadable(path: &Path, error: &io::Error) -> Rc {
         // Who looks whether there is one need not hear that there is none.
         return Rc::ENXIO;
     }
-    complain(&format!("Cannot read {}: {}", path.display(), reason(error)));
+    print_error(&format!("Cannot read {}: {}", path.display(), reason(error)));
     Rc::SCHEMA_VALIDATION
 }
 
 fn unwritable(path: &Path, error: &io::Error) -> Rc {
-    complain(&format!("Cannot write {}: {}", path.display(), reason(error)));
+    print_error(&format!("Cannot write {}: {}", path.display(), reason(error)));
     Rc::of_io(error)
 }
 
@@ -131,7 +131,7 @@ fn parsed(path: &Path, bytes: Vec<u8>) -> Result<Arc<Element>, Rc> {
 
 fn document_of(path: &Path, text: &str) -> Result<Arc<Element>, Rc> {
     let no_document = |why: String| {
-        complain(&format!("{}: {why}", path.display()));
+        print_error(&format!("{}: {why}", path.display()));
         Rc::SCHEMA_VALIDATION
     };
     let mut document =
@@ -199,7 +199,7 @@ fn sign(path: &Path, document: &Element) -> io::Result<()> {
 fn save_live(path: &Path, document: &Element) -> Result<(), Rc> {
     let store = cib::store::Store::new(cib::store::DIRECTORY.path(), account::daemon_ids());
     store.write(document, &status::clock::ctime(status::clock::now())).map_err(|trouble| {
-        complain(&format!("Cannot write {}: {trouble}", path.display()));
+        print_error(&format!("Cannot write {}: {trouble}", path.display()));
         trouble.rc()
     })
 }

@@ -10,7 +10,7 @@ use base::log::{Priority, Record, Sink, set_sink};
 use base::text::shown_lines;
 
 /// Writes a message for people to stderr, as [`shown_lines`] has it.
-pub fn complain(text: &str) {
+pub fn print_error(text: &str) {
     eprintln!("{}", shown_lines(text));
 }
 
@@ -26,7 +26,7 @@ impl Sink for Stderr {
 
     fn write(&self, record: &Record<'_>) {
         let (function, word) = (record.function, record.priority.as_str());
-        complain(&format!("({function}) \t{word}: {}", record.message));
+        print_error(&format!("({function}) \t{word}: {}", record.message));
     }
 }
 
@@ -54,7 +54,7 @@ pub fn schema_upgrade(steps: &[cib::upgrade::Step], document: &xml::Element) {
     use cib::upgrade::Level;
     let info = |function: &str, text: &str| {
         if is_traced(function) || base::log::enabled(Priority::Info, "") {
-            complain(&format!("({function}) \tinfo: {text}"));
+            print_error(&format!("({function}) \tinfo: {text}"));
         }
     };
     for step in steps {
@@ -64,7 +64,7 @@ pub fn schema_upgrade(steps: &[cib::upgrade::Step], document: &xml::Element) {
                 Level::Debug => Priority::Warning,
             };
             if base::log::enabled(enough, "") {
-                complain(&message.to_string());
+                print_error(&message.to_string());
             }
         }
         let (from, to) = (name_of(step.from), name_of(step.to));
@@ -85,7 +85,7 @@ pub fn scheduler_message(message: &scheduler::model::Message) {
         Severity::Notice => (Priority::Notice, "notice"),
     };
     if base::log::enabled(priority, "") || is_traced(message.source) {
-        complain(&format!("({}) \t{word}: {}", message.source, message.text));
+        print_error(&format!("({}) \t{word}: {}", message.source, message.text));
     }
 }
 

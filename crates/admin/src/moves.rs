@@ -9,9 +9,9 @@ use status::clock;
 use xml::Element;
 
 use crate::cluster::Cluster;
+use crate::error::AdminError;
+use crate::progress::{OnProgress, Progress};
 use crate::source::{Call, call};
-use crate::told::{Tell, Told};
-use crate::trouble::Trouble;
 
 /// What is to be moved, and how.
 #[derive(Clone, Copy, Debug, Default)]
@@ -30,7 +30,7 @@ pub struct Move<'a> {
 
 /// Which constraints of earlier moves are to go.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Which<'a> {
+pub struct Clear<'a> {
     /// Those of this resource.
     pub resource: Option<&'a str>,
     /// Those about this node.
@@ -46,7 +46,7 @@ pub struct Which<'a> {
 /// # Errors
 /// The resource or the node is not there, it is not clear which node is meant, or the change was
 /// refused.
-pub fn ban(cluster: &mut Cluster, wish: &Move<'_>, tell: Tell<'_>) -> Result<(), Trouble> {
+pub fn ban(cluster: &mut Cluster, wish: &Move<'_>, tell: OnProgress<'_>) -> Result<(), AdminError> {
     let rsc = subject(cluster, wish.resource)?;
     match wish.node {
         Some(node) => {
@@ -61,7 +61,11 @@ pub fn ban(cluster: &mut Cluster, wish: &Move<'_>, tell: Tell<'_>) -> Result<(),
 ///
 /// # Errors
 /// As [`ban`]; besides, it is there already, or in several places at once.
-pub fn relocate(cluster: &mut Cluster, wish: &Move<'_>, tell: Tell<'_>) -> Result<(), Trouble> {
+pub fn relocate(
+    cluster: &mut Cluster,
+    wish: &Move<'_>,
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let rsc = subject(cluster, wish.resource)?;
     let Some(node) = wish.node else { return ban_where_it_runs(cluster, wish, rsc, tell) };
     let node = cluster.node(node)?;
@@ -75,13 +79,13 @@ pub fn relocate(cluster: &mut Cluster, wish: &Move<'_>, tell: Tell<'_>) -> Resul
         here.contains(&node) && here.len() == 1
     };
     if wish.promoted && !promotable {
-        tell(Told::NotPromotable { resource: name.to_owned() });
+        tell(Progress::NotPromotable { resource: name.to_owned() });
     }
     let is_single =
         matches!(sched.rscs[sched.uber(rsc)].variant, Variant::Primitive | Variant::Group);
     let is_in_several = |part: RscIx| sched.rscs[part].active.len() > 1;
     if is_single && cluster.view.parts_of(rsc).into_iter().any(is_in_several) {
-        return Err(Trouble::TooActive(name.to_owned()));
+        return Err(AdminError::TooActive(name.to_owned()));
     }
     // What moves of a promotable clone is its primary.
     let primaries = if promotable { cluster.places(rsc, true) } else { Vec::new() };
@@ -91,7 +95,7 @@ pub fn relocate(cluster: &mut Cluster, wish: &Move<'_>, tell: Tell<'_>) -> Resul
     };
     let to = cluster.name_of(node);
     if there && !wish.force {
-        return Err(Trouble::ThereAlready(name.to_owned(), to));
+        return Err(AdminError::ThereAlready(name.to_owned(), to));
     }
     // Earlier wishes for the resource are forgotten, and that it shall not be there.
     let about = |id: &str, node: Option<&str>| id.starts_with(PREFER) || node == Some(to.as_str());
@@ -109,7 +113,11 @@ pub fn relocate(cluster: &mut Cluster, wish: &Move<'_>, tell: Tell<'_>) -> Resul
 ///
 /// # Errors
 /// The resource or the node is not there, or the change was refused.
-pub fn clear(cluster: &mut Cluster, which: &Which<'_>, tell: Tell<'_>) -> Result<(), Trouble> {
+pub fn clear(
+    cluster: &mut Cluster,
+    which: &Clear<'_>,
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     if let Some(name) = which.resource {
         subject(cluster, name)?;
     }
@@ -125,13 +133,13 @@ pub fn clear(cluster: &mut Cluster, which: &Which<'_>, tell: Tell<'_>) -> Result
 /// that stands already is neither replaced nor removed; `crm_resource --clear` finds it all the same.
 ///
 /// # Errors
-/// [`Trouble::Refused`].
+/// [`AdminError::Refused`].
 pub(crate) fn hold_off(
     cluster: &mut Cluster,
     resource: &str,
     node: &str,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let id = held_id(resource, node);
     let constraint = Element::new("rsc_location")
         .with("id", id.as_str())
@@ -140,23 +148,27 @@ pub(crate) fn hold_off(
         .with("node", node)
         .with("score", "-INFINITY");
     put(cluster, "cib_modify", &constraint)?;
-    tell(Told::HeldOff { constraint: id, resource: resource.to_owned(), node: node.to_owned() });
+    tell(Progress::HeldOff {
+        constraint: id,
+        resource: resource.to_owned(),
+        node: node.to_owned(),
+    });
     Ok(())
 }
 
 /// Ends what [`hold_off`] began.
 ///
 /// # Errors
-/// [`Trouble::Refused`].
+/// [`AdminError::Refused`].
 pub(crate) fn let_back(
     cluster: &mut Cluster,
     resource: &str,
     node: &str,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let id = held_id(resource, node);
     put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id.as_str()))?;
-    tell(Told::Removed { constraint: id });
+    tell(Progress::Removed { constraint: id });
     Ok(())
 }
 
@@ -168,29 +180,29 @@ const BAN: &str = "cli-ban-";
 const PREFER: &str = "cli-prefer-";
 
 /// The resource a constraint is about: the collective of an inner one.
-fn subject(cluster: &Cluster, name: &str) -> Result<RscIx, Trouble> {
+fn subject(cluster: &Cluster, name: &str) -> Result<RscIx, AdminError> {
     let rsc = cluster.resource(name)?;
     if cluster.is_instance_name(rsc, name) {
-        return Err(Trouble::Instance(name.to_owned()));
+        return Err(AdminError::Instance(name.to_owned()));
     }
     Ok(rsc)
 }
 
-fn put(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), Trouble> {
+fn put(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), AdminError> {
     let options = if op == "cib_modify" { call::CAN_CREATE } else { 0 };
     let call = Call { op, section: Some("constraints"), data: Some(data), options, host: None };
     match cluster.change(&call) {
-        Err(Trouble::Refused(Rc::ENXIO)) if op == "cib_delete" => Ok(()),
+        Err(AdminError::Refused(Rc::ENXIO)) if op == "cib_delete" => Ok(()),
         result => result,
     }
 }
 
 /// When a constraint with a lifetime ends.
-fn end_of_life(lifetime: Option<&str>, tell: Tell<'_>) -> Result<Option<String>, Trouble> {
+fn end_of_life(lifetime: Option<&str>, tell: OnProgress<'_>) -> Result<Option<String>, AdminError> {
     let Some(text) = lifetime else { return Ok(None) };
-    let span = Duration::parse(text).ok_or_else(|| Trouble::Lifetime(text.to_owned()))?;
+    let span = Duration::parse(text).ok_or_else(|| AdminError::Lifetime(text.to_owned()))?;
     let end = span.after(DateTime::utc(clock::now())).to_utc_text();
-    tell(Told::Until { end: end.clone() });
+    tell(Progress::Until { end: end.clone() });
     Ok(Some(end))
 }
 
@@ -240,12 +252,12 @@ fn forbid(
     cluster: &mut Cluster,
     wish: &Move<'_>,
     node: NodeIx,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let (name, node) = (wish.resource, cluster.name_of(node));
     let end = end_of_life(wish.lifetime, tell)?;
     let id = format!("{BAN}{name}-on-{node}");
-    tell(Told::Banned {
+    tell(Progress::Banned {
         constraint: id.clone(),
         resource: name.to_owned(),
         node: node.clone(),
@@ -269,8 +281,8 @@ fn prefer(
     wish: &Move<'_>,
     node: &str,
     is_promotable: bool,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let name = wish.resource;
     let end = end_of_life(wish.lifetime, tell)?;
     let id = format!("{PREFER}{name}");
@@ -294,14 +306,14 @@ fn ban_where_it_runs(
     cluster: &mut Cluster,
     wish: &Move<'_>,
     rsc: RscIx,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let all = cluster.places(rsc, false);
     let promoted = cluster.view.sched.rscs[rsc].promotable.then(|| cluster.places(rsc, true));
     let node = match (all.as_slice(), promoted.as_deref()) {
         ([node], _) | (_, Some([node])) => *node,
         (all, promoted) => {
-            return Err(Trouble::Ambiguous {
+            return Err(AdminError::Ambiguous {
                 resource: wish.resource.to_owned(),
                 active: all.len(),
                 promoted: promoted.map(<[NodeIx]>::len),
@@ -318,8 +330,8 @@ fn remove(
     resource: Option<&str>,
     expired: bool,
     is_meant: &dyn Fn(&str, Option<&str>) -> bool,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let cib = cluster.view.cib.clone();
     let all = cib.at(&["configuration", "constraints"]);
     for constraint in all.into_iter().flat_map(Element::children) {
@@ -333,7 +345,7 @@ fn remove(
             continue;
         }
         put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id))?;
-        tell(Told::Removed { constraint: id.to_owned() });
+        tell(Progress::Removed { constraint: id.to_owned() });
     }
     Ok(())
 }

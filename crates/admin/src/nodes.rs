@@ -11,8 +11,8 @@ use scheduler::ids::NodeIx;
 use status::View;
 use xml::Element;
 
+use crate::error::AdminError;
 use crate::source::{Call, CibLocation, OpenMode, PATIENCE, Source, result_code};
-use crate::trouble::Trouble;
 
 /// How long the controller may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -129,25 +129,25 @@ pub fn of_name(source: &mut Source, name: &str) -> Result<Option<Node>, Rc> {
 ///
 /// # Errors
 /// A daemon did not do its part; those before it did.
-pub fn forget(location: &CibLocation, tool: &'static str, name: &str) -> Result<(), Trouble> {
+pub fn purge(location: &CibLocation, tool: &'static str, name: &str) -> Result<(), AdminError> {
     let id = name.parse::<u32>().ok();
     let attr = if id.is_some() { "id" } else { "uname" };
-    let mut source = location.open(tool, OpenMode::ReadWrite).map_err(Trouble::NoCib)?;
+    let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AdminError::NoCib)?;
     for (section, tag) in [("nodes", "node"), ("status", "node_state")] {
         let data = Element::new(tag).with(attr, name);
         let call =
             Call { op: "cib_delete", section: Some(section), data: Some(&data), ..Call::default() };
-        let answer = source.call(&call).map_err(Trouble::Refused)?;
+        let answer = source.call(&call).map_err(AdminError::Refused)?;
         if !matches!(answer.rc, Rc::OK | Rc::ENXIO) {
-            return Err(Trouble::Refused(answer.rc));
+            return Err(AdminError::Refused(answer.rc));
         }
     }
-    let refused = |error: ClientError| Trouble::Refused(result_code(error));
+    let refused = |error: ClientError| AdminError::Refused(result_code(error));
     Attrd::connect_patiently(tool, PATIENCE)
         .and_then(|mut attrd| attrd.remove_node(Some(name), None))
         .map_err(refused)?;
     let mut controller = Controld::connect_patiently(tool, PATIENCE)
-        .map_err(|error| Trouble::NoController(result_code(error)))?;
+        .map_err(|error| AdminError::NoController(result_code(error)))?;
     controller.forget_node(id, Some(name).filter(|_| id.is_none())).map_err(refused)?;
     let sender = envelope::sender(tool);
     for service in ["pacemakerd", "stonith-ng"] {

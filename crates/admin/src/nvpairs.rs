@@ -9,7 +9,7 @@ use cib::Rc;
 use regex_lite::Regex;
 use xml::Element;
 
-use crate::log::complain;
+use crate::log::print_error;
 use crate::nodes::{Kind, Node};
 use crate::source::{Call, Source, call};
 
@@ -202,7 +202,7 @@ pub fn find(source: &mut Source, section: &Section, selector: &Selector) -> Resu
 fn select(whole: &Element, section: &Section, selector: &Selector) -> Result<Vec<Found>, Rc> {
     let pattern = match &selector.pattern {
         Some(pattern) => Some(Regex::new(pattern).map_err(|error| {
-            complain(&format!("`{pattern}` is no regular expression: {error}"));
+            print_error(&format!("`{pattern}` is no regular expression: {error}"));
             Rc::ENXIO
         })?),
         None => None,
@@ -234,7 +234,7 @@ fn select(whole: &Element, section: &Section, selector: &Selector) -> Result<Vec
 
 /// Why nothing was written or removed.
 #[derive(Debug, thiserror::Error)]
-pub enum Trouble {
+pub enum AttributeError {
     /// Several pairs match; the caller must say which.
     #[error("several attributes match; name one by its id")]
     Several(Vec<Found>),
@@ -255,16 +255,16 @@ pub enum Trouble {
     NoNode(String),
 }
 
-impl Trouble {
+impl AttributeError {
     /// The exit status of a command that ends so.
     pub fn exit(&self) -> CrmExit {
         match self {
-            Trouble::Several(_) => CrmExit::Multiple,
-            Trouble::NoNode(_) => CrmExit::Nosuch,
-            Trouble::NoCib(rc)
-            | Trouble::Cib(rc)
-            | Trouble::Refused(rc)
-            | Trouble::NoLocalName(rc) => rc.exit(),
+            AttributeError::Several(_) => CrmExit::Multiple,
+            AttributeError::NoNode(_) => CrmExit::Nosuch,
+            AttributeError::NoCib(rc)
+            | AttributeError::Cib(rc)
+            | AttributeError::Refused(rc)
+            | AttributeError::NoLocalName(rc) => rc.exit(),
         }
     }
 }
@@ -272,23 +272,23 @@ impl Trouble {
 /// Writes a value: to the one pair that is selected, or to a new one.
 ///
 /// # Errors
-/// [`Trouble::Several`] when more than one pair matches; nothing is written then.
+/// [`AttributeError::Several`] when more than one pair matches; nothing is written then.
 pub fn set(
     source: &mut Source,
     section: &Section,
     selector: &Selector,
     value: &str,
     options: u32,
-) -> Result<(), Trouble> {
-    let mut matches = find(source, section, selector).map_err(Trouble::Cib)?;
+) -> Result<(), AttributeError> {
+    let mut matches = find(source, section, selector).map_err(AttributeError::Cib)?;
     if matches.len() > 1 && selector.pattern.is_none() {
-        return Err(Trouble::Several(matches));
+        return Err(AttributeError::Several(matches));
     }
     if matches.is_empty() {
         let name = match (&selector.name, &selector.pattern) {
             (Some(name), _) => name.clone(),
-            (None, Some(_)) => return Err(Trouble::Cib(Rc::ENXIO)),
-            (None, None) => return Err(Trouble::Cib(Rc::EINVAL)),
+            (None, Some(_)) => return Err(AttributeError::Cib(Rc::ENXIO)),
+            (None, None) => return Err(AttributeError::Cib(Rc::EINVAL)),
         };
         let set = selector.set.clone().unwrap_or_else(|| section.default_set());
         let id = selector.id.clone().unwrap_or_else(|| sanitized_id(&format!("{set}-{name}")));
@@ -308,9 +308,9 @@ pub fn set(
             options: options | call::CAN_CREATE,
             host: None,
         };
-        let answer = source.call(&call).map_err(Trouble::Cib)?;
+        let answer = source.call(&call).map_err(AttributeError::Cib)?;
         if answer.rc != Rc::OK {
-            return Err(Trouble::Refused(answer.rc));
+            return Err(AttributeError::Refused(answer.rc));
         }
     }
     Ok(())
@@ -319,15 +319,15 @@ pub fn set(
 /// Removes the pairs that are selected and returns them; none is no error.
 ///
 /// # Errors
-/// [`Trouble::Several`] when more than one pair matches a name; nothing is removed then.
+/// [`AttributeError::Several`] when more than one pair matches a name; nothing is removed then.
 pub fn delete(
     source: &mut Source,
     section: &Section,
     selector: &Selector,
-) -> Result<Vec<Found>, Trouble> {
-    let matches = find(source, section, selector).map_err(Trouble::Cib)?;
+) -> Result<Vec<Found>, AttributeError> {
+    let matches = find(source, section, selector).map_err(AttributeError::Cib)?;
     if matches.len() > 1 && selector.pattern.is_none() {
-        return Err(Trouble::Several(matches));
+        return Err(AttributeError::Several(matches));
     }
     for found in &matches {
         let data = Element::new("nvpair")
@@ -340,9 +340,9 @@ pub fn delete(
             data: Some(&data),
             ..Call::default()
         };
-        let answer = source.call(&call).map_err(Trouble::Cib)?;
+        let answer = source.call(&call).map_err(AttributeError::Cib)?;
         if answer.rc != Rc::OK {
-            return Err(Trouble::Refused(answer.rc));
+            return Err(AttributeError::Refused(answer.rc));
         }
     }
     Ok(matches)

@@ -7,10 +7,10 @@ use scheduler::model::Variant;
 use xml::Element;
 
 use crate::cluster::Cluster;
+use crate::error::AdminError;
 use crate::nvpairs::sanitized_id;
+use crate::progress::{OnProgress, Progress, Setting};
 use crate::source::{Call, call};
-use crate::told::{Setting, Tell, Told};
-use crate::trouble::Trouble;
 
 /// Which kind of parameter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -58,8 +58,8 @@ pub struct Parameter<'a> {
 /// The value of a parameter, if it has one.
 ///
 /// # Errors
-/// [`Trouble::NoResource`].
-pub fn get(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<Option<String>, Trouble> {
+/// [`AdminError::NoResource`].
+pub fn get(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<Option<String>, AdminError> {
     let rsc = cluster.configured_as(wanted.resource)?;
     let name = wanted.name;
     let r = &cluster.view.sched.rscs[rsc];
@@ -80,18 +80,18 @@ pub fn get(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<Option<String>, 
 /// Sets a parameter.
 ///
 /// # Errors
-/// [`Trouble::NoResource`], [`Trouble::Refused`].
+/// [`AdminError::NoResource`], [`AdminError::Refused`].
 pub fn set(
     cluster: &mut Cluster,
     wanted: &Parameter<'_>,
     value: &str,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let rsc = cluster.configured_as(wanted.resource)?;
     let name = wanted.name;
     if wanted.kind == Kind::Element {
         replace_element(cluster, rsc, |element| element.set(name, value))?;
-        tell(Told::SetElement { name: name.to_owned(), value: value.to_owned() });
+        tell(Progress::SetElement { name: name.to_owned(), value: value.to_owned() });
         return Ok(());
     }
     let target = better_target(cluster, rsc, wanted, "update", tell);
@@ -123,17 +123,17 @@ pub fn set(
 /// Removes a parameter; one that is not there is no error.
 ///
 /// # Errors
-/// [`Trouble::NoResource`], [`Trouble::Refused`].
+/// [`AdminError::NoResource`], [`AdminError::Refused`].
 pub fn delete(
     cluster: &mut Cluster,
     wanted: &Parameter<'_>,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let rsc = cluster.configured_as(wanted.resource)?;
     let name = wanted.name;
     if wanted.kind == Kind::Element {
         replace_element(cluster, rsc, |element| drop(element.unset(name)))?;
-        tell(Told::UnsetElement { name: name.to_owned() });
+        tell(Progress::UnsetElement { name: name.to_owned() });
         return Ok(());
     }
     let target = better_target(cluster, rsc, wanted, "delete", tell);
@@ -141,7 +141,7 @@ pub fn delete(
     let Some(pair) = pairs(cluster, &id, wanted, false).into_iter().next() else { return Ok(()) };
     let data = Element::new("nvpair").with("id", pair.id.as_str()).with("name", name);
     change(cluster, "cib_delete", &data)?;
-    tell(Told::Unset { resource: id, pair: pair.id, name: name.to_owned() });
+    tell(Progress::Unset { resource: id, pair: pair.id, name: name.to_owned() });
     Ok(())
 }
 
@@ -175,7 +175,7 @@ fn pairs(cluster: &Cluster, id: &str, wanted: &Parameter<'_>, deep: bool) -> Vec
         .collect()
 }
 
-fn change(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), Trouble> {
+fn change(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), AdminError> {
     cluster.change(&Call { op, section: Some("resources"), data: Some(data), ..Call::default() })
 }
 
@@ -184,9 +184,9 @@ fn replace_element(
     cluster: &mut Cluster,
     rsc: RscIx,
     edit: impl FnOnce(&mut Element),
-) -> Result<(), Trouble> {
+) -> Result<(), AdminError> {
     let id = cluster.config_id(rsc);
-    let mut element = cluster.configured(&id).ok_or(Trouble::Refused(Rc::ENXIO))?.clone();
+    let mut element = cluster.configured(&id).ok_or(AdminError::Refused(Rc::ENXIO))?.clone();
     edit(&mut element);
     let xpath = format!("//{}[@id='{id}']", element.name());
     cluster.change(&Call {
@@ -205,7 +205,7 @@ fn better_target(
     rsc: RscIx,
     wanted: &Parameter<'_>,
     doing: &'static str,
-    tell: Tell<'_>,
+    tell: OnProgress<'_>,
 ) -> RscIx {
     if wanted.force || wanted.kind != Kind::Meta {
         return rsc;
@@ -223,20 +223,20 @@ fn better_target(
         let all = pairs(cluster, &scope, wanted, true);
         if all.len() > 1 {
             let pairs = all.into_iter().map(|pair| (pair.id, pair.value)).collect();
-            tell(Told::Several { name: name.clone(), pairs });
+            tell(Progress::Several { name: name.clone(), pairs });
         }
     }
     if let Some(parent) = parent
         && pairs(cluster, &id, wanted, false).is_empty()
     {
         let to = cluster.config_id(parent);
-        tell(Told::OnParent { doing, name, parent: to, resource: id });
+        tell(Progress::OnParent { doing, name, parent: to, resource: id });
         return parent;
     }
     if let Some(child) = child {
         let inner = cluster.config_id(child);
         if !pairs(cluster, &inner, wanted, false).is_empty() {
-            tell(Told::OnChild { doing, name, child: inner, resource: id });
+            tell(Progress::OnChild { doing, name, child: inner, resource: id });
             return child;
         }
     }
@@ -261,8 +261,8 @@ fn set_one(
     rsc: RscIx,
     wanted: &Parameter<'_>,
     value: &str,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let (resource, element) = (cluster.config_id(rsc), cluster.element_name(rsc));
     let (kind, name) = (wanted.kind.tag(), wanted.name);
     let existing = pairs(cluster, &resource, wanted, false).into_iter().next();
@@ -282,6 +282,6 @@ fn set_one(
     let data = Element::new(element.as_str()).with("id", resource.as_str()).with_child(attributes);
     change(cluster, "cib_modify", &data)?;
     let (name, value) = (name.to_owned(), value.to_owned());
-    tell(Told::Set(Setting { element, resource, kind, set, pair, name, value, is_new }));
+    tell(Progress::Set(Setting { element, resource, kind, set, pair, name, value, is_new }));
     Ok(())
 }

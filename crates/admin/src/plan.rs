@@ -19,12 +19,12 @@ const PREFIX: &str = "plan-";
 static NEXT_SERIAL: AtomicU64 = AtomicU64::new(0);
 
 /// Whether this process only tries.
-pub fn is_on(location: &CibLocation) -> bool {
+pub fn is_dry_run(location: &CibLocation) -> bool {
     location.shadow.as_ref().is_some_and(|name| name.starts_with(PREFIX))
 }
 
 /// A trial under way. The copy goes with it.
-pub struct Trial {
+pub struct DryRun {
     before: Element,
     is_live: bool,
     file: PathBuf,
@@ -41,12 +41,12 @@ pub struct Outcome {
     pub is_live: bool,
 }
 
-impl Trial {
+impl DryRun {
     /// From now on this process works on a copy.
     ///
     /// # Errors
     /// The document cannot be read, or there is no room for a copy.
-    pub fn begin(location: &CibLocation) -> Result<Trial, Rc> {
+    pub fn begin(location: &CibLocation) -> Result<DryRun, Rc> {
         let mut source = location.open("quorate", OpenMode::ReadOnly)?;
         let before = source.document()?;
         let serial = NEXT_SERIAL.fetch_add(1, Ordering::Relaxed);
@@ -55,7 +55,7 @@ impl Trial {
         make_private(&file).map_err(|error| Rc::of_io(&error))?;
         file_cib::save(&file, &before)?;
         let location = location.with_shadow(Some(&name));
-        Ok(Trial { before, is_live: source.is_live(), file, location })
+        Ok(DryRun { before, is_live: source.is_live(), file, location })
     }
 
     /// The copy, for the command to work on.
@@ -87,7 +87,7 @@ fn make_private(file: &Path) -> io::Result<()> {
     OpenOptions::new().write(true).create_new(true).mode(0o600).open(file).map(drop)
 }
 
-impl Drop for Trial {
+impl Drop for DryRun {
     fn drop(&mut self) {
         // Whatever is left of it is only a copy.
         let _ = std::fs::remove_file(&self.file);

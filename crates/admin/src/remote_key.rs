@@ -6,6 +6,6 @@ use pacemaker_client::remote::key::{Key, KeyError};
 ///
 /// # Errors
 /// It has none; the text says where it was looked for.
-pub fn look() -> Result<(), KeyError> {
+pub fn check() -> Result<(), KeyError> {
     Key::find(|name| std::env::var(name).ok()).map(|_| ())
 }

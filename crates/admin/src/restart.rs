@@ -15,11 +15,11 @@ use scheduler::whatif::{self, Placement, Play};
 use status::clock;
 
 use crate::cluster::Cluster;
+use crate::error::AdminError;
 use crate::moves;
 use crate::params::{self, Kind, Parameter};
-use crate::settle::{self, Work};
-use crate::told::{Tell, Told};
-use crate::trouble::Trouble;
+use crate::progress::{OnProgress, Progress};
+use crate::wait_idle::{self, Work};
 
 /// So often in a row an idle controller was asked that has something left to do: it will not do it.
 const IDLE_ENOUGH: u32 = 20;
@@ -41,23 +41,27 @@ pub struct Restart<'a> {
 /// # Errors
 /// It does not run there, the cluster would not stop it, or something did not stop or start. What kept
 /// it from running is taken back in any case.
-pub fn restart(cluster: &mut Cluster, wish: &Restart<'_>, tell: Tell<'_>) -> Result<(), Trouble> {
+pub fn restart(
+    cluster: &mut Cluster,
+    wish: &Restart<'_>,
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let Plan { hold, before, usual, held, stops } = Plan::of(cluster, wish)?;
     let names: Vec<String> = stops.iter().map(|(unit, _)| unit.to_string()).collect();
     let begun = hold.begin(cluster, tell);
     let stopped = begun.and_then(|()| {
-        tell(Told::Stopping { resources: names.clone() });
+        tell(Progress::Stopping { resources: names.clone() });
         let is_left = |now: &Count, place: &Place| now.at(place) > held.at(place);
-        wait(cluster, wish, &stops, is_left, Trouble::StillRunning)
+        wait(cluster, wish, &stops, is_left, AdminError::StillRunning)
     });
     hold.end(cluster, tell)?;
     stopped?;
-    tell(Told::Starting { resources: names });
+    tell(Progress::Starting { resources: names });
     let is_missing = |now: &Count, (unit, _): &Place| {
         now.in_all(unit) < before.in_all(unit).min(usual.in_all(unit))
     };
-    wait(cluster, wish, &stops, is_missing, Trouble::NotStarted)?;
-    settle::until_idle(&mut cluster.source, cluster.tool, wish.deadline)
+    wait(cluster, wish, &stops, is_missing, AdminError::NotStarted)?;
+    wait_idle::until_idle(&mut cluster.source, cluster.tool, wish.deadline)
 }
 
 /// What a restart will do.
@@ -74,7 +78,7 @@ struct Plan {
 }
 
 impl Plan {
-    fn of(cluster: &Cluster, wish: &Restart<'_>) -> Result<Plan, Trouble> {
+    fn of(cluster: &Cluster, wish: &Restart<'_>) -> Result<Plan, AdminError> {
         let (hold, parts) = Hold::for_restart(cluster, wish)?;
         let before = Count::of(&cluster.view.sched.placement());
         let mut paper = cluster.on_paper()?;
@@ -84,7 +88,7 @@ impl Plan {
         let held = outcome(&paper);
         let stops = before.lost_in(&held);
         if !stops.iter().any(|(unit, _)| parts.contains(unit)) {
-            return Err(Trouble::Unstoppable(wish.resource.to_owned()));
+            return Err(AdminError::Unstoppable(wish.resource.to_owned()));
         }
         Ok(Plan { hold, before, usual, held, stops })
     }
@@ -141,8 +145,8 @@ fn wait(
     wish: &Restart<'_>,
     places: &[Place],
     is_left: impl Fn(&Count, &Place) -> bool,
-    left: fn(Vec<String>) -> Trouble,
-) -> Result<(), Trouble> {
+    left: fn(Vec<String>) -> AdminError,
+) -> Result<(), AdminError> {
     let mut work = Work::watch(&cluster.source, cluster.tool, IDLE_ENOUGH)?;
     loop {
         // Whether the cluster is at work is asked first: what it does meanwhile is seen.
@@ -157,15 +161,15 @@ fn wait(
             return Ok(());
         }
         if (wish.is_interrupted)() {
-            return Err(Trouble::Interrupted);
+            return Err(AdminError::Interrupted);
         }
         if is_over {
             return Err(left(rest));
         }
         if Instant::now() >= wish.deadline {
-            return Err(Trouble::Unsettled(work.pending));
+            return Err(AdminError::Unsettled(work.pending));
         }
-        std::thread::sleep(settle::STEP);
+        std::thread::sleep(wait_idle::STEP);
     }
 }
 
@@ -182,9 +186,9 @@ impl Hold {
     fn for_restart(
         cluster: &Cluster,
         wish: &Restart<'_>,
-    ) -> Result<(Hold, BTreeSet<EcoString>), Trouble> {
+    ) -> Result<(Hold, BTreeSet<EcoString>), AdminError> {
         let name = wish.resource;
-        let not_running = |node| Trouble::NotRunning { resource: name.to_owned(), node };
+        let not_running = |node| AdminError::NotRunning { resource: name.to_owned(), node };
         let rsc = cluster.configured_as(name)?;
         let sched = &cluster.view.sched;
         let shared_id = |part: RscIx| sched.rscs[part].xml.id().map(EcoString::from);
@@ -218,7 +222,7 @@ impl Hold {
         Ok((hold, parts))
     }
 
-    fn begin(&self, cluster: &mut Cluster, tell: Tell<'_>) -> Result<(), Trouble> {
+    fn begin(&self, cluster: &mut Cluster, tell: OnProgress<'_>) -> Result<(), AdminError> {
         match self {
             Hold::Role(all) => all
                 .iter()
@@ -228,7 +232,7 @@ impl Hold {
     }
 
     /// Takes all back, also when something of it fails.
-    fn end(&self, cluster: &mut Cluster, tell: Tell<'_>) -> Result<(), Trouble> {
+    fn end(&self, cluster: &mut Cluster, tell: OnProgress<'_>) -> Result<(), AdminError> {
         // Where the pairs are is looked up in what was read last.
         cluster.refresh()?;
         match self {
@@ -347,7 +351,7 @@ mod tests {
     }
 
     /// What a restart stops: resource and node.
-    fn stops(resource: &str, node: Option<&str>) -> Result<Vec<String>, Trouble> {
+    fn stops(resource: &str, node: Option<&str>) -> Result<Vec<String>, AdminError> {
         let (cluster, deadline) = (cluster(), Instant::now());
         let plan =
             Plan::of(&cluster, &Restart { resource, node, deadline, is_interrupted: &|| false })?;
@@ -373,10 +377,10 @@ mod tests {
 
     #[test]
     fn what_cannot_be_restarted_is_left_alone() {
-        let elsewhere = Trouble::NotRunning { resource: "w".into(), node: Some("n2".into()) };
+        let elsewhere = AdminError::NotRunning { resource: "w".into(), node: Some("n2".into()) };
         assert_eq!(stops("w", Some("n2")), Err(elsewhere));
-        assert_eq!(stops("free", None), Err(Trouble::Unstoppable("free".into())));
-        assert_eq!(stops("w", Some("n9")), Err(Trouble::NoNode("n9".into())));
+        assert_eq!(stops("free", None), Err(AdminError::Unstoppable("free".into())));
+        assert_eq!(stops("w", Some("n9")), Err(AdminError::NoNode("n9".into())));
     }
 
     #[test]

@@ -19,7 +19,7 @@ use pacemaker_client::{account, frame};
 use xml::Element;
 
 use crate::file_cib::FileCib;
-use crate::log::complain;
+use crate::log::print_error;
 use crate::password;
 
 pub use cib::FEATURE_SET;
@@ -178,7 +178,7 @@ impl CibLocation {
         }
         self.open_real(tool, mode).inspect_err(|rc| {
             if let (Some(path), Rc::ENXIO) = (&self.file, *rc) {
-                complain(&format!("CIB_file names {path}, which is not there"));
+                print_error(&format!("CIB_file names {path}, which is not there"));
             }
         })
     }
@@ -233,7 +233,7 @@ impl Source {
         let live =
             Live::connect_patiently(service, &client_name(tool), PATIENCE).map_err(|error| {
                 if matches!(error, ClientError::Untrusted { .. }) {
-                    complain(&error.to_string());
+                    print_error(&error.to_string());
                 }
                 no_connection(error)
             })?;
@@ -249,7 +249,7 @@ impl Source {
             Ok(live) => Ok(Source { inner: Inner::Remote(Box::new(live)), user, timeout: TIMEOUT }),
             Err(error) => {
                 let port = target.port.map_or_else(|| "?".to_owned(), |port| port.to_string());
-                complain(&format!(
+                print_error(&format!(
                     "No access to the CIB at {}:{port} as user {}: {error}. Check CIB_server, \
                      CIB_port, CIB_user, CIB_passwd and CIB_encrypted, and the cluster's \
                      remote-tls-port and remote-clear-port",
@@ -295,7 +295,7 @@ impl Source {
                     Ok(output) => Answer { rc: Rc::OK, output },
                     Err(failure) => {
                         if failure.rc == Rc::EMSGSIZE {
-                            complain(&too_long(call));
+                            print_error(&too_long(call));
                         }
                         Answer { rc: failure.rc, output: failure.output }
                     }

@@ -9,7 +9,7 @@ use pacemaker_client::attrd::Attrd;
 use xml::Element;
 
 use crate::nodes::Node;
-use crate::nvpairs::Trouble;
+use crate::nvpairs::AttributeError;
 use crate::source::{Call, PATIENCE, Source, call, result_code};
 
 /// One that the document has.
@@ -26,12 +26,12 @@ pub(crate) struct Pair {
 /// A node's attributes in the document whose names are meant.
 ///
 /// # Errors
-/// [`Trouble::Cib`].
+/// [`AttributeError::Cib`].
 pub(crate) fn in_document(
     source: &mut Source,
     node: &Node,
     is_meant: &dyn Fn(&str) -> bool,
-) -> Result<Vec<Pair>, Trouble> {
+) -> Result<Vec<Pair>, AttributeError> {
     let quote = if node.id.contains('\'') { '"' } else { '\'' };
     let xpath = format!("//node_state[@id={quote}{}{quote}]/transient_attributes", node.id);
     let answer = source
@@ -41,11 +41,11 @@ pub(crate) fn in_document(
             options: call::XPATH,
             ..Call::default()
         })
-        .map_err(Trouble::Cib)?;
+        .map_err(AttributeError::Cib)?;
     match answer.rc {
         Rc::OK => {}
         Rc::ENXIO => return Ok(Vec::new()),
-        other => return Err(Trouble::Cib(other)),
+        other => return Err(AttributeError::Cib(other)),
     }
     let all = answer.output.iter().flat_map(Element::descendants);
     let pairs = all.filter(|pair| pair.name() == "nvpair").map(|pair| {
@@ -59,18 +59,18 @@ pub(crate) fn in_document(
 /// managers are asked to delete the others: afterwards they know none.
 ///
 /// # Errors
-/// [`Trouble::Cib`], [`Trouble::Refused`].
+/// [`AttributeError::Cib`], [`AttributeError::Refused`].
 pub fn remove(
     source: &mut Source,
     tool: &'static str,
     node: &Node,
     is_meant: &dyn Fn(&str) -> bool,
-) -> Result<(), Trouble> {
+) -> Result<(), AttributeError> {
     let found = in_document(source, node, is_meant)?;
     if found.is_empty() {
         return Ok(());
     }
-    let asked = |error| Trouble::Cib(result_code(error));
+    let asked = |error| AttributeError::Cib(result_code(error));
     let mut attrd = Attrd::connect_patiently(tool, PATIENCE).map_err(asked)?;
     for pair in found {
         let known = attrd.query(&pair.name, Some(&node.name)).map_err(asked)?;
@@ -84,9 +84,9 @@ pub fn remove(
             data: Some(&data),
             ..Call::default()
         };
-        let answer = source.call(&call).map_err(Trouble::Cib)?;
+        let answer = source.call(&call).map_err(AttributeError::Cib)?;
         if !matches!(answer.rc, Rc::OK | Rc::ENXIO) {
-            return Err(Trouble::Refused(answer.rc));
+            return Err(AttributeError::Refused(answer.rc));
         }
     }
     Ok(())

@@ -29,7 +29,7 @@ impl Findings {
     }
 
     /// Whether nothing speaks against it.
-    pub fn is_sound(&self) -> bool {
+    pub fn is_clean(&self) -> bool {
         self.errors() + self.warnings() == 0
     }
 

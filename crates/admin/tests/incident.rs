@@ -1,8 +1,8 @@
 //! The last incident, told from the scheduler's inputs alone: no log is there to help.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
-use admin::history::incident::{self, Edit, Incident, Past, Trouble};
-use admin::history::kept::Line;
+use admin::history::incident::{self, Edit, Evidence, Incident, Problem};
+use admin::history::records::Line;
 use admin::history::transitions::Transition;
 use xml::Element;
 
@@ -51,7 +51,7 @@ fn document(after: i64, states: &[State<'_>]) -> Element {
 
 struct Inputs(Vec<Element>);
 
-impl Past for Inputs {
+impl Evidence for Inputs {
     fn last_change(&self, _: &Element) -> Option<Edit> {
         let what = vec!["- primitive mail".to_owned(), "  web: port=80".to_owned()];
         let words = ["root", "crm", "n1"].map(str::to_owned);
@@ -97,8 +97,8 @@ fn a_lost_node_and_what_became_of_its_service() {
     let after =
         document(9, &[("n1", false, &[STARTED, WELL]), ("n2", true, &[("start", 0, 1, 2500)])]);
     let incident = told(vec![before, lost, after]).unwrap();
-    assert_eq!(incident.troubles, [Trouble::Lost("n1".into())]);
-    let story = incident.story((BEGUN + 60) * 1000);
+    assert_eq!(incident.troubles, [Problem::Lost("n1".into())]);
+    let story = incident.report((BEGUN + 60) * 1000);
     for line in [
         "  failed   n1 was lost",
         "  decided  start web on n2",
@@ -123,7 +123,7 @@ fn a_failed_service_is_news_once() {
     let later = document(900, &[("n1", true, &[failed, again]), ("n2", true, &[])]);
     let incident = told(vec![well.clone(), bad, mended, later]).unwrap();
     assert_eq!(incident.transition, "n2:1");
-    let story = incident.story((BEGUN + 60) * 1000).join("\n");
+    let story = incident.report((BEGUN + 60) * 1000).join("\n");
     assert!(story.contains("failed   monitor of web on n1: not running\n"), "{story}");
     assert!(story.contains("away     web 2.9 s: on n1 again\n"), "{story}");
     assert!(story.contains("now      everything that should run runs\n"), "{story}");

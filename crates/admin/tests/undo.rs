@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use admin::change::{Keeper, Refusal};
-use admin::past::undo;
+use admin::change::{CibStore, Refusal};
+use admin::undo::undo;
 use cib::journal::Journal;
 use cib::operation::call;
 use cib::request::{Request, perform};
@@ -94,7 +94,7 @@ impl Cluster {
     }
 }
 
-impl Keeper for Cluster {
+impl CibStore for Cluster {
     fn read(&mut self) -> Result<Element, String> {
         Ok((*self.cib).clone())
     }

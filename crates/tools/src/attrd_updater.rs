@@ -2,7 +2,7 @@
 //! Source: `spec/cli-pacemaker.md` §8.3.
 
 use admin::attributes;
-use admin::nvpairs::Trouble;
+use admin::nvpairs::AttributeError;
 use admin::source::{CibLocation, PATIENCE, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
@@ -157,11 +157,11 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     open()
         .and_then(|mut attrd| {
             match command {
-                "update-both" => attrd.update_both(which, &change)?,
-                "update-delay" => attrd.update_delay(which, &change)?,
-                _ => attrd.update(which, &change)?,
+                "update-both" => attrd.update_both(which, &change),
+                "update-delay" => attrd.update_delay(which, &change),
+                _ => attrd.update(which, &change),
             }
-            Ok(())
+            .map_err(result_code)
         })
         .map_err(|rc| could_not("update", name.or(pattern).unwrap_or(""), value, rc))?;
     Ok(CrmExit::Ok)
@@ -178,7 +178,7 @@ fn delete_forgotten(
         Which::Regex(pattern) => (*pattern, Some(Regex::new(pattern))),
     };
     let is_known = |mut attrd: Attrd| {
-        let values = attrd.query(name, Some(node.unwrap_or("localhost")))?;
+        let values = attrd.query(name, Some(node.unwrap_or("localhost"))).map_err(result_code)?;
         Ok(values.is_some_and(|values| values.iter().any(|(_, value)| value.is_some())))
     };
     // Agents do this often: the document is only asked when there is a reason.
@@ -192,7 +192,10 @@ fn delete_forgotten(
     };
     match attributes::delete_forgotten(location, "attrd_updater", node, &is_meant) {
         // A node without an entry has no attributes, and without a CIB there is nothing to delete.
-        Ok(()) | Err(Trouble::NoNode(_) | Trouble::NoCib(_) | Trouble::NoLocalName(_)) => Ok(()),
+        Ok(())
+        | Err(
+            AttributeError::NoNode(_) | AttributeError::NoCib(_) | AttributeError::NoLocalName(_),
+        ) => Ok(()),
         Err(trouble) => Err(Fail::new(trouble.exit(), trouble.to_string())),
     }
 }

@@ -4,9 +4,9 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use admin::change::CommitError;
-use admin::past::{UndoError, described, last_by_hand, number, told, undo, version_of};
 use admin::plan;
 use admin::source::{CibLocation, OpenMode, Source};
+use admin::undo::{UndoError, describe, last_by_hand, number, summarize, undo, version_of};
 use base::options::{Parsed, Table, flag, value};
 use base::{CrmExit, Json};
 use cib::journal::{Journal, Walk};
@@ -58,7 +58,7 @@ fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
     let unreadable =
         |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
     let source = location.open("quorate", mode).map_err(unreadable)?;
-    if !source.is_local() && !plan::is_on(location) {
+    if !source.is_local() && !plan::is_dry_run(location) {
         let message = "changes are kept by the nodes of a cluster: run this on one of them, \
                        without CIB_file, CIB_shadow and CIB_server";
         return Err(Fail::new(CrmExit::Usage, message));
@@ -116,7 +116,7 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     for step in steps(&journal, &now)?.take(most) {
         let change = step.change;
         if parsed.has("json") {
-            let what = described(&step.before, &step.after);
+            let what = describe(&step.before, &step.after);
             all.push(Json::Object(vec![
                 ("change", number(change.version).into()),
                 ("written", change.written.as_str().into()),
@@ -135,7 +135,7 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             change.user,
             change.origin
         ));
-        let what = told(&step.before, &step.after);
+        let what = summarize(&step.before, &step.after);
         what.iter().for_each(|line| out.line(&format!("    {line}")));
     }
     if parsed.has("json") {
@@ -173,7 +173,7 @@ fn take_back(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<C
         Fail::new(exit, message)
     })?;
     out.line(&format!("Change {} is taken back:", number(version)));
-    let lines = step.map(|step| told(&step.after, &step.before)).unwrap_or_default();
+    let lines = step.map(|step| summarize(&step.after, &step.before)).unwrap_or_default();
     lines.iter().chain(&left).for_each(|line| out.line(&format!("    {line}")));
     Ok(CrmExit::Ok)
 }

@@ -202,7 +202,7 @@ impl Job<'_> {
     fn keep(&mut self, resource: &str, parameter: &str, value: &str) -> Ended {
         let place = self.place(resource, parameter)?;
         if let Err(error) = place.write(value) {
-            self.world.complain(&format!("{}: {error}", place.path().display()));
+            self.world.print_error(&format!("{}: {error}", place.path().display()));
             return Err(self.failed(1));
         }
         self.spread(&place)?;
@@ -341,7 +341,7 @@ impl Job<'_> {
     fn remove(&mut self, place: &store::Place) {
         // As with `rm -f`, the other nodes are told all the same.
         if let Err(error) = place.remove() {
-            self.world.complain(&format!("{}: {error}", place.path().display()));
+            self.world.print_error(&format!("{}: {error}", place.path().display()));
         }
     }
 

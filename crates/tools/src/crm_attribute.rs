@@ -3,8 +3,8 @@
 
 mod list_options;
 
-use admin::attributes::{self, Until};
-use admin::nvpairs::{self, Section, Selector, Trouble};
+use admin::attributes::{self, Lifetime};
+use admin::nvpairs::{self, AttributeError, Section, Selector};
 use admin::source::{CibLocation, OpenMode, Source, call};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
@@ -213,7 +213,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             };
             match attributes::set(&mut source, TOOL, &section, &selector, value, options) {
                 Ok(()) => Ok(CrmExit::Ok),
-                Err(trouble) => Err(complain(out, &section, &selector, trouble, Some(value))),
+                Err(trouble) => Err(print_error(out, &section, &selector, trouble, Some(value))),
             }
         }
         _ => match attributes::delete(&mut source, TOOL, &section, &selector) {
@@ -223,7 +223,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
                 }
                 Ok(CrmExit::Ok)
             }
-            Err(trouble) => Err(complain(out, &section, &selector, trouble, None)),
+            Err(trouble) => Err(print_error(out, &section, &selector, trouble, None)),
         },
     }
 }
@@ -259,7 +259,7 @@ fn section_of(
         "op_defaults" => Section::OpDefaults,
         "tickets" => Section::Tickets,
         "nodes" | "status" => {
-            let until = if kind == "nodes" { Until::Forever } else { Until::Reboot };
+            let until = if kind == "nodes" { Lifetime::Forever } else { Lifetime::Reboot };
             attributes::section_of(source, node, until, parsed.has("utilization"))
                 .map_err(|trouble| Fail::new(trouble.exit(), trouble.to_string()))?
         }
@@ -302,15 +302,15 @@ fn say(out: &mut Out, section: &Section, name: &str, value: &str) {
     });
 }
 
-fn complain(
+fn print_error(
     out: &mut Out,
     section: &Section,
     selector: &Selector,
-    trouble: Trouble,
+    trouble: AttributeError,
     value: Option<&str>,
 ) -> Fail {
     match trouble {
-        Trouble::Several(found) => {
+        AttributeError::Several(found) => {
             let name = selector.name.as_deref().unwrap_or("<null>");
             out.err(
                 "crm_attribute: Please choose from one of the matches below and supply the 'id' with --attr-id",
@@ -321,7 +321,7 @@ fn complain(
             }
             Fail::silent(CrmExit::Multiple)
         }
-        Trouble::Refused(rc) => {
+        AttributeError::Refused(rc) => {
             if let (Rc::EACCES, Some(value), Some(name)) = (rc, value, &selector.name) {
                 let set = selector.set.as_deref().unwrap_or("<null>");
                 out.err(&format!(

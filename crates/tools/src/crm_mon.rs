@@ -308,7 +308,7 @@ fn one_shot(
     out: &mut Out,
 ) -> Result<CrmExit, Fail> {
     let mut show = show.clone();
-    let mut view = match admin::look::look(location, "crm_mon") {
+    let mut view = match admin::query::cluster_state(location, "crm_mon") {
         Ok(view) => view,
         Err(rc) => return Err(Fail::new(rc.exit(), format!("Connection to cluster failed: {rc}"))),
     };

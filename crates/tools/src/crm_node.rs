@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use admin::error::AdminError;
 use admin::nodes;
 use admin::source::{CibLocation, PATIENCE, result_code};
-use admin::trouble::Trouble;
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
 use cib::Rc;
@@ -168,8 +168,8 @@ fn asked<T>(answer: Result<T, ClientError>) -> Result<T, Fail> {
 
 /// Makes Pacemaker forget a node: its entries in the CIB, its attributes, the daemons' caches.
 fn remove(location: &CibLocation, name: &str) -> Result<(), Fail> {
-    nodes::forget(location, "crm_node", name).map_err(|trouble| match trouble {
-        Trouble::NoController(rc) => connection(rc),
+    nodes::purge(location, "crm_node", name).map_err(|trouble| match trouble {
+        AdminError::NoController(rc) => connection(rc),
         trouble => Fail::new(trouble.exit(), format!("error: {trouble}")),
     })
 }

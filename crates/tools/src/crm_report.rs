@@ -20,7 +20,7 @@ use base::CrmExit;
 use base::options::{Arg, Opt, Outcome, Parsed, Table, VERSION, flag, old, value};
 use jiff::tz::TimeZone;
 
-use crate::output::{complain, print_best_effort};
+use crate::output::{print_best_effort, print_error};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -177,7 +177,7 @@ fn features() -> Result<(), Failure> {
 }
 
 fn fail(exit: CrmExit, message: &str) -> i32 {
-    complain(message);
+    print_error(message);
     exit.code()
 }
 
@@ -188,7 +188,7 @@ fn range(parsed: &Parsed, now: i64) -> Result<(i64, i64), Failure> {
     let zone = TimeZone::system();
     let usage = |message: String| (CrmExit::Usage, message);
     let time = |text: &str| {
-        times::typed(text, now, &zone)
+        times::parse_argument(text, now, &zone)
             .ok_or_else(|| usage(format!("\"{text}\" is no time; write it as \"YYYY-M-D H:M:S\"")))
     };
     if parsed.has("cts") {
@@ -281,7 +281,7 @@ fn words(parsed: &Parsed, option: &str) -> Vec<String> {
 
 /// Says what happens, under the name of the host.
 fn tell(text: &str) {
-    complain(&format!("{}:  {text}", collect::host_name()));
+    print_error(&format!("{}:  {text}", collect::host_name()));
 }
 
 /// Collects this node for another one: the archive goes to standard output.

@@ -8,12 +8,12 @@ mod params;
 mod wait;
 mod why;
 
+use admin::cleanup::{self, Cleanup};
 use admin::cluster::Cluster;
-use admin::forget::{self, History};
-use admin::moves::{self, Move, Which};
+use admin::error::AdminError;
+use admin::moves::{self, Clear, Move};
+use admin::progress::{OnProgress, Progress};
 use admin::source::CibLocation;
-use admin::told::{Tell, Told};
-use admin::trouble::Trouble;
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use cib::Rc;
@@ -410,14 +410,14 @@ fn failing(exit: CrmExit, text: &str) -> Fail {
     Fail::new(exit, format!("{text}\nError performing operation: {}", exit.description()))
 }
 
-impl From<Trouble> for Fail {
-    fn from(trouble: Trouble) -> Fail {
+impl From<AdminError> for Fail {
+    fn from(trouble: AdminError) -> Fail {
         Fail::new(trouble.exit(), trouble.report())
     }
 }
 
 /// Says what is told while something is done.
-fn say(out: &mut Out, told: &Told) {
+fn say(out: &mut Out, told: &Progress) {
     if told.is_for_all() { out.line(&told.to_string()) } else { out.info(&told.to_string()) }
 }
 
@@ -428,7 +428,7 @@ impl<'a> Job<'a> {
         out: &'a mut Out,
     ) -> Result<Job<'a>, Fail> {
         let cluster = Cluster::open(location, "crm_resource").inspect_err(|trouble| {
-            if *trouble == Trouble::Unread(Rc::EACCES) {
+            if *trouble == AdminError::Unread(Rc::EACCES) {
                 out.err(&trouble.to_string());
             }
         })?;
@@ -469,7 +469,7 @@ impl<'a> Job<'a> {
     /// Does something to the cluster, and says what is told.
     fn act(
         &mut self,
-        deed: impl FnOnce(&mut Cluster, Tell<'_>) -> Result<(), Trouble>,
+        deed: impl FnOnce(&mut Cluster, OnProgress<'_>) -> Result<(), AdminError>,
     ) -> Result<CrmExit, Fail> {
         let out = &mut *self.out;
         deed(&mut self.cluster, &mut |told| say(out, &told))?;
@@ -478,7 +478,7 @@ impl<'a> Job<'a> {
 
     /// `-U`: removes constraints made by moves and bans.
     fn clear(&mut self) -> Result<CrmExit, Fail> {
-        let which = Which {
+        let which = Clear {
             resource: self.name(),
             node: self.parsed.value("node"),
             expired: self.parsed.has("expired"),
@@ -490,14 +490,14 @@ impl<'a> Job<'a> {
     /// `-C` and `-R`: has failures or histories forgotten.
     fn forget(&mut self, failures_only: bool) -> Result<CrmExit, Fail> {
         let interval = self.parsed.value("interval").unwrap_or("0");
-        let what = History {
+        let what = Cleanup {
             resource: self.name(),
             node: self.parsed.value("node"),
             operation: self.parsed.value("operation").map(|operation| (operation, interval)),
             failures_only,
             force: self.parsed.has("force"),
         };
-        let done = self.act(|cluster, tell| forget::forget(cluster, &what, tell))?;
+        let done = self.act(|cluster, tell| cleanup::clear_history(cluster, &what, tell))?;
         if let Some(name) = self.name() {
             self.out.xml(|| xml::Element::new("check").with("id", name));
         }
@@ -510,7 +510,7 @@ impl<'a> Job<'a> {
             return Err(Fail::usage("Must supply a node name with -N"));
         };
         let name = self.needed_name()?;
-        self.act(|cluster, tell| forget::fail(cluster, name, node, tell))
+        self.act(|cluster, tell| cleanup::fail(cluster, name, node, tell))
     }
 }
 

@@ -141,7 +141,7 @@ impl Report<'_> {
     }
 
     fn verdict(mut self) -> Result<CrmExit, Fail> {
-        if self.found.is_sound() {
+        if self.found.is_clean() {
             return Ok(CrmExit::Ok);
         }
         if self.words == Words::Pacemaker2 {

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use admin::nodes::{self, Kind};
-use admin::source::{Call, CibLocation, OpenMode, PATIENCE, call, result_code};
+use admin::source::{Call, CibLocation, OpenMode, PATIENCE, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use cib::Rc;

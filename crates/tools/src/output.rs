@@ -12,7 +12,7 @@ mod json;
 use std::fs::File;
 use std::io::Write;
 
-pub use admin::log::complain;
+pub use admin::log::print_error;
 use base::CrmExit;
 use base::text::shown_lines;
 use status::document;
@@ -107,7 +107,7 @@ pub fn run(
             return CrmExit::Ok.code();
         }
         Outcome::Wrong(message) => {
-            complain(&message);
+            print_error(&message);
             return CrmExit::Usage.code();
         }
     };
@@ -115,7 +115,7 @@ pub fn run(
     let mut out = match Out::open(table, args, &parsed) {
         Ok(out) => out,
         Err(fail) => {
-            complain(&format!("{}: {}", table.tool, fail.message));
+            print_error(&format!("{}: {}", table.tool, fail.message));
             return fail.exit.code();
         }
     };
@@ -258,7 +258,7 @@ impl Out {
         match self.format {
             Format::Xml => self.messages.push(text.to_owned()),
             Format::None => {}
-            Format::Text | Format::Html | Format::Console => complain(text),
+            Format::Text | Format::Html | Format::Console => print_error(text),
         }
     }
 
@@ -287,7 +287,7 @@ impl Out {
         let exit = match result {
             Ok(exit) => exit,
             Err(fail) if fail.unparsed => {
-                complain(&format!("{}: {}", self.tool, fail.message));
+                print_error(&format!("{}: {}", self.tool, fail.message));
                 return fail.exit.code();
             }
             Err(fail) => {

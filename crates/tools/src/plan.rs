@@ -1,8 +1,8 @@
 //! `--plan`: what a command would change, and what the cluster would do about it.
 
-use admin::past::described;
-use admin::plan::{Outcome, Trial};
+use admin::plan::{DryRun, Outcome};
 use admin::source::{CibCommand, CibLocation};
+use admin::undo::describe;
 use base::CrmExit;
 
 use crate::insight::whatif;
@@ -80,7 +80,7 @@ pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
         eprintln!("{name}: {refusal}");
         return CrmExit::Usage.code();
     }
-    let trial = match Trial::begin(&CibLocation::from_environment()) {
+    let trial = match DryRun::begin(&CibLocation::from_environment()) {
         Ok(trial) => trial,
         Err(rc) => {
             eprintln!("{name}: cannot make a copy of the configuration: {rc}");
@@ -106,7 +106,7 @@ pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
 }
 
 fn report(outcome: Outcome) -> String {
-    let lines = described(&outcome.before, &outcome.after);
+    let lines = describe(&outcome.before, &outcome.after);
     if lines.is_empty() {
         return "This would change nothing in the configuration.\n".to_owned();
     }

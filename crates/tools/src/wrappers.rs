@@ -6,7 +6,7 @@ use admin::source::{Call, CibLocation, OpenMode};
 use base::options::{Arg, Outcome, Parsed, Table, flag, old, value};
 use base::{CrmExit, Score};
 
-use crate::output::{complain, print_best_effort, print_shown};
+use crate::output::{print_best_effort, print_error, print_shown};
 
 /// The command line of `crm_standby`.
 pub(crate) const STANDBY: Table = Table {
@@ -116,7 +116,7 @@ fn parse(table: &'static Table, args: &[String]) -> Result<Parsed, i32> {
             Err(CrmExit::Ok.code())
         }
         Outcome::Wrong(message) => {
-            complain(&message);
+            print_error(&message);
             Err(CrmExit::Usage.code())
         }
     }
@@ -134,7 +134,7 @@ fn node_or_local(parsed: &Parsed) -> Result<String, i32> {
         return Ok(node.to_owned());
     }
     nodes::local_name().map_err(|rc| {
-        complain(&format!("error: Could not connect to controller: {rc}"));
+        print_error(&format!("error: Could not connect to controller: {rc}"));
         eprintln!("error: node name required");
         CrmExit::Usage.code()
     })
@@ -181,7 +181,7 @@ pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
         let exit = attribute(location, &both);
         if exit != 0
             || location.file.is_some()
-            || location.shadow.is_some() && !admin::plan::is_on(location)
+            || location.shadow.is_some() && !admin::plan::is_dry_run(location)
         {
             return exit;
         }
@@ -247,7 +247,7 @@ pub fn failcount(location: &CibLocation, args: &[String]) -> i32 {
         Err(exit) => return exit,
     };
     let wrong = |message: &str| {
-        complain(message);
+        print_error(message);
         eprint!("{}", FAILCOUNT.help(false, None));
         CrmExit::Usage.code()
     };
@@ -301,7 +301,7 @@ fn count(
     interval: Option<&str>,
 ) -> Result<Score, i32> {
     let tell = |rc: cib::Rc| {
-        complain(&format!("crm_failcount: Could not connect to the CIB: {rc}"));
+        print_error(&format!("crm_failcount: Could not connect to the CIB: {rc}"));
         rc.exit().code()
     };
     let mut source = location.open("crm_failcount", OpenMode::ReadOnly).map_err(tell)?;
@@ -309,7 +309,7 @@ fn count(
     let Some(cib) = answer.output else { return Err(tell(answer.rc)) };
     let nodes = nodes::all(&cib);
     let Some(node) = nodes::find(&nodes, node) else {
-        complain(&format!("crm_failcount: Could not map name={node} to a UUID"));
+        print_error(&format!("crm_failcount: Could not map name={node} to a UUID"));
         return Err(CrmExit::Nosuch.code());
     };
     let exact = format!("fail-count-{resource}");

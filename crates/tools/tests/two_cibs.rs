@@ -2,7 +2,7 @@
 
 use std::{fs, process, thread};
 
-use admin::plan::{self, Trial};
+use admin::plan::{self, DryRun};
 use admin::source::{CibLocation, OpenMode};
 use admin::{file_cib, shadow};
 
@@ -19,8 +19,8 @@ fn concurrent_users_change_only_their_own_cib() {
     file_cib::save(&path, &cib::empty(1)).unwrap();
     shadow::save(&file, "draft", &cib::empty(1)).unwrap();
     let draft = file.with_shadow(Some("draft"));
-    let plans = [Trial::begin(&file).unwrap(), Trial::begin(&draft).unwrap()];
-    assert!(plan::is_on(plans[0].location()) && !plan::is_on(&file));
+    let plans = [DryRun::begin(&file).unwrap(), DryRun::begin(&draft).unwrap()];
+    assert!(plan::is_dry_run(plans[0].location()) && !plan::is_dry_run(&file));
 
     let users = [
         ("alice", &file),

@@ -21,9 +21,9 @@ use scheduler::{Input, PlanOptions};
 use status::{Show, View, clock};
 use xml::Element;
 
-use super::kept::Line;
+use super::records::Line;
 use super::transitions::Transition;
-use crate::past;
+use crate::undo;
 use away::{Absence, Change, RING};
 
 /// Whatever fails so soon after the last failure belongs to it, in milliseconds.
@@ -37,7 +37,7 @@ const LOOKED_BACK: usize = 10;
 
 /// Something that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Trouble {
+pub enum Problem {
     /// A node is away that should be there.
     Lost(String),
     /// Too few nodes.
@@ -80,7 +80,7 @@ pub struct Incident {
     /// When the last transition that it caused was over, or planned.
     pub ended: i64,
     /// What failed.
-    pub troubles: Vec<Trouble>,
+    pub troubles: Vec<Problem>,
     /// What the cluster decided.
     pub decisions: Vec<String>,
     /// Why so.
@@ -113,7 +113,7 @@ pub struct Edit {
 }
 
 /// Where the search looks things up.
-pub trait Past {
+pub trait Evidence {
     /// The last change that somebody made up to this version of the document, where changes are kept.
     fn last_change(&self, cib: &Element) -> Option<Edit>;
     /// The scheduler's input of a transition.
@@ -127,7 +127,7 @@ pub trait Past {
 /// A state of the cluster at a time.
 struct Scene {
     view: View,
-    troubles: BTreeSet<Trouble>,
+    troubles: BTreeSet<Problem>,
 }
 
 impl Scene {
@@ -139,10 +139,10 @@ impl Scene {
     }
 
     /// Where everything ran before nodes were lost: as if those still were there.
-    fn placement_before(&self, news: &[Trouble]) -> Placement {
+    fn placement_before(&self, news: &[Problem]) -> Placement {
         let lost = |state: &Element| {
             let name = state.get("uname").unwrap_or("").to_owned();
-            state.name() == "node_state" && news.contains(&Trouble::Lost(name))
+            state.name() == "node_state" && news.contains(&Problem::Lost(name))
         };
         let mut cib = Element::clone(&self.view.cib);
         for state in cib.child_or_new("status").children_mut().filter(|state| lost(state)) {
@@ -156,12 +156,12 @@ impl Scene {
     }
 }
 
-fn troubles(view: &View) -> BTreeSet<Trouble> {
+fn troubles(view: &View) -> BTreeSet<Problem> {
     let lost = view.sched.nodes.iter().filter(|node| node.expected_up && !node.online);
-    let mut all: BTreeSet<Trouble> =
-        lost.map(|node| Trouble::Lost(node.name.to_string())).collect();
+    let mut all: BTreeSet<Problem> =
+        lost.map(|node| Problem::Lost(node.name.to_string())).collect();
     if !view.sched.quorate {
-        all.insert(Trouble::NoQuorum);
+        all.insert(Problem::NoQuorum);
     }
     all.extend(view.failures(&Show::everything()).into_iter().map(|failure| {
         let reason = match failure.reason.as_str() {
@@ -172,7 +172,7 @@ fn troubles(view: &View) -> BTreeSet<Trouble> {
             0 => base::agent_word(failure.rc).to_owned(),
             status => view.words().status(status).to_lowercase(),
         };
-        Trouble::Failed {
+        Problem::Failed {
             resource: failure.rsc,
             task: failure.task,
             node: failure.node,
@@ -186,7 +186,7 @@ fn troubles(view: &View) -> BTreeSet<Trouble> {
 
 /// Finds the last incident; `None` when nothing failed in all that is kept. `transitions` are in the
 /// order of time.
-pub fn last(transitions: &[Transition], past: &dyn Past) -> Option<Incident> {
+pub fn last(transitions: &[Transition], past: &dyn Evidence) -> Option<Incident> {
     let kept = decisive(transitions, past);
     let mut scenes: BTreeMap<usize, Scene> = BTreeMap::new();
     let see = |at: usize, scenes: &mut BTreeMap<usize, Scene>| {
@@ -238,7 +238,7 @@ pub fn last(transitions: &[Transition], past: &dyn Past) -> Option<Incident> {
 
 /// The transitions whose input is kept. A part of the cluster that was cut off plans, too: where the
 /// others had quorum at that time, theirs count.
-fn decisive<'a>(transitions: &'a [Transition], past: &dyn Past) -> Vec<&'a Transition> {
+fn decisive<'a>(transitions: &'a [Transition], past: &dyn Evidence) -> Vec<&'a Transition> {
     let kept: Vec<&Transition> =
         transitions.iter().filter(|transition| transition.file.is_some()).collect();
     let mut known: BTreeMap<String, bool> = BTreeMap::new();
@@ -266,7 +266,7 @@ fn decisive<'a>(transitions: &'a [Transition], past: &dyn Past) -> Vec<&'a Trans
 }
 
 /// What is wrong in a state, in sentences: what `crm status` lists as failures.
-pub fn wrong_now(document: Element) -> Vec<String> {
+pub fn current_problems(document: Element) -> Vec<String> {
     Scene::new(document).troubles.iter().map(words::trouble).collect()
 }
 
@@ -274,7 +274,7 @@ fn tell(
     kept: &[&Transition],
     (first, end): (usize, usize),
     scenes: &BTreeMap<usize, Scene>,
-    past: &dyn Past,
+    past: &dyn Evidence,
 ) -> Incident {
     let before = first.checked_sub(1).and_then(|at| scenes.get(&at));
     let present = past.present().map(Scene::new);
@@ -426,9 +426,9 @@ fn decisions(plans: &[&Scene]) -> (Vec<String>, Option<String>) {
 
 /// The last change as the document names it, and what it did, if the configuration before is in one of
 /// these transitions' inputs.
-fn told_by_inputs(earlier: &[&Transition], now: &View, past: &dyn Past) -> Option<Edit> {
+fn told_by_inputs(earlier: &[&Transition], now: &View, past: &dyn Evidence) -> Option<Edit> {
     let get = |name: &str| now.cib.get(name).unwrap_or("").to_owned();
-    if !past::is_by_hand(&get("update-client")) {
+    if !undo::is_manual(&get("update-client")) {
         return None;
     }
     let version = |cib: &Element| CibVersion::of(cib).fields()[..2].to_vec();
@@ -445,7 +445,7 @@ fn told_by_inputs(earlier: &[&Transition], now: &View, past: &dyn Past) -> Optio
         user: get("update-user"),
         client: get("update-client"),
         origin: get("update-origin"),
-        what: older.map_or(Vec::new(), |old| past::told(&without_status(old), &new)),
+        what: older.map_or(Vec::new(), |old| undo::summarize(&without_status(old), &new)),
     })
 }
 
@@ -453,9 +453,9 @@ fn told_by_inputs(earlier: &[&Transition], now: &View, past: &dyn Past) -> Optio
 fn left(scene: Scene) -> Vec<String> {
     let sched = &scene.view.sched;
     let nodes = scene.troubles.iter().filter_map(|trouble| match trouble {
-        Trouble::Lost(node) => Some(format!("{node} is still away")),
-        Trouble::NoQuorum => Some("there is no quorum".to_owned()),
-        Trouble::Failed { .. } => None,
+        Problem::Lost(node) => Some(format!("{node} is still away")),
+        Problem::NoQuorum => Some("there is no quorum".to_owned()),
+        Problem::Failed { .. } => None,
     });
     let mut left: Vec<String> = nodes.collect();
     left.extend(missing_instances(&scene));
@@ -482,7 +482,7 @@ fn missing_instances(scene: &Scene) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let mut missing = Vec::new();
     for trouble in &scene.troubles {
-        let Trouble::Failed { resource, task, node, outcome, .. } = trouble else { continue };
+        let Problem::Failed { resource, task, node, outcome, .. } = trouble else { continue };
         let Some(rsc) = sched.find_resource(base_id(resource)) else { continue };
         let clone = sched.uber(rsc);
         let Some(place) = sched.node_by_name(node) else { continue };
@@ -501,7 +501,7 @@ fn missing_instances(scene: &Scene) -> Vec<String> {
 
 impl Incident {
     /// The story, in ten lines at most.
-    pub fn story(&self, now: i64) -> Vec<String> {
-        words::story(self, now)
+    pub fn report(&self, now: i64) -> Vec<String> {
+        words::report(self, now)
     }
 }

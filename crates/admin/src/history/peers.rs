@@ -10,7 +10,7 @@ use pacemaker_client::cib::kept::{self, File, PART, Question};
 use pacemaker_client::cib::{Live, Op, Request};
 use xml::Element;
 
-use super::kept::{Clock, Span};
+use super::records::{Clock, Span};
 use super::times;
 
 /// How long a node may take for an answer.

@@ -10,7 +10,7 @@ fn stamp(time: DateTime, zone: &TimeZone) -> Option<Timestamp> {
 
 /// A time as typed: `Y-M-D H:M:S`, `Sep 5 12:30`, a date, a time of today (also `2pm`), so long ago
 /// (`-12H`, `-5d`), or `@SECONDS` since 1970.
-pub fn typed(text: &str, now: i64, zone: &TimeZone) -> Option<i64> {
+pub fn parse_argument(text: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     let today = Timestamp::from_second(now).ok()?.to_zoned(zone.clone()).date();
     let text = text.trim();
     if text == "now" {
@@ -198,7 +198,7 @@ mod tests {
             ("25:00", None),
             ("", None),
         ] {
-            assert_eq!(typed(text, NOW, &TimeZone::UTC), want, "{text}");
+            assert_eq!(parse_argument(text, NOW, &TimeZone::UTC), want, "{text}");
         }
     }
 

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::kept::{Clock, Line, Node, Span, number_of};
 use super::lines::{self, Counts, Event};
+use super::records::{Clock, Line, Node, Span, number_of};
 
 /// A transition: one plan, and its execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -146,7 +146,7 @@ pub fn named<'a>(all: &'a [Transition], word: &str) -> Result<&'a Transition, No
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::kept::Input;
+    use crate::history::records::Input;
     use jiff::tz::TimeZone;
 
     #[test]

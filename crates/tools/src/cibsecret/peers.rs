@@ -44,7 +44,7 @@ impl Peers {
         let local = match world.local_name() {
             Ok(name) => name,
             Err(why) => {
-                world.complain(&why);
+                world.print_error(&why);
                 world.error("couldn't get local node name");
                 return Err(CrmExit::Unavailable);
             }

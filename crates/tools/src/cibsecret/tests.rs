@@ -101,7 +101,7 @@ impl World for Fake {
         self.say(text);
     }
 
-    fn complain(&mut self, _: &str) {}
+    fn print_error(&mut self, _: &str) {}
 
     fn set_quiet(&mut self) {}
 

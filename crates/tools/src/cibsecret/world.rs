@@ -7,8 +7,8 @@ use std::process::{Command, Stdio};
 use admin::cluster::Cluster;
 use admin::nodes;
 use admin::params::{self, Parameter};
+use admin::progress::Progress;
 use admin::source::{CibLocation, OpenMode, PATIENCE};
-use admin::told::Told;
 use base::CrmExit;
 use pacemaker_client::client::ClientError;
 use pacemaker_client::controld::Controld;
@@ -45,7 +45,7 @@ pub(super) trait World {
     /// Says a line that is no answer.
     fn remark(&mut self, text: &str);
     /// Says a line to the administrator's standard error.
-    fn complain(&mut self, text: &str);
+    fn print_error(&mut self, text: &str);
     /// No remarks from now on.
     fn set_quiet(&mut self);
     /// Show what is run on other nodes.
@@ -136,13 +136,13 @@ impl World for Real {
     ) -> Result<(), CrmExit> {
         let cluster = Cluster::open(&self.location, TOOL);
         let wanted = Parameter { resource, name: parameter, ..Parameter::default() };
-        let mut say = |told: Told| self.remark(&told.to_string());
+        let mut say = |told: Progress| self.remark(&told.to_string());
         let done = cluster.and_then(|mut cluster| match value {
             Some(value) => params::set(&mut cluster, &wanted, value, &mut say),
             None => params::delete(&mut cluster, &wanted, &mut say),
         });
         done.map_err(|trouble| {
-            self.complain(&trouble.to_string());
+            self.print_error(&trouble.to_string());
             trouble.exit()
         })
     }
@@ -171,7 +171,7 @@ impl World for Real {
 
     fn command(&mut self, words: &[&str]) -> i32 {
         if self.verbose {
-            crate::output::complain(&format!("+ {}", words.join(" ")));
+            crate::output::print_error(&format!("+ {}", words.join(" ")));
         }
         run(other(words).stdin(Stdio::null()))
     }
@@ -186,8 +186,8 @@ impl World for Real {
         }
     }
 
-    fn complain(&mut self, text: &str) {
-        crate::output::complain(&format!("cibsecret: {text}"));
+    fn print_error(&mut self, text: &str) {
+        crate::output::print_error(&format!("cibsecret: {text}"));
     }
 
     fn set_quiet(&mut self) {
@@ -206,7 +206,7 @@ fn run(command: &mut Command) -> i32 {
     match command.status() {
         Ok(status) => status.code().unwrap_or(255),
         Err(error) => {
-            crate::output::complain(&format!(
+            crate::output::print_error(&format!(
                 "cibsecret: {}: {error}",
                 command.get_program().to_string_lossy()
             ));

@@ -7,7 +7,7 @@ use crate::output::{Fail, print_shown};
 
 /// Prints the line; the exit status is one of the plugin's states 0, 1, 2.
 pub(super) fn run(location: &CibLocation) -> Result<CrmExit, Fail> {
-    let line = match admin::look::look(location, "crm_mon") {
+    let line = match admin::query::cluster_state(location, "crm_mon") {
         Ok(view) => view.one_line(),
         Err(rc) => status::OneLine::unreachable(&rc),
     };

@@ -28,8 +28,11 @@ impl Watch {
     pub(super) fn open(location: &CibLocation) -> Result<Watch, Rc> {
         let mut source = location.open("crm_mon", OpenMode::ReadOnly)?;
         let fencer = if source.is_local() { listen() } else { None };
-        let live =
-            if source.is_local() { Some(admin::look::ask_daemons("crm_mon", None)?) } else { None };
+        let live = if source.is_local() {
+            Some(admin::query::ask_daemons("crm_mon", None)?)
+        } else {
+            None
+        };
         if !source.is_local() && source.is_live() {
             source.subscribe()?;
         } else if let Some(connection) = source.connection() {
@@ -81,7 +84,7 @@ impl Watch {
                 self.has_old_answers = true;
             }
             if self.has_old_answers {
-                live = Some(admin::look::ask_daemons("crm_mon", live.and_then(|live| live.node))?);
+                live = Some(admin::query::ask_daemons("crm_mon", live.and_then(|live| live.node))?);
                 self.has_old_answers = false;
             }
         }

@@ -203,7 +203,7 @@ fn show_operation(
 /// `-W`: where a resource runs.
 pub(super) fn locate(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     let name = job.needed_name()?;
-    let found = job.cluster.whereabouts(name)?;
+    let found = job.cluster.running_on(name)?;
     if found.is_empty() {
         job.out.err(&format!("resource {name} is NOT running"));
     }

@@ -1,9 +1,9 @@
 //! Parameters: instance attributes, meta-attributes, utilization, attributes of the element.
 
+use admin::error::AdminError;
 use admin::params::{self, Kind, Parameter};
+use admin::progress::{Progress, Setting};
 use admin::source::Call;
-use admin::told::{Setting, Told};
-use admin::trouble::Trouble;
 use base::CrmExit;
 use cib::Rc;
 use xml::Element;
@@ -55,7 +55,7 @@ pub(super) fn set<'a>(job: &mut Job<'a>, name: &'a str) -> Result<CrmExit, Fail>
     let mut settings = Element::new("resource-settings");
     let out = &mut *job.out;
     params::set(&mut job.cluster, &wanted, value, &mut |told| {
-        if let Told::Set(setting) = &told {
+        if let Progress::Set(setting) = &told {
             settings.push(element(setting));
         }
         say(out, &told);
@@ -91,7 +91,7 @@ pub(super) fn remove(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     let call =
         Call { op: "cib_delete", section: Some("resources"), data: Some(&data), ..Call::default() };
     match job.cluster.change(&call) {
-        Ok(()) | Err(Trouble::Refused(Rc::ENXIO)) => Ok(CrmExit::Ok),
+        Ok(()) | Err(AdminError::Refused(Rc::ENXIO)) => Ok(CrmExit::Ok),
         Err(trouble) => Err(trouble.into()),
     }
 }

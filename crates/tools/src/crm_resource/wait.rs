@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use admin::error::AdminError;
 use admin::restart::{self, Restart};
-use admin::settle;
 use admin::source::CibLocation;
-use admin::trouble::Trouble;
+use admin::wait_idle;
 use base::CrmExit;
 use base::options::Parsed;
 use qb::mainloop::Signals;
@@ -23,8 +23,8 @@ fn timeout(parsed: &Parsed) -> Result<Option<Duration>, Fail> {
 }
 
 /// Says what the cluster has still to do when the time is over.
-fn say_pending(out: &mut Out, result: Result<(), Trouble>) -> Result<CrmExit, Fail> {
-    if let Err(Trouble::Unsettled(pending)) = &result
+fn say_pending(out: &mut Out, result: Result<(), AdminError>) -> Result<CrmExit, Fail> {
+    if let Err(AdminError::Unsettled(pending)) = &result
         && !pending.is_empty()
     {
         out.line("Pending actions:");
@@ -36,8 +36,8 @@ fn say_pending(out: &mut Out, result: Result<(), Trouble>) -> Result<CrmExit, Fa
 
 /// `--wait`: waits until the cluster settles; an hour unless told otherwise.
 pub(super) fn run(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    let span = timeout(parsed)?.unwrap_or(settle::USUAL);
-    say_pending(out, settle::settle(location, "crm_resource", span))
+    let span = timeout(parsed)?.unwrap_or(wait_idle::DEFAULT_TIMEOUT);
+    say_pending(out, wait_idle::wait(location, "crm_resource", span))
 }
 
 /// What ends a restart early, but not before the resource may start again.
@@ -48,7 +48,7 @@ pub(super) fn restart(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     if !job.cluster.source.is_live() {
         return Err(Fail::usage("--restart is only possible in a running cluster"));
     }
-    let span = timeout(job.parsed)?.unwrap_or(settle::USUAL);
+    let span = timeout(job.parsed)?.unwrap_or(wait_idle::DEFAULT_TIMEOUT);
     let signals = Signals::new(&INTERRUPTS)
         .map_err(|error| Fail::new(CrmExit::Error, format!("cannot watch signals: {error}")))?;
     let wish = Restart {

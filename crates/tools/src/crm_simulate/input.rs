@@ -14,7 +14,7 @@ use status::Words;
 use status::clock;
 use xml::Element;
 
-use crate::output::{Fail, complain};
+use crate::output::{Fail, print_error};
 
 /// A document, and what is to become of what the simulation makes of it.
 pub(super) struct Start {
@@ -130,7 +130,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
         if let Err(problems) = schema::validate_as(&cib, version) {
             say_problems(&problems, text);
         }
-        complain(&format!(
+        print_error(&format!(
             "Cannot upgrade configuration (claiming {name} schema) to at least {newest} because \
              it {why}"
         ));
@@ -161,7 +161,7 @@ fn say_problems(problems: &[schema::Problem], text: &Text) {
             Some(format!("{}:{number}:{column}: ", text.name))
         });
         let shown = schema::Problem { line: None, ..problem.clone() };
-        complain(&format!("{}{shown}", place.unwrap_or_default()));
+        print_error(&format!("{}{shown}", place.unwrap_or_default()));
     }
 }
 

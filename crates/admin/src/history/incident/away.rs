@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use scheduler::text::{base_id, scan_int};
 use xml::Element;
 
-use super::Trouble;
-use crate::history::kept::Line;
+use super::Problem;
 use crate::history::lines::{self, Event};
+use crate::history::records::Line;
 
 /// A ring that loses a node says so this long before the cluster does at most, in milliseconds.
 pub const RING: i64 = 60_000;
@@ -40,7 +40,7 @@ pub struct Absence {
 
 /// What the logs tell, and what must have been for these troubles; and the nodes of which only is known
 /// when they were missed.
-pub fn of_lines(lines: &[Line], begun: i64, troubles: &[Trouble]) -> (Vec<Change>, Vec<String>) {
+pub fn of_lines(lines: &[Line], begun: i64, troubles: &[Problem]) -> (Vec<Change>, Vec<String>) {
     let mut changes: Vec<Change> = Vec::new();
     let mut missed: Vec<String> = Vec::new();
     let mut silent: Vec<i64> = Vec::new();
@@ -49,7 +49,7 @@ pub fn of_lines(lines: &[Line], begun: i64, troubles: &[Trouble]) -> (Vec<Change
             Some(Event::TokenLost { after_ms }) => silent.push(at - after_ms),
             Some(Event::Node { name, state: "lost" }) => {
                 let is_known = changes.iter().any(|c| c.resource.is_none() && c.node == name);
-                if !is_known && troubles.contains(&Trouble::Lost(name.to_owned())) {
+                if !is_known && troubles.contains(&Problem::Lost(name.to_owned())) {
                     let since = fell_silent(&silent, *at);
                     missed.extend(since.is_none().then(|| name.to_owned()));
                     changes.push(lost(name, since.unwrap_or(*at)));
@@ -77,13 +77,13 @@ pub fn of_lines(lines: &[Line], begun: i64, troubles: &[Trouble]) -> (Vec<Change
     let mut untold = Vec::new();
     for trouble in troubles {
         match trouble {
-            Trouble::Lost(name) => {
+            Problem::Lost(name) => {
                 if !changes.iter().any(|c| c.resource.is_none() && c.node == *name) {
                     missed.push(name.clone());
                     untold.push(lost(name, begun));
                 }
             }
-            Trouble::Failed { resource, task, node, at, took, .. } if task == "monitor" => {
+            Problem::Failed { resource, task, node, at, took, .. } if task == "monitor" => {
                 let is_it = |c: &Change| {
                     !c.is_up && c.node == *node && c.resource.as_deref() == Some(resource.as_str())
                 };
@@ -93,7 +93,7 @@ pub fn of_lines(lines: &[Line], begun: i64, troubles: &[Trouble]) -> (Vec<Change
                     untold.push(Change { at, node, resource, is_up: false, promotion: None });
                 }
             }
-            Trouble::Failed { .. } | Trouble::NoQuorum => {}
+            Problem::Failed { .. } | Problem::NoQuorum => {}
         }
     }
     changes.extend(untold);
@@ -206,7 +206,7 @@ mod tests {
                 "x info: Transition 0 action 1 (a_start_0 on n2): expected 'ok' and got 'ok'",
             ),
         ];
-        let troubles = [Trouble::Lost("n1".into())];
+        let troubles = [Problem::Lost("n1".into())];
         let (changes, missed) = of_lines(&lines, 90_000, &troubles);
         let told: Vec<(i64, &str, bool)> =
             changes.iter().map(|change| (change.at, change.node.as_str(), change.is_up)).collect();

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use scheduler::summary::{Change, Item};
 
-use super::{Edit, Incident, Service, Trouble};
+use super::{Edit, Incident, Problem, Service};
 
 /// So many names are told of a list.
 const NAMES: usize = 5;
@@ -62,11 +62,11 @@ pub fn of_item(item: &Item) -> (String, String, String) {
 }
 
 /// What is wrong.
-pub fn trouble(trouble: &Trouble) -> String {
+pub fn trouble(trouble: &Problem) -> String {
     match trouble {
-        Trouble::Lost(node) => format!("{node} was lost"),
-        Trouble::NoQuorum => "quorum was lost".into(),
-        Trouble::Failed { resource, task, node, outcome, .. } => {
+        Problem::Lost(node) => format!("{node} was lost"),
+        Problem::NoQuorum => "quorum was lost".into(),
+        Problem::Failed { resource, task, node, outcome, .. } => {
             format!("{task} of {resource} on {node}: {outcome}")
         }
     }
@@ -129,7 +129,7 @@ pub fn change(edit: &Edit) -> String {
 }
 
 /// The story in ten lines at most. `now` is in milliseconds since 1970.
-pub fn story(incident: &Incident, now: i64) -> Vec<String> {
+pub fn report(incident: &Incident, now: i64) -> Vec<String> {
     let ago = span(now - incident.begun);
     let mut lines = vec![format!(
         "Incident of {}, {ago} ago, over after {}",
@@ -208,7 +208,7 @@ mod tests {
         };
         let many = names(9).into_iter().map(|id| service(id, "n2"));
         let incident = Incident {
-            troubles: names(4).into_iter().map(Trouble::Lost).collect(),
+            troubles: names(4).into_iter().map(Problem::Lost).collect(),
             decisions: names(9),
             why: Some("w".into()),
             services: many.chain([service("x".into(), "n3"), service("y".into(), "n1")]).collect(),
@@ -216,10 +216,10 @@ mod tests {
             left: names(3),
             ..Incident::default()
         };
-        let story = incident.story(0);
-        assert_eq!(story.len(), 10, "{story:#?}");
-        assert!(story[2].contains("r1 was lost (and 2 more failures)"), "{story:#?}");
-        assert!(story[5].ends_with("r4 1.5 s and 4 more: n1 -> n2"), "{story:#?}");
-        assert_eq!(incident.story(0), story);
+        let report = incident.report(0);
+        assert_eq!(report.len(), 10, "{report:#?}");
+        assert!(report[2].contains("r1 was lost (and 2 more failures)"), "{report:#?}");
+        assert!(report[5].ends_with("r4 1.5 s and 4 more: n1 -> n2"), "{report:#?}");
+        assert_eq!(incident.report(0), report);
     }
 }

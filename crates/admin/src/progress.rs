@@ -8,7 +8,7 @@ use base::text::shown;
 /// One fact.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "the fields are what the names say")]
-pub enum Told {
+pub enum Progress {
     /// A constraint of a move ends by itself.
     Until { end: String },
     /// A resource will not run (or not be promoted) on a node until somebody says otherwise.
@@ -70,26 +70,26 @@ pub struct Setting {
     pub is_new: bool,
 }
 
-impl Told {
+impl Progress {
     /// Whether also those hear it who want to hear little.
     pub fn is_for_all(&self) -> bool {
         matches!(
             self,
-            Told::DryRun { .. }
-                | Told::SetElement { .. }
-                | Told::UnsetElement { .. }
-                | Told::Several { .. }
-                | Told::OnParent { .. }
-                | Told::OnChild { .. }
+            Progress::DryRun { .. }
+                | Progress::SetElement { .. }
+                | Progress::UnsetElement { .. }
+                | Progress::Several { .. }
+                | Progress::OnParent { .. }
+                | Progress::OnChild { .. }
         )
     }
 }
 
-impl Display for Told {
+impl Display for Progress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Told::Until { end } => write!(f, "Migration will take effect until: {end}"),
-            Told::Banned { constraint, resource, node, only_promoted } => {
+            Progress::Until { end } => write!(f, "Migration will take effect until: {end}"),
+            Progress::Banned { constraint, resource, node, only_promoted } => {
                 let doing = if *only_promoted { "being promoted" } else { "running" };
                 write!(
                     f,
@@ -100,47 +100,47 @@ impl Display for Told {
                      if {node} is the last node in the cluster"
                 )
             }
-            Told::HeldOff { constraint, resource, node } => {
+            Progress::HeldOff { constraint, resource, node } => {
                 write!(f, "Keeping {resource} off {node} until it has stopped there: {constraint}")
             }
-            Told::Stopping { resources } => waiting(f, resources, "stop"),
-            Told::Starting { resources } => waiting(f, resources, "start again"),
-            Told::NotPromotable { resource } => {
+            Progress::Stopping { resources } => waiting(f, resources, "stop"),
+            Progress::Starting { resources } => waiting(f, resources, "start again"),
+            Progress::NotPromotable { resource } => {
                 write!(f, "Ignoring --promoted option: {resource} is not promotable")
             }
-            Told::Removed { constraint } => write!(f, "Removing constraint: {constraint}"),
-            Told::DryRun { what } => {
+            Progress::Removed { constraint } => write!(f, "Removing constraint: {constraint}"),
+            Progress::DryRun { what } => {
                 write!(f, "Dry run: skipping clean-up of {what} due to CIB_file")
             }
-            Told::Cleaned { resource, node } => write!(f, "Cleaned up {resource} on {node}"),
-            Told::CleanedAll { place } => write!(f, "Cleaned up all resources on {place}"),
-            Told::Waiting { replies } => {
+            Progress::Cleaned { resource, node } => write!(f, "Cleaned up {resource} on {node}"),
+            Progress::CleanedAll { place } => write!(f, "Cleaned up all resources on {place}"),
+            Progress::Waiting { replies } => {
                 let plural = if *replies == 1 { "reply" } else { "replies" };
                 write!(f, "Waiting for {replies} {plural} from the controller")
             }
-            Told::Answered { left: 0 } => f.write_str("... got reply (done)"),
-            Told::Answered { .. } => f.write_str("... got reply"),
-            Told::Set(s) => {
+            Progress::Answered { left: 0 } => f.write_str("... got reply (done)"),
+            Progress::Answered { .. } => f.write_str("... got reply"),
+            Progress::Set(s) => {
                 let in_set = if s.is_new { format!(" set={}", s.set) } else { String::new() };
                 let (id, value) = (&s.resource, shown(&s.value));
                 write!(f, "Set '{id}' option: id={}{in_set} name={} value={value}", s.pair, s.name)
             }
-            Told::SetElement { name, value } => {
+            Progress::SetElement { name, value } => {
                 write!(f, "Set attribute: name={name} value={}", shown(value))
             }
-            Told::Unset { resource, pair, name } => {
+            Progress::Unset { resource, pair, name } => {
                 write!(f, "Deleted '{resource}' option: id={pair} name={name}")
             }
-            Told::UnsetElement { name } => write!(f, "Deleted attribute: {name}"),
-            Told::Several { name, pairs } => {
+            Progress::UnsetElement { name } => write!(f, "Deleted attribute: {name}"),
+            Progress::Several { name, pairs } => {
                 writeln!(f, "Multiple attributes match name={name}")?;
                 pairs.iter().try_for_each(|(id, value)| writeln!(f, "  Value: {value} \t(id={id})"))
             }
-            Told::OnParent { doing, name, parent, resource } => write!(
+            Progress::OnParent { doing, name, parent, resource } => write!(
                 f,
                 "Performing {doing} of '{name}' on '{parent}', the parent of '{resource}'"
             ),
-            Told::OnChild { doing, name, child, resource } => write!(
+            Progress::OnChild { doing, name, child, resource } => write!(
                 f,
                 "A value for '{name}' already exists in child '{child}', performing {doing} on that \
                  instead of '{resource}'"
@@ -155,4 +155,4 @@ fn waiting(f: &mut fmt::Formatter<'_>, resources: &[String], what: &str) -> fmt:
 }
 
 /// Who is told.
-pub type Tell<'a> = &'a mut dyn FnMut(Told);
+pub type OnProgress<'a> = &'a mut dyn FnMut(Progress);

@@ -5,7 +5,7 @@ use cib::journal::{HIDDEN, Journal, Missing, is_secret};
 use cib::patch;
 use xml::Element;
 
-use crate::change::{self, CommitError, Keeper};
+use crate::change::{self, CibStore, CommitError};
 use crate::source;
 
 /// Why a change was not taken back. The configuration is as it was.
@@ -52,13 +52,13 @@ pub fn version_of(number: &str) -> Option<CibVersion> {
 
 /// Whether an administrator made a change with that program. Controllers keep some options and the
 /// list of nodes, agents keep notes ([`source::AGENT`]).
-pub fn is_by_hand(client: &str) -> bool {
+pub fn is_manual(client: &str) -> bool {
     client != "crmd" && !client.contains(source::AGENT)
 }
 
 /// The last change that an administrator made.
 pub fn last_by_hand(journal: &Journal) -> Option<CibVersion> {
-    journal.changes().find(|change| is_by_hand(&change.client)).map(|change| change.version)
+    journal.changes().find(|change| is_manual(&change.client)).map(|change| change.version)
 }
 
 /// Takes a change back as a patch: what was changed after it stays. Returns what could not be taken
@@ -67,7 +67,7 @@ pub fn last_by_hand(journal: &Journal) -> Option<CibVersion> {
 /// # Errors
 /// See [`UndoError`].
 pub fn undo(
-    keeper: &mut dyn Keeper,
+    keeper: &mut dyn CibStore,
     journal: &Journal,
     version: CibVersion,
 ) -> Result<Vec<String>, UndoError> {
@@ -114,8 +114,8 @@ const SHOWN_MAX: usize = 200;
 
 /// What a change did, a line for each object, as people read it: one line is one, and long values
 /// are cut.
-pub fn told(before: &Element, after: &Element) -> Vec<String> {
-    let mut all = described(&brief(before), &brief(after));
+pub fn summarize(before: &Element, after: &Element) -> Vec<String> {
+    let mut all = describe(&brief(before), &brief(after));
     for line in &mut all {
         *line = base::text::shown_line(line).into_owned();
     }
@@ -139,7 +139,7 @@ fn brief(cib: &Element) -> Element {
 }
 
 /// What a change did, a line for each object.
-pub fn described(before: &Element, after: &Element) -> Vec<String> {
+pub fn describe(before: &Element, after: &Element) -> Vec<String> {
     let Some(patch) = cib::diff::diff(before, after) else { return Vec::new() };
     patch::changes(&patch)
         .filter_map(|change| {
@@ -227,7 +227,7 @@ mod tests {
         journal: Journal,
     }
 
-    impl Keeper for Memory {
+    impl CibStore for Memory {
         fn read(&mut self) -> Result<Element, String> {
             Ok(self.cib.clone())
         }
@@ -320,17 +320,20 @@ mod tests {
         let mut cluster = Memory::new(&dummy("a", "1"));
         cluster.change(&(dummy("a", "2") + &dummy("b", "1")));
         cluster.change(&dummy("b", "1"));
-        let told: Vec<Vec<String>> = cluster
+        let summarize: Vec<Vec<String>> = cluster
             .journal
             .walk(&cluster.cib)
             .unwrap()
-            .map(|step| described(&step.before, &step.after))
+            .map(|step| describe(&step.before, &step.after))
             .collect();
-        assert_eq!(told, [vec!["- primitive a"], vec!["  a: fake=2 (was 1)", "+ primitive b"]]);
+        assert_eq!(
+            summarize,
+            [vec!["- primitive a"], vec!["  a: fake=2 (was 1)", "+ primitive b"]]
+        );
         cluster.change(&dummy("b", "2"));
         let step = cluster.journal.walk(&cluster.cib).unwrap().next().unwrap();
         let password = "  b: password=****** (was ******)";
-        assert_eq!(described(&step.before, &step.after), ["  b: fake=2 (was 1)", password]);
+        assert_eq!(describe(&step.before, &step.after), ["  b: fake=2 (was 1)", password]);
     }
 
     #[test]
@@ -354,9 +357,12 @@ mod tests {
             cluster.change(&dummy("a", value).replace('\n', "&#10;"));
         }
         for step in cluster.journal.walk(&cluster.cib).unwrap() {
-            let told = told(&step.before, &step.after);
-            assert!(told.iter().any(|line| line.contains("a: fake=")), "{told:?}");
-            assert!(told.iter().all(|line| !line.contains('\n') && line.len() < 1000), "{told:?}");
+            let summarize = summarize(&step.before, &step.after);
+            assert!(summarize.iter().any(|line| line.contains("a: fake=")), "{summarize:?}");
+            assert!(
+                summarize.iter().all(|line| !line.contains('\n') && line.len() < 1000),
+                "{summarize:?}"
+            );
         }
     }
 

@@ -14,7 +14,7 @@ use crate::nodes;
 use crate::source::{CibLocation, OpenMode, result_code};
 
 /// Reads the state once.
-pub fn look(location: &CibLocation, tool: &'static str) -> Result<View, Rc> {
+pub fn cluster_state(location: &CibLocation, tool: &'static str) -> Result<View, Rc> {
     // The daemons of this host know nothing of a file or of another host's cluster.
     if !location.is_local() {
         let document = location.open(tool, OpenMode::ReadOnly)?.document()?;

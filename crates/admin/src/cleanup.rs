@@ -11,19 +11,19 @@ use scheduler::model::{NodeKind, Variant};
 use xml::Element;
 
 use crate::cluster::Cluster;
+use crate::error::AdminError;
 use crate::nodes::{self, Node};
 use crate::nvpairs;
+use crate::progress::{OnProgress, Progress};
 use crate::source::{FEATURE_SET, PATIENCE, result_code};
 use crate::stale::{self, Pair};
-use crate::told::{Tell, Told};
-use crate::trouble::Trouble;
 
 /// How long a node may take to answer.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What is to be forgotten.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct History<'a> {
+pub struct Cleanup<'a> {
     /// Of this resource; none for all.
     pub resource: Option<&'a str>,
     /// On this node; none for all.
@@ -41,7 +41,11 @@ pub struct History<'a> {
 /// # Errors
 /// The resource or the node is not there, or a daemon did not do its part; what was told before is
 /// done.
-pub fn forget(cluster: &mut Cluster, what: &History<'_>, tell: Tell<'_>) -> Result<(), Trouble> {
+pub fn clear_history(
+    cluster: &mut Cluster,
+    what: &Cleanup<'_>,
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let node = what.node.map(|name| cluster.node(name)).transpose()?;
     let records = Records::of(cluster, what, node)?;
     records.remove_unknown(cluster)?;
@@ -51,10 +55,10 @@ pub fn forget(cluster: &mut Cluster, what: &History<'_>, tell: Tell<'_>) -> Resu
 
 fn forget_known(
     cluster: &mut Cluster,
-    what: &History<'_>,
+    what: &Cleanup<'_>,
     node: Option<NodeIx>,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let mut requests = Requests::new(cluster.tool);
     let Some(name) = what.resource else {
         return forget_all(cluster, what, node, requests, tell);
@@ -88,9 +92,9 @@ struct Records {
 impl Records {
     fn of(
         cluster: &mut Cluster,
-        what: &History<'_>,
+        what: &Cleanup<'_>,
         node: Option<NodeIx>,
-    ) -> Result<Records, Trouble> {
+    ) -> Result<Records, AdminError> {
         let mut found = Vec::new();
         if !cluster.source.is_live() {
             return Ok(Records { found });
@@ -118,7 +122,7 @@ impl Records {
     }
 
     /// Removes those that the attribute managers cannot delete, as they do not know them.
-    fn remove_unknown(&self, cluster: &mut Cluster) -> Result<(), Trouble> {
+    fn remove_unknown(&self, cluster: &mut Cluster) -> Result<(), AdminError> {
         self.found.iter().try_for_each(|(node, pairs)| {
             let is_meant = |name: &str| pairs.iter().any(|pair| pair.name == name);
             stale::remove(&mut cluster.source, cluster.tool, node, &is_meant).map_err(in_attributes)
@@ -126,7 +130,7 @@ impl Records {
     }
 
     /// Waits until all are gone, or have been made anew by another failure.
-    fn wait_until_gone(&self, cluster: &mut Cluster) -> Result<(), Trouble> {
+    fn wait_until_gone(&self, cluster: &mut Cluster) -> Result<(), AdminError> {
         let deadline = Instant::now() + DELETION;
         loop {
             let mut left = Vec::new();
@@ -147,17 +151,19 @@ impl Records {
                 return Ok(());
             }
             if Instant::now() >= deadline {
-                return Err(Trouble::StillRecorded(left));
+                return Err(AdminError::StillRecorded(left));
             }
             std::thread::sleep(Duration::from_millis(100));
         }
     }
 }
 
-fn in_attributes(trouble: nvpairs::Trouble) -> Trouble {
+fn in_attributes(trouble: nvpairs::AttributeError) -> AdminError {
     match trouble {
-        nvpairs::Trouble::Cib(rc) | nvpairs::Trouble::Refused(rc) => Trouble::NotForgotten(rc),
-        _ => Trouble::NotForgotten(Rc::ENXIO),
+        nvpairs::AttributeError::Cib(rc) | nvpairs::AttributeError::Refused(rc) => {
+            AdminError::NotForgotten(rc)
+        }
+        _ => AdminError::NotForgotten(Rc::ENXIO),
     }
 }
 
@@ -181,8 +187,13 @@ fn is_record(name: &str, resources: Option<&[String]>, operation: Option<(&str, 
 /// Tells the cluster that a resource failed on a node.
 ///
 /// # Errors
-/// As [`forget`].
-pub fn fail(cluster: &Cluster, resource: &str, node: &str, tell: Tell<'_>) -> Result<(), Trouble> {
+/// As [`clear_history`].
+pub fn fail(
+    cluster: &Cluster,
+    resource: &str,
+    node: &str,
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let node = cluster.node(node)?;
     let rsc = cluster.resource(resource)?;
     let leaf = cluster.view.parts_of(rsc).first().copied().unwrap_or(rsc);
@@ -209,17 +220,17 @@ impl Requests {
         to: &str,
         host: Option<&str>,
         data: Element,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), AdminError> {
         let controller = match &mut self.controller {
             Some(controller) => controller,
             none => none.insert(
                 Controld::connect_patiently(self.tool, PATIENCE)
-                    .map_err(|error| Trouble::NoController(result_code(error)))?,
+                    .map_err(|error| AdminError::NoController(result_code(error)))?,
             ),
         };
         controller
             .send(task, to, host, Some(data))
-            .map_err(|error| Trouble::Unasked(result_code(error)))?;
+            .map_err(|error| AdminError::Unasked(result_code(error)))?;
         self.open += 1;
         Ok(())
     }
@@ -231,7 +242,7 @@ impl Requests {
         task: &str,
         rsc: RscIx,
         node: NodeIx,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), AdminError> {
         let sched = &cluster.view.sched;
         let n = &sched.nodes[node];
         let (known, own) = names(cluster, rsc);
@@ -273,19 +284,19 @@ impl Requests {
         }
     }
 
-    fn wait(mut self, tell: Tell<'_>) -> Result<(), Trouble> {
+    fn wait(mut self, tell: OnProgress<'_>) -> Result<(), AdminError> {
         let Some(mut controller) = self.controller else { return Ok(()) };
-        tell(Told::Waiting { replies: self.open });
+        tell(Progress::Waiting { replies: self.open });
         let deadline = Instant::now() + REPLY_TIMEOUT;
         while self.open > 0 {
             let left = deadline.saturating_duration_since(Instant::now());
             match controller.next_reply(left) {
                 Ok(Some(_)) => {
                     self.open -= 1;
-                    tell(Told::Answered { left: self.open });
+                    tell(Progress::Answered { left: self.open });
                 }
-                Ok(None) => return Err(Trouble::NoReply(REPLY_TIMEOUT.as_secs())),
-                Err(error) => return Err(Trouble::Unasked(result_code(error))),
+                Ok(None) => return Err(AdminError::NoReply(REPLY_TIMEOUT.as_secs())),
+                Err(error) => return Err(AdminError::Unasked(result_code(error))),
             }
         }
         Ok(())
@@ -303,7 +314,7 @@ fn names(cluster: &Cluster, rsc: RscIx) -> (String, String) {
 }
 
 /// What a name stands for: the collective it is in, unless it shall be the resource alone.
-fn subject(cluster: &Cluster, name: &str, force: bool) -> Result<RscIx, Trouble> {
+fn subject(cluster: &Cluster, name: &str, force: bool) -> Result<RscIx, AdminError> {
     let rsc = cluster.resource(name)?;
     if force {
         return Ok(rsc);
@@ -347,49 +358,49 @@ fn has_failures(cluster: &Cluster, rsc: RscIx, node: NodeIx) -> bool {
 /// Has the attribute manager forget failures.
 fn forget_failures(
     cluster: &Cluster,
-    what: &History<'_>,
+    what: &Cleanup<'_>,
     node: Option<&str>,
     resource: Option<&str>,
-) -> Result<(), Trouble> {
+) -> Result<(), AdminError> {
     let operation = what.operation.map(|(name, interval)| (name, Some(interval)));
     Attrd::connect_patiently(cluster.tool, PATIENCE)
         .and_then(|mut attrd| attrd.clear_failures(node, resource, operation, None, false))
-        .map_err(|error| Trouble::NotForgotten(result_code(error)))
+        .map_err(|error| AdminError::NotForgotten(result_code(error)))
 }
 
 fn forget_one(
     cluster: &Cluster,
-    what: &History<'_>,
+    what: &Cleanup<'_>,
     requests: &mut Requests,
     rsc: RscIx,
     node: NodeIx,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let (known, own) = names(cluster, rsc);
     let name = cluster.name_of(node);
     if !cluster.source.is_live() {
-        tell(Told::DryRun { what: format!("{own} on {name}") });
+        tell(Progress::DryRun { what: format!("{own} on {name}") });
         return Ok(());
     }
     forget_failures(cluster, what, Some(&name), Some(&known))?;
     if !what.failures_only || has_failures(cluster, rsc, node) {
         requests.ask(cluster, "lrm_delete", rsc, node)?;
     }
-    tell(Told::Cleaned { resource: own, node: name });
+    tell(Progress::Cleaned { resource: own, node: name });
     Ok(())
 }
 
 fn forget_all(
     cluster: &Cluster,
-    what: &History<'_>,
+    what: &Cleanup<'_>,
     node: Option<NodeIx>,
     mut requests: Requests,
-    tell: Tell<'_>,
-) -> Result<(), Trouble> {
+    tell: OnProgress<'_>,
+) -> Result<(), AdminError> {
     let name = node.map(|node| cluster.name_of(node));
     let place = name.clone().unwrap_or_else(|| "all nodes".to_owned());
     if !cluster.source.is_live() {
-        tell(Told::DryRun { what: place });
+        tell(Progress::DryRun { what: place });
         return Ok(());
     }
     forget_failures(cluster, what, name.as_deref(), None)?;
@@ -416,7 +427,7 @@ fn forget_all(
     for (rsc, at) in failed {
         requests.ask(cluster, "lrm_delete", rsc, at)?;
     }
-    tell(Told::CleanedAll { place });
+    tell(Progress::CleanedAll { place });
     requests.wait(tell)
 }
 

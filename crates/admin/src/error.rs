@@ -5,7 +5,7 @@ use cib::Rc;
 
 /// Why something was not done. What was done before is told.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Trouble {
+pub enum AdminError {
     /// Nobody answers for the document.
     #[error("Could not connect to the CIB: {0}")]
     NoCib(Rc),
@@ -93,27 +93,27 @@ pub enum Trouble {
     Unsettled(Vec<String>),
 }
 
-impl Trouble {
+impl AdminError {
     /// The exit status of a command that ends so.
     pub fn exit(&self) -> CrmExit {
         match self {
-            Trouble::NoCib(rc)
-            | Trouble::Unread(rc)
-            | Trouble::Refused(rc)
-            | Trouble::NoController(rc)
-            | Trouble::Unasked(rc)
-            | Trouble::NotForgotten(rc) => rc.exit(),
-            Trouble::NoResource(_) | Trouble::NoNode(_) => CrmExit::Nosuch,
-            Trouble::Instance(_) => CrmExit::InvalidParam,
-            Trouble::Lifetime(_) | Trouble::Ambiguous { .. } => CrmExit::Usage,
-            Trouble::TooActive(_) => CrmExit::Multiple,
-            Trouble::ThereAlready(..) => CrmExit::Exists,
-            Trouble::NotRunning { .. }
-            | Trouble::Unstoppable(_)
-            | Trouble::StillRunning(_)
-            | Trouble::NotStarted(_)
-            | Trouble::Interrupted => CrmExit::Error,
-            Trouble::NoReply(_) | Trouble::Unsettled(_) | Trouble::StillRecorded(_) => {
+            AdminError::NoCib(rc)
+            | AdminError::Unread(rc)
+            | AdminError::Refused(rc)
+            | AdminError::NoController(rc)
+            | AdminError::Unasked(rc)
+            | AdminError::NotForgotten(rc) => rc.exit(),
+            AdminError::NoResource(_) | AdminError::NoNode(_) => CrmExit::Nosuch,
+            AdminError::Instance(_) => CrmExit::InvalidParam,
+            AdminError::Lifetime(_) | AdminError::Ambiguous { .. } => CrmExit::Usage,
+            AdminError::TooActive(_) => CrmExit::Multiple,
+            AdminError::ThereAlready(..) => CrmExit::Exists,
+            AdminError::NotRunning { .. }
+            | AdminError::Unstoppable(_)
+            | AdminError::StillRunning(_)
+            | AdminError::NotStarted(_)
+            | AdminError::Interrupted => CrmExit::Error,
+            AdminError::NoReply(_) | AdminError::Unsettled(_) | AdminError::StillRecorded(_) => {
                 CrmExit::Timeout
             }
         }
@@ -124,27 +124,27 @@ impl Trouble {
         let exit = self.exit();
         let end = format!("Error performing operation: {}", exit.description());
         match self {
-            Trouble::Ambiguous { .. } | Trouble::NotRunning { .. } | Trouble::Unstoppable(_) => {
-                self.to_string()
-            }
-            Trouble::Unread(_)
-            | Trouble::Refused(_)
-            | Trouble::Unasked(_)
-            | Trouble::TooActive(_)
-            | Trouble::ThereAlready(..)
-            | Trouble::Unsettled(_) => end,
-            Trouble::NoCib(_)
-            | Trouble::NoResource(_)
-            | Trouble::NoNode(_)
-            | Trouble::Instance(_)
-            | Trouble::Lifetime(_)
-            | Trouble::NoController(_)
-            | Trouble::NoReply(_)
-            | Trouble::NotForgotten(_)
-            | Trouble::StillRunning(_)
-            | Trouble::NotStarted(_)
-            | Trouble::Interrupted
-            | Trouble::StillRecorded(_) => format!("{self}\n{end}"),
+            AdminError::Ambiguous { .. }
+            | AdminError::NotRunning { .. }
+            | AdminError::Unstoppable(_) => self.to_string(),
+            AdminError::Unread(_)
+            | AdminError::Refused(_)
+            | AdminError::Unasked(_)
+            | AdminError::TooActive(_)
+            | AdminError::ThereAlready(..)
+            | AdminError::Unsettled(_) => end,
+            AdminError::NoCib(_)
+            | AdminError::NoResource(_)
+            | AdminError::NoNode(_)
+            | AdminError::Instance(_)
+            | AdminError::Lifetime(_)
+            | AdminError::NoController(_)
+            | AdminError::NoReply(_)
+            | AdminError::NotForgotten(_)
+            | AdminError::StillRunning(_)
+            | AdminError::NotStarted(_)
+            | AdminError::Interrupted
+            | AdminError::StillRecorded(_) => format!("{self}\n{end}"),
         }
     }
 }

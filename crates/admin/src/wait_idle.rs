@@ -9,39 +9,39 @@ use scheduler::{Input, PlanOptions};
 use status::clock;
 use xml::Element;
 
+use crate::error::AdminError;
 use crate::source::{CibLocation, OpenMode, PATIENCE, Source, result_code};
-use crate::trouble::Trouble;
 
 /// How often the cluster is asked.
 pub const STEP: Duration = Duration::from_millis(500);
 /// How long people wait who do not say how long.
-pub const USUAL: Duration = Duration::from_secs(3600);
+pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(3600);
 /// So often in a row the controller is idle, whatever there might be to do.
 const IDLE_ENOUGH: u32 = 4;
 
 /// Waits until the cluster that the environment names has nothing left to do.
 ///
 /// # Errors
-/// [`Trouble::Unsettled`] after that time; what keeps from asking.
-pub fn settle(location: &CibLocation, tool: &'static str, span: Duration) -> Result<(), Trouble> {
+/// [`AdminError::Unsettled`] after that time; what keeps from asking.
+pub fn wait(location: &CibLocation, tool: &'static str, span: Duration) -> Result<(), AdminError> {
     let deadline = Instant::now() + span;
-    let mut source = location.open(tool, OpenMode::ReadOnly).map_err(Trouble::Refused)?;
+    let mut source = location.open(tool, OpenMode::ReadOnly).map_err(AdminError::Refused)?;
     until_idle(&mut source, tool, deadline)
 }
 
 /// Waits until the designated controller is idle and the scheduler finds nothing left to do.
 ///
 /// # Errors
-/// As [`settle`].
+/// As [`wait`].
 pub fn until_idle(
     source: &mut Source,
     tool: &'static str,
     deadline: Instant,
-) -> Result<(), Trouble> {
+) -> Result<(), AdminError> {
     let mut work = Work::watch(source, tool, IDLE_ENOUGH)?;
     while !work.is_over(source)? {
         if Instant::now() >= deadline {
-            return Err(Trouble::Unsettled(work.pending));
+            return Err(AdminError::Unsettled(work.pending));
         }
         std::thread::sleep(STEP);
     }
@@ -63,16 +63,16 @@ impl Work {
     /// Begins to watch; a controller that was idle `idle_enough` times in a row will do nothing more.
     ///
     /// # Errors
-    /// [`Trouble::Unasked`].
+    /// [`AdminError::Unasked`].
     pub(crate) fn watch(
         source: &Source,
         tool: &'static str,
         idle_enough: u32,
-    ) -> Result<Work, Trouble> {
+    ) -> Result<Work, AdminError> {
         let controller = match source.is_live() {
             true => Some(
                 Controld::connect_patiently(tool, PATIENCE)
-                    .map_err(|error| Trouble::Unasked(result_code(error)))?,
+                    .map_err(|error| AdminError::Unasked(result_code(error)))?,
             ),
             false => None,
         };
@@ -82,8 +82,8 @@ impl Work {
     /// Whether nothing is left to do, or nothing that the cluster will do.
     ///
     /// # Errors
-    /// [`Trouble::Unasked`], [`Trouble::Unread`].
-    pub(crate) fn is_over(&mut self, source: &mut Source) -> Result<bool, Trouble> {
+    /// [`AdminError::Unasked`], [`AdminError::Unread`].
+    pub(crate) fn is_over(&mut self, source: &mut Source) -> Result<bool, AdminError> {
         let ping = self.controller.as_mut().map(|controller| {
             controller
                 .ping(None, Duration::from_secs(5))
@@ -95,10 +95,10 @@ impl Work {
             Some(Ok(state)) => state == "S_IDLE",
             // No DC now: there will be an election.
             Some(Err(Rc::ETIMEDOUT)) => false,
-            Some(Err(rc)) => return Err(Trouble::Unasked(rc)),
+            Some(Err(rc)) => return Err(AdminError::Unasked(rc)),
         };
         self.idle = if is_idle { self.idle + 1 } else { 0 };
-        self.pending = pending_actions(source.document().map_err(Trouble::Unread)?);
+        self.pending = pending_actions(source.document().map_err(AdminError::Unread)?);
         let has_given_up = source.is_live() && self.idle >= self.idle_enough;
         Ok(is_idle && (self.pending.is_empty() || has_given_up))
     }
