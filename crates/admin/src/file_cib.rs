@@ -9,14 +9,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use cib::Rc;
 use cib::operation::{Op, call};
 use cib::request::{self, Request};
 use pacemaker_client::account;
 use xml::Element;
 
 use crate::in_place::{self, Open, Seen};
-use crate::log::complain;
-use crate::rc::Rc;
+use crate::log::print_error;
 use crate::source::{self, Answer, Call};
 
 /// An open file.
@@ -82,7 +82,7 @@ impl FileCib {
             ..Request::default()
         };
         let outcome = request::perform(&self.document, op, &request);
-        let rc = Rc::from_legacy(outcome.rc.wire());
+        let rc = outcome.rc;
         if let (Rc::OK, Some(mut document), false) = (rc, outcome.document, stays) {
             if op == Op::Upgrade {
                 crate::log::schema_upgrade(&outcome.upgrade_steps, &document);
@@ -108,18 +108,20 @@ fn unreadable(path: &Path, error: &io::Error) -> Rc {
         // Who looks whether there is one need not hear that there is none.
         return Rc::ENXIO;
     }
-    complain(&format!("Cannot read {}: {}", path.display(), reason(error)));
+    print_error(&format!("Cannot read {}: {}", path.display(), reason(error)));
     Rc::SCHEMA_VALIDATION
 }
 
 fn unwritable(path: &Path, error: &io::Error) -> Rc {
-    complain(&format!("Cannot write {}: {}", path.display(), reason(error)));
-    Rc(error.raw_os_error().unwrap_or(Rc::EIO.0))
+    print_error(&format!("Cannot write {}: {}", path.display(), reason(error)));
+    Rc::of_io(error)
 }
 
 /// The system's words for an error of its own.
 fn reason(error: &io::Error) -> String {
-    error.raw_os_error().map_or_else(|| error.to_string(), |errno| Rc(errno).text())
+    error
+        .raw_os_error()
+        .map_or_else(|| error.to_string(), |errno| Rc::from_standard(errno).description())
 }
 
 fn parsed(path: &Path, bytes: Vec<u8>) -> Result<Arc<Element>, Rc> {
@@ -129,7 +131,7 @@ fn parsed(path: &Path, bytes: Vec<u8>) -> Result<Arc<Element>, Rc> {
 
 fn document_of(path: &Path, text: &str) -> Result<Arc<Element>, Rc> {
     let no_document = |why: String| {
-        complain(&format!("{}: {why}", path.display()));
+        print_error(&format!("{}: {why}", path.display()));
         Rc::SCHEMA_VALIDATION
     };
     let mut document =
@@ -197,7 +199,7 @@ fn sign(path: &Path, document: &Element) -> io::Result<()> {
 fn save_live(path: &Path, document: &Element) -> Result<(), Rc> {
     let store = cib::store::Store::new(cib::store::DIRECTORY.path(), account::daemon_ids());
     store.write(document, &status::clock::ctime(status::clock::now())).map_err(|trouble| {
-        complain(&format!("Cannot write {}: {trouble}", path.display()));
-        Rc::from_legacy(trouble.rc().wire())
+        print_error(&format!("Cannot write {}: {trouble}", path.display()));
+        trouble.rc()
     })
 }

@@ -2,18 +2,17 @@
 
 use std::time::Duration;
 
-use scheduler::ids::NodeIx;
-use status::View;
-use xml::Element;
-
+use cib::Rc;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::client::{Client, ClientError};
 use pacemaker_client::controld::Controld;
 use pacemaker_client::envelope;
+use scheduler::ids::NodeIx;
+use status::View;
+use xml::Element;
 
-use crate::rc::Rc;
-use crate::source::{self, Call, PATIENCE, Source, Wish};
-use crate::trouble::Trouble;
+use crate::error::AdminError;
+use crate::source::{Call, CibLocation, OpenMode, PATIENCE, Source, result_code};
 
 /// How long the controller may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -49,15 +48,17 @@ pub fn local_name() -> Result<String, Rc> {
             return Ok(name);
         }
     }
-    let info = Controld::connect_patiently("crm_node", PATIENCE)?.node_info(None, None, TIMEOUT)?;
+    let info = Controld::connect_patiently("crm_node", PATIENCE)
+        .and_then(|mut controller| controller.node_info(None, None, TIMEOUT))
+        .map_err(result_code)?;
     info.uname.ok_or(Rc::ENXIO)
 }
 
 /// This host among the nodes of a state.
-pub fn on_this_host(view: &View) -> Option<NodeIx> {
+pub fn on_this_host(location: &CibLocation, view: &View) -> Option<NodeIx> {
     let host = base::paths::host_name();
     let by_cluster = || {
-        let name = source::is_here().then(local_name)?.ok()?;
+        let name = location.is_local().then(local_name)?.ok()?;
         view.sched.node_by_name(&name)
     };
     view.sched.node_by_name(&host).or_else(by_cluster)
@@ -128,26 +129,25 @@ pub fn of_name(source: &mut Source, name: &str) -> Result<Option<Node>, Rc> {
 ///
 /// # Errors
 /// A daemon did not do its part; those before it did.
-pub fn forget(tool: &'static str, name: &str) -> Result<(), Trouble> {
+pub fn purge(location: &CibLocation, tool: &'static str, name: &str) -> Result<(), AdminError> {
     let id = name.parse::<u32>().ok();
     let attr = if id.is_some() { "id" } else { "uname" };
-    let mut source =
-        Source::open(&Wish { tool, user: None, writes: true }).map_err(Trouble::NoCib)?;
+    let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AdminError::NoCib)?;
     for (section, tag) in [("nodes", "node"), ("status", "node_state")] {
         let data = Element::new(tag).with(attr, name);
         let call =
             Call { op: "cib_delete", section: Some(section), data: Some(&data), ..Call::default() };
-        let answer = source.call(&call).map_err(Trouble::Refused)?;
+        let answer = source.call(&call).map_err(AdminError::Refused)?;
         if !matches!(answer.rc, Rc::OK | Rc::ENXIO) {
-            return Err(Trouble::Refused(answer.rc));
+            return Err(AdminError::Refused(answer.rc));
         }
     }
-    let refused = |error: ClientError| Trouble::Refused(Rc::from(error));
+    let refused = |error: ClientError| AdminError::Refused(result_code(error));
     Attrd::connect_patiently(tool, PATIENCE)
         .and_then(|mut attrd| attrd.remove_node(Some(name), None))
         .map_err(refused)?;
     let mut controller = Controld::connect_patiently(tool, PATIENCE)
-        .map_err(|error| Trouble::NoController(Rc::from(error)))?;
+        .map_err(|error| AdminError::NoController(result_code(error)))?;
     controller.forget_node(id, Some(name).filter(|_| id.is_none())).map_err(refused)?;
     let sender = envelope::sender(tool);
     for service in ["pacemakerd", "stonith-ng"] {

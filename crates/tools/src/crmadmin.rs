@@ -2,17 +2,16 @@
 
 use std::time::{Duration, Instant};
 
+use admin::nodes::{self, Kind};
+use admin::source::{Call, CibLocation, OpenMode, PATIENCE, result_code};
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
+use cib::Rc;
 use pacemaker_client::controld::Controld;
 use pacemaker_client::pacemakerd::Pacemakerd;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::nodes::{self, Kind};
-use admin::rc::Rc;
-use admin::source::PATIENCE;
-use admin::source::{self, Call, Source};
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -70,8 +69,8 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 fn failed(rc: Rc) -> Fail {
@@ -89,13 +88,13 @@ fn unanswered(rc: Rc, out: &mut Out, timeout: Duration) -> Fail {
 
 fn open(out: &mut Out) -> Result<Controld, Fail> {
     Controld::connect_patiently("crmadmin", PATIENCE).map_err(|error| {
-        let rc = Rc::from(error);
+        let rc = result_code(error);
         out.err(&format!("error: Could not connect to controller: {rc}"));
         failed(rc)
     })
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let timeout = match parsed.value("timeout") {
         None => Duration::from_secs(30),
         Some(text) => base::interval::parse(text)
@@ -111,7 +110,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         return Err(Fail::usage("error: Must specify a command option"));
     };
     match command.name {
-        "nodes" => list(parsed, command.value.as_deref(), out),
+        "nodes" => list(location, parsed, command.value.as_deref(), out),
         "dc_lookup" => designated(out, timeout),
         "status" => state(command.value.as_deref().unwrap_or(""), out, timeout),
         "shutdown" => Err(Fail::usage("error: -K is not supported by any current cluster")),
@@ -127,7 +126,7 @@ fn designated(out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> {
     let mut patience = Duration::from_millis(500);
     let answer = loop {
         let left = deadline.saturating_duration_since(Instant::now());
-        match controller.ping(None, patience.min(left)).map_err(Rc::from) {
+        match controller.ping(None, patience.min(left)).map_err(result_code) {
             Err(Rc::ETIMEDOUT) if left > patience => patience *= 2,
             Err(rc) => return Err(unanswered(rc, out, timeout)),
             Ok(answer) => break answer,
@@ -147,7 +146,7 @@ fn state(node: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> 
     let mut controller = open(out)?;
     let ping = controller
         .ping(Some(node), timeout)
-        .map_err(|error| unanswered(Rc::from(error), out, timeout))?;
+        .map_err(|error| unanswered(result_code(error), out, timeout))?;
     let (system, state, result) = (ping.subsystem, ping.state, ping.result);
     let from = if ping.node.is_empty() { node.to_owned() } else { ping.node };
     if out.quiet {
@@ -169,7 +168,7 @@ fn state(node: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> 
 fn pacemakerd(name: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> {
     let status = Pacemakerd::connect(name).and_then(|mut daemon| daemon.ping(timeout));
     let status = status.map_err(|error| {
-        let rc = Rc::from(error);
+        let rc = result_code(error);
         // A remote node has none; that it is one is what was asked.
         if rc != Rc::EREMOTEIO {
             out.err(&format!("error: Could not connect to launcher: {rc}"));
@@ -192,7 +191,12 @@ fn pacemakerd(name: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, F
     Ok(CrmExit::Ok)
 }
 
-fn list(parsed: &Parsed, types: Option<&str>, out: &mut Out) -> Result<CrmExit, Fail> {
+fn list(
+    location: &CibLocation,
+    parsed: &Parsed,
+    types: Option<&str>,
+    out: &mut Out,
+) -> Result<CrmExit, Fail> {
     let types = types.unwrap_or("all");
     let wanted: Vec<&str> = types.split(',').filter(|word| !word.is_empty()).collect();
     for word in &wanted {
@@ -200,8 +204,7 @@ fn list(parsed: &Parsed, types: Option<&str>, out: &mut Out) -> Result<CrmExit, 
             return Err(Fail::usage(format!("error: Invalid node type '{word}'")));
         }
     }
-    let wish = source::Wish { tool: "crmadmin", user: None, writes: false };
-    let mut source = Source::open(&wish).map_err(failed)?;
+    let mut source = location.open("crmadmin", OpenMode::ReadOnly).map_err(failed)?;
     let answer = source.call(&Call { op: "cib_query", ..Call::default() }).map_err(failed)?;
     let cib = answer.output.ok_or_else(|| failed(answer.rc))?;
     let word = |kind: Kind| match kind {

@@ -7,8 +7,8 @@ use std::process::{Command, Stdio};
 use admin::cluster::Cluster;
 use admin::nodes;
 use admin::params::{self, Parameter};
-use admin::source::{PATIENCE, Source, Wish};
-use admin::told::Told;
+use admin::progress::Progress;
+use admin::source::{CibLocation, OpenMode, PATIENCE};
 use base::CrmExit;
 use pacemaker_client::client::ClientError;
 use pacemaker_client::controld::Controld;
@@ -45,7 +45,7 @@ pub(super) trait World {
     /// Says a line that is no answer.
     fn remark(&mut self, text: &str);
     /// Says a line to the administrator's standard error.
-    fn complain(&mut self, text: &str);
+    fn print_error(&mut self, text: &str);
     /// No remarks from now on.
     fn set_quiet(&mut self);
     /// Show what is run on other nodes.
@@ -67,10 +67,16 @@ impl dyn World + '_ {
 }
 
 /// The machine.
-#[derive(Default)]
 pub(super) struct Real {
+    location: CibLocation,
     quiet: bool,
     verbose: bool,
+}
+
+impl Real {
+    pub(super) fn new(location: CibLocation) -> Real {
+        Real { location, quiet: false, verbose: false }
+    }
 }
 
 /// A program of `PATH`.
@@ -108,14 +114,17 @@ impl World for Real {
     }
 
     fn nodes(&mut self) -> Option<Vec<String>> {
-        let wish = Wish { tool: TOOL, user: None, writes: false };
-        let document = Source::open(&wish).and_then(|mut source| source.document()).ok()?;
+        let document = self
+            .location
+            .open(TOOL, OpenMode::ReadOnly)
+            .and_then(|mut source| source.document())
+            .ok()?;
         Some(nodes::all(&document).into_iter().map(|node| node.name).collect())
     }
 
     fn value(&mut self, resource: &str, parameter: &str) -> Result<Option<String>, String> {
         let wanted = Parameter { resource, name: parameter, ..Parameter::default() };
-        let cluster = Cluster::open(TOOL).map_err(|trouble| trouble.to_string())?;
+        let cluster = Cluster::open(&self.location, TOOL).map_err(|trouble| trouble.to_string())?;
         params::get(&cluster, &wanted).map_err(|trouble| trouble.to_string())
     }
 
@@ -125,14 +134,15 @@ impl World for Real {
         parameter: &str,
         value: Option<&str>,
     ) -> Result<(), CrmExit> {
+        let cluster = Cluster::open(&self.location, TOOL);
         let wanted = Parameter { resource, name: parameter, ..Parameter::default() };
-        let mut say = |told: Told| self.remark(&told.to_string());
-        let done = Cluster::open(TOOL).and_then(|mut cluster| match value {
+        let mut say = |told: Progress| self.remark(&told.to_string());
+        let done = cluster.and_then(|mut cluster| match value {
             Some(value) => params::set(&mut cluster, &wanted, value, &mut say),
             None => params::delete(&mut cluster, &wanted, &mut say),
         });
         done.map_err(|trouble| {
-            self.complain(&trouble.to_string());
+            self.print_error(&trouble.to_string());
             trouble.exit()
         })
     }
@@ -161,7 +171,7 @@ impl World for Real {
 
     fn command(&mut self, words: &[&str]) -> i32 {
         if self.verbose {
-            crate::output::complain(&format!("+ {}", words.join(" ")));
+            crate::output::print_error(&format!("+ {}", words.join(" ")));
         }
         run(other(words).stdin(Stdio::null()))
     }
@@ -176,8 +186,8 @@ impl World for Real {
         }
     }
 
-    fn complain(&mut self, text: &str) {
-        crate::output::complain(&format!("cibsecret: {text}"));
+    fn print_error(&mut self, text: &str) {
+        crate::output::print_error(&format!("cibsecret: {text}"));
     }
 
     fn set_quiet(&mut self) {
@@ -196,7 +206,7 @@ fn run(command: &mut Command) -> i32 {
     match command.status() {
         Ok(status) => status.code().unwrap_or(255),
         Err(error) => {
-            crate::output::complain(&format!(
+            crate::output::print_error(&format!(
                 "cibsecret: {}: {error}",
                 command.get_program().to_string_lossy()
             ));

@@ -12,19 +12,20 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use admin::source::CibLocation;
 use base::CrmExit;
+use base::options::Parsed;
+use cib::Rc;
 use pacemaker_client::cib::Event;
 use pacemaker_client::fenced::Fenced;
 use qb::mainloop::Signals;
 use rustix::process::{Pid, Signal};
+use status::html::{self, Page};
+use status::{Show, View, text};
 use xml::Element;
 
 use super::screen::{self, Known};
 use crate::output::{Fail, Format};
-use admin::rc::Rc;
-use base::options::Parsed;
-use status::html::{self, Page};
-use status::{Show, View, text};
 
 /// Set for the process in the background.
 const BACKGROUND: &str = "QUORATE_CRM_MON_BACKGROUND";
@@ -164,7 +165,11 @@ fn fencing(event: &Element) -> Option<Happening> {
     let result = match notify.get("exit-reason").filter(|reason| !reason.is_empty()) {
         _ if rc == 0 => "OK".to_owned(),
         Some(reason) => reason.to_owned(),
-        None => i32::try_from(rc).map_or(Rc::ERROR, Rc::from_legacy).text(),
+        None => i32::try_from(rc)
+            .ok()
+            .filter(|rc| *rc <= 0)
+            .map_or(Rc::GENERIC, Rc::from_wire)
+            .description(),
     };
     Some(Happening {
         node: target.to_owned(),
@@ -246,6 +251,7 @@ fn write_file(
 
 /// Keeps the file up to date and tells the agent, until a signal comes.
 pub(super) fn run(
+    location: &CibLocation,
     parsed: &Parsed,
     show: &Show,
     interval: Duration,
@@ -270,7 +276,7 @@ pub(super) fn run(
         recipient: parsed.value("external-recipient").unwrap_or(""),
         children: Vec::new(),
     });
-    let mut known = screen::connect();
+    let mut known = screen::connect(location);
     let mut fencer = watch_fencing(parsed);
     loop {
         if let (Known::State(watch), Some(path)) = (&mut known, file) {
@@ -316,11 +322,11 @@ pub(super) fn run(
             fencer = watch_fencing(parsed);
         }
         known = match known {
-            Known::Nothing(_) => screen::connect(),
+            Known::Nothing(_) => screen::connect(location),
             Known::State(mut watch) => {
                 match watch.hear(|view, event| tell_operations(view, event, &mut agent)) {
-                    Ok(()) => screen::again(Known::State(watch), true),
-                    Err(_) => screen::connect(),
+                    Ok(()) => screen::again(location, Known::State(watch), true),
+                    Err(_) => screen::connect(location),
                 }
             }
         };

@@ -4,17 +4,17 @@
 use std::io::Write;
 use std::path::PathBuf;
 
+use admin::file_cib;
+use admin::source::{self, CibLocation, OpenMode};
 use base::CrmExit;
 use base::dates::DateTime;
-use cib::schema::{self, Version};
-use xml::Element;
-
-use crate::output::{Fail, complain};
-use admin::file_cib;
-use admin::source::{self, Source, Wish};
 use base::options::Parsed;
+use cib::schema::{self, Version};
 use status::Words;
 use status::clock;
+use xml::Element;
+
+use crate::output::{Fail, print_error};
 
 /// A document, and what is to become of what the simulation makes of it.
 pub(super) struct Start {
@@ -49,17 +49,19 @@ impl Store {
 }
 
 /// Reads the input, and finds out where the result goes.
-pub(super) fn read(parsed: &Parsed) -> Result<Start, Fail> {
+pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Start, Fail> {
     let in_place = parsed.has("in-place");
     let mut stores = Vec::new();
     let (mut cib, text) = if parsed.has("live-check") {
-        let wish = Wish { tool: "crm_simulate", user: None, writes: false };
-        let fail = |rc: admin::rc::Rc| {
+        let fail = |rc: cib::Rc| {
             Fail::new(rc.exit_without_input(), format!("Live CIB query failed: {rc}"))
         };
-        let cib = Source::open(&wish).and_then(|mut source| source.document()).map_err(fail)?;
+        let cib = location
+            .open("crm_simulate", OpenMode::ReadOnly)
+            .and_then(|mut source| source.document())
+            .map_err(fail)?;
         // A simulation never touches a cluster. A shadow copy is there to be played with.
-        if let Some(path) = source::active_shadow().filter(|_| in_place) {
+        if let Some(path) = location.active_shadow_file().filter(|_| in_place) {
             stores.push(Store::Shadow(path));
         }
         (cib, Text::default())
@@ -128,7 +130,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
         if let Err(problems) = schema::validate_as(&cib, version) {
             say_problems(&problems, text);
         }
-        complain(&format!(
+        print_error(&format!(
             "Cannot upgrade configuration (claiming {name} schema) to at least {newest} because \
              it {why}"
         ));
@@ -159,7 +161,7 @@ fn say_problems(problems: &[schema::Problem], text: &Text) {
             Some(format!("{}:{number}:{column}: ", text.name))
         });
         let shown = schema::Problem { line: None, ..problem.clone() };
-        complain(&format!("{}{shown}", place.unwrap_or_default()));
+        print_error(&format!("{}{shown}", place.unwrap_or_default()));
     }
 }
 
