@@ -5,6 +5,7 @@
 use crate::checks::{needs_key, ring_addresses, ring_port};
 use crate::facts::{Cluster, Disk, Engine, Facts, KeyFile, Options, StartBlocker};
 use crate::sys;
+use admin::source::{CibLocation, OpenMode};
 use base::{NodeId, paths};
 use cib::settings::Values;
 use corosync::daemon::Machine;
@@ -220,9 +221,8 @@ pub(crate) fn local_cluster() -> Option<Cluster> {
 }
 
 fn cluster(running: bool) -> Option<Cluster> {
-    let wish = admin::source::Wish { tool: "doctor", writes: false, user: None };
     let live = || {
-        let mut source = admin::source::Source::open_live(&wish, None).ok()?;
+        let mut source = CibLocation::local().open("doctor", OpenMode::ReadOnly).ok()?;
         Some((source.document().ok()?, LIVE.to_owned()))
     };
     let stored = || {
@@ -237,7 +237,7 @@ fn cluster(running: bool) -> Option<Cluster> {
 fn summarize_cib(document: &Element, source: String) -> Cluster {
     let resources = document.at(&["configuration", "resources"]);
     let connections = cib::connections::wanted(document);
-    let key = (!connections.is_empty()).then(admin::remote_key::look);
+    let key = (!connections.is_empty()).then(admin::remote_key::check);
     let nodes = document.at(&["configuration", "nodes"]);
     Cluster {
         is_live: source == LIVE,
