@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use admin::source::CibLocation;
 use base::paths::REMOTE_KEY;
 use corosync::daemon::Machine;
 use corosync_conf::host::{Host as _, LocalAddress};
@@ -293,7 +294,7 @@ fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(
     let has_others = crate::nodes::from_conf(conf, None)?.len() > 1;
     let started = Instant::now();
     loop {
-        let view = admin::look::look(TOOL);
+        let view = admin::query::cluster_state(&CibLocation::from_environment(), TOOL);
         let is_online =
             |view: &status::View| view.takes_part(&own) && (!has_others || view.count_online() > 1);
         if view.as_ref().is_ok_and(is_online) {

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use admin::change;
-use admin::source::{Source, Wish};
+use admin::source::{CibLocation, OpenMode};
 use cib::presence::Place;
 use pacemaker_client::remote::gnutls;
 use xml::Element;
@@ -25,7 +25,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// # Errors
 /// Why it is not; the configuration is as it was.
 pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
-    let mut source = Source::open_live(&Wish { tool: TOOL, user: None, writes: true }, None)
+    let mut source = CibLocation::local()
+        .open(TOOL, OpenMode::ReadWrite)
         .map_err(|rc| format!("cannot connect to the cluster: {rc}"))?;
     let mut read = || source.document().map_err(|rc| format!("cannot read the CIB: {rc}"));
     let before = read()?;

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use admin::source::CibLocation;
 use base::NodeId;
 use corosync_conf::file;
 
@@ -57,7 +58,7 @@ pub fn take_out(word: &str, force: bool) -> Result<String, String> {
         }
         if force { Ok(()) } else { await_fencing(&name) }
     })?;
-    admin::nodes::forget(TOOL, &name).map_err(|error| {
+    admin::nodes::purge(&CibLocation::from_environment(), TOOL, &name).map_err(|error| {
         format!(
             "{name} was removed from corosync.conf, but not from Pacemaker: {error}. Run \
              `crm_node --force --remove {name}`"
@@ -89,12 +90,13 @@ fn await_departure(group: &mut Group, id: NodeId, name: &str) -> Result<bool, St
 fn await_fencing(name: &str) -> Result<(), String> {
     let until = Instant::now() + FENCING_TIMEOUT;
     loop {
-        let view = admin::look::look(TOOL).map_err(|rc| {
-            format!(
-                "cannot determine whether {name} is powered off ({rc}). Check it, then repeat \
+        let view =
+            admin::query::cluster_state(&CibLocation::from_environment(), TOOL).map_err(|rc| {
+                format!(
+                    "cannot determine whether {name} is powered off ({rc}). Check it, then repeat \
                  with --force"
-            )
-        })?;
+                )
+            })?;
         if !view.takes_part(name) && !view.is_unclean(name) {
             return Ok(());
         }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use admin::change;
-use admin::source::{Source, Wish};
+use admin::source::{CibLocation, OpenMode, Source};
 use agents::class::{AgentName, Class};
 use agents::fence::judge;
 use agents::find::Places;
@@ -29,7 +29,8 @@ const PROMPT_MARKER: &str = "-";
 const OFF: i32 = 2;
 
 fn source() -> Result<Source, String> {
-    Source::open_live(&Wish { tool: TOOL, user: None, writes: true }, None)
+    CibLocation::local()
+        .open(TOOL, OpenMode::ReadWrite)
         .map_err(|rc| format!("cannot connect to the cluster: {rc}"))
 }
 
