@@ -1,4 +1,4 @@
-//! Whoever knocks where machines join a cluster: questions in any order and of any shape.
+//! Sends arbitrary requests to the join server. No host may be admitted without the secret.
 #![no_main]
 
 use std::net::{IpAddr, Ipv4Addr};
@@ -22,7 +22,7 @@ fn plan(joiner: &JoinRequest, _: Role, from: IpAddr) -> Result<Plan, Rejection> 
     Ok(Plan { old: old.into_bytes(), files })
 }
 
-// The first byte says how many of the callers' secrets are right: strangers have none.
+// The lowest bit of the first byte decides whether the requests carry the valid secret.
 fuzz_target!(|data: &[u8]| {
     let Some((first, mut bytes)) = data.split_first() else { return };
     let code = std::str::from_utf8(bytes).ok().and_then(|text| text.parse::<JoinCode>().ok());

@@ -1,5 +1,5 @@
-//! booth, which grants tickets to clusters at several places: what stands in its file, which is the
-//! same for all sites and the arbitrator. Pure, but for [`here`].
+//! Generates and validates `booth.conf`. booth grants tickets to clusters at different sites; all
+//! sites and the arbitrator use the same file. All I/O is in [`local`].
 //!
 //! Source: `boothd(8)`, `spec/crmsh-more.md` §1.8.
 
@@ -10,32 +10,24 @@ use std::net::IpAddr;
 
 use crate::layout::is_valid_name;
 
-/// The configuration that everybody means who names none.
 pub use base::paths::BOOTH_CONF as CONF;
-/// The secret that the members share.
 pub use base::paths::BOOTH_KEY as KEY;
-/// As many members as make a majority possible when one is lost.
+/// The smallest number of members that keeps a majority when one is lost.
 const MEMBERS_MIN: usize = 3;
 
-/// A cluster, and the address that moves with its booth.
+/// A cluster, and the floating address at which its booth daemon is reached.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Site {
-    /// The cluster's name.
     pub name: String,
-    /// Where the other members reach it.
     pub address: IpAddr,
 }
 
-/// Words of a list, however people separate them.
 fn split_list(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| c.is_whitespace() || matches!(c, ',' | ';'))
         .filter(|word| !word.is_empty())
 }
 
-/// An address that others can reach.
-///
-/// # Errors
-/// What was expected.
+/// Parses an IP address that other hosts can reach.
 pub fn address(text: &str) -> Result<IpAddr, String> {
     let address: Option<IpAddr> = text.parse().ok();
     address
@@ -43,10 +35,7 @@ pub fn address(text: &str) -> Result<IpAddr, String> {
         .ok_or_else(|| format!("expected an IP address that other hosts can reach, found `{text}`"))
 }
 
-/// Reads `"NAME=IP NAME=IP"`.
-///
-/// # Errors
-/// What is wrong with it.
+/// Parses `"NAME=IP NAME=IP"`.
 pub fn sites(text: &str) -> Result<Vec<Site>, String> {
     let mut sites: Vec<Site> = Vec::new();
     for word in split_list(text) {
@@ -75,10 +64,7 @@ pub fn sites(text: &str) -> Result<Vec<Site>, String> {
     Ok(sites)
 }
 
-/// Reads `"TICKET TICKET"`.
-///
-/// # Errors
-/// What is wrong with it.
+/// Parses `"TICKET TICKET"`.
 pub fn tickets(text: &str) -> Result<Vec<String>, String> {
     let mut tickets: Vec<String> = Vec::new();
     for word in split_list(text) {
@@ -95,13 +81,13 @@ pub fn tickets(text: &str) -> Result<Vec<String>, String> {
     Ok(tickets)
 }
 
-/// booth refuses others (tried with 1.0).
+/// Whether booth accepts this ticket name (tested with booth 1.0).
 fn is_ticket(word: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-';
     (1..64).contains(&word.len()) && word.chars().all(is_allowed) && !word.starts_with('-')
 }
 
-/// The text of the file.
+/// Generates `booth.conf`.
 pub fn conf(sites: &[Site], arbitrator: Option<IpAddr>, tickets: &[String]) -> String {
     let mut text = String::from(
         "# This file must be identical on all nodes of all sites and on the arbitrator (man \
@@ -123,7 +109,7 @@ pub fn conf(sites: &[Site], arbitrator: Option<IpAddr>, tickets: &[String]) -> S
     text
 }
 
-/// Why a ticket may not find a majority, if that is so.
+/// Returns a warning if losing one member would leave no majority.
 pub fn weakness(sites: &[Site], arbitrator: Option<IpAddr>) -> Option<String> {
     let members = sites.len() + usize::from(arbitrator.is_some());
     (members < MEMBERS_MIN).then(|| {
@@ -134,7 +120,7 @@ pub fn weakness(sites: &[Site], arbitrator: Option<IpAddr>) -> Option<String> {
     })
 }
 
-/// Who stands in a file, as other sites have it.
+/// The members listed in a `booth.conf` that was fetched from another site.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Members {
     sites: Vec<String>,
@@ -143,10 +129,7 @@ pub struct Members {
 }
 
 impl Members {
-    /// Reads the file.
-    ///
-    /// # Errors
-    /// It is none of booth's.
+    /// Parses `booth.conf`. It must list at least one site.
     pub fn of(conf: &[u8]) -> Result<Members, String> {
         let text = std::str::from_utf8(conf)
             .map_err(|_| "its booth.conf is not valid UTF-8".to_owned())?;
@@ -167,10 +150,7 @@ impl Members {
         Ok(members)
     }
 
-    /// Whether its files can be taken as they are: there is a key where it is expected, or none.
-    ///
-    /// # Errors
-    /// What to do instead.
+    /// Checks that the file either uses no key, or an existing key at the default path.
     pub fn check_key(&self, has_key: bool) -> Result<(), String> {
         match &self.key {
             Some(path) if *path != *KEY => Err(format!(
@@ -184,10 +164,7 @@ impl Members {
         }
     }
 
-    /// Whether a site stands in the file.
-    ///
-    /// # Errors
-    /// Which ones do.
+    /// Checks that the site is listed.
     pub fn check_site(&self, site: &Site) -> Result<(), String> {
         if contains_address(&self.sites, site.address) {
             return Ok(());
@@ -200,10 +177,7 @@ impl Members {
         ))
     }
 
-    /// Whether a machine with these addresses is an arbitrator.
-    ///
-    /// # Errors
-    /// Which addresses one has.
+    /// Checks that one of these addresses is listed as an arbitrator.
     pub fn check_arbitrator(&self, own: &[IpAddr]) -> Result<(), String> {
         if own.iter().any(|ip| contains_address(&self.arbitrators, *ip)) {
             return Ok(());
@@ -221,7 +195,7 @@ impl Members {
     }
 }
 
-/// Whether an address is among those of a file, however it is written there.
+/// Compares parsed addresses, because one address has several notations.
 fn contains_address(all: &[String], wanted: IpAddr) -> bool {
     let canonical = wanted.to_canonical();
     all.iter().any(|text| text.parse().is_ok_and(|ip: IpAddr| ip.to_canonical() == canonical))

@@ -1,4 +1,4 @@
-//! The configuration of resources that a machine had before, kept beside the new one.
+//! Backs up a host's existing CIB when the host creates, joins or leaves a cluster.
 
 use std::fs;
 use std::io;
@@ -9,26 +9,24 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use xml::Element;
 
-/// The folder of the cluster's document, moved out of the way. Dropped before [`Aside::settle`], it is
-/// back in its place.
+/// The CIB folder, moved to a backup location. Dropping this value without calling
+/// [`CibBackup::commit`] restores the folder.
 #[derive(Debug)]
 pub(crate) struct CibBackup(Option<Moved>);
 
 #[derive(Debug)]
 struct Moved {
-    /// Where the document belongs.
     dir: PathBuf,
-    /// Where it is.
     backup_dir: PathBuf,
-    /// Whether an administrator configured something in it.
+    /// Whether the CIB contains anything that an administrator configured.
     is_worth_keeping: bool,
 }
 
 impl CibBackup {
-    /// Moves the document of this machine to `cib.before`, and leaves an empty folder.
+    /// Moves the CIB folder to `cib.before` and creates an empty one in its place.
     ///
-    /// A `cib.before` from an earlier time gets that time as a part of its name: no configuration is
-    /// ever deleted.
+    /// An existing `cib.before` gets a timestamp added to its name, so no configuration is ever
+    /// deleted.
     pub(crate) fn move_aside(dir: &Path) -> io::Result<CibBackup> {
         let meta = match fs::metadata(dir) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(CibBackup(None)),
@@ -52,12 +50,12 @@ impl CibBackup {
         Ok(backup)
     }
 
-    /// The document stays where it is.
+    /// Makes the move permanent.
     pub(crate) fn commit(mut self) {
         if let Some(moved) = self.0.take()
             && !moved.is_worth_keeping
         {
-            // An empty document that is left over does no harm.
+            // A leftover empty CIB is harmless.
             let _ = remove(&moved.backup_dir);
         }
     }
@@ -85,14 +83,14 @@ fn remove(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Whether the folder has a document that an administrator wrote something into. One that cannot be
-/// read counts: an administrator may still repair it.
+/// Whether the folder holds a configured CIB. One that fails to parse also counts, because an
+/// administrator may be able to repair it.
 fn has_configuration(dir: &Path) -> bool {
     let Ok(text) = fs::read_to_string(dir.join("cib.xml")) else { return false };
     xml::parse(&text).map_or(true, |cib| is_configured(&cib))
 }
 
-/// Whether a document has more than what a cluster writes by itself: its nodes and its own options.
+/// Whether a CIB has more than the sections that the cluster fills in itself: nodes and options.
 pub(crate) fn is_configured(cib: &Element) -> bool {
     let sections = cib.at(&["configuration"]).into_iter().flat_map(Element::children);
     sections
@@ -100,7 +98,7 @@ pub(crate) fn is_configured(cib: &Element) -> bool {
         .any(|section| section.children().next().is_some())
 }
 
-/// A free name with the time of the folder's last change.
+/// Returns an unused name that includes the CIB's modification time.
 fn timestamped_name(dir: &Path) -> io::Result<PathBuf> {
     let changed = Timestamp::try_from(fs::metadata(dir.join("cib.xml"))?.modified()?);
     let changed = changed.map_err(io::Error::other)?.to_zoned(TimeZone::system());
@@ -110,8 +108,8 @@ fn timestamped_name(dir: &Path) -> io::Result<PathBuf> {
     free.find(|path| !path.exists()).ok_or_else(|| io::ErrorKind::AlreadyExists.into())
 }
 
-/// Renames a folder. Where it comes from the lower layer of an overlay, as on machines that are
-/// started from an image, only a copy can be moved.
+/// Renames a folder, falling back to copy and delete. Folders in the lower layer of an overlay file
+/// system, common on hosts booted from an image, cannot be renamed.
 fn move_folder(from: &Path, to: &Path) -> io::Result<()> {
     match fs::rename(from, to) {
         Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {
@@ -164,7 +162,7 @@ mod tests {
             fs::write(self.0.join("cib/cib.xml"), text).unwrap();
         }
 
-        /// The names of all folders that hold a resource, with its id.
+        /// Returns (folder name, resource id) for each folder whose CIB has a resource.
         fn kept(&self) -> Vec<(String, String)> {
             let mut found = Vec::new();
             for entry in fs::read_dir(&self.0).unwrap().flatten() {

@@ -1,12 +1,12 @@
-//! The join code: what a new machine needs to know about the one that lets it in, short enough to be
-//! read out on the telephone. Pure.
+//! The join code, with which a joining host and the cluster authenticate each other. It is short
+//! enough to read out over the phone.
 //!
 //! ```text
-//! 16 bytes  beginning of the SHA-256 of the certificate: the new machine knows whom it talks to
-//!  8 bytes  the secret: the cluster knows that the new machine was invited
-//!  1 byte   beginning of the SHA-256 of the 24 before: a typing error is found at once
+//! 16 bytes  truncated SHA-256 of the server's certificate: authenticates the cluster
+//!  8 bytes  secret: authenticates the joining host
+//!  1 byte   truncated SHA-256 of the first 24 bytes: detects typos
 //! ```
-//! They are written in groups of five letters and digits; I, L, O and U are none of them.
+//! The text form is base 32, in groups of five characters.
 
 use std::fmt;
 use std::str::FromStr;
@@ -14,21 +14,21 @@ use std::str::FromStr;
 use ring::digest::{SHA256, digest};
 use subtle::ConstantTimeEq;
 
-/// No letter that looks like a digit (Crockford's base 32).
+/// Crockford's base 32, which omits I, L, O and U.
 const DIGITS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 const FINGERPRINT: usize = 16;
 const SECRET: usize = 8;
 const BYTES: usize = FINGERPRINT + SECRET + 1;
-/// Each digit holds five bits, and 200 bits are no fraction of digits.
+/// Characters in a code. Each holds five bits, so the 200 bits need no padding.
 const LENGTH: usize = BYTES * 8 / 5;
 const GROUP: usize = 5;
 
-/// What is left of a certificate in a code.
+/// A truncated hash of a certificate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Fingerprint([u8; FINGERPRINT]);
 
 impl Fingerprint {
-    /// That of a certificate (DER).
+    /// Hashes a DER-encoded certificate.
     pub fn of(certificate: &[u8]) -> Fingerprint {
         let mut bytes = [0; FINGERPRINT];
         bytes.copy_from_slice(&digest(&SHA256, certificate).as_ref()[..FINGERPRINT]);
@@ -36,17 +36,16 @@ impl Fingerprint {
     }
 }
 
-/// What an invited machine shows. Never printed but within a code.
+/// Proves that a host may join. It is only ever printed as part of a join code.
 #[derive(Clone, Copy, serde::Serialize, serde::Deserialize)]
 pub struct Secret([u8; SECRET]);
 
 impl Secret {
-    /// Makes one out of random bytes.
     pub fn new(random: [u8; SECRET]) -> Secret {
         Secret(random)
     }
 
-    /// Whether they are the same; how long that takes does not tell how much of it is.
+    /// Compares in constant time.
     pub fn matches(&self, other: &Secret) -> bool {
         self.0.ct_eq(&other.0).into()
     }
@@ -58,27 +57,20 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// A join code.
 #[derive(Clone, Copy, Debug)]
 pub struct JoinCode {
-    /// Of the certificate of the machine that made it.
     pub fingerprint: Fingerprint,
-    /// What opens its door.
     pub secret: Secret,
 }
 
-/// Why a text is no join code.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CodeError {
-    /// Too few, or too many.
     #[error(
         "invalid join code: expected {LENGTH} letters and digits, found {0}. Copy the whole code"
     )]
     Length(usize),
-    /// Something that no code has.
     #[error("invalid character `{0}` in the join code. Copy the code again")]
     InvalidCharacter(char),
-    /// It reads well and does not fit together.
     #[error("the join code has a typing error (checksum mismatch). Copy the code again")]
     Checksum,
 }
@@ -91,7 +83,7 @@ impl fmt::Display for JoinCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut bytes = [&self.fingerprint.0[..], &self.secret.0[..]].concat();
         bytes.push(checksum(&bytes));
-        // 25 bytes are five times five, and five bytes are eight digits.
+        // Each block of five bytes encodes to eight characters.
         let mut count = 0;
         for five in bytes.chunks(5) {
             let bits = five.iter().fold(0u64, |bits, byte| bits << 8 | u64::from(*byte));
@@ -108,8 +100,8 @@ impl fmt::Display for JoinCode {
     }
 }
 
-/// What stands between the groups of a code, also after a word processor, a chat program or a web page
-/// had it: dashes of all lengths, blanks, and characters without a width.
+/// Accepts whitespace, all kinds of dashes and zero-width characters, because word processors, chat
+/// programs and web pages alter a pasted code.
 fn is_separator(letter: char) -> bool {
     letter.is_whitespace()
         || matches!(
@@ -120,7 +112,7 @@ fn is_separator(letter: char) -> bool {
         || matches!(letter, '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}')
 }
 
-/// Whether a text could be the beginning of a code whose rest is on the next line.
+/// Whether the text could be the first line of a code that was wrapped.
 pub fn is_incomplete(text: &str) -> bool {
     (1..LENGTH).contains(&text.chars().filter(|letter| !is_separator(*letter)).count())
 }

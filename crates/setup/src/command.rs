@@ -1,4 +1,4 @@
-//! `quorate cluster`: options, questions and what is printed.
+//! The `quorate cluster` command: options, prompts and output.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::ops::RangeInclusive;
@@ -156,7 +156,9 @@ pub(crate) fn run(argv: &[String]) -> i32 {
     }
 }
 
-/// Commands, and how many words each takes. (A code may be written in groups.)
+/// Subcommands and the number of arguments that each accepts. A join code may be typed as up to
+/// eight separate groups. `member` and `door` (the join server) are internal; systemd units run
+/// them by these names.
 const COMMANDS: [(&str, RangeInclusive<usize>); 9] = [
     ("add-fence", 0..=99),
     ("create", 0..=1),
@@ -208,7 +210,7 @@ fn usage_error(reason: &str) -> i32 {
     USAGE_ERROR
 }
 
-/// Shows what was found. `Err`: it is too bad, or nobody wants to go on.
+/// Prints the findings. Fails on a problem, or on a warning that the user does not confirm.
 fn review_findings(findings: &[Finding], yes: bool) -> Result<(), String> {
     let worst = findings.iter().map(|finding| finding.level).max();
     if worst > Some(Level::Good) {
@@ -235,7 +237,7 @@ fn confirm(question: &str) -> Result<(), String> {
     }
 }
 
-/// Asks for a join code, which may come in two lines when it was copied out of a narrow window.
+/// Prompts for a join code. A code copied from a narrow window may span several lines.
 fn ask_code() -> String {
     let mut code = ask("Code: ");
     while code::is_incomplete(&code) {
@@ -250,7 +252,7 @@ fn ask_code() -> String {
 
 fn ask(prompt: &str) -> String {
     print!("{prompt}");
-    // A prompt that cannot be shown is no reason not to listen.
+    // Read the answer even if the prompt cannot be shown.
     let _ = std::io::stdout().flush();
     let mut answer = String::new();
     let _ = std::io::stdin().read_line(&mut answer);
@@ -266,7 +268,7 @@ fn draft(cluster: &str, args: &Args) -> Result<create::Draft, String> {
     create::draft(&request).map_err(|error| error.to_string())
 }
 
-/// Makes this machine free again if an earlier `create` or `join` was killed.
+/// Cleans up after a `create` or `join` that was killed.
 fn clear_unfinished() -> Result<(), String> {
     if machine::clear_unfinished()? {
         println!(
@@ -289,7 +291,7 @@ fn create_cluster(name: &str, args: &Args) -> Result<(), String> {
     Ok(())
 }
 
-/// The cluster that `quorate import` wrote into a folder.
+/// Creates the cluster from the output folder of `quorate import`.
 fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), String> {
     clear_unfinished()?;
     let links = args.links.clone();
@@ -318,7 +320,7 @@ fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), String> 
     Ok(())
 }
 
-/// Systems that would fight with the cluster for the same addresses.
+/// Warns about other HA software that would compete for the same addresses.
 fn conflicting_services() -> Vec<Finding> {
     let running = ["heartbeat", "rgmanager", "cman", "keepalived"]
         .into_iter()
@@ -339,7 +341,7 @@ fn join_cluster(host: &str, code: &[String], args: &Args) -> Result<(), String> 
     let code = if code.is_empty() { ask_code() } else { code.concat() };
     let code: JoinCode = code.parse().map_err(|error| format!("{error}"))?;
     clear_unfinished()?;
-    // What the clock and names of this machine are worth does not depend on the cluster's file.
+    // The checks of this host do not depend on the cluster, so a placeholder name is enough.
     let draft = draft("any", args)?;
     review_findings(&create::troubles(&draft.conf)?, args.yes)?;
     let (role, what, option) = match args.remote {

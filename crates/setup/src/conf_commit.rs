@@ -1,14 +1,16 @@
-//! All nodes change `corosync.conf` together, or none does: two phases over a closed process group.
-//! Pure: [`Round`] is who wants the change, [`Keeper`] is each node.
+//! A two-phase commit that changes `corosync.conf` on all nodes or none. The process that proposes
+//! the change runs a [`Coordinator`]; every node runs a [`Participant`]. No I/O.
 //!
 //! ```text
-//! Round   Propose ──────▶ each Keeper writes the new file beside the old one
-//!                 ◀────── Vote     all must agree, and all must be there
-//!         Take    ──────▶ the new file takes the old one's place
-//!                 ◀────── Taken    one that could not: Drop, and all put the old one back
+//! Coordinator       Participants
+//! Propose ──────▶   validate and stage the new file
+//!         ◀──────   Vote: every node must agree
+//! Apply   ──────▶   rename the new file into place
+//!         ◀──────   Applied: if one failed, Abort restores the old file on all
 //! ```
-//! The group orders its messages and its membership alike, so a proposer that dies is seen to be
-//! gone by all at the same point: before `Take` nothing happened, after it everything did.
+//! The corosync process group delivers messages and membership changes in the same order
+//! everywhere. If the coordinator dies, all participants therefore decide alike: they roll back
+//! before `Apply` and commit after it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -16,59 +18,49 @@ use std::time::Duration;
 use base::{NodeId, Time};
 use serde::{Deserialize, Serialize};
 
-/// The group's name.
 pub const GROUP: &[u8] = b"quorate-setup";
 /// How long the coordinator waits for the replies of one phase.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A process of the group.
+/// A process in the group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Peer {
-    /// Its node.
     pub node: NodeId,
-    /// Its process id there.
     pub pid: u32,
 }
 
-/// What the group's members say.
+/// The group's messages. The `rename` attributes keep the names that released versions use.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CommitMessage {
-    /// Could you take this file?
+    /// Asks the participants to stage a new file.
     Propose {
-        /// The file as the proposer has it.
+        /// The coordinator's current file.
         old: Vec<u8>,
-        /// The new one.
         new: Vec<u8>,
-        /// A node that is about to leave needs no new file.
+        /// A node that is being removed and therefore does not take part.
         #[serde(rename = "but")]
         leaving: Option<u32>,
     },
-    /// An answer to that; a refusal says why.
+    /// The reply to `Propose`.
     Vote(Result<(), String>),
-    /// Take it now.
     #[serde(rename = "take")]
     Apply,
-    /// An answer to that.
+    /// The reply to `Apply`.
     #[serde(rename = "taken")]
     Applied(Result<(), String>),
-    /// Forget it, and if it was taken put the old one back.
+    /// Discards the new file, restoring the old one if necessary.
     #[serde(rename = "drop")]
     Abort,
-    /// This node shall stop its services and forget the cluster.
+    /// Asks this node to stop its services and delete its cluster files.
     Leave(u32),
-    /// Its resources have left, and it ends now.
+    /// This node has stopped its resources and is about to stop corosync.
     Left(u32),
-    /// It could not, for this reason, and is a node still.
+    /// This node could not leave, for the given reason, and is still a member.
     #[serde(rename = "stays")]
     LeaveFailed(u32, String),
-    /// The node `by` shall take the node of this name out.
-    Remove {
-        /// Who does it.
-        by: u32,
-        /// Who leaves.
-        name: String,
-    },
+    /// Asks the node `by` to remove the node `name`.
+    Remove { by: u32, name: String },
 }
 
 /// An input of a [`Participant`].
@@ -82,24 +74,21 @@ pub enum Input {
     PeerLeft(Peer),
 }
 
-/// What a node has to do.
+/// An output of a [`Participant`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Output {
-    /// Write the new file beside the old one, if that is this and the engine would start with the
-    /// new one; then [`Keeper::staged`].
+    /// Check that the local file equals `old` and that `new` is valid, write `new` to a temporary
+    /// file, then report with [`Input::Staged`].
     Stage {
-        /// What must be there.
         old: Vec<u8>,
-        /// What shall be there.
         new: Vec<u8>,
     },
-    /// Put it in the old one's place; then [`Keeper::taken`].
+    /// Rename the staged file into place, then report with [`Input::Applied`].
     Apply,
-    /// Put things back as they were before [`Deed::Stage`].
+    /// Restore the state before [`Output::Stage`].
     RollBack,
-    /// The change is for good.
+    /// Make the change permanent.
     Commit,
-    /// Tell the group.
     Send(CommitMessage),
 }
 
@@ -111,17 +100,16 @@ enum Phase {
     Applied,
 }
 
-/// A node's part.
+/// One node's side of the commit. It has no timers: the group reports a dead coordinator.
 #[derive(Debug)]
 pub struct Participant {
     own: NodeId,
-    /// Whose change it is, and how far.
+    /// The coordinator and the phase of the change in progress.
     current: Option<(Peer, Phase)>,
     outputs: VecDeque<Output>,
 }
 
 impl Participant {
-    /// The part of this node.
     pub fn new(own: NodeId) -> Participant {
         Participant { own, current: None, outputs: VecDeque::new() }
     }
@@ -140,7 +128,6 @@ impl Participant {
         self.outputs.pop_front()
     }
 
-    /// Somebody said something.
     fn on_message(&mut self, from: Peer, message: CommitMessage) -> Option<Output> {
         match (message, self.current) {
             (CommitMessage::Propose { leaving, .. }, _) if leaving == Some(self.own.0) => None,
@@ -167,21 +154,20 @@ impl Participant {
         }
     }
 
-    /// [`Deed::Stage`] is done.
     fn on_staged(&mut self, result: Result<(), String>) -> Option<Output> {
         let (by, _) = self.current?;
         self.current = result.is_ok().then_some((by, Phase::Staged));
         Some(Output::Send(CommitMessage::Vote(result)))
     }
 
-    /// [`Deed::Take`] is done.
     fn on_applied(&mut self, result: Result<(), String>) -> Option<Output> {
         let (by, _) = self.current?;
         self.current = Some((by, Phase::Applied));
         Some(Output::Send(CommitMessage::Applied(result)))
     }
 
-    /// A process left the group. What it had not decided is off, what it had is for good.
+    /// When the coordinator leaves the group, an applied change is committed and any other is
+    /// rolled back.
     fn on_peer_left(&mut self, peer: Peer) -> Option<Output> {
         let (_, phase) = self.current.filter(|(by, _)| *by == peer)?;
         self.current = None;
@@ -198,21 +184,20 @@ pub enum CoordinatorInput {
     NodeLeft(NodeId),
 }
 
-/// How far a change is.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CoordinatorOutput {
-    /// All could take it: say [`Say::Take`] or [`Say::Drop`].
+    /// All nodes have staged the file. Send [`CommitMessage::Apply`] or [`CommitMessage::Abort`].
     Agreed,
-    /// All have taken it.
+    /// All nodes have applied the file.
     Done,
-    /// It is off: say [`Say::Drop`].
+    /// The change failed. Send [`CommitMessage::Abort`].
     Aborted(String),
 }
 
-/// The part of who wants the change.
+/// Collects the participants' replies for one change.
 #[derive(Debug)]
 pub struct Coordinator {
-    /// Who did not answer yet, with their names.
+    /// The nodes that have not replied in this phase, with their names.
     missing: BTreeMap<NodeId, String>,
     all: BTreeMap<NodeId, String>,
     is_applying: bool,
@@ -221,7 +206,7 @@ pub struct Coordinator {
 }
 
 impl Coordinator {
-    /// A change that these nodes must agree to.
+    /// Starts waiting for the votes of these nodes. Call it after sending the proposal.
     pub fn new(now: Time, nodes: BTreeMap<NodeId, String>) -> Coordinator {
         Coordinator {
             missing: nodes.clone(),
@@ -266,7 +251,6 @@ impl Coordinator {
         self.outputs.push_back(output);
     }
 
-    /// Somebody said something.
     fn on_message(&mut self, from: Peer, message: &CommitMessage) -> Option<CoordinatorOutput> {
         let result = match message {
             CommitMessage::Vote(result) if !self.is_applying => result,
@@ -285,13 +269,11 @@ impl Coordinator {
         }
     }
 
-    /// A node has no process in the group any more.
     fn on_node_left(&self, node: NodeId) -> Option<CoordinatorOutput> {
         let name = self.all.get(&node)?;
         Some(CoordinatorOutput::Aborted(format!("lost contact with {name} during the change")))
     }
 
-    /// Nobody says anything any more.
     fn on_timeout(&self) -> CoordinatorOutput {
         let names: Vec<&str> = self.missing.values().map(String::as_str).collect();
         CoordinatorOutput::Aborted(format!(

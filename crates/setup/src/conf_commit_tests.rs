@@ -16,10 +16,9 @@ impl Coordinator {
     }
 }
 
-/// Nodes with their files, and one proposer on node 1.
+/// Simulated participants with their files, and a coordinator on node 1.
 struct Cluster {
     participants: BTreeMap<NodeId, (Participant, String, Option<String>)>,
-    /// Who refuses to stage, and who cannot take.
     fails_to_stage: Option<u32>,
     fails_to_apply: Option<u32>,
 }
@@ -38,7 +37,7 @@ impl Cluster {
         self.participants.values().map(|(_, file, _)| file.as_str()).collect()
     }
 
-    /// Delivers to all; gives back what they say.
+    /// Delivers a message to all participants and returns their replies.
     fn broadcast(&mut self, message: &CommitMessage) -> Vec<(Peer, CommitMessage)> {
         let mut replies = Vec::new();
         for (id, (participant, file, before)) in &mut self.participants {
@@ -77,7 +76,7 @@ impl Cluster {
         replies
     }
 
-    /// The whole conversation.
+    /// Runs the whole protocol.
     fn change(&mut self) -> CoordinatorOutput {
         let names = self.participants.keys().map(|id| (*id, format!("m{id}"))).collect();
         let mut coordinator = Coordinator::new(Time::ZERO, names);
@@ -140,7 +139,7 @@ fn a_proposer_that_dies_leaves_nothing_half_done() {
     );
     let other = Peer { pid: 3, ..PROPOSER };
     assert_eq!(participant.feed(Input::PeerLeft(other)), None);
-    // Only who proposed may decide, and nobody may propose meanwhile.
+    // Other processes can neither apply the pending change nor propose another.
     assert_eq!(participant.feed(Input::Message(other, CommitMessage::Apply)), None);
     let refusal = participant.feed(Input::Message(other, propose()));
     assert!(matches!(refusal, Some(Output::Send(CommitMessage::Vote(Err(_))))), "{refusal:?}");

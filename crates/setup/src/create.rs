@@ -1,4 +1,4 @@
-//! `quorate cluster create`, and the codes with which other machines join.
+//! Creates a one-node cluster (`quorate cluster create`) and issues join codes.
 
 use std::net::{IpAddr, TcpListener};
 
@@ -16,34 +16,29 @@ use crate::units;
 
 const REMOTE_KEY_SIZE: usize = 4096;
 
-/// What somebody wants to have.
 #[derive(Clone, Debug, Default)]
 pub struct Wish {
     /// The cluster's name.
     pub cluster: String,
-    /// Addresses or interfaces of this machine, one for each link; none for one in each network.
+    /// A local address or interface for each link. If empty, each network becomes a link.
     pub links: Vec<String>,
-    /// How packets travel.
     pub transport: Transport,
-    /// Addresses of IPv6.
+    /// Prefer IPv6 addresses.
     pub v6: bool,
 }
 
-/// A cluster of this machine alone, on paper.
+/// The configuration of a one-node cluster, not yet written to disk.
 #[derive(Clone, Debug)]
 pub struct Draft {
     /// `corosync.conf`.
     pub conf: String,
-    /// This machine's addresses in it, with their interfaces.
+    /// The local address and interface of each link.
     pub links: Vec<(IpAddr, String)>,
-    /// Settings of sbd ([`crate::sbd::prepare`]), if the nodes are to run it.
+    /// The sbd settings from [`crate::sbd::prepare`], if the cluster uses sbd.
     pub sbd: Option<Vec<u8>>,
 }
 
-/// Works out the configuration.
-///
-/// # Errors
-/// Names or addresses that do not fit.
+/// Builds the configuration. Fails on an invalid name or address.
 pub fn draft(request: &Wish) -> Result<Draft, LayoutError> {
     let mut links = machine::links(&request.links, request.v6)?;
     if request.transport != Transport::Knet && request.links.is_empty() {
@@ -55,10 +50,10 @@ pub fn draft(request: &Wish) -> Result<Draft, LayoutError> {
     Ok(Draft { conf, links, sbd: None })
 }
 
-/// Everything that stands against this machine as a node with that configuration.
+/// Checks whether this host can become a node with the given `corosync.conf`.
 ///
 /// # Errors
-/// When the temporary folder cannot be written.
+/// The temporary folder is not writable.
 pub fn troubles(conf: &str) -> Result<Vec<Finding>, String> {
     let mut found = host_findings();
     let file = Scratch::new(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
@@ -67,14 +62,14 @@ pub fn troubles(conf: &str) -> Result<Vec<Finding>, String> {
     Ok(found)
 }
 
-/// Why these troubles end it, for who sees only the last line.
+/// Repeats the problems in one line, for users who only see the final error.
 pub fn refusal(findings: &[Finding]) -> String {
     let problems = findings.iter().filter(|finding| finding.level == Level::Problem);
     let problems: Vec<&str> = problems.map(|problem| problem.what.as_str()).collect();
     format!("nothing was changed: {}", problems.join("; "))
 }
 
-/// What stands against this machine as any cluster's node.
+/// The checks that do not depend on the configuration.
 fn host_findings() -> Vec<Finding> {
     let mut found = Vec::new();
     if !base::paths::SYSTEMD.path().exists() {
@@ -97,7 +92,7 @@ fn host_findings() -> Vec<Finding> {
     found
 }
 
-/// Firewalls with a manager can be told what a cluster needs.
+/// Warns if firewalld or ufw blocks the cluster's ports, with the command that opens them.
 fn firewall() -> Option<Finding> {
     let run = |program: &str, words: &[&str]| {
         let output = std::process::Command::new(program).args(words).output().ok()?;
@@ -156,39 +151,26 @@ fn files(draft: &Draft) -> Result<Files, String> {
     Ok(files)
 }
 
-/// Makes this machine the first node.
-///
-/// # Errors
-/// Why it is none; the machine is as it was.
+/// Makes this host the first node. On failure, all changes are rolled back.
 pub fn create(draft: &Draft) -> Result<(), String> {
     machine::become_node(&files(draft)?)
 }
 
-/// Only writes the files of a first node.
-///
-/// # Errors
-/// Which one cannot be written; all are as they were.
+/// Writes the first node's files without starting services. On failure, no file is changed.
 pub fn write(draft: &Draft) -> Result<(), String> {
     machine::write(&files(draft)?)
 }
 
-/// Starts the cluster of one node that the files describe.
-///
-/// # Errors
-/// Why it does not run.
+/// Starts the one-node cluster after [`write`].
 pub fn start() -> Result<(), String> {
     machine::start()
 }
 
-/// Whether this node's cluster runs.
 pub fn is_running() -> bool {
     units::is_active("corosync.service") || units::is_active("pacemaker.service")
 }
 
-/// Lets the next machine in, for some minutes; gives its code. Older codes are void.
-///
-/// # Errors
-/// Why nobody can join.
+/// Restarts the join server and returns its join code. This invalidates earlier codes.
 pub fn new_code() -> Result<String, String> {
     if !units::is_active("corosync.service") {
         return Err(
@@ -212,12 +194,12 @@ pub fn new_code() -> Result<String, String> {
     units::systemctl(&["start", units::JOIN])?;
     let code =
         std::fs::read_to_string(&CODE_FILE).map_err(|error| format!("{CODE_FILE}: {error}"))?;
-    // The door knows it; here it would only lie about.
+    // The join server has the secret in memory; do not leave it on disk.
     let _ = std::fs::remove_file(&CODE_FILE);
     Ok(code)
 }
 
-/// Where other machines find this one: the first of its addresses in the file.
+/// The first local address in `corosync.conf`, or the host name if none is listed.
 pub fn own_address() -> String {
     let own = machine::addresses();
     let conf = corosync_conf::file::read().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Several files change at once, and can be changed back.
+//! Replaces several files together, with rollback.
 
 use std::fs::{self, File, Permissions};
 use std::io;
@@ -7,14 +7,11 @@ use std::path::{Path, PathBuf};
 
 use corosync_conf::scratch::Scratch;
 
-/// A file to be.
 #[derive(Debug)]
 pub struct NewFile<'a> {
-    /// Where.
     pub path: &'a Path,
-    /// Its bytes.
     pub bytes: &'a [u8],
-    /// Its mode, if it is not there yet.
+    /// Only used if the file does not exist yet.
     pub mode: u32,
 }
 
@@ -22,12 +19,13 @@ pub struct NewFile<'a> {
 struct Item {
     target: PathBuf,
     new: Option<Scratch>,
-    /// The old one, under another name.
+    /// A hard link to the previous file, for rollback.
     old: Option<PathBuf>,
     is_applied: bool,
 }
 
-/// New files beside the old ones. Dropped, they are gone, and what was taken is as it was.
+/// A change to several files: stage, apply, then commit. Dropping it before the commit restores the
+/// previous files.
 #[derive(Debug)]
 pub struct FileTransaction(Vec<Item>);
 
@@ -36,19 +34,13 @@ fn write_error(path: &Path, error: &io::Error) -> String {
 }
 
 impl FileTransaction {
-    /// Writes the new files, all or none; nobody sees them yet.
-    ///
-    /// # Errors
-    /// Which one could not be written, and why.
+    /// Writes the new contents to temporary files next to their targets.
     pub fn stage(new_files: &[NewFile<'_>]) -> Result<FileTransaction, String> {
         let item = |file: &NewFile<'_>| stage(file).map_err(|error| write_error(file.path, &error));
         new_files.iter().map(item).collect::<Result<Vec<Item>, String>>().map(FileTransaction)
     }
 
-    /// Puts them in the place of the old ones.
-    ///
-    /// # Errors
-    /// What went wrong; the old ones are back then.
+    /// Renames the staged files into place. On failure, the previous files are restored.
     pub fn apply(mut self) -> Result<FileTransaction, String> {
         for item in &mut self.0 {
             apply(item).map_err(|error| write_error(&item.target, &error))?;
@@ -56,11 +48,11 @@ impl FileTransaction {
         Ok(self)
     }
 
-    /// The change is for good.
+    /// Makes the change permanent.
     pub fn commit(mut self) {
         for item in self.0.drain(..) {
             if let Some(old) = &item.old {
-                // It is a spare name of a file that nobody looks for.
+                // A leftover backup is harmless.
                 let _ = fs::remove_file(old);
             }
         }
@@ -83,16 +75,15 @@ impl Drop for FileTransaction {
     }
 }
 
-/// How the names of new files begin until they are in their place.
 const STAGED_PREFIX: &str = ".quorate-new";
 
-/// Removes new files of commands that were killed. They may hold keys.
+/// Removes staged files left by killed commands. They may contain keys.
 pub(crate) fn remove_leftovers(dir: &Path) {
     corosync_conf::scratch::remove_leftovers(dir, STAGED_PREFIX);
 }
 
 fn stage(file: &NewFile<'_>) -> io::Result<Item> {
-    // A link stays a link.
+    // Replace the target of a symbolic link, not the link.
     let target = match file.path.canonicalize() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => file.path.to_owned(),
         found => found?,
@@ -108,7 +99,7 @@ fn stage(file: &NewFile<'_>) -> io::Result<Item> {
             handle.set_permissions(old.permissions())?;
         }
         Err(_) => {
-            // A new file belongs to its folder's group, as the package made that.
+            // A new file inherits the group that the package gave to its folder.
             fchown(&handle, None, Some(fs::metadata(dir)?.gid()))?;
             handle.set_permissions(Permissions::from_mode(file.mode))?;
         }
@@ -157,7 +148,7 @@ mod tests {
         drop(applied);
         assert_eq!((read(&old).as_deref(), read(&new)), (Some("1"), None));
 
-        // One that cannot be written keeps all as they were.
+        // If one file cannot be written, none changes.
         let bad = NewFile { path: Path::new("/proc/nosuch/file"), bytes: b"", mode: 0 };
         let [first, _] = new_files;
         assert!(

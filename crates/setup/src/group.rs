@@ -1,4 +1,5 @@
-//! The group in which the nodes agree on `corosync.conf`: the shell of [`crate::pact`]'s proposer.
+//! The corosync process group through which nodes coordinate changes to `corosync.conf`.
+//! Authenticates messages and does the I/O for [`crate::conf_commit::Coordinator`].
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -15,47 +16,42 @@ use crate::conf_commit::{
 };
 use crate::machine;
 
-/// How long the nodes may take to answer.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The length of a seal.
 const MAC_LENGTH: usize = 32;
 
-/// Something that happened in the group.
 #[derive(Debug)]
 pub(crate) enum GroupEvent {
-    /// Somebody said something.
     Message(Peer, CommitMessage),
-    /// These processes went.
     PeersLeft(Vec<Peer>),
-    /// The ring or the group changed otherwise.
     RingChanged,
 }
 
-/// This process in the group.
+/// This process's connection to the group.
 pub(crate) struct Group {
     cpg: Cpg,
-    /// This process.
     pub(crate) own: Peer,
     ring: Vec<NodeId>,
     peers: Vec<Peer>,
 }
 
-/// Who reads the ring's key is root, and nobody else is obeyed: others may be let into the engine's
-/// groups, too. The sender is part of it, so that nobody can say again what root said.
+/// Returns the HMAC key and the data to sign.
+///
+/// Unprivileged users may be able to join the group, but only root can read the ring's key. The
+/// sender's identity is signed too, so that other processes cannot replay a message.
 fn mac_input(from: Peer, bytes: &[u8]) -> (hmac::Key, Vec<u8>) {
     let key = hmac::Key::new(hmac::HMAC_SHA256, &machine::ring_key());
     let from = [from.node.0.to_be_bytes(), from.pid.to_be_bytes()].concat();
     (key, [&from, bytes].concat())
 }
 
-/// A message as it is sent: a seal, and JSON.
+/// Prefixes the payload with its HMAC.
 fn sign(from: Peer, bytes: &[u8]) -> Vec<u8> {
     let (key, text) = mac_input(from, bytes);
     [hmac::sign(&key, &text).as_ref(), bytes].concat()
 }
 
-/// What is in a message, if the seal is right.
+/// Returns the payload if its HMAC is valid.
 fn verify(from: Peer, message: &[u8]) -> Option<&[u8]> {
     let (tag, bytes) = message.split_at_checked(MAC_LENGTH)?;
     let (key, text) = mac_input(from, bytes);
@@ -67,10 +63,7 @@ fn corosync_error(error: CsError) -> String {
 }
 
 impl Group {
-    /// Joins, and waits until it knows who else is there.
-    ///
-    /// # Errors
-    /// A sentence for people.
+    /// Joins the group and waits for the initial membership.
     pub(crate) fn join() -> Result<Group, String> {
         let mut cpg = Cpg::connect().map_err(corosync_error)?;
         let own = Peer { node: cpg.local_get().map_err(corosync_error)?, pid: std::process::id() };
@@ -84,7 +77,7 @@ impl Group {
         Ok(group)
     }
 
-    /// Tells all, this process too.
+    /// Sends to all members, including this process.
     pub(crate) fn send(&mut self, message: &CommitMessage) -> Result<(), String> {
         let bytes = serde_json::to_vec(message).map_err(|error| error.to_string())?;
         let message = sign(self.own, &bytes);
@@ -92,7 +85,7 @@ impl Group {
             .map_err(corosync_error)
     }
 
-    /// The next news; none when it takes longer than `until`.
+    /// Waits for the next event. Returns `None` if `until` passes first.
     pub(crate) fn next(&mut self, until: Option<Instant>) -> Result<Option<GroupEvent>, String> {
         loop {
             if let Some(event) = self.cpg.dispatch().map_err(corosync_error)? {
@@ -114,7 +107,7 @@ impl Group {
         match event {
             Event::Deliver { node, pid, message, .. } => {
                 let from = Peer { node, pid };
-                // What a later version says and this one does not know is for others.
+                // Ignore unknown messages, which a newer release may send.
                 let message = serde_json::from_slice(verify(from, &message)?).ok()?;
                 Some(GroupEvent::Message(from, message))
             }
@@ -142,11 +135,11 @@ impl Group {
         self.peers.iter().any(|peer| peer.node == node && *peer != self.own)
     }
 
-    /// Gives all nodes of the file `old` the file `new`, or none. `but` needs none: it leaves.
-    /// `between` is done when all have agreed, and can still call it off.
+    /// Replaces `old` with `new` on all nodes listed in `old`, except `leaving`. `before_apply`
+    /// runs after all nodes have agreed, and can still abort the change.
     ///
     /// # Errors
-    /// Which node could not, and why; all files are as they were.
+    /// Names the node that failed. All nodes keep the old file.
     pub(crate) fn change(
         &mut self,
         old: &[u8],
@@ -221,7 +214,7 @@ impl Group {
     }
 }
 
-/// Has the engines of all nodes read their files again.
+/// Makes corosync reload its configuration on all nodes.
 pub(crate) fn reload() -> Result<(), String> {
     let mut cfg = Cfg::connect().map_err(corosync_error)?;
     retry(50, Duration::from_millis(100), || cfg.reload()).map_err(|error| {

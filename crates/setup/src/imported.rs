@@ -1,5 +1,5 @@
-//! `quorate cluster create --from`: the cluster that `quorate import` wrote into a folder begins
-//! with this machine alone; the others join.
+//! `quorate cluster create --from`: creates a cluster from the output of `quorate import`. It
+//! starts with the local host only; the other nodes join afterwards.
 
 use std::io::Write as _;
 use std::net::IpAddr;
@@ -11,21 +11,19 @@ use std::process::{Command, Stdio};
 use crate::create::{Draft, Wish};
 use crate::{layout, machine};
 
-/// What the folder has.
 #[derive(Clone, Debug)]
 pub struct Imported {
-    /// The cluster of this machine alone.
+    /// The configuration, reduced to the local node.
     pub draft: Draft,
-    /// The other nodes of `corosync.conf`, which are still to join.
+    /// The imported nodes that have yet to join.
     pub others: Vec<String>,
-    /// Definitions for the crm shell.
+    /// crm shell definitions to load immediately.
     initial: String,
-    /// Those of the other nodes.
+    /// Definitions of the other nodes, to load after they have joined.
     deferred: String,
     folder: PathBuf,
 }
 
-/// Settings of nodes that have not joined yet.
 const DEFERRED_FILE: &str = "nodes.crm";
 
 fn read(path: &Path) -> Result<Vec<u8>, String> {
@@ -34,10 +32,10 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
     })
 }
 
-/// Reads the folder. Addresses are this machine's own where the old files have only names.
+/// Reads the folder. Host names used as link addresses are replaced with local IP addresses.
 ///
 /// # Errors
-/// Files that are missing, and a configuration that does not name this machine.
+/// A file is missing, or this host is not in the nodelist.
 pub fn imported(folder: &Path, request: &Wish) -> Result<Imported, String> {
     let path = folder.join("corosync.conf");
     let conf = read(&path)?;
@@ -61,8 +59,8 @@ pub fn imported(folder: &Path, request: &Wish) -> Result<Imported, String> {
     Ok(Imported { draft, others, initial, deferred, folder: folder.to_owned() })
 }
 
-/// Takes the definitions of other nodes out: a node that is defined and was never seen is fenced,
-/// and the machine may still run the old cluster.
+/// Splits off the definitions of other nodes. The cluster fences a node that is defined but has
+/// never been seen, and that host may still be running the old cluster.
 fn split(definitions: &str, own: &str) -> (String, String) {
     let (mut initial, mut deferred) = (String::new(), String::new());
     let mut is_continuation = false;
@@ -72,7 +70,7 @@ fn split(definitions: &str, own: &str) -> (String, String) {
         if !is_continuation {
             is_other = false;
             if let Some(rest) = line.strip_prefix("node ") {
-                // `node 2: name …`: the number will be that of the machine that joins.
+                // Drop the id from `node 2: name …`; it is assigned when the host joins.
                 let rest = rest.split_once(": ").map_or(rest, |(_, rest)| rest);
                 is_other = rest.split_whitespace().next() != Some(own);
                 if is_other {
@@ -89,11 +87,8 @@ fn split(definitions: &str, own: &str) -> (String, String) {
 }
 
 impl Imported {
-    /// Gives the running cluster its resources. The answer is what is to be loaded when the other
-    /// nodes have joined, if there is anything.
-    ///
-    /// # Errors
-    /// What the crm shell says.
+    /// Loads the resources into the running cluster. Returns the file to load after the other nodes
+    /// have joined, if any.
     pub fn load(&self) -> Result<Option<PathBuf>, String> {
         let failed = |reason: String| {
             let file = self.folder.join("cluster.crm");
@@ -105,11 +100,11 @@ impl Imported {
         };
         let exe = std::env::current_exe().map_err(|error| failed(error.to_string()))?;
         let mut command = Command::new(exe);
-        // Agents that are not installed here are named, and keep nothing from being loaded.
+        // With -F, missing agents are reported but do not prevent loading.
         command.arg0("crm").args(["-F", "configure", "load", "update", "-"]).stdin(Stdio::piped());
         let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
         if let Some(mut input) = child.stdin.take() {
-            // The shell says what it lacks when it ends early.
+            // If crm exits early, it prints its own error.
             let _ = input.write_all(self.initial.as_bytes());
         }
         let status = child.wait().map_err(|error| failed(error.to_string()))?;

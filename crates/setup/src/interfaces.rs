@@ -1,16 +1,15 @@
-//! Which network interfaces lead to other machines, as the kernel's files below a root folder tell.
+//! Finds out from `/proc` and `/sys` which network interfaces reach other hosts.
 
 use std::fs;
 use std::path::Path;
 
-/// The interface of the default route.
 pub fn of_default_route(root: &Path) -> Option<String> {
     let v4 = fs::read_to_string(root.join("proc/net/route")).unwrap_or_default();
     let v6 = fs::read_to_string(root.join("proc/net/ipv6_route")).unwrap_or_default();
     default_v4(&v4).or_else(|| default_v6(&v6)).map(str::to_owned)
 }
 
-/// `Iface Destination Gateway Flags RefCnt Use Metric Mask …`, numbers in hexadecimal.
+/// Columns: `Iface Destination Gateway Flags RefCnt Use Metric Mask …`; addresses are in hex.
 fn default_v4(table: &str) -> Option<&str> {
     let rows = table.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
     let defaults = rows.filter(|row| row.get(1) == Some(&"00000000") && row.get(7) == row.get(1));
@@ -18,7 +17,7 @@ fn default_v4(table: &str) -> Option<&str> {
     defaults.min_by_key(metric).and_then(|row| row.first().copied())
 }
 
-/// Destination, its length, source, its length, next hop, metric, …, and the interface at the end.
+/// Columns: destination, prefix length, source, prefix length, next hop, metric, …, interface.
 fn default_v6(table: &str) -> Option<&str> {
     let rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
     let mut defaults = rows.filter(|row| {
@@ -28,7 +27,7 @@ fn default_v6(table: &str) -> Option<&str> {
     defaults.next()?.last().copied()
 }
 
-/// Whether an interface is for guests, containers or tunnels on this machine.
+/// Whether an interface is a tunnel, or serves only local virtual machines or containers.
 pub fn is_host_only(root: &Path, name: &str) -> bool {
     let dir = root.join("sys/class/net").join(name);
     let kind = fs::read_to_string(dir.join("uevent")).unwrap_or_default();
@@ -36,7 +35,7 @@ pub fn is_host_only(root: &Path, name: &str) -> bool {
     is_tunnel || dir.join("tun_flags").exists() || is_host_only_bridge(root, &dir)
 }
 
-/// A bridge reaches other machines through a card (or a bond or VLAN on one), not through guests.
+/// A bridge reaches other hosts only if one of its ports is a network card, a bond or a VLAN.
 fn is_host_only_bridge(root: &Path, dir: &Path) -> bool {
     if !dir.join("bridge").exists() {
         return false;

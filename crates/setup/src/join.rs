@@ -1,4 +1,4 @@
-//! `quorate cluster join`: this machine's side of the conversation with [`crate::door`].
+//! `quorate cluster join`: the client of [`crate::join_server`].
 
 use std::io::ErrorKind;
 use std::net::{TcpStream, ToSocketAddrs};
@@ -13,23 +13,19 @@ use crate::message::{
 };
 use crate::{machine, remote, tls};
 
-/// How long to knock.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long an answer may take: all nodes change their files meanwhile.
+/// Long enough for all nodes to update `corosync.conf`.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(120);
-/// How long to wait for other machines that are joining.
+/// How long to wait while other hosts are joining.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(600);
-/// How long to try again while the other machine has no room for a connection. It closes silent ones
-/// sooner.
+/// How long to retry while the server is at its connection limit. The server drops idle connections
+/// sooner than this.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
-/// Time between two tries.
 const RETRY_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Why a question has no answer.
 enum CallError {
-    /// The other machine closed the connection without a word.
+    /// The named host closed the connection without replying.
     Closed(String),
-    /// Anything else.
     Other(String),
 }
 
@@ -103,11 +99,10 @@ impl Connection {
     }
 }
 
-/// Joins the cluster of `host` as a node or a remote one; gives the code for the next machine. `tell`
-/// hears what happens.
+/// Joins the cluster of `host` and returns the join code for the next host.
 ///
 /// # Errors
-/// Why this machine is no node; it and the cluster are as they were.
+/// Changes to this host and the cluster are rolled back, unless the message says otherwise.
 pub fn join(
     host: &str,
     code: &JoinCode,
@@ -115,7 +110,7 @@ pub fn join(
     links: &[String],
     progress: &dyn Fn(&str),
 ) -> Result<String, String> {
-    // An address that is none of this machine's is found out before anybody is asked.
+    // Validate the link addresses before contacting the cluster.
     let found = machine::links(links, false).map_err(|error| error.to_string())?;
     let named = if links.is_empty() { &[][..] } else { &found[..] };
     let all = machine::addresses();
@@ -148,7 +143,7 @@ pub fn join(
     if !matches!(reply, Ok(Reply::Refused(_)))
         && let Some(change) = key_change.take()
     {
-        // The cluster uses this key, or may do so.
+        // Keep the key: the cluster may already be using it.
         change.commit();
     }
     let reply = reply.map_err(|failure| {
@@ -167,7 +162,7 @@ pub fn join(
     }
 }
 
-/// Asks until this machine may start: others that are joining come first.
+/// Runs the protocol up to [`Reply::Start`], retrying while other hosts are joining.
 fn request_admission(
     host: &str,
     code: &JoinCode,
@@ -192,7 +187,7 @@ fn request_admission(
         };
         if let Reply::Offer(files) = reply {
             if let Err(reason) = check(role, &files) {
-                // The reason is ours, whatever it answers.
+                // Report the local error regardless of the reply.
                 let _ = conn.call(&Request::Decline(reason.clone()));
                 return Err(format!("this host cannot join that cluster: {reason}"));
             }
@@ -213,7 +208,7 @@ fn request_admission(
     }
 }
 
-/// Whether this machine can be what it asked for with these files.
+/// Checks that this host can run in the given role with the offered files.
 fn check(role: Role, files: &Files) -> Result<(), String> {
     match role {
         Role::Node => machine::check(files),

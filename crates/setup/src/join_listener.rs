@@ -1,5 +1,5 @@
-//! `quorate cluster door`: lets machines in. The shell of [`crate::door::Door`];
-//! `quorate-join.service` runs it for as long as a code is good.
+//! The sockets and threads around [`crate::join_server::JoinServer`]. `quorate-join.service` runs
+//! this as `quorate cluster door` while a join code is valid.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -21,20 +21,19 @@ use crate::join_server::{ConnectionId, Input, JoinServer, Output, Plan, Rejectio
 use crate::message::{self, Address, Files, JoinRequest, REQUEST_MAX, Reply, Request, Role};
 use crate::{layout, machine, remote, remove, tls};
 
-/// The TCP port; the ring has the same number of UDP.
+/// The TCP port. It has the same number as the ring's UDP port.
 pub(crate) const PORT: u16 = 5405;
-/// Where the first code lies for who started the service.
+/// Passes the first join code to the command that started the service.
 pub(crate) use base::paths::JOIN_CODE as CODE_FILE;
-/// Is there while a machine is coming in, with its name.
+/// Exists during a join and contains the joining host's name.
 pub(crate) use base::paths::JOIN_GUEST as PENDING_FILE;
-/// Strangers may be so many.
 const CONNECTIONS_MAX: usize = 16;
-/// How long one may take to say what it wants.
+/// How long a client may take to send its first request.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long an invited one may be silent; the door's own patience ends before.
+/// Read timeout after the first request. Longer than the state machine's own timeouts.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// What a connection's thread tells.
+/// Sent from the connection threads to the main thread.
 enum ConnectionEvent {
     Opened(ConnectionId, TcpStream),
     Request(ConnectionId, IpAddr, Request, Sender<Reply>),
@@ -49,10 +48,7 @@ struct JoinListener {
     replies: BTreeMap<ConnectionId, Sender<Reply>>,
 }
 
-/// Serves until nobody can come in any more.
-///
-/// # Errors
-/// Why it cannot.
+/// Serves until the join code has expired or is invalidated.
 pub(crate) fn run() -> Result<(), String> {
     let (config, fingerprint) = tls::server()?;
     let any: [IpAddr; 2] = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];
@@ -85,7 +81,7 @@ fn accept(listener: &TcpListener, config: &Arc<ServerConfig>, events: &Sender<Co
     let count = Arc::new(());
     for (conn, stream) in (0..).zip(listener.incoming()) {
         let Ok(stream) = stream else {
-            // Out of descriptors: some will be free soon.
+            // Probably out of file descriptors; wait for connections to close.
             std::thread::sleep(Duration::from_millis(100));
             continue;
         };
@@ -99,7 +95,7 @@ fn accept(listener: &TcpListener, config: &Arc<ServerConfig>, events: &Sender<Co
         let (config, events, held) = (Arc::clone(config), events.clone(), Arc::clone(&count));
         std::thread::spawn(move || {
             let _held = held;
-            // What strangers do wrong ends their connection, and nothing else.
+            // An error only ends this connection.
             let _ = serve_connection(conn, stream, config, &events);
             let _ = events.send(ConnectionEvent::Closed(conn));
         });
@@ -172,7 +168,7 @@ impl JoinListener {
             }
             let is_expired = |since: &Instant| since.elapsed() > HANDSHAKE_TIMEOUT;
             for (stream, _) in self.handshaking.values().filter(|(_, since)| is_expired(since)) {
-                // It may be gone already.
+                // The connection may already be closed.
                 let _ = stream.shutdown(Shutdown::Both);
             }
             self.handshaking.retain(|_, (_, since)| !is_expired(since));
@@ -181,16 +177,16 @@ impl JoinListener {
             self.server.handle_timeout(self.now());
             closed |= self.perform()?;
             if closed {
-                // Whoever was answered last should hear it.
+                // Give the connection thread time to send the last reply.
                 std::thread::sleep(Duration::from_millis(500));
                 return Ok(());
             }
         }
     }
 
-    /// For who wants a new code: that would end the conversation.
+    /// Keeps `quorate cluster code` from restarting the server in the middle of a join.
     fn update_pending_file(&self) {
-        // Without the file a guest is only less safe.
+        // Best effort: joining also works without this protection.
         let _ = match self.server.pending_name() {
             Some(name) => std::fs::write(&PENDING_FILE, name),
             None => std::fs::remove_file(&PENDING_FILE),
@@ -199,12 +195,12 @@ impl JoinListener {
 
     fn reply(&mut self, conn: ConnectionId, reply: Reply) {
         if let Some(to) = self.replies.remove(&conn) {
-            // It may be gone; its thread tells.
+            // If the connection is closed, its thread reports that.
             let _ = to.send(reply);
         }
     }
 
-    /// Whether the door is closed now.
+    /// Carries out the pending outputs. Returns whether the server should exit.
     fn perform(&mut self) -> Result<bool, String> {
         let mut closed = false;
         while let Some(output) = self.server.poll_output() {
@@ -214,7 +210,7 @@ impl JoinListener {
                     let result = Group::join().and_then(|mut group| {
                         remove::change_and_reload(&mut group, &old, &new, None, &mut |_| Ok(()))
                     });
-                    // While this was worked out, another node may have accepted a machine.
+                    // Another node may have admitted a host in the meantime.
                     let result = result.map_err(|reason| match joining_elsewhere() {
                         Some(other) => Rejection::Joining(other),
                         None => Rejection::Refused(reason),
@@ -249,8 +245,8 @@ impl JoinListener {
     }
 }
 
-/// A machine that another node has accepted and that is still starting: it is in a `corosync.conf` that
-/// was written a short time ago, and not in the ring.
+/// Finds a host that another node has admitted and that is still starting: one that is listed in a
+/// recently modified `corosync.conf` but is not in the ring.
 fn joining_elsewhere() -> Option<String> {
     let changed = std::fs::metadata(&*file::PATH).and_then(|meta| meta.modified()).ok()?;
     if changed.elapsed().is_ok_and(|age| age > START_TIMEOUT) {
@@ -261,14 +257,14 @@ fn joining_elsewhere() -> Option<String> {
     listed.into_iter().find(|(id, _)| !group.has_node(*id)).map(|(_, name)| name)
 }
 
-/// The files of a machine that joins.
+/// Computes the files for a joining host.
 fn plan(joiner: &JoinRequest, role: Role, from: IpAddr) -> Result<Plan, Rejection> {
     if role == Role::Remote {
         let files = machine::files_for_remote().map_err(Rejection::Refused)?;
         return Ok(Plan { old: Vec::new(), files });
     }
     match joining_elsewhere() {
-        // It had begun to join, and is here again.
+        // A host that retries its own join must not wait for itself.
         Some(other) if other != joiner.name => Err(Rejection::Joining(other)),
         _ => plan_node(joiner, from).map_err(Rejection::Refused),
     }

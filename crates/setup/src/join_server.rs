@@ -1,17 +1,18 @@
-//! The door through which machines join: who may come in, one after the other. Pure; the shell is
-//! [`crate::porter`].
+//! The join server's state machine: checks join codes and admits one host at a time. The I/O is in
+//! [`crate::join_listener`].
 //!
 //! ```text
-//! new machine                      this machine
-//! Join (secret, name, addresses) ▶ is the code right?   10 wrong ones close the door
-//!        ◀ Take (files)             what its files would be
-//! Ready                          ▶ all nodes take the new corosync.conf, or none
+//! joining host                     join server
+//! Join (secret, name, addresses) ▶ checks the code; 10 invalid ones disable joining
+//!        ◀ Offer (files)
+//! Ready                          ▶ updates corosync.conf on all nodes, or on none
 //!        ◀ Start
-//! Online                         ▶ the code is spent
+//! Online                         ▶ marks the code as used
 //!        ◀ Welcome (next code)
 //! ```
-//! A machine that gives up, or is not heard of, after `Ready` is taken out again. A remote node takes
-//! the same way; no node changes a file for it, and the cluster connects to it once it is `Online`.
+//! A host that fails or times out after `Ready` is removed again. Remote nodes use the same
+//! protocol, except that `corosync.conf` is not changed and the cluster connects to them after
+//! `Online`.
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -22,18 +23,17 @@ use base::Time;
 use crate::code::Secret;
 use crate::message::{Files, JoinRequest, PROTOCOL, Reply, Request, Role};
 
-/// How long a code lets somebody in.
 pub const CODE_LIFETIME: Duration = Duration::from_secs(600);
-/// Wrong codes until the door closes. A guess is right once in 2^64.
+/// Joining is disabled after this many invalid codes. A guess has a chance of 1 in 2^64.
 pub const INVALID_CODES_MAX: u32 = 10;
-/// How long a machine may think about its files.
+/// How long a host may take to accept or decline the offered files.
 const OFFER_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long it may take to start; its own patience ends before.
+/// How long a host may take to start. Longer than the host's own timeout.
 pub const START_TIMEOUT: Duration = Duration::from_secs(240);
-/// How many spent codes are known again.
+/// How many used codes are remembered, to give a better error if one is reused.
 const USED_CODES_MAX: usize = 32;
 
-/// A connection, by a number that does not come again.
+/// Never reused.
 pub type ConnectionId = u64;
 
 /// Computes the files for a host that presented a valid code from the given address.
@@ -55,50 +55,44 @@ pub enum Input<'a> {
     Disconnected(ConnectionId),
 }
 
-/// What the shell has to do.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Output {
-    /// Answer a question.
     Reply(ConnectionId, Reply),
-    /// Have all nodes take this file; then [`Door::changed`].
+    /// Replace `corosync.conf` on all nodes, then report with [`Input::NodeAdded`].
     AddNode {
-        /// The machine.
         name: String,
-        /// `corosync.conf` as it was when the new one was worked out.
+        /// The file that `new` was derived from.
         old: Vec<u8>,
-        /// The new one.
         new: Vec<u8>,
     },
-    /// Have the cluster connect to this remote node; then [`Door::connected`].
+    /// Add a connection to this remote node, then report with [`Input::RemoteConnected`].
     ConnectRemote(String, IpAddr),
-    /// Take the machine out again, and answer it, if it still listens.
+    /// Roll back a failed join, and reply to the host if it is still connected.
     RemoveNode(String, Option<ConnectionId>),
-    /// The machine is a node: make a code for the next one ([`Door::open`]) and answer with it.
+    /// The host has joined. Generate the next code ([`Input::NewCode`]) and send it as the reply.
     Welcome(ConnectionId),
-    /// Worth a line in the log.
     Log(String),
-    /// Nobody can come in any more.
+    /// No code is valid and no join is in progress, so the server can exit.
     Close,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Phase {
-    /// It thinks about its files.
+    /// The host is validating the offered files.
     Offered,
-    /// The nodes are taking the file.
+    /// The nodes are updating `corosync.conf`.
     Adding,
-    /// It starts its services.
+    /// The host is starting its services.
     Starting,
-    /// The cluster connects to it.
+    /// The cluster is connecting to the remote node.
     Connecting,
 }
 
-/// What a machine is coming in as.
 #[derive(Debug)]
 enum NodeKind {
-    /// With `corosync.conf` as it was, and with the machine in it.
+    /// A full node, with `corosync.conf` before and after adding it.
     Node { old: Vec<u8>, new: Vec<u8> },
-    /// From this address.
+    /// A remote node at this address.
     Remote(IpAddr),
 }
 
@@ -113,7 +107,6 @@ struct PendingNode {
 }
 
 impl PendingNode {
-    /// It may start its services.
     fn start(&mut self, now: Time) -> Vec<Output> {
         self.phase = Phase::Starting;
         self.deadline = now + START_TIMEOUT;
@@ -121,21 +114,20 @@ impl PendingNode {
     }
 }
 
-/// What a machine would get.
+/// The files to offer to a joining host.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// `corosync.conf` as it is.
+    /// The current `corosync.conf`.
     pub old: Vec<u8>,
-    /// The machine's files.
     pub files: Files,
 }
 
-/// Why a machine cannot join now.
+/// Why a host cannot join now.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Rejection {
-    /// This machine is joining at another node: the next one has to wait for it.
+    /// The named host is joining through another node; retry when it has finished.
     Joining(String),
-    /// What has to be corrected first.
+    /// An error that the administrator must fix first.
     Refused(String),
 }
 
@@ -148,12 +140,11 @@ impl From<Rejection> for Reply {
     }
 }
 
-/// The door.
 #[derive(Debug, Default)]
 pub struct JoinServer {
-    /// What opens it, and until when.
+    /// The current secret and its expiry time.
     code: Option<(Secret, Time)>,
-    /// Codes that are used up, and who used them.
+    /// Each with the name of the host that used it.
     used_codes: Vec<(Secret, String)>,
     invalid_codes: u32,
     pending: Option<PendingNode>,
@@ -187,12 +178,11 @@ impl JoinServer {
         self.outputs.pop_front()
     }
 
-    /// Who is coming in.
+    /// The host that is currently joining.
     pub fn pending_name(&self) -> Option<&str> {
         self.pending.as_ref().map(|pending| pending.name.as_str())
     }
 
-    /// A question. `plan` works out the files of a machine that may come in.
     fn on_request(
         &mut self,
         conn: ConnectionId,
@@ -250,7 +240,7 @@ impl JoinServer {
         }
     }
 
-    /// The guest is in, and the code used up.
+    /// Completes the join and marks the code as used.
     fn welcome(&mut self) -> Vec<Output> {
         let Some(pending) = self.pending.take() else { return Vec::new() };
         let log = Output::Log(format!("{} has joined", pending.name));
@@ -336,7 +326,6 @@ impl JoinServer {
         outputs
     }
 
-    /// [`Deed::Add`] has ended.
     fn on_node_added(&mut self, result: Result<(), Rejection>, now: Time) -> Vec<Output> {
         let Some(pending) = &mut self.pending else { return Vec::new() };
         let (conn, name) = (pending.conn, pending.name.clone());
@@ -357,7 +346,6 @@ impl JoinServer {
         }
     }
 
-    /// [`Deed::Connect`] has ended.
     fn on_remote_connected(&mut self, result: Result<(), String>) -> Vec<Output> {
         let Some(pending) =
             self.pending.as_ref().filter(|pending| pending.phase == Phase::Connecting)
@@ -371,7 +359,6 @@ impl JoinServer {
         vec![log, reply]
     }
 
-    /// A connection ended.
     fn on_disconnected(&mut self, conn: ConnectionId) -> Vec<Output> {
         let Some(pending) = self.pending.as_mut().filter(|pending| pending.conn == conn) else {
             return Vec::new();
@@ -388,25 +375,24 @@ impl JoinServer {
                 outputs.extend(is_node.then_some(Output::RemoveNode(name, None)));
                 return outputs;
             }
-            // It runs; whether it is a remote node is not for the conversation to say.
+            // The remote daemon is running; only the cluster's connection attempt decides now.
             Phase::Connecting => {}
         }
         Vec::new()
     }
 
-    /// When to call [`Door::tick`].
     pub fn next_deadline(&self) -> Option<Time> {
         let pending = self.pending.as_ref().map(|pending| pending.deadline);
         pending.or(self.code.as_ref().map(|(_, deadline)| *deadline))
     }
 
-    /// Time passes: what is too old goes.
+    /// Drops the pending join and the code if their deadlines have passed.
     fn expire(&mut self, now: Time) -> Vec<Output> {
         let mut outputs = Vec::new();
         if let Some(pending) = self.pending.as_ref().filter(|pending| pending.deadline <= now) {
             outputs = self.on_disconnected(pending.conn);
         }
-        // A code does not grow old while somebody comes in with it.
+        // A code does not expire during a join.
         if self.pending.is_none()
             && self.code.as_ref().is_some_and(|(_, deadline)| *deadline <= now)
         {

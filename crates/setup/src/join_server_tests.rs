@@ -47,7 +47,7 @@ impl JoinServer {
     }
 }
 
-/// `m2` in as far as the nodes' files.
+/// A server that is adding `m2` to `corosync.conf`.
 fn adding() -> JoinServer {
     let mut server = server();
     let offer = Output::Reply(1, Reply::Offer(files()));
@@ -74,7 +74,7 @@ fn a_successful_join_uses_up_the_code() {
     let outputs = send(&mut server, 1, Request::Online, at(9));
     assert_eq!(outputs, [Output::Log("m2 has joined".into()), Output::Welcome(1)]);
     server.handle_input(at(9), Input::NewCode(Secret::new([8; 8])));
-    // The same words again, heard by somebody on the way or typed twice.
+    // A replayed or retyped code is rejected.
     let outputs = send(&mut server, 2, join_request("m3", SECRET), at(10));
     assert!(refused(&outputs).starts_with("this join code was already used by m2"), "{outputs:?}");
     let outputs = send(&mut server, 3, join_request("m3", [8; 8]), at(11));
@@ -146,7 +146,7 @@ fn hosts_join_one_at_a_time() {
     let mut server = adding();
     let wait = Output::Reply(2, Reply::Wait("m2".into()));
     assert_eq!(send(&mut server, 2, join_request("m3", SECRET), at(3)), [wait]);
-    // A stranger cannot speak for the one who is coming in.
+    // Other connections cannot act on behalf of the joining host.
     refused(&send(&mut server, 2, Request::Online, at(3)));
     refused(&send(&mut server, 3, Request::Failed("x".into()), at(3)));
     assert_eq!(server.feed(at(4), Input::NodeAdded(Ok(()))), [Output::Reply(1, Reply::Start)]);
@@ -198,7 +198,7 @@ fn a_machine_waits_for_one_that_joins_at_another_node() {
     let plan = |_: &JoinRequest, _, _| Err(Rejection::Joining("m3".to_owned()));
     let outputs = server.feed(at(1), request_input(1, join_request("m2", SECRET), &plan));
     assert_eq!(outputs, std::slice::from_ref(&wait));
-    // The other node was faster while this one asked all nodes.
+    // Another node admitted a host first, while this change was being voted on.
     let mut server = adding();
     let outputs = server.feed(at(3), Input::NodeAdded(Err(Rejection::Joining("m3".into()))));
     assert_eq!(outputs, [Output::Log("m2 waits until m3 has joined".into()), wait]);
@@ -242,7 +242,7 @@ fn random_inputs_leave_the_server_usable() {
             _ => server.advance_to(now),
         };
         outputs.extend(server.advance_to(now));
-        // Whoever is welcome was let in by all before; a closed door is opened with a new code.
+        // Issue a new code whenever the old one is used up or invalidated.
         if outputs.iter().any(|output| matches!(output, Output::Close | Output::Welcome(_))) {
             server.used_codes.clear();
             server.handle_input(now, Input::NewCode(Secret::new(SECRET)));

@@ -1,4 +1,4 @@
-//! What stands in `corosync.conf`: for the first node, with one more, with one less. Pure.
+//! Selects link addresses, generates `corosync.conf`, and adds or removes nodes in it. No I/O.
 
 use std::fmt::Write as _;
 use std::net::IpAddr;
@@ -8,83 +8,53 @@ use corosync_conf::text::{Conf, EditError, Node};
 
 use crate::message::{Address, JoinRequest};
 
-/// As many links as knet has.
+/// knet's limit.
 pub const LINKS_MAX: usize = 8;
-/// The longest name of a host (`HOST_NAME_MAX`).
+/// `HOST_NAME_MAX`.
 const NAME_MAX: usize = 64;
 
-/// Why a configuration cannot be made.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum LayoutError {
-    /// It would be no name for a cluster.
     #[error(
         "invalid cluster name `{0}`: expected up to 64 letters, digits, dots, dashes and \
          underscores"
     )]
     InvalidClusterName(String),
-    /// It would be no name for a node.
     #[error(
         "invalid node name `{0}`: expected up to 64 letters, digits, dots, dashes and \
          underscores. Rename the host with `hostnamectl hostname NAME`"
     )]
     InvalidNodeName(String),
-    /// Nothing to send packets from.
     #[error(
         "this host has no address that other nodes can reach; configure one, or select one with \
          --link"
     )]
     NoAddress,
-    /// Somebody else's, or a typing error.
     #[error("{0} is not an address or interface of this host; available: {1}")]
     NotLocal(String, String),
-    /// What only knet can.
     #[error("transport {0} supports one link, but {1} addresses were given; knet supports up to 8")]
     OneLink(&'static str, usize),
-    /// Other than the number of links.
     #[error(
         "the cluster has {wanted} links (networks {networks}), but --link gave {found}; specify \
          one address per link"
     )]
-    LinkCount {
-        /// The cluster's.
-        wanted: usize,
-        /// What `--link` said.
-        found: usize,
-        /// The cluster's networks.
-        networks: String,
-    },
-    /// Not connected to a network of the cluster.
+    LinkCount { wanted: usize, found: usize, networks: String },
     #[error(
         "{name} has no address in {network}, the network of the cluster's link {link}. Configure \
          one, or specify an address for each link with --link"
     )]
-    NoLink {
-        /// The new machine.
-        name: String,
-        /// The network.
-        network: String,
-        /// The link's number.
-        link: u8,
-    },
-    /// Each of them in a network of its own.
+    NoLink { name: String, network: String, link: u8 },
     #[error(
         "{name} and a node of the cluster both have the address {ip}, which is typical of virtual \
          machines behind NAT. Create the cluster again with --link and an address that the other \
          hosts can reach"
     )]
-    SameAddress {
-        /// The new machine.
-        name: String,
-        /// The address.
-        ip: IpAddr,
-    },
-    /// The name is taken.
+    SameAddress { name: String, ip: IpAddr },
     #[error(
         "the cluster already has a node {0}. If you reinstalled that host, first run `quorate \
          cluster remove {0}` on another node; otherwise rename this host"
     )]
     NameTaken(String),
-    /// The file is not as expected.
     #[error("/etc/corosync/corosync.conf: {0}")]
     Conf(#[from] EditError),
 }
@@ -94,21 +64,22 @@ pub(crate) fn is_valid_name(text: &str) -> bool {
     (1..=NAME_MAX).contains(&text.len()) && text.chars().all(is_allowed) && !text.starts_with('-')
 }
 
-/// An address as one of a ring: no loopback, and valid beyond one cable.
+/// Whether an address can carry a link: it is up, and neither loopback nor link-local.
 pub(crate) fn is_usable(address: &&LocalAddress) -> bool {
     let is_routable = match address.ip {
         IpAddr::V4(ip) => !ip.is_link_local(),
         IpAddr::V6(ip) => !ip.is_unicast_link_local(),
     };
-    // Nodes that share a machine reach each other there.
+    // Test nodes that share one host do communicate over loopback.
     let is_unreachable = address.ip.is_loopback() && !base::paths::is_moved();
     address.is_up && is_routable && !is_unreachable
 }
 
-/// What QEMU and VirtualBox give to every guest behind their own NAT: no other guest is there.
+/// QEMU and VirtualBox assign this address to every guest behind their NAT. It cannot reach other
+/// guests.
 const NAT_GUEST_ADDRESS: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 2, 15));
 
-/// Without what only leads to the hypervisor, if the guest has another way.
+/// Drops [`NAT_GUEST_ADDRESS`] unless it is the only usable address.
 pub fn without_nat_address(mut addresses: Vec<LocalAddress>) -> Vec<LocalAddress> {
     if addresses.iter().filter(is_usable).any(|address| address.ip != NAT_GUEST_ADDRESS) {
         addresses.retain(|address| address.ip != NAT_GUEST_ADDRESS);
@@ -116,20 +87,19 @@ pub fn without_nat_address(mut addresses: Vec<LocalAddress>) -> Vec<LocalAddress
     addresses
 }
 
-/// How the ring's packets travel.
+/// The value of `totem.transport`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Transport {
     /// Several links, encrypted.
     #[default]
     Knet,
-    /// To each node, in clear text.
+    /// Unencrypted unicast.
     Udpu,
-    /// To a multicast group, in clear text.
+    /// Unencrypted multicast.
     Udp,
 }
 
 impl Transport {
-    /// The word in the file.
     pub fn as_str(self) -> &'static str {
         match self {
             Transport::Knet => "knet",
@@ -138,15 +108,13 @@ impl Transport {
         }
     }
 
-    /// What a word means.
     pub fn parse(word: &str) -> Option<Transport> {
         [Transport::Knet, Transport::Udpu, Transport::Udp].into_iter().find(|t| t.as_str() == word)
     }
 }
 
-/// The addresses of a machine's links: one for each network, all of one family, IPv4 unless `v6`
-/// or there is none. `inner` says which interfaces lead to no other machine; `first` is the one to
-/// begin with.
+/// Selects one address per network, skipping host-only interfaces. All have the same family: IPv6
+/// is preferred if `v6` is set, otherwise IPv4. The interface `first` becomes link 0.
 pub fn links(
     addresses: &[LocalAddress],
     is_host_only: &dyn Fn(&str) -> bool,
@@ -175,10 +143,7 @@ pub fn links(
     links
 }
 
-/// The addresses that somebody named, by themselves or by their interface.
-///
-/// # Errors
-/// [`LayoutError::NotHere`].
+/// Resolves `--link` arguments, each a local address or an interface name.
 pub fn named_links(
     named: &[String],
     addresses: &[LocalAddress],
@@ -203,10 +168,7 @@ pub fn named_links(
     named.iter().map(own).collect()
 }
 
-/// The file of a cluster of one node.
-///
-/// # Errors
-/// Names that cannot stand in it, or no link.
+/// Generates `corosync.conf` for a one-node cluster.
 pub fn initial_conf(
     cluster: &str,
     name: &str,
@@ -250,7 +212,7 @@ pub fn initial_conf(
     Ok(text)
 }
 
-/// How a network is written: `10.0.0.0/24`.
+/// Formats the network in CIDR notation: `10.0.0.0/24`.
 fn network(address: &Address) -> String {
     match (address.ip, address.netmask) {
         (IpAddr::V4(ip), IpAddr::V4(mask)) => {
@@ -265,11 +227,10 @@ fn network(address: &Address) -> String {
     }
 }
 
-/// A node of the cluster that another machine joins, as it sees itself and the others.
+/// The network environment of the node that runs the join server.
 pub struct LocalNode<'a> {
-    /// Its addresses.
     pub addresses: &'a [Address],
-    /// What a name in the file stands for.
+    /// Resolves a host name from the nodelist.
     pub resolve: &'a dyn Fn(&str) -> Option<IpAddr>,
 }
 
@@ -288,10 +249,7 @@ impl LocalNode<'_> {
     }
 }
 
-/// The file with one more node. `from` is where the new machine was seen to come from.
-///
-/// # Errors
-/// When it cannot be a node as it is; the text says what to do.
+/// Adds the joining host to the nodelist. `from` is the source address of its connection.
 pub fn with_node(
     conf: &[u8],
     local_node: &LocalNode<'_>,
@@ -322,7 +280,7 @@ pub fn with_node(
             let is_near = |a: &&Address| same_network(a.ip, own.ip, own.netmask) && a.ip != own.ip;
             joiner.addresses.iter().find(is_near).map(|address| address.ip)
         };
-        // A node in another network, behind a router: where it came from leads to it.
+        // For a host behind a router, link 0 can use the connection's source address.
         let routed = || joiner.addresses.iter().map(|a| a.ip).find(|ip| *ip == from && at == 0);
         let ip = joiner.links.get(at).copied().or_else(near).or_else(routed);
         if let (None, Some(own)) = (ip, own)
@@ -341,21 +299,15 @@ pub fn with_node(
     Ok(conf.text())
 }
 
-/// The file without a node, which is called by its name or an address.
-///
-/// # Errors
-/// When there is none.
+/// Removes the node with this name or address from the nodelist.
 pub fn without_node(conf: &[u8], node: &str) -> Result<Vec<u8>, LayoutError> {
     let mut conf = Conf::parse(conf).map_err(EditError::from)?;
     conf.delete_node(node)?;
     Ok(conf.text())
 }
 
-/// The file with one node of its list alone, and the names of the others. The node is called `name`, or
-/// has one of the addresses.
-///
-/// # Errors
-/// When it is not in the list.
+/// Reduces the nodelist to the local node, identified by `name` or one of `addresses`. Also returns
+/// the names of the removed nodes. Fails if the local node is not listed.
 pub fn only_own_node(
     conf: &[u8],
     name: &str,
@@ -388,11 +340,11 @@ pub fn only_own_node(
     Ok((conf.text(), others))
 }
 
-/// The file of one node with these addresses in place of names, or of all if they were `chosen`. Gives
-/// the addresses that are in it now, with their interfaces.
+/// Replaces host names in a one-node file with the addresses in `links`. If the user has `chosen`
+/// the links, IP addresses are replaced too. Also returns each link's address and interface.
 ///
 /// # Errors
-/// When there are fewer addresses than links.
+/// There are fewer addresses than links.
 pub fn with_own_addresses(
     conf: &[u8],
     links: &[LocalAddress],
@@ -419,10 +371,7 @@ pub fn with_own_addresses(
     Ok((conf.text(), found))
 }
 
-/// The file with another name for the cluster.
-///
-/// # Errors
-/// When it would be none.
+/// Changes the cluster name.
 pub fn renamed(conf: &[u8], cluster: &str) -> Result<Vec<u8>, LayoutError> {
     if !is_valid_name(cluster) {
         return Err(LayoutError::InvalidClusterName(cluster.to_owned()));

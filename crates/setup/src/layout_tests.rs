@@ -29,7 +29,7 @@ fn joiner(name: &str, addresses: &[&str]) -> JoinRequest {
     }
 }
 
-/// What comes of a machine that joins a cluster on `10.0.0.0/24` and `10.1.0.0/24`.
+/// The file after a host joins a cluster with links on `10.0.0.0/24` and `10.1.0.0/24`.
 fn joined(joiner: &JoinRequest, from: &str) -> Result<String, LayoutError> {
     let conf = initial_conf("web", "m1", &ips(&["10.0.0.1", "10.1.0.1"]), Transport::Knet).unwrap();
     let addresses = ["10.1.0.1", "10.0.0.1"].map(|ip| Address::from(&local("eth0", ip, MASK)));
@@ -105,7 +105,7 @@ fn a_new_node_gets_an_address_on_each_link() {
         addresses: vec![(0, "10.0.0.2".into()), (1, "10.1.0.2".into())],
     };
     assert_eq!(conf.nodes()[1], node);
-    // Two nodes need to know that they are two, one does not.
+    // `two_node` follows the number of nodes.
     assert_eq!(conf.get("quorum.two_node").unwrap(), ["1"]);
     let alone = without_node(text.as_bytes(), "m2").unwrap();
     let alone = Conf::parse(&alone).unwrap();

@@ -1,14 +1,16 @@
-//! Makes clusters out of machines: `quorate cluster create`, `join`, `leave`, `remove`.
+//! Creates clusters and changes their membership: `quorate cluster create`, `join`, `leave`,
+//! `remove`.
 //!
-//! Two conversations, each with a pure core and a thin shell:
+//! There are two protocols, each split into a state machine and its I/O:
 //!
-//! * A machine joins: [`door`] decides who may come in, [`porter`] holds the sockets, [`join`] is the
-//!   other side. They speak [`message`]s over [`tls`], and find each other by a [`code`].
-//! * All nodes change their `corosync.conf` together, or none does: [`pact`], with [`group`] for who
-//!   wants a change and [`member`] for each node.
+//! * Joining: [`join_server`] is the state machine, [`join_listener`] owns the sockets, and
+//!   [`join`] is the client. They exchange [`message`]s over [`tls`], authenticated by a join
+//!   [`code`].
+//! * Changing `corosync.conf` on all nodes or none: [`conf_commit`] is a two-phase commit.
+//!   [`group`] drives its coordinator, and [`member`] drives the participant on each node.
 //!
-//! [`fence`] finds devices that can switch a machine off, and tries them. [`layout`] knows what
-//! stands in the file, [`machine`] makes this machine a node and back, [`remote`] a remote node.
+//! [`fence`] suggests and tests fence devices. [`layout`] edits `corosync.conf`. [`machine`] sets
+//! up the local host as a node, and [`remote`] as a remote node.
 
 pub mod booth;
 mod cib_backup;

@@ -1,4 +1,5 @@
-//! This machine: what cluster it has, how it becomes a node, how it stops being one.
+//! Turns the local host into a cluster node and back: writes or removes the files, and starts or
+//! stops the services.
 
 use std::fs;
 use std::io;
@@ -24,25 +25,21 @@ use crate::message::Files;
 use crate::unfinished::{self, Marker, State};
 use crate::{sbd, units};
 
-/// Who asks, as the cluster records it.
+/// The client name that the cluster records for our requests.
 pub(crate) const TOOL: &str = "quorate";
-/// What ends a command that somebody is tired of: not before the machine is as it was.
+/// Signals that are held back during set-up, so that the command can roll back before exiting.
 const INTERRUPTS: [i32; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
-/// How long a node may take until it is online.
 const START_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// This host's name.
 pub(crate) fn name() -> String {
     Machine.nodename()
 }
 
-/// This host's addresses.
 pub(crate) fn addresses() -> Vec<LocalAddress> {
     Machine.addresses()
 }
 
-/// The links that this machine would use: those that were named, by address or interface, or one for
-/// each network.
+/// Resolves the named addresses or interfaces. If none are named, selects one link per network.
 pub(crate) fn links(named: &[String], v6: bool) -> Result<Vec<LocalAddress>, LayoutError> {
     let all = addresses();
     if !named.is_empty() {
@@ -58,7 +55,7 @@ pub(crate) fn links(named: &[String], v6: bool) -> Result<Vec<LocalAddress>, Lay
     Ok(layout::links(&all, &is_host_only, first.as_deref(), v6))
 }
 
-/// The cluster that a machine has already.
+/// The cluster that is already configured on this host, according to its files.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ExistingCluster {
     name: String,
@@ -67,7 +64,6 @@ pub(crate) struct ExistingCluster {
 }
 
 impl ExistingCluster {
-    /// Looks at the files of this machine.
     pub(crate) fn detect() -> ExistingCluster {
         let conf = file::read().unwrap_or_default();
         let cib = cib::store::DIRECTORY.path().join("cib.xml");
@@ -90,8 +86,8 @@ impl ExistingCluster {
         }
     }
 
-    /// Why the machine is not free for another cluster. The cluster of one node and no resource, as
-    /// packages install it, is nobody's.
+    /// Why the host cannot be used for another cluster. Packages install a default cluster with one
+    /// node and no resources, which may be replaced.
     pub(crate) fn conflict(&self) -> Option<String> {
         let (name, nodes) = (&self.name, self.nodes.join(", "));
         let what = if self.nodes.len() > 1 {
@@ -105,18 +101,17 @@ impl ExistingCluster {
     }
 }
 
-/// Where a configuration has the ring's key.
 fn key_path(conf: &[u8]) -> String {
     let named = Conf::parse(conf).ok().and_then(|conf| conf.get("totem.keyfile").ok()?.pop());
     named.unwrap_or_else(|| key::PATH.to_owned())
 }
 
-/// The ring's key; empty when there is none.
+/// Empty if the key does not exist or cannot be read.
 pub(crate) fn ring_key() -> Vec<u8> {
     fs::read(key_path(&file::read().unwrap_or_default())).unwrap_or_default()
 }
 
-/// A machine that reads the key that is still to be written.
+/// The local host as if the key were already written, for validating a configuration in advance.
 struct WithKey<'a> {
     path: String,
     key: &'a [u8],
@@ -146,8 +141,8 @@ impl corosync_conf::host::Host for WithKey<'_> {
     }
 }
 
-/// The engine does not start without the folder of its log, and only packages of older clusters made
-/// one such as `/var/log/cluster`.
+/// Corosync does not start if its log folder is missing. An imported configuration may use one,
+/// such as `/var/log/cluster`, that only the old packages created.
 fn make_log_folder(conf: &[u8]) -> Result<(), String> {
     let logs = Conf::parse(conf).ok().and_then(|conf| conf.get("logging.logfile").ok());
     for file in logs.into_iter().flatten() {
@@ -159,7 +154,7 @@ fn make_log_folder(conf: &[u8]) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether the engine would start here with these files.
+/// Checks that corosync would start on this host with these files.
 pub(crate) fn check(files: &Files) -> Result<(), String> {
     make_log_folder(&files.conf)?;
     if files.sbd.is_some() && !sbd::is_installed() {
@@ -176,25 +171,24 @@ fn read(path: &str) -> Result<Vec<u8>, String> {
     fs::read(path).map_err(|error| format!("cannot read {path}: {error}"))
 }
 
-/// What a remote node needs to have: the key.
+/// A remote node only needs the Pacemaker Remote key.
 pub(crate) fn files_for_remote() -> Result<Files, String> {
     let remote_key = Some(read(&REMOTE_KEY)?);
     Ok(Files { conf: Vec::new(), ring_key: Vec::new(), remote_key, sbd: None })
 }
 
-/// The files of this node, for the next one.
+/// Reads the files that a new node needs.
 pub(crate) fn files() -> Result<Files, String> {
     let remote_key = REMOTE_KEY.path().exists().then(|| read(&REMOTE_KEY)).transpose()?;
     let runs_sbd = units::systemctl(&["is-enabled", "--quiet", sbd::UNIT]).is_ok();
     let sbd = runs_sbd.then(|| read(sbd::settings())).transpose()?;
     let conf = file::read()?;
     let path = key_path(&conf);
-    // A ring without encryption has none.
+    // An unencrypted ring has no key.
     let ring_key = if Path::new(&path).exists() { read(&path)? } else { Vec::new() };
     Ok(Files { conf, ring_key, remote_key, sbd })
 }
 
-/// The configuration of the cluster that this machine was in, out of the way.
 fn back_up_cib() -> Result<CibBackup, String> {
     let dir = cib::store::DIRECTORY.path();
     CibBackup::move_aside(dir).map_err(|error| format!("cannot back up {}: {error}", dir.display()))
@@ -214,46 +208,42 @@ fn stage(files: &Files) -> Result<FileTransaction, String> {
     FileTransaction::stage(&new_files)
 }
 
-/// The key alone, for a remote node.
 pub(crate) fn stage_remote_key(key: &[u8]) -> Result<FileTransaction, String> {
     FileTransaction::stage(&[NewFile { path: REMOTE_KEY.path(), bytes: key, mode: 0o640 }])
 }
 
-/// Writes these files, and starts nothing.
+/// Writes the files without starting any service.
 pub(crate) fn write(files: &Files) -> Result<(), String> {
     stage(files)?.apply()?.commit();
     enable_sbd(files)
 }
 
-/// It starts and stops with the engine.
+/// Once enabled, sbd starts and stops together with corosync.
 fn enable_sbd(files: &Files) -> Result<(), String> {
     if files.sbd.is_some() { units::systemctl(&["enable", "--quiet", sbd::UNIT]) } else { Ok(()) }
 }
 
-/// Starts the node that the files describe, with an empty configuration of resources.
+/// Starts the node from the files on disk, with an empty CIB.
 pub(crate) fn start() -> Result<(), String> {
     let conf = file::read()?;
     start_services(&conf, &|| false)?.commit();
     Ok(())
 }
 
-/// Starts all services, with the old document out of the way, and waits.
+/// Backs up the old CIB, starts all services and waits until the node is online.
 fn start_services(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<CibBackup, String> {
     let backup = back_up_cib()?;
     let Err(reason) = units::start().and_then(|()| wait_until_online(conf, is_interrupted)) else {
         return Ok(backup);
     };
-    // What cannot be stopped is said by systemd; the reason is what matters here.
+    // Report the start failure; systemd logs any failure to stop.
     let _ = units::stop();
     let _ = units::systemctl(&["stop", "corosync.service"]);
     Err(reason)
 }
 
-/// Makes this machine a node with these files, and waits until it is online and sees another one,
-/// if there are others.
-///
-/// # Errors
-/// Why it is none; the machine is as it was.
+/// Installs the files, starts the services, and waits until this node is online and sees another
+/// node, if any are configured. On failure, all changes are rolled back.
 pub(crate) fn become_node(files: &Files) -> Result<(), String> {
     let signals = Signals::new(&INTERRUPTS).map_err(|error| error.to_string())?;
     let result = try_to_become_node(files, &|| signals.read().is_some());
@@ -277,11 +267,10 @@ fn try_to_become_node(files: &Files, is_interrupted: &dyn Fn() -> bool) -> Resul
         Err(reason) => {
             drop(change);
             if files.sbd.is_some() {
-                // As above.
+                // The rollback is best effort; the original error is the one to report.
                 let _ = units::systemctl(&["disable", "--quiet", sbd::UNIT]);
             }
             if was_running {
-                // As above.
                 let _ = units::start();
             }
             Err(reason)
@@ -320,7 +309,7 @@ fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(
     }
 }
 
-/// Removes a file of the cluster, and copies that a killed command left beside it.
+/// Also removes staged copies that a killed command left in the same folder.
 fn remove_file(path: &str) -> Result<(), String> {
     if let Some(dir) = Path::new(path).parent() {
         files::remove_leftovers(dir);
@@ -333,13 +322,13 @@ fn remove_file(path: &str) -> Result<(), String> {
     }
 }
 
-/// The cluster's key for remote nodes, which a machine outside of the cluster must not have.
+/// A host must not keep this key after leaving the cluster.
 pub(crate) fn remove_remote_key() -> Result<(), String> {
     remove_file(&REMOTE_KEY)
 }
 
-/// This machine stops being a node. `left` is done when its resources are gone. The engine stops last;
-/// `is_mine` says that it is this process that ends with it.
+/// Stops the services and removes the cluster's files. Corosync stops last. Set `stops_caller` if
+/// systemd stops this process together with corosync; waiting for that would deadlock.
 pub(crate) fn leave(
     stops_caller: bool,
     on_resources_stopped: &mut dyn FnMut() -> Result<(), String>,
@@ -359,10 +348,10 @@ pub(crate) fn leave(
     units::systemctl(&[block, &["stop", "corosync.service"]].concat())
 }
 
-/// Makes this machine free again if a `create` or `join` was killed on it. Gives whether it was.
+/// Cleans up after a `create` or `join` that was killed. Returns whether there was one.
 ///
 /// # Errors
-/// Such a command is still at work, or something could not be cleared.
+/// Such a command is still running, or the clean-up failed.
 pub(crate) fn clear_unfinished() -> Result<bool, String> {
     match unfinished::current_state() {
         State::Free => Ok(false),

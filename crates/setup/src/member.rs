@@ -1,5 +1,5 @@
-//! `quorate cluster member`: each node's part when `corosync.conf` changes. The shell of
-//! [`crate::pact::Keeper`]; `quorate-member.service` runs it.
+//! `quorate cluster member`, which `quorate-member.service` runs on every node. Does the I/O for
+//! [`crate::conf_commit::Participant`] and carries out requests to leave or to remove a node.
 
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -15,10 +15,10 @@ use crate::group::{Group, GroupEvent};
 use crate::machine;
 use crate::message::Files;
 
-/// How often what was done beside the group is looked for.
+/// How often to check for failed background removals.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The new file, as far as it is.
+/// The uncommitted change to `corosync.conf`, if any.
 #[derive(Default)]
 struct StagedConf(Option<FileTransaction>);
 
@@ -46,7 +46,7 @@ impl StagedConf {
     }
 }
 
-/// Does what a keeper wants done, and what it wants done next.
+/// Passes an input to the participant and carries out all resulting outputs.
 fn perform(
     group: &mut Group,
     participant: &mut Participant,
@@ -73,7 +73,7 @@ fn perform(
     Ok(())
 }
 
-/// Takes another node out, as if somebody had typed it here; tells when that did not go.
+/// Runs `quorate cluster remove` in the background. On failure, sends (node name, reason).
 fn spawn_removal(name: String, failures: Sender<(String, String)>) {
     std::thread::spawn(move || {
         let ran = std::env::current_exe().and_then(|program| {
@@ -88,7 +88,7 @@ fn spawn_removal(name: String, failures: Sender<(String, String)>) {
             Err(error) => error.to_string(),
         };
         eprintln!("cannot remove {name}: {reason}");
-        // Nobody listens any more when the engine is gone.
+        // The receiver is gone if corosync has stopped.
         let _ = failures.send((name, reason));
     });
 }
@@ -103,10 +103,7 @@ fn report_failures(group: &mut Group, failures: &Receiver<(String, String)>) -> 
     Ok(())
 }
 
-/// Serves until the engine ends.
-///
-/// # Errors
-/// Why it cannot.
+/// Runs until the connection to corosync is lost.
 pub(crate) fn run() -> Result<(), String> {
     let mut group = Group::join()?;
     corosync::daemon::notify_ready();

@@ -1,7 +1,8 @@
-//! What a new machine and the cluster say to each other, over TLS: a question, an answer, in turn.
+//! The join protocol's messages. The joining host sends requests over TLS and gets one reply to
+//! each.
 //!
-//! Each message is its length (4 bytes, big endian) and JSON. Unknown members are passed over, so
-//! that later versions can say more.
+//! A message is a 4-byte big-endian length followed by JSON. Unknown fields are ignored, so later
+//! releases can add some.
 
 use std::io::{self, Read, Write};
 use std::net::IpAddr;
@@ -12,19 +13,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::code::Secret;
 
-/// The version that this is.
+/// The protocol version.
 pub const PROTOCOL: u32 = 1;
-/// The longest question. Strangers ask, too.
+/// Size limit in bytes. It is small because requests are read before authentication.
 pub const REQUEST_MAX: usize = 16 << 10;
-/// The longest answer: a configuration and two keys.
+/// Size limit in bytes, enough for a configuration and two keys.
 pub const REPLY_MAX: usize = 1 << 20;
 
-/// An address of a machine, and its network.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Address {
-    /// The address.
     pub ip: IpAddr,
-    /// Its netmask.
     pub netmask: IpAddr,
 }
 
@@ -34,59 +32,54 @@ impl From<&LocalAddress> for Address {
     }
 }
 
-/// A machine that wants to be a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct JoinRequest {
-    /// [`PROTOCOL`].
     pub protocol: u32,
-    /// From the code.
     pub secret: Secret,
     /// `uname -n`.
     pub name: String,
-    /// All that it has, those it prefers first.
+    /// All addresses of the host, preferred ones first.
     pub addresses: Vec<Address>,
-    /// One for each link, when its administrator named them.
+    /// One address per link if `--link` was used, otherwise empty.
     pub links: Vec<IpAddr>,
 }
 
-/// What a machine is to the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
-    /// A member, with an engine and a vote.
+    /// A full member, which runs corosync and has a vote.
     Node,
-    /// It runs resources over a connection that a member holds.
+    /// A Pacemaker Remote node, which only runs resources.
     Remote,
 }
 
-/// What the new machine says.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Request {
-    /// First: may I come in?
+    /// The first request of a full node.
     Join(JoinRequest),
-    /// First: may I be a remote node?
+    /// The first request of a remote node.
     JoinRemote(JoinRequest),
-    /// I can take what you sent; nothing is changed yet.
+    /// The host accepts the offered files. It has not changed anything yet.
     Ready,
-    /// I cannot, for this reason.
+    /// The host cannot use the offered files, for this reason.
     #[serde(rename = "cannot")]
     Decline(String),
-    /// I am online, and see the others.
+    /// The host has started and sees the other nodes.
     Online,
-    /// I did not get there, for this reason, and am as I was before.
+    /// The host failed to start, for this reason, and has rolled back.
     Failed(String),
 }
 
-/// What a node needs to have.
+/// The contents of the files that a node needs.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Files {
     /// `corosync.conf`.
     pub conf: Vec<u8>,
-    /// The ring's key; empty when nothing is encrypted.
+    /// Corosync's key; empty if the ring is not encrypted.
     pub ring_key: Vec<u8>,
     /// The key for remote nodes, if the cluster has one.
     pub remote_key: Option<Vec<u8>>,
-    /// The settings of sbd, if the nodes run it.
+    /// The sbd settings, if the cluster uses sbd.
     #[serde(default)]
     pub sbd: Option<Vec<u8>>,
 }
@@ -99,30 +92,25 @@ impl std::fmt::Debug for Files {
     }
 }
 
-/// What the cluster says.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Reply {
-    /// This would make you a node: can you take it?
+    /// The files for the host to validate.
     #[serde(rename = "take")]
     Offer(Files),
-    /// All nodes know you: start.
+    /// The host was added on all nodes and may start its services.
     Start,
-    /// You are in; this code lets the next machine in.
+    /// The join is complete. `next` admits the next host.
     Welcome {
         /// A [`crate::code::JoinCode`] as text.
         next: String,
     },
-    /// This one is joining: ask again.
+    /// The named host is joining; retry later.
     Wait(String),
-    /// No, for this reason. Nothing was changed, or it was changed back.
+    /// The request was rejected, for this reason. Any changes were rolled back.
     Refused(String),
 }
 
-/// Sends a message.
-///
-/// # Errors
-/// The connection's.
 pub fn send(to: &mut impl Write, message: &impl Serialize) -> io::Result<()> {
     let bytes = serde_json::to_vec(message)?;
     let length = u32::try_from(bytes.len()).map_err(|_| io::ErrorKind::InvalidInput)?;
@@ -130,10 +118,7 @@ pub fn send(to: &mut impl Write, message: &impl Serialize) -> io::Result<()> {
     to.flush()
 }
 
-/// Receives one of at most `most` bytes.
-///
-/// # Errors
-/// The connection's, or `InvalidData` for what is no message.
+/// Receives one message. Fails with `InvalidData` if it is malformed or exceeds `limit` bytes.
 pub fn receive<T: DeserializeOwned>(from: &mut impl Read, limit: usize) -> io::Result<T> {
     let mut length = [0; 4];
     from.read_exact(&mut length)?;
@@ -142,7 +127,7 @@ pub fn receive<T: DeserializeOwned>(from: &mut impl Read, limit: usize) -> io::R
         let text = format!("message of {length} bytes exceeds the limit of {limit}");
         return Err(io::Error::new(io::ErrorKind::InvalidData, text));
     }
-    // Only what really comes takes memory.
+    // Allocate as data arrives instead of trusting the declared length.
     let mut bytes = Vec::new();
     from.take(length as u64).read_to_end(&mut bytes)?;
     if bytes.len() < length {

@@ -1,4 +1,4 @@
-//! Who is a node, by `corosync.conf`.
+//! Reads the nodelist of `corosync.conf`.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use base::NodeId;
 use corosync_conf::file;
 use corosync_conf::text::Conf;
 
-/// The nodes of a file by their ids, with their names.
+/// Maps node ids to names, omitting the node `leaving`.
 pub(crate) fn from_conf(
     conf: &[u8],
     leaving: Option<NodeId>,

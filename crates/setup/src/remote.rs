@@ -1,4 +1,4 @@
-//! Remote nodes: machines that run resources and are no members.
+//! Sets up Pacemaker Remote nodes, which run resources without being ring members.
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -13,17 +13,12 @@ use crate::files::FileTransaction;
 use crate::machine::{self, TOOL};
 use crate::units;
 
-/// The remote daemon.
 pub(crate) const UNIT: &str = "pacemaker_remote.service";
-/// Where it listens.
 const PORT: u16 = base::REMOTE_PORT;
-/// How long the cluster may take to connect.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Has the cluster connect to a remote node, and waits until it is online.
-///
-/// # Errors
-/// Why it is not; the configuration is as it was.
+/// Adds the connection resource for a remote node and waits until the node is online. Removes the
+/// resource again on timeout.
 pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
     let mut source = CibLocation::local()
         .open(TOOL, OpenMode::ReadWrite)
@@ -58,7 +53,7 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
     }
 }
 
-/// Why a name cannot be that of a new remote node.
+/// Returns an error message if the name is already used in the configuration.
 pub(crate) fn conflict(cib: &Element, name: &str) -> Option<String> {
     let configuration = cib.at(&["configuration"])?;
     let is_taken = |element: &Element| {
@@ -73,7 +68,7 @@ pub(crate) fn conflict(cib: &Element, name: &str) -> Option<String> {
     ))
 }
 
-/// The resource whose id is the node's name.
+/// Builds the connection resource. Its id is the remote node's name.
 fn connection(name: &str, address: IpAddr) -> Element {
     let pair = |key: &str, value: String| {
         Element::new("nvpair")
@@ -103,19 +98,13 @@ fn is_online(cib: &Element, name: &str) -> bool {
     states.filter(|state| state.get("uname") == Some(name)).any(|state| Place::Ring.has(state))
 }
 
-/// Whether this machine can be a remote node: the connection to it needs a library that is not linked.
-///
-/// # Errors
-/// What is missing, and how to install it.
+/// Checks that GnuTLS is installed. The remote daemon loads it at run time.
 pub(crate) fn check() -> Result<(), String> {
     gnutls::available().map_err(|error| error.to_string())
 }
 
-/// Makes this machine a remote node with the cluster's key. The old key is back when the result is
-/// dropped before the cluster has connected.
-///
-/// # Errors
-/// Why it did not start; the machine is as it was.
+/// Installs the cluster's key and starts the remote daemon. Commit the result once the cluster has
+/// connected; dropping it restores the old key.
 pub(crate) fn become_remote(key: &[u8]) -> Result<FileTransaction, String> {
     let change = machine::stage_remote_key(key)?.apply()?;
     let started = units::systemctl(&["enable", "--quiet", UNIT])
@@ -129,7 +118,7 @@ pub(crate) fn become_remote(key: &[u8]) -> Result<FileTransaction, String> {
     }
 }
 
-/// Its resources are stopped first, by the cluster.
+/// Stops and disables the remote daemon. The cluster stops the node's resources first.
 pub(crate) fn stop() -> Result<(), String> {
     units::systemctl(&["disable", "--quiet", "--now", UNIT])
 }

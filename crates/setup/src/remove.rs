@@ -1,4 +1,4 @@
-//! Nodes leave: sent away by others, or on their own wish.
+//! Removes nodes from the cluster: `quorate cluster remove` and `leave`.
 
 use std::time::{Duration, Instant};
 
@@ -11,15 +11,12 @@ use crate::group::{self, Group, GroupEvent};
 use crate::machine::{self, TOOL};
 use crate::{layout, units};
 
-/// How long the cluster may take to fence a node that is to be forgotten.
+/// How long to wait for a lost node to be fenced.
 const FENCING_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long resources may take to leave a node; systemd gives up sooner.
+/// How long a node may take to stop its resources. Longer than systemd's stop timeout.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(31 * 60);
 
-/// Gives all nodes a new `corosync.conf`, or none, and has it read.
-///
-/// # Errors
-/// What went wrong; the files are as they were.
+/// Changes `corosync.conf` on all nodes ([`Group::change`]) and reloads it.
 pub(crate) fn change_and_reload(
     group: &mut Group,
     old: &[u8],
@@ -31,12 +28,14 @@ pub(crate) fn change_and_reload(
     group::reload()
 }
 
-/// Takes a node out of the cluster, called by its name or an address. One that runs stops its
-/// resources and its services first. One that was lost must be off, since its resources start
-/// elsewhere when it is forgotten; `force` says that somebody made sure.
+/// Removes the node with this name or address, and returns its name.
+///
+/// A running node first stops its resources and services. A lost node must be fenced, because its
+/// resources start elsewhere once it is removed. With `force`, the administrator confirms that it
+/// is powered off.
 ///
 /// # Errors
-/// What went wrong; the cluster is as it was, unless the text says something else.
+/// The cluster is unchanged unless the message says otherwise.
 pub fn take_out(word: &str, force: bool) -> Result<String, String> {
     let old = file::read()?;
     let new = layout::without_node(&old, word).map_err(|error| error.to_string())?;
@@ -67,7 +66,7 @@ pub fn take_out(word: &str, force: bool) -> Result<String, String> {
     Ok(name)
 }
 
-/// Whether it left in order; else it was lost.
+/// Returns true if the node left cleanly, false if it was lost.
 fn await_departure(group: &mut Group, id: NodeId, name: &str) -> Result<bool, String> {
     let until = Instant::now() + LEAVE_TIMEOUT;
     let mut has_left = false;
@@ -86,7 +85,7 @@ fn await_departure(group: &mut Group, id: NodeId, name: &str) -> Result<bool, St
     Ok(has_left)
 }
 
-/// Waits until the cluster has noticed that a node is gone, and knows that it is off.
+/// Waits until the cluster regards the node as cleanly offline.
 fn await_fencing(name: &str) -> Result<(), String> {
     let until = Instant::now() + FENCING_TIMEOUT;
     loop {
@@ -111,10 +110,7 @@ fn await_fencing(name: &str) -> Result<(), String> {
     }
 }
 
-/// This machine leaves its cluster. `force`: also when nobody there can be told.
-///
-/// # Errors
-/// Why it is a node still.
+/// Removes the local host from its cluster. With `force`, the other nodes are not notified.
 pub fn leave(force: bool) -> Result<(), String> {
     let own = machine::name();
     let conf = file::read()?;
@@ -149,7 +145,7 @@ pub fn leave(force: bool) -> Result<(), String> {
             }
             Ok(Some(_)) => {}
             Ok(None) => return Err("timed out waiting for this node to stop its resources".into()),
-            // The engine ends last.
+            // Losing the connection is expected: stopping corosync is the last step of leaving.
             Err(_) => return check_has_left(),
         }
     }

@@ -1,14 +1,11 @@
-//! The cluster gets another name.
+//! `quorate cluster rename`.
 
 use corosync_conf::file;
 
 use crate::group::Group;
 use crate::{layout, remove};
 
-/// Writes it into all nodes' files. The ring goes by the name when it starts.
-///
-/// # Errors
-/// What went wrong; the name is the old one.
+/// Writes the new cluster name to `corosync.conf` on all nodes. It takes effect at the next start.
 pub fn rename(name: &str) -> Result<(), String> {
     let old = file::read()?;
     let new = layout::renamed(&old, name).map_err(|error| error.to_string())?;

@@ -1,5 +1,5 @@
-//! sbd: nodes that reset themselves by a watchdog when they are cut off, or when their mailbox on a
-//! shared disk says so.
+//! Configures sbd, which resets a node through its watchdog when the node loses quorum or finds a
+//! fencing request on a shared disk.
 
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::Path;
@@ -9,43 +9,37 @@ use base::paths::{self, Place};
 
 use crate::fence::host::{Host, Watchdog, has_sbd_header};
 
-/// The daemon, which is a package of its own.
+/// The sbd daemon, which is packaged separately.
 const PROGRAM: &str = "/usr/sbin/sbd";
-/// Its unit.
 pub(crate) const UNIT: &str = "sbd.service";
-/// Where distributions keep its settings.
+/// The settings file's location depends on the distribution.
 static SETTINGS: [&Place; 2] = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG];
-/// More mailboxes than it can have.
+/// sbd's limit.
 const DEVICES_MAX: usize = 3;
-/// Seconds until a watchdog that nobody feeds resets the machine.
+/// In seconds.
 const WATCHDOG_TIMEOUT: u32 = 15;
 
-/// What somebody wants to have.
 #[derive(Clone, Debug, Default)]
 pub struct Wish {
-    /// Disks that all nodes see; none for the watchdog alone.
+    /// Shared disks; empty for watchdog-only fencing.
     pub devices: Vec<String>,
-    /// A watchdog device, or the driver of one.
+    /// A device path or a kernel module name.
     pub watchdog: Option<String>,
 }
 
-/// Where this system has its settings.
+/// The path of the settings file on this host.
 pub(crate) fn settings() -> &'static str {
     let existing = SETTINGS.into_iter().find(|place| place.path().exists());
     let has_default = SETTINGS[0].path().parent().is_some_and(Path::exists);
     existing.unwrap_or(SETTINGS[usize::from(!has_default)])
 }
 
-/// Whether this machine can run it.
 pub(crate) fn is_installed() -> bool {
     Path::new(PROGRAM).exists()
 }
 
-/// The settings as they are wanted. Makes mailboxes on disks that have none, if `consents` to what
-/// that destroys.
-///
-/// # Errors
-/// What is missing; the file is as it was.
+/// Returns the new contents of the settings file without writing it. Initializes disks that have no
+/// sbd header; this destroys their data, so `confirm` is called for each first.
 pub fn prepare(request: &Wish, confirm: &dyn Fn(&str) -> bool) -> Result<Vec<u8>, String> {
     if !is_installed() {
         return Err("sbd is not installed: install the package sbd on all nodes".into());
@@ -69,7 +63,7 @@ pub fn prepare(request: &Wish, confirm: &dyn Fn(&str) -> bool) -> Result<Vec<u8>
                 "{device} was not initialized for sbd: overwriting it was not confirmed"
             ));
         }
-        // The message must be read before the target counts as dead: twice the watchdog's time.
+        // The target counts as fenced after msgwait (-4), so allow twice the watchdog timeout (-1).
         let (wait, timeout) = ((2 * WATCHDOG_TIMEOUT).to_string(), WATCHDOG_TIMEOUT.to_string());
         run(PROGRAM, &["-4", &wait, "-1", &timeout, "-d", device, "create"])?;
     }
@@ -96,7 +90,7 @@ fn run(program: &str, args: &[&str]) -> Result<(), String> {
     Err(format!("`{line}`: {}", stderr.lines().next_back().unwrap_or("failed without a message")))
 }
 
-/// The watchdog that was named, or the best one; the kernel's timer when there is none.
+/// Returns the named watchdog or the best available one, loading `softdog` as a last resort.
 fn watchdog(named: Option<&str>) -> Result<String, String> {
     let detect = || Host::detect(Path::new("/")).watchdogs;
     match named {
@@ -107,19 +101,19 @@ fn watchdog(named: Option<&str>) -> Result<String, String> {
     if let Some(found) = best(&detect()) {
         return Ok(found.device.clone());
     }
-    // What is said of a missing module says less than the sentence below.
+    // If this fails, the error below is more useful than modprobe's.
     let _ = run("modprobe", &["softdog"]);
     best(&detect()).map(|found| found.device.clone()).ok_or_else(|| {
         "sbd needs a watchdog, but none was found; specify a device or a driver with -w".into()
     })
 }
 
-/// Free before taken, hardware before software.
+/// Prefers unused watchdogs, then hardware ones.
 fn best(watchdogs: &[Watchdog]) -> Option<&Watchdog> {
     watchdogs.iter().min_by_key(|watchdog| (watchdog.is_in_use, watchdog.is_software))
 }
 
-/// A file of `NAME=VALUE` with these values; the rest stays as people wrote it.
+/// Sets these values in a file of `NAME=VALUE` lines, preserving all other lines.
 fn with_values(text: &[u8], values: &[(&str, &str)]) -> Vec<u8> {
     let mut lines: Vec<Vec<u8>> =
         text.split_inclusive(|c| *c == b'\n').map(<[u8]>::to_vec).collect();
@@ -132,7 +126,7 @@ fn with_values(text: &[u8], values: &[(&str, &str)]) -> Vec<u8> {
             let line = line.trim_ascii_start();
             line.strip_prefix(name.as_bytes()).is_some_and(|rest| rest.starts_with(b"="))
         };
-        // The shell that reads it takes the last one.
+        // The last assignment wins when the file is read.
         match lines.iter().rposition(sets_name) {
             Some(at) => lines[at] = new,
             None => lines.push(new),

@@ -1,5 +1,5 @@
-//! TLS 1.3 between a machine that joins and one that lets it in. The certificate is made for the
-//! occasion; the join code tells which one is meant, so no authority is needed.
+//! TLS 1.3 for the join protocol. The server generates a self-signed certificate and the client
+//! pins the fingerprint from the join code, so no certificate authority is needed.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use rustls::{
 
 use crate::code::Fingerprint;
 
-/// What stands in the certificate; nobody looks at it.
+/// The certificate's subject name. It is not verified.
 const NAME: &str = "quorate";
 
 #[expect(deprecated, reason = "this provider only lacks post-quantum key exchange")]
@@ -21,10 +21,7 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
-/// A new certificate for who lets others in.
-///
-/// # Errors
-/// The library's words.
+/// Creates a server configuration with a new certificate.
 pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), String> {
     let generated = rcgen::generate_simple_self_signed([NAME.to_owned()])
         .map_err(|error| format!("cannot generate a TLS certificate: {error}"))?;
@@ -37,15 +34,12 @@ pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), String> {
             builder.with_no_client_auth().with_single_cert(vec![certificate], key.into())
         })
         .map_err(|error| error.to_string())?;
-    // Nobody comes back with a session.
+    // Clients never resume sessions.
     config.send_tls13_tickets = 0;
     Ok((Arc::new(config), fingerprint))
 }
 
-/// For who joins: only the certificate with this fingerprint is right.
-///
-/// # Errors
-/// The library's words.
+/// Creates a client configuration that accepts only the certificate with this fingerprint.
 pub fn client(fingerprint: Fingerprint) -> Result<Arc<ClientConfig>, String> {
     let provider = provider();
     let pinned = Pinned { fingerprint, provider: Arc::clone(&provider) };
@@ -58,7 +52,6 @@ pub fn client(fingerprint: Fingerprint) -> Result<Arc<ClientConfig>, String> {
     Ok(Arc::new(config))
 }
 
-/// The name that a client asks for.
 pub fn name() -> ServerName<'static> {
     ServerName::try_from(NAME)
         .unwrap_or(ServerName::IpAddress(std::net::IpAddr::from([127, 0, 0, 1]).into()))
@@ -117,7 +110,7 @@ mod tests {
     use rustls::{ClientConnection, ServerConnection, StreamOwned};
     use std::os::unix::net::UnixStream;
 
-    /// What a server hears of a client that expects this fingerprint.
+    /// Returns whether the client could send a request, and what the server received.
     fn connect_and_send(
         server: &Arc<ServerConfig>,
         expected: Fingerprint,
@@ -130,7 +123,8 @@ mod tests {
         let client = ClientConnection::new(client(expected).unwrap(), name()).unwrap();
         let mut client_end = StreamOwned::new(client, client_end);
         let sent = message::send(&mut client_end, &Request::Ready);
-        // It must be there until the other side has read; without a word it must not.
+        // Keep the socket open until the server has read. After a failure, close it to unblock the
+        // server.
         let kept = sent.is_ok().then_some(client_end);
         let received = listening.join().unwrap();
         (kept.is_some(), received)

@@ -1,5 +1,5 @@
-//! A note that this machine is becoming a node. It outlives a command that is killed, so that the next
-//! one knows what it finds: neither a node nor a free machine.
+//! A marker file that exists while this host is being set up as a node. If the command is killed,
+//! the marker remains and the next command cleans up the partial set-up.
 
 use std::fs;
 use std::io;
@@ -7,28 +7,26 @@ use std::path::{Path, PathBuf};
 
 use corosync_conf::file;
 
-/// What to do about a machine in this state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum State {
     /// No command was interrupted.
     Free,
-    /// This process is still at work.
+    /// A command with this process id is still running.
     Busy(u32),
     /// The command was killed.
     Interrupted,
 }
 
-/// The note; removed when dropped.
+/// Removes the file when dropped.
 #[derive(Debug)]
 pub(crate) struct Marker(PathBuf);
 
-/// Beside the file that a command changes first.
 fn path() -> PathBuf {
     file::PATH.path().with_file_name(".quorate-unfinished")
 }
 
 impl Marker {
-    /// Written before anything else changes.
+    /// Call this before changing anything else.
     pub(crate) fn write() -> Result<Marker, String> {
         let path = path();
         let written = fs::create_dir_all(path.parent().unwrap_or(Path::new("/")))
@@ -40,7 +38,7 @@ impl Marker {
 
 impl Drop for Marker {
     fn drop(&mut self) {
-        // A note that stays makes the next command clear this machine, if it is asked to.
+        // If this fails, the next `create`, `join` or `leave` treats the set-up as interrupted.
         let _ = fs::remove_file(&self.0);
     }
 }
@@ -60,12 +58,10 @@ fn is_quorate(pid: u32) -> bool {
     line.split(|byte| *byte == 0).any(|word| word == b"cluster")
 }
 
-/// What an earlier command left.
 pub(crate) fn current_state() -> State {
     state(&path(), &is_quorate)
 }
 
-/// The note of a command that was killed goes.
 pub(crate) fn remove_marker() {
     drop(Marker(path()));
 }
@@ -81,7 +77,7 @@ mod tests {
         assert_eq!(state(true), State::Free);
         fs::write(&path, "4711").unwrap();
         assert_eq!((state(true), state(false)), (State::Busy(4711), State::Interrupted));
-        // The disk was full.
+        // A full disk can leave the marker empty.
         fs::write(&path, "").unwrap();
         assert_eq!(state(true), State::Interrupted);
         fs::remove_file(&path).unwrap();

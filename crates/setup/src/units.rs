@@ -1,18 +1,15 @@
-//! systemd's services.
+//! Controls the cluster's systemd services.
 
 use std::process::{Command, Stdio};
 
-/// Keeps this node's `corosync.conf` the same as the others'.
+/// Applies cluster-wide changes of `corosync.conf` on this node.
 pub(crate) const MEMBER: &str = "quorate-member.service";
-/// Lets machines in, for some minutes.
+/// The join server.
 pub(crate) const JOIN: &str = "quorate-join.service";
-/// What a node runs, in the order in which it starts.
+/// A node's services, in start order.
 pub(crate) const ALL: [&str; 3] = ["corosync.service", MEMBER, "pacemaker.service"];
 
-/// Runs `systemctl` with these words.
-///
-/// # Errors
-/// What it said.
+/// Runs `systemctl`. An error includes the first line of its stderr.
 pub(crate) fn systemctl(args: &[&str]) -> Result<(), String> {
     let line = format!("systemctl {}", args.join(" "));
     let output = Command::new("systemctl")
@@ -29,20 +26,19 @@ pub(crate) fn systemctl(args: &[&str]) -> Result<(), String> {
     Err(format!("`{line}`: {first}"))
 }
 
-/// Whether a service runs.
 pub(crate) fn is_active(unit: &str) -> bool {
     systemctl(&["is-active", "--quiet", unit]).is_ok()
 }
 
-/// Starts all of a node's services, now and when it boots.
+/// Enables and starts all services.
 pub(crate) fn start() -> Result<(), String> {
     systemctl(&[&["enable", "--quiet"], &ALL[..]].concat())?;
-    // One that was stopped after a failure may start again at once.
+    // Clear systemd's start rate limit after earlier failures.
     let _ = systemctl(&[&["reset-failed"], &ALL[..]].concat());
     ALL.iter().try_for_each(|unit| systemctl(&["start", unit]))
 }
 
-/// Stops them, the cluster's resources first; they do not come back when the machine boots.
+/// Stops Pacemaker and disables all services. Corosync keeps running.
 pub(crate) fn stop() -> Result<(), String> {
     systemctl(&["stop", "pacemaker.service"])?;
     systemctl(&["disable", "--quiet", "pacemaker.service", "corosync.service", MEMBER])

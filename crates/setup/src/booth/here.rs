@@ -1,4 +1,4 @@
-//! booth's files and its service on this machine.
+//! Manages booth's files and service on the local host.
 
 use std::fs::{self, File, Permissions};
 use std::io::{ErrorKind, Read as _};
@@ -10,26 +10,20 @@ use super::{CONF, KEY};
 use crate::files::{self, FileTransaction};
 use crate::{layout, machine, units};
 
-/// The daemon, which is a package of its own.
+/// The booth daemon, which is packaged separately.
 const PROGRAM: &str = "/usr/sbin/boothd";
-/// The service of [`CONF`] where no cluster runs it.
+/// Runs booth on an arbitrator. At a site, booth runs as a cluster resource instead.
 const UNIT: &str = "booth@booth.service";
-/// Random bytes of a key: twice as many digits, and booth takes 64 characters.
+/// Hex encoding doubles this to 64 characters, which is booth's limit.
 const KEY_BYTES: usize = 32;
 
-/// What the members share.
+/// `booth.conf` and the optional key, shared by all members.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Files {
-    /// `booth.conf`.
     pub conf: Vec<u8>,
-    /// The secret, if they have one.
     pub key: Option<Vec<u8>>,
 }
 
-/// Whether this machine can run it.
-///
-/// # Errors
-/// What to do about it.
 pub fn check_installed() -> Result<(), String> {
     if Path::new(PROGRAM).exists() {
         return Ok(());
@@ -37,21 +31,17 @@ pub fn check_installed() -> Result<(), String> {
     Err("booth is not installed: install the package booth".into())
 }
 
-/// Those of its files that are there.
 pub fn present() -> Vec<&'static str> {
     [&*CONF, &*KEY].into_iter().filter(|path| Path::new(path).exists()).collect()
 }
 
-/// This machine's addresses that others can reach.
+/// The local addresses that other hosts can reach.
 pub fn addresses() -> Vec<IpAddr> {
     let all = machine::addresses();
     all.iter().filter(layout::is_usable).map(|address| address.ip).collect()
 }
 
-/// A new secret. Digits, because booth takes blanks at the ends of a key for none of it.
-///
-/// # Errors
-/// The system has no random numbers.
+/// Generates a key. It is hex-encoded because booth strips leading and trailing whitespace.
 pub fn new_key() -> Result<Vec<u8>, String> {
     let mut bytes = [0; KEY_BYTES];
     File::open("/dev/urandom")
@@ -60,12 +50,9 @@ pub fn new_key() -> Result<Vec<u8>, String> {
     Ok(bytes.iter().flat_map(|byte| format!("{byte:02x}").into_bytes()).collect())
 }
 
-/// Writes the files, and does what they are for. When that fails they are as before.
-///
-/// # Errors
-/// What went wrong.
+/// Writes the files and runs `action`. If either fails, the previous files are restored.
 pub fn with(files: &Files, action: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
-    // A file that is there keeps its mode, and booth refuses a key that others can read.
+    // An existing file keeps its mode, and booth rejects a key that other users can read.
     match fs::set_permissions(&KEY, Permissions::from_mode(0o600)) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
             return Err(format!("cannot make {KEY} private: {error}"));
@@ -81,17 +68,14 @@ pub fn with(files: &Files, action: impl FnOnce() -> Result<(), String>) -> Resul
     Ok(())
 }
 
-/// Runs booth as an arbitrator, now and when the machine boots.
-///
-/// # Errors
-/// What systemd says.
+/// Starts booth as an arbitrator and enables it at boot.
 pub fn serve() -> Result<(), String> {
     // Debian's unit has an alias that keeps systemd from enabling it.
     if units::systemctl(&["enable", "--quiet", UNIT]).is_err() {
         units::systemctl(&["add-wants", "--quiet", "multi-user.target", UNIT])?;
     }
     units::systemctl(&["restart", UNIT]).inspect_err(|_| {
-        // The reason why it does not start is what matters.
+        // Report the start failure, not a failure to clean up.
         let _ = units::systemctl(&["disable", "--quiet", UNIT]);
     })
 }

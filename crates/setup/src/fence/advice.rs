@@ -1,17 +1,16 @@
-//! Which fence devices fit a machine. Pure.
+//! Suggests fence devices for the hardware that was detected on a host. No I/O.
 
 use super::host::{Bmc, Disk, Host, Kind};
 
-/// A way to fence, with the line that sets it up.
+/// A fencing method and how to set it up.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Proposal {
-    /// What it is, and what it is good for.
     pub description: String,
-    /// What to type.
+    /// The commands or steps to carry out.
     pub lines: Vec<String>,
 }
 
-/// Everything that fits, the best first. `node` is this machine, `count` the number of nodes.
+/// Returns the suitable methods, best first. `node` is the local node, `count` the number of nodes.
 pub fn proposals(host: &Host, node: &str, count: usize) -> Vec<Proposal> {
     let mut found = Vec::new();
     found.extend(host.bmc.map(|bmc| by_bmc(bmc, node)));
@@ -71,7 +70,7 @@ fn by_hypervisor(host: &Host, node: &str) -> Option<Proposal> {
 
 fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
     let mut disks: Vec<&Disk> = disks.iter().collect();
-    // One that has mailboxes already, then the smallest: sbd needs a megabyte.
+    // Prefer a disk that is initialized for sbd, then the smallest: sbd needs only a megabyte.
     disks.sort_by_key(|disk| (!disk.is_sbd, disk.size));
     let disk = disks.first()?;
     let watchdog =
@@ -126,7 +125,7 @@ fn by_watchdog(host: &Host, count: usize) -> Option<Proposal> {
     })
 }
 
-/// All of it for people.
+/// Formats the proposals for the terminal.
 pub fn text(proposals: &[Proposal]) -> String {
     if proposals.is_empty() {
         return "No fence device was detected on this host. You can still use a network \

@@ -1,5 +1,5 @@
-//! A fence device as somebody names it: what stands in the configuration, and how it is tried
-//! before that. Pure.
+//! A fence device given on the command line: its validation, the agent calls that test it, and its
+//! XML in the CIB. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,54 +8,39 @@ use agents::meta::Metadata;
 use base::value::parse_bool;
 use xml::Element;
 
-/// Why it can be none.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum DeviceError {
-    /// No `NAME=VALUE`.
     #[error("expected a parameter as NAME=VALUE, found `{0}`")]
     InvalidParameter(String),
-    /// The agent does not know it.
     #[error("{agent} has no parameter `{name}`{hint}")]
     UnknownParameter {
-        /// The agent.
         agent: String,
-        /// The parameter.
         name: String,
-        /// The nearest one.
+        /// Suggests the most similar parameter name, or is empty.
         hint: String,
     },
-    /// Whom it fences was not said.
     #[error(
         "no nodes to fence were given. Add --node NODE for each, or --node NODE=NAME if the \
          device uses a different name"
     )]
     NoTargets,
-    /// No node of the cluster.
     #[error("`{0}` is not a node of this cluster (nodes: {1})")]
     UnknownNode(String, String),
-    /// The id is taken.
     #[error("the id `{0}` is already in use; choose another one with --name")]
     DuplicateId(String),
 }
 
-/// A device.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Device {
-    /// Its id.
     pub id: String,
-    /// The agent.
     pub agent: String,
-    /// Whom it fences, and what it calls them.
+    /// The nodes that it fences, each with its name on the device if that differs.
     pub nodes: Vec<(String, Option<String>)>,
-    /// Its parameters.
     pub params: BTreeMap<String, String>,
 }
 
 impl Device {
-    /// From words as they are typed.
-    ///
-    /// # Errors
-    /// What is wrong with them.
+    /// Parses `NAME=VALUE` parameters and `NODE[=ALIAS]` targets.
     pub fn read(
         agent: &str,
         words: &[String],
@@ -96,10 +81,7 @@ impl Device {
         Ok(Device { id, agent: agent.to_owned(), nodes, params })
     }
 
-    /// Whether the agent knows its parameters, and the cluster its nodes.
-    ///
-    /// # Errors
-    /// The first thing that does not fit.
+    /// Checks that the parameters and nodes exist and that the id is unused.
     pub fn check(&self, meta: &Metadata, cib: &Element) -> Result<(), DeviceError> {
         let known = |name: &str| name.starts_with("pcmk_") || meta.parameter(name).is_some();
         if let Some(name) = self.params.keys().find(|name| !known(name)) {
@@ -121,8 +103,8 @@ impl Device {
         if is_taken { Err(DeviceError::DuplicateId(self.id.clone())) } else { Ok(()) }
     }
 
-    /// What shows that it works, without switching anything: it answers, and it knows each node, if it
-    /// can tell.
+    /// The agent calls that test the device without fencing: `monitor`, then `status` for each node
+    /// if the agent supports it.
     pub fn test_calls(&self, meta: &Metadata) -> Vec<FenceCall> {
         let abilities = Abilities::of(meta);
         let call = |action: &str| FenceCall {
@@ -142,7 +124,7 @@ impl Device {
         test_calls
     }
 
-    /// Puts it into a document, and switches fencing on once no node is without.
+    /// Adds the device to the CIB, and enables fencing once every node has a device.
     pub fn add(&self, cib: &mut Element) {
         let set = format!("{}-instance_attributes", self.id);
         let mut attributes = Element::new("instance_attributes").with("id", &set);
@@ -180,7 +162,7 @@ impl Device {
     }
 }
 
-/// Whether two nodes that lose sight of each other would both shoot at once.
+/// Whether this is a two-node cluster whose nodes would fence each other simultaneously.
 pub fn lacks_delay(cib: &Element) -> bool {
     let is_delay = |e: &Element| e.get("name").is_some_and(|name| name.starts_with("pcmk_delay_"));
     node_names(cib).len() == 2 && !cib.descendants().any(is_delay)
@@ -191,7 +173,8 @@ fn node_names(cib: &Element) -> Vec<String> {
     nodes.filter_map(|node| node.get("uname").map(str::to_owned)).collect()
 }
 
-/// The nodes that no device names. One that names nobody asks its agent, and counts for all.
+/// The nodes that no device covers. A device without a host list gets its targets from the agent,
+/// and is assumed to cover all nodes.
 pub fn without_device(cib: &Element) -> Vec<String> {
     let resources = cib.at(&["configuration", "resources"]);
     let devices = resources

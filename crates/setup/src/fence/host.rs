@@ -1,90 +1,72 @@
-//! What this machine's devices and firmware tables tell about ways to switch it off. Everything is
-//! read from files below a root folder; nobody is asked over a network.
+//! Detects the hardware that could fence this host: hypervisor, management controller, watchdogs
+//! and shared disks. Reads only `/sys` and `/dev` under a given root and never uses the network.
 
 use std::fs;
 use std::path::Path;
 
-/// What kind of machine it is.
+/// The hypervisor or cloud that the host runs on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
-    /// Nothing says that it is a guest.
+    /// No hypervisor was detected.
     BareMetal,
-    /// A guest of QEMU or KVM.
     Kvm,
-    /// A guest of VMware.
     Vmware,
-    /// A guest of Hyper-V.
     HyperV,
-    /// An instance of Azure.
     Azure,
-    /// An instance of EC2.
     Ec2,
-    /// An instance of Google's Compute Engine.
     Google,
-    /// An instance of OpenStack.
     OpenStack,
-    /// A guest of VirtualBox.
     VirtualBox,
-    /// A guest of Xen.
     Xen,
 }
 
-/// How the machine can be reached while its own system is down.
+/// The best protocol that the baseboard management controller supports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Bmc {
-    /// A management controller that speaks IPMI.
     Ipmi,
-    /// One that offers Redfish, too.
     Redfish,
 }
 
-/// A device that resets the machine when nobody feeds it.
+/// A device that resets the host unless it is fed regularly.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Watchdog {
-    /// `/dev/…`
     pub device: String,
-    /// What its driver says.
+    /// The name that the driver reports.
     pub identity: String,
-    /// A timer of the kernel: of no use when that hangs.
+    /// A kernel timer, which does not fire if the kernel hangs.
     pub is_software: bool,
-    /// Somebody feeds it already.
     pub is_in_use: bool,
 }
 
-/// A disk that other machines may see, too.
+/// A disk that may be shared with other hosts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Disk {
-    /// The name that stays, below `/dev/disk/by-id` if there is one.
+    /// A stable path under `/dev/disk/by-id`, if one exists.
     pub device: String,
-    /// How it is connected.
     pub bus: &'static str,
-    /// Its size in bytes.
+    /// In bytes.
     pub size: u64,
-    /// It holds sbd's mailboxes.
+    /// The disk is initialized for sbd.
     pub is_sbd: bool,
 }
 
-/// All of it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Host {
-    /// What kind of machine.
     pub kind: Kind,
-    /// What its cloud calls it, where the firmware knows.
+    /// The cloud instance id, if the firmware provides it.
     pub instance: Option<String>,
-    /// Its management controller.
     pub bmc: Option<Bmc>,
-    /// Its watchdogs.
     pub watchdogs: Vec<Watchdog>,
-    /// Disks that nobody uses and others may see.
+    /// Writable disks on a shared bus that have no partitions or holders.
     pub disks: Vec<Disk>,
 }
 
 fn text(path: &Path) -> String {
-    // Firmware is not bound to any encoding.
+    // Firmware strings may have any encoding.
     fs::read(path).map(|b| String::from_utf8_lossy(&b).trim().to_owned()).unwrap_or_default()
 }
 
-/// The names in a folder, in order.
+/// The sorted names of a folder's entries.
 fn names(dir: &Path) -> Vec<String> {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let mut names: Vec<String> =
@@ -94,7 +76,6 @@ fn names(dir: &Path) -> Vec<String> {
 }
 
 impl Host {
-    /// Looks.
     pub fn detect(root: &Path) -> Host {
         let dmi = |name: &str| text(&root.join("sys/class/dmi/id").join(name));
         let kind = kind(root, &dmi);
@@ -109,7 +90,7 @@ impl Host {
     }
 }
 
-/// The tag that Azure's machines have, and other guests of Hyper-V have not.
+/// The chassis asset tag that distinguishes Azure from other Hyper-V guests.
 const AZURE: &str = "7783-7084-3265-9085-8269-3286-77";
 
 fn kind(root: &Path, dmi: &dyn Fn(&str) -> String) -> Kind {
@@ -126,7 +107,7 @@ fn kind(root: &Path, dmi: &dyn Fn(&str) -> String) -> Kind {
         }
         ("Microsoft Corporation", "Virtual Machine") => Kind::HyperV,
         ("innotek GmbH", _) | (_, "VirtualBox") => Kind::VirtualBox,
-        // The first generation of EC2 was one of Xen's guests.
+        // First-generation EC2 instances run on Xen.
         ("Xen", _) if dmi("bios_version").ends_with(".amazon") => Kind::Ec2,
         ("Xen", _) => Kind::Xen,
         ("QEMU", _) | (_, "KVM") => Kind::Kvm,
@@ -135,8 +116,7 @@ fn kind(root: &Path, dmi: &dyn Fn(&str) -> String) -> Kind {
     }
 }
 
-/// SMBIOS has type 38 for a controller with IPMI, and type 42 for one that can be spoken to by
-/// Redfish.
+/// SMBIOS entries of type 38 indicate IPMI, those of type 42 Redfish.
 fn bmc(root: &Path) -> Option<Bmc> {
     let has = |path: &str| root.join(path).exists();
     if has("sys/firmware/dmi/entries/42-0") {
@@ -160,7 +140,7 @@ fn watchdogs(root: &Path) -> Vec<Watchdog> {
     names(&dir).into_iter().map(watchdog).collect()
 }
 
-/// How a disk's place among the devices tells its connection.
+/// Infers a disk's bus from its sysfs path. Returns `None` for local disks.
 fn bus(root: &Path, name: &str) -> Option<&'static str> {
     let dir = root.join("sys/block").join(name);
     if text(&dir.join("dm/uuid")).starts_with("mpath-") {
@@ -200,7 +180,6 @@ fn disks(root: &Path) -> Vec<Disk> {
     names(&blocks).into_iter().filter_map(disk).collect()
 }
 
-/// Whether sbd has made its mailboxes on a disk: its header begins with its name.
 pub fn has_sbd_header(device: &Path) -> bool {
     use std::io::Read as _;
     let mut start = [0; 8];
@@ -208,7 +187,7 @@ pub fn has_sbd_header(device: &Path) -> bool {
     read.is_ok() && &start == b"SBD_SBD_"
 }
 
-/// `/dev/sdb` may be another disk tomorrow.
+/// Finds a persistent path, since names like `/dev/sdb` can change after a reboot.
 fn stable_name(root: &Path, name: &str) -> String {
     let dir = root.join("dev/disk/by-id");
     let points_to_disk = |link: &String| {

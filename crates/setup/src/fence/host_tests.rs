@@ -2,11 +2,11 @@ use super::*;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
-/// A made-up machine; it goes with the value.
+/// A fake root file system, removed on drop.
 struct Tree(PathBuf);
 
 impl Tree {
-    /// Files with their content; a name that ends with `/` is a folder, `a -> b` a link.
+    /// Creates the files. A name ending in `/` is a folder; `a -> b` is a symbolic link.
     fn new(name: &str, files: &[(&str, &str)]) -> Tree {
         let root = std::env::temp_dir().join(format!("setup-host-{name}-{}", std::process::id()));
         for (path, content) in files {
@@ -77,7 +77,7 @@ fn a_server_with_a_controller_watchdogs_and_a_shared_disk() {
             ("sys/class/watchdog/watchdog0/state", "inactive\n"),
             ("sys/class/watchdog/watchdog1/identity", "Software Watchdog"),
             ("sys/class/watchdog/watchdog1/state", "active"),
-            // The system's own disk, one that is used, and one that is free.
+            // A local disk, a partitioned iSCSI disk and an unused one.
             ("sys/devices/pci0/ata1/block/sda/size", "1000"),
             ("sys/block/sda -> ../devices/pci0/ata1/block/sda", ""),
             (&format!("{remote}/sdb/size"), "2048"),

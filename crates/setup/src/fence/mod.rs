@@ -1,5 +1,5 @@
-//! `quorate cluster add-fence`: which fence devices fit this machine ([`host`], [`advice`]), and a
-//! device that is tried before the cluster trusts it ([`device`]).
+//! `quorate cluster add-fence`: suggests fence devices for this host ([`host`], [`advice`]), and
+//! tests a device before adding it to the cluster ([`device`]).
 
 use std::io::{BufRead as _, IsTerminal as _};
 use std::path::Path;
@@ -21,11 +21,10 @@ pub mod host;
 use crate::machine::{self, TOOL};
 use device::Device;
 
-/// How long a device may take to answer.
 const AGENT_TIMEOUT: Duration = Duration::from_secs(60);
-/// A value that is asked for, so that it stands in no history of a shell.
+/// A parameter with this value is prompted for, which keeps passwords out of the shell history.
 const PROMPT_MARKER: &str = "-";
-/// What `status` ends with when the node is off.
+/// The exit status of an agent's `status` action if the node is powered off.
 const OFF: i32 = 2;
 
 fn source() -> Result<Source, String> {
@@ -38,9 +37,9 @@ fn read(source: &mut Source) -> Result<Element, String> {
     source.document().map_err(|rc| format!("cannot read the CIB: {rc}"))
 }
 
-/// What fits this machine, as text.
+/// Returns the suggestions for this host as text.
 pub fn propose() -> String {
-    // Who has no cluster yet may ask, too.
+    // Suggestions also work before a cluster exists.
     let cib = source().and_then(|mut source| read(&mut source)).ok();
     let count = cib.as_ref().map_or(0, |cib| {
         cib.at(&["configuration", "nodes"]).map_or(0, |nodes| nodes.children().count())
@@ -65,21 +64,18 @@ fn prompt_secret(name: &str) -> Result<String, String> {
     Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
-/// What a new device leaves to be done.
+/// A newly added device and the remaining set-up steps.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Added {
-    /// The device's id.
     pub id: String,
-    /// Nodes that are still without one.
+    /// Nodes that still have no device.
     pub without: Vec<String>,
-    /// What to type so that one of two nodes survives when they lose sight of each other.
+    /// The command that adds a fencing delay, if a two-node cluster needs one.
     pub delay: Option<String>,
 }
 
-/// Tries a device and gives it to the cluster. `tell` hears what works.
-///
-/// # Errors
-/// What does not work; the configuration is as it was.
+/// Tests a device and adds it to the cluster. `progress` is called for each test that passes. On
+/// failure, the configuration is unchanged.
 pub fn add(
     agent: &str,
     words: &[String],
@@ -125,7 +121,7 @@ pub fn add(
     device.add(&mut after);
     change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
     let without = device::without_device(&after);
-    // Whose fencing waits, wins.
+    // The node whose fencing is delayed wins a fence race.
     let winner = device.nodes.first().filter(|_| without.is_empty() && device::lacks_delay(&after));
     let delay = winner
         .map(|(node, _)| format!("crm resource param {} set pcmk_delay_base {node}:5s", device.id));
