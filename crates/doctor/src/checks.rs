@@ -1,5 +1,5 @@
-//! The checks: from facts to findings. Each is a pure function; the order below is the order in
-//! which an administrator should read them, since a later one often follows from an earlier one.
+//! The checks: pure functions from facts to findings. They run in the order in which an
+//! administrator should read the results, since early findings often cause later ones.
 
 mod clock;
 mod configuration;
@@ -21,7 +21,6 @@ pub(crate) use key::is_secure as needs_key;
 pub(crate) use network::{port as ring_port, used as ring_addresses};
 pub(crate) use peers::{HEADERS_V4, HEADERS_V6};
 
-/// Everything there is to say.
 pub fn all(facts: &Facts) -> Vec<Finding> {
     [
         configuration::check,
@@ -42,7 +41,7 @@ pub fn all(facts: &Facts) -> Vec<Finding> {
     .collect()
 }
 
-/// What there is to say of a machine that is to become a node.
+/// The checks that apply to a host before it becomes a node.
 pub fn machine(facts: &Facts) -> Vec<Finding> {
     [names::check, network::check, clock::check, disk::check]
         .iter()
@@ -54,7 +53,7 @@ pub fn machine(facts: &Facts) -> Vec<Finding> {
 pub fn common_settings(facts: &Facts) -> Vec<(String, String)> {
     let Some(map) = facts.map() else { return Vec::new() };
     let own = |key: &str| {
-        // What belongs to one node, or is derived when the file is read, or is secret.
+        // Skip keys that are per node, derived or secret.
         key.ends_with(".bindnetaddr")
             || key.starts_with("totem.key")
             || matches!(key, "totem.nodeid" | "nodelist.local_node_pos")
@@ -85,7 +84,7 @@ pub(crate) mod tests {
         }
     }
 
-    /// Facts of node `n1` at 10.0.0.1 with this configuration and nothing wrong.
+    /// The facts of a healthy node `n1` at 10.0.0.1 with this configuration.
     pub(crate) fn facts(conf: &str) -> Facts {
         let mut parsed = Parsed::default();
         parse("corosync.conf", conf.as_bytes(), &NoAccounts, &mut parsed).expect("configuration");
@@ -114,7 +113,7 @@ pub(crate) mod tests {
         facts
     }
 
-    /// A nodelist of `count` nodes `nX` at 10.0.0.X, and more.
+    /// A configuration with `count` nodes `nX` at 10.0.0.X, followed by `more`.
     pub(crate) fn conf(count: u8, more: &str) -> String {
         let nodes: String = (1..=count)
             .map(|n| format!("node {{\nring0_addr: 10.0.0.{n}\nname: n{n}\nnodeid: {n}\n}}\n"))
@@ -122,7 +121,7 @@ pub(crate) mod tests {
         format!("totem {{\nversion: 2\ntransport: udpu\n}}\nnodelist {{\n{nodes}}}\n{more}")
     }
 
-    /// The findings worth saying, as `level: text`.
+    /// Formats all findings except passed checks as `level: text`.
     pub(crate) fn messages(findings: &[Finding]) -> Vec<String> {
         findings
             .iter()

@@ -1,4 +1,4 @@
-//! `quorate doctor`: options and what is printed.
+//! The `quorate doctor` command: options and output.
 
 use crate::finding::{self, Level};
 use crate::probe::Probe;

@@ -1,5 +1,4 @@
-//! What the doctor knows when it judges: plain data, filled by [`crate::gather`] on a real machine
-//! and by hand in tests.
+//! The input of the checks. [`crate::gather`] collects it from the host; tests build it by hand.
 
 use crate::session::PeerResult;
 use base::NodeId;
@@ -12,127 +11,99 @@ use corosync_conf::host::LocalAddress;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-/// Everything.
 #[derive(Clone, Debug, Default)]
 pub struct Facts {
     /// `uname -n`.
     pub node: String,
-    /// The ring's nodes are folders of one machine: they reach each other on the loopback.
+    /// All nodes run on one test host and communicate over loopback.
     pub shares_host: bool,
-    /// The configuration file.
     pub config_path: String,
-    /// Its keys as the engine's map holds them, or why it cannot be read.
+    /// The parsed keys or the parse error; `None` if the file does not exist.
     pub config: Option<Result<Map, String>>,
-    /// What reading warned of.
     pub config_warnings: Vec<String>,
-    /// What the engine makes of the keys: this node's id, or its refusal.
+    /// The local node id, or the reason why corosync rejects the configuration.
     pub validated_node_id: Option<Result<NodeId, String>>,
-    /// What would keep the engine from starting on this machine, although its file is right.
     pub start_blockers: Vec<StartBlocker>,
-    /// The multicast group of the ring, written or made from the cluster's name.
+    /// The ring's multicast group, configured or derived from the cluster name.
     pub group: Option<IpAddr>,
-    /// The host's addresses.
     pub addresses: Vec<LocalAddress>,
     /// MTU by interface.
     pub mtus: BTreeMap<String, u32>,
-    /// What names stand for: the host's own name and every name in the nodelist.
+    /// The resolved addresses of the host name and of every name in the nodelist.
     pub names: BTreeMap<String, Vec<IpAddr>>,
-    /// The key file, when the configuration wants one.
+    /// `None` if the configuration needs no key.
     pub key: Option<KeyFile>,
-    /// Whether the kernel believes its clock to be synchronised.
     pub clock_synchronised: Option<bool>,
-    /// Room on the file systems that the cluster writes to.
     pub disks: Vec<Disk>,
-    /// The firewall's rules that may drop the ring's packets, as text lines.
+    /// Firewall rules that may drop the ring's packets.
     pub firewall: Vec<String>,
-    /// The running engine, if it runs.
+    /// `None` if corosync is not running or cannot be queried.
     pub engine: Option<Engine>,
-    /// It runs, but does not let this user ask.
     pub engine_access_denied: bool,
-    /// The cluster's configuration, if one can be read.
+    /// `None` if no CIB can be read.
     pub cluster: Option<Cluster>,
-    /// What the other nodes' doctors told; empty when none were asked.
+    /// Empty unless `peers_probed` is set.
     pub peers: Vec<PeerResult>,
-    /// Whether peers were asked at all.
     pub peers_probed: bool,
 }
 
-/// Something on this machine that an engine with a right configuration stumbles over.
+/// A condition that prevents corosync from starting even with a valid configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StartBlocker {
-    /// A folder that it writes to is not there.
-    Folder {
-        /// What is kept there.
-        purpose: &'static str,
-        /// The folder.
-        path: String,
-    },
-    /// Another program has the ring's port.
-    Port {
-        /// The address of this node.
-        address: IpAddr,
-        /// The UDP port.
-        port: u16,
-    },
+    /// A folder that corosync writes to is missing.
+    Folder { purpose: &'static str, path: String },
+    /// Another program uses the ring's UDP port.
+    Port { address: IpAddr, port: u16 },
 }
 
 /// A folder that the cluster writes to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Disk {
-    /// The folder.
     pub path: &'static str,
-    /// What is kept there.
+    /// What the cluster stores there.
     pub purpose: &'static str,
-    /// Bytes that are free for programs without special rights.
+    /// Bytes available to unprivileged processes.
     pub free: u64,
 }
 
-/// The authentication key on disk.
 #[derive(Clone, Debug)]
 pub struct KeyFile {
-    /// Where it is or should be.
     pub path: String,
-    /// Its size in bytes, or why it cannot be read.
+    /// The size in bytes, or why the file cannot be read.
     pub size: Result<u64, String>,
-    /// Its permission bits.
     pub mode: u32,
 }
 
-/// What the running engine says.
+/// The state of the running corosync.
 #[derive(Clone, Debug, Default)]
 pub struct Engine {
     /// Whether this partition has quorum; `None` without a quorum provider.
     pub quorate: Option<bool>,
-    /// The ring's members.
     pub members: Vec<NodeId>,
-    /// Their addresses on the first link.
+    /// The members' addresses on the first link.
     pub addresses: Vec<(NodeId, IpAddr)>,
     /// Links as `corosync-cfgtool -s` shows them: name and status.
     pub links: Vec<(String, String)>,
 }
 
-/// What the CIB says.
+/// The relevant parts of the CIB.
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
-    /// Where it was read.
+    /// Where the CIB was read from.
     pub source: String,
-    /// The feature set in which it is written: the DC's.
     pub feature_set: String,
-    /// Whether it is the document of a cluster that runs here.
+    /// Whether the CIB came from the running cluster rather than from disk.
     pub is_live: bool,
-    /// Its options.
     pub options: Options,
-    /// Fencing devices that are configured.
     pub fencing_devices: Vec<String>,
-    /// Names of the nodes.
     pub nodes: Vec<String>,
-    /// Connections to Pacemaker Remote that its resources ask for.
+    /// The Pacemaker Remote connections that the resources require.
     pub connections: Vec<Connection>,
-    /// If there are any: why this node cannot make them.
+    /// Set if there are such connections and their key is unusable.
     pub remote_key_error: Option<String>,
 }
 
-/// The options of the cluster that decide whether it is safe.
+/// The cluster options that affect safety.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     /// `fencing-enabled`.
@@ -146,7 +117,6 @@ pub struct Options {
 }
 
 impl Options {
-    /// Reads them.
     pub fn read(values: &Values<'_>) -> Options {
         Options {
             fencing: values.get(&FENCING_ENABLED),
@@ -157,7 +127,6 @@ impl Options {
     }
 }
 
-/// A node of the nodelist.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ListedNode {
     /// `nodeid`, or 0.
@@ -171,12 +140,12 @@ pub struct ListedNode {
 }
 
 impl Facts {
-    /// The configuration's keys, when it could be read.
+    /// The parsed configuration, if it could be read.
     pub fn map(&self) -> Option<&Map> {
         self.config.as_ref()?.as_ref().ok()
     }
 
-    /// The text of a key, numbers included.
+    /// The value of a configuration key, formatted as text.
     pub fn text(&self, key: &str) -> Option<String> {
         self.map()?.get(key).map(|value| value.to_string())
     }
@@ -225,12 +194,11 @@ impl Facts {
         self.text("totem.transport").unwrap_or_else(|| default.into())
     }
 
-    /// Whether the other nodes cannot reach an address.
+    /// Whether other nodes cannot reach this address.
     pub fn is_unreachable(&self, ip: IpAddr) -> bool {
         ip.is_loopback() && !self.shares_host
     }
 
-    /// Whether this is one of the host's addresses.
     pub fn is_local(&self, ip: IpAddr) -> bool {
         self.addresses.iter().any(|address| address.ip == ip)
     }

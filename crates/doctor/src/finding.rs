@@ -1,23 +1,22 @@
-//! What a check says, and how a list of that is shown.
+//! The results of checks, and their text and JSON output.
 
 use base::json::Json;
 use std::fmt::Write as _;
 
-/// How bad it is.
+/// The severity of a finding.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Level {
-    /// Looked at and found right.
+    /// The check passed.
     Good,
-    /// Could not be looked at, or is merely worth knowing.
+    /// The check was skipped, or the finding is informational.
     Note,
-    /// Works today; will hurt on a bad day.
+    /// The cluster works, but may not survive a failure.
     Warning,
-    /// The cluster cannot work, or loses data, like this.
+    /// The cluster cannot work, or may lose data.
     Problem,
 }
 
 impl Level {
-    /// The word in both outputs.
     pub fn word(self) -> &'static str {
         match self {
             Level::Good => "ok",
@@ -28,31 +27,26 @@ impl Level {
     }
 }
 
-/// One result of one check.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Finding {
-    /// How bad it is.
     pub level: Level,
-    /// What was looked at: `configuration`, `names`, `votes`, …
+    /// The name of the check: `configuration`, `names`, `votes`, …
     pub check: &'static str,
-    /// What was found, a sentence.
+    /// A sentence that describes the finding.
     pub what: String,
-    /// What to do; empty when nothing.
+    /// How to fix it; empty if no action is needed.
     pub advice: String,
 }
 
 impl Finding {
-    /// Nothing to do.
     pub fn good(check: &'static str, what: impl Into<String>) -> Finding {
         Finding { level: Level::Good, check, what: what.into(), advice: String::new() }
     }
 
-    /// Worth knowing.
     pub fn note(check: &'static str, what: impl Into<String>) -> Finding {
         Finding { level: Level::Note, ..Finding::good(check, what) }
     }
 
-    /// Something to mend soon.
     pub fn warning(
         check: &'static str,
         what: impl Into<String>,
@@ -61,7 +55,6 @@ impl Finding {
         Finding { level: Level::Warning, advice: advice.into(), ..Finding::good(check, what) }
     }
 
-    /// Something to mend now.
     pub fn problem(
         check: &'static str,
         what: impl Into<String>,
@@ -75,7 +68,7 @@ fn count(findings: &[Finding], level: Level) -> usize {
     findings.iter().filter(|finding| finding.level == level).count()
 }
 
-/// For people: a line each, with the advice below it, and a sum.
+/// Formats one line per finding with its advice below, followed by a summary.
 pub fn text(findings: &[Finding], verbose: bool) -> String {
     let mut out = String::new();
     for finding in findings.iter().filter(|finding| verbose || finding.level > Level::Good) {
@@ -98,8 +91,8 @@ pub fn text(findings: &[Finding], verbose: bool) -> String {
     out
 }
 
-/// For programs: `{"format": "quorate-doctor", "version": 1, "node", "findings": [{"level",
-/// "check", "what", "advice"}]}`.
+/// Builds the `--json` output: `{"format": "quorate-doctor", "version": 1, "node", "findings":
+/// [{"level", "check", "what", "advice"}]}`.
 pub fn json(node: &str, findings: &[Finding]) -> Json {
     let text = |text: &str| Json::from(text);
     let one = |finding: &Finding| {

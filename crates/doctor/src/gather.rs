@@ -1,6 +1,7 @@
-//! Collects the facts of this machine: the only place, with [`crate::talk`], that touches it.
+//! Collects the facts about the local host.
 //!
-//! Nothing is changed, and what cannot be read is left out: a doctor must work on a broken node.
+//! It changes nothing and skips whatever it cannot read, because the doctor must work on a broken
+//! node.
 
 use crate::checks::{needs_key, ring_addresses, ring_port};
 use crate::facts::{Cluster, Disk, Engine, Facts, KeyFile, Options, StartBlocker};
@@ -17,10 +18,9 @@ use std::path::Path;
 use std::process::Command;
 use xml::Element;
 
-/// Firewall rules shown at most.
 const MAX_RULES_SHOWN: usize = 5;
 
-/// Everything but the peers.
+/// Collects everything except the results of probing peers.
 pub(crate) fn facts(config: &Path) -> Facts {
     let mut facts = Facts {
         node: Machine.nodename(),
@@ -73,7 +73,7 @@ fn read_config(config: &Path, facts: &mut Facts) {
     }));
     if let Some(map) = facts.map() {
         let mut warnings = Vec::new();
-        // Reading writes derived keys; the checks look at the file's own.
+        // `totem::read` adds derived keys, which the checks must not see.
         let view = totem::read(&mut map.clone(), &Machine, &mut warnings);
         let group = view.as_ref().ok().and_then(|config| config.mcast);
         facts.group = group.filter(std::net::IpAddr::is_multicast);
@@ -82,7 +82,7 @@ fn read_config(config: &Path, facts: &mut Facts) {
     }
 }
 
-/// Looked for while no engine runs: a running one has the port itself.
+/// Only meaningful while corosync is stopped; otherwise corosync itself holds the port.
 fn start_blockers(facts: &Facts) -> Vec<StartBlocker> {
     let Some(map) = facts.map() else { return Vec::new() };
     let state = map.get_text("system.state_dir");
@@ -118,7 +118,7 @@ fn key_path(facts: &Facts) -> String {
     facts.text("totem.keyfile").map_or_else(|| paths::COROSYNC_KEY.to_owned(), |path| named(&path))
 }
 
-/// Folders that the cluster writes to, and what it keeps there.
+/// The folders that the cluster writes to, and what it stores there.
 const DISKS: [(&paths::Place, &str); 3] = [
     (&paths::PACEMAKER_STATE, "the CIB"),
     (&paths::COROSYNC_STATE, "the ring id"),
@@ -149,7 +149,7 @@ fn key_file(facts: &Facts) -> KeyFile {
     }
 }
 
-/// The key itself, for proofs; it is never shown.
+/// Reads the key for signing packets. It is never printed.
 pub(crate) fn key(facts: &Facts) -> Option<Vec<u8>> {
     facts.key.as_ref()?;
     match facts.text("totem.key") {
@@ -163,7 +163,7 @@ fn output(program: &str, args: &[&str]) -> Option<String> {
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Rules that drop or reject. Which packets they meet is for people to read.
+/// Lists rules that drop or reject packets. The user has to judge whether they affect the ring.
 fn firewall() -> Vec<String> {
     let nft = output("nft", &["list", "ruleset"]).unwrap_or_default();
     let iptables = output("iptables", &["-S"]).unwrap_or_default();
@@ -206,16 +206,16 @@ fn engine() -> Result<Engine, CsError> {
     Ok(Engine { quorate, members, addresses, links })
 }
 
-/// `r(0) ip(192.168.100.10) …`
+/// Parses `r(0) ip(192.168.100.10) …`.
 fn first_address(text: &str) -> Option<std::net::IpAddr> {
     let (_, rest) = text.split_once("ip(")?;
     rest.split_once(')')?.0.parse().ok()
 }
 
-/// Where a document of a running cluster comes from.
+/// The value of [`Cluster::source`] for a live CIB.
 const LIVE: &str = "the running cluster";
 
-/// The cluster that this machine is a node of, whether or not it runs.
+/// Reads the CIB from the running cluster, falling back to the file on disk.
 pub(crate) fn local_cluster() -> Option<Cluster> {
     cluster(true)
 }

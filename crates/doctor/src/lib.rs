@@ -1,10 +1,11 @@
-//! `quorate doctor`: looks for what breaks clusters, on this node and between nodes, and says what
-//! to do about it.
+//! `quorate doctor`: finds common causes of cluster failures, on the local node and between nodes,
+//! and suggests fixes.
 //!
-//! Three steps, and only the first and second touch the machine: [`gather`] collects [`facts`]
-//! (configuration, names, interfaces, key, clock, firewall, what the engine and the CIB say);
-//! [`talk`] exchanges questions and answers with the doctors of other nodes through the machine in
-//! [`session`], packets of [`packet`]; [`checks`] are pure functions from facts to [`finding`]s.
+//! * [`gather`] collects [`facts`]: configuration, names, interfaces, key, clock, firewall,
+//!   corosync's state and the CIB.
+//! * [`probe`] exchanges [`packet`]s with the doctors on other nodes. [`session`] is its state
+//!   machine.
+//! * [`checks`] turns the facts into [`finding`]s, without any I/O.
 
 pub mod checks;
 mod command;
@@ -26,15 +27,14 @@ pub fn applets() -> Vec<Applet> {
     vec![Applet { name: "doctor", dir: "", run: command::run }]
 }
 
-/// What is wrong with this machine for a node that runs with this `corosync.conf`: names, network,
-/// clock. The file may be a draft.
+/// Checks names, network, clock and disk space for a host that is to run with this `corosync.conf`.
+/// The file need not be installed yet.
 pub fn machine(conf: &Path) -> Vec<finding::Finding> {
     checks::machine(&gather::facts(conf))
 }
 
-/// Whether this version can be a node of the cluster that is on this machine: what to say of it
-/// (nothing where there is no cluster), or why not and what to do. Asks the daemons that run, of
-/// whatever version, or reads the document on disk.
+/// Checks that this release can join the local host's cluster, whatever version runs there now.
+/// Returns a confirmation to print, or `None` if there is nothing to compare with.
 pub fn can_join() -> Result<Option<String>, String> {
     use checks::version::{Compatibility, compatibility};
     match gather::local_cluster().as_ref().map(compatibility) {

@@ -1,12 +1,12 @@
-//! The packets of doctors: a question, and its answer of the same length.
+//! The UDP packets that doctors exchange: a request, and a reply of the same length.
 //!
-//! They go to the ring's own port (or ten above it while an engine holds that), so that what is
-//! tried is the way the ring will take. Anybody may send one: nothing in them is believed further
-//! than to be shown, and an answer is never longer than its question.
+//! They use the ring's own port (plus 10 while corosync holds it) in order to test the path that
+//! the ring will use. Any host can send them, so their contents are only displayed, and a reply is
+//! never longer than its request.
 //!
 //! ```text
 //!  0 "QDOC" 4 version 5 kind 6 flags 7 0   8 nonce u64  16 sent µs u64  24 echoed µs u64
-//! 32 node id u32   36 proof [32]   68 name length u8   69 settings u8   70 length u16
+//! 32 node id u32   36 HMAC [32]   68 name length u8   69 settings u8   70 length u16
 //! 72 name, then settings: 4 bytes hash of the key, 4 of its value; then zeros
 //! ```
 //! All numbers are little endian.
@@ -17,50 +17,46 @@ const MAGIC: &[u8; 4] = b"QDOC";
 const VERSION: u8 = 1;
 const HEADER_LENGTH: usize = 72;
 const SIGNATURE: std::ops::Range<usize> = 36..68;
-/// Settings that fit with a long name into the smallest question.
+/// The number of settings that fit into [`MIN_LENGTH`] bytes along with the longest name.
 pub const MAX_SETTINGS: usize = 60;
 const MAX_NAME: usize = 64;
-/// The smallest question: everything fits.
+/// The length of the shortest request, which has room for all fields.
 pub const MIN_LENGTH: usize = HEADER_LENGTH + MAX_NAME + 8 * MAX_SETTINGS;
-/// The longest datagram.
+/// The largest UDP payload.
 pub const MAX_LENGTH: usize = 65_507;
 
-/// A question or an answer.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Packet {
-    /// It answers a question.
     pub is_reply: bool,
-    /// The sender has had answers from the receiver.
+    /// The sender has received replies from the recipient.
     pub got_replies: bool,
-    /// The question went to the multicast group.
+    /// The request was sent to the multicast group.
     pub multicast: bool,
-    /// An engine runs at the sender.
+    /// Corosync is running on the sender.
     pub engine: bool,
-    /// Names the question.
+    /// Matches a reply to its request.
     pub nonce: u64,
-    /// When it was sent, by the sender's clock: microseconds since 1970.
+    /// The send time on the sender's clock, in microseconds since 1970.
     pub sent: u64,
-    /// In an answer: when the question was sent, by the asker's clock.
+    /// In a reply: the request's `sent`.
     pub echoed: u64,
     /// The sender's node id; 0 when it has none.
     pub node: u32,
-    /// The sender's name.
     pub name: String,
     /// Hashes of the settings that must be the same everywhere.
     pub settings: Vec<(u32, u32)>,
-    /// The whole length.
+    /// The total length, including padding.
     pub length: usize,
 }
 
-/// What a proof says about the sender's key.
+/// The result of verifying a packet's HMAC.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Signature {
     /// The sender has no key.
     #[default]
     None,
-    /// Made with our key.
     SameKey,
-    /// Made with another one, or we have none.
+    /// Signed with another key, or the local node has no key.
     DifferentKey,
 }
 
@@ -82,7 +78,7 @@ fn number<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
 }
 
 impl Packet {
-    /// The bytes, proved with the key if there is one.
+    /// Encodes the packet, and signs it if a key is given.
     pub fn encode(&self, key: Option<&[u8]>) -> Vec<u8> {
         let mut name = self.name.as_bytes();
         name = &name[..name.len().min(MAX_NAME)];
@@ -100,7 +96,7 @@ impl Packet {
         }
         out.extend_from_slice(&self.node.to_le_bytes());
         out.resize(SIGNATURE.end, 0);
-        // Both were cut to less than 256 and the length to less than 65536 above.
+        // The casts are lossless: all three values were clamped above.
         out.extend_from_slice(&[name.len() as u8, settings.len() as u8]);
         out.extend_from_slice(&(length as u16).to_le_bytes());
         out.extend_from_slice(name);
@@ -116,7 +112,7 @@ impl Packet {
         out
     }
 
-    /// Reads a packet; `None` for anything that is none.
+    /// Returns `None` for a malformed packet.
     pub fn decode(bytes: &[u8], key: Option<&[u8]>) -> Option<(Packet, Signature)> {
         if bytes.len() < HEADER_LENGTH || bytes.len() > MAX_LENGTH || !bytes.starts_with(MAGIC) {
             return None;
@@ -128,7 +124,7 @@ impl Packet {
         }
         let name_end = HEADER_LENGTH + usize::from(bytes[68]).min(MAX_NAME);
         let name = bytes.get(HEADER_LENGTH..name_end)?;
-        // What is shown on a terminal must not steer it.
+        // The name is printed, so strip terminal control characters.
         let name: String =
             String::from_utf8_lossy(name).chars().filter(|c| !c.is_control()).collect();
         let count = usize::from(bytes[69]);

@@ -1,4 +1,5 @@
-//! The conversation's sockets: the ring's own port, or the one beside it while an engine holds it.
+//! The sockets and event loop around [`Session`]. Listens on the ring's port, or on the fallback
+//! port while corosync holds that.
 
 use crate::checks::ring_addresses;
 use crate::checks::{HEADERS_V4, HEADERS_V6};
@@ -13,29 +14,26 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// The running engine's process, written before it opens the ring's port.
-/// What an interface carries of which we do not know it.
+/// Assumed if the interface's MTU is unknown.
 const DEFAULT_MTU: u32 = 1500;
 
-/// The sockets and the conversation.
 pub(crate) struct Probe {
     session: Session,
     sockets: Vec<UdpSocket>,
-    /// Nobody is listed: whoever speaks is a peer, and there may always be one more.
+    /// Without a nodelist more peers may appear, so the probe never ends early.
     discover: bool,
-    /// Where we listen.
+    /// The port that was bound.
     pub(crate) port: u16,
     config: SocketConfig,
 }
 
-/// What the sockets are made from.
 struct SocketConfig {
     /// The ring's port.
     port: u16,
-    /// Whether IPv6 is wanted, once for each socket.
+    /// One entry per socket: true for IPv6, false for IPv4.
     families: Vec<bool>,
     group: Option<IpAddr>,
-    /// The ring's interface here: an address and its index.
+    /// The address and index of the ring's local interface.
     own: Option<(IpAddr, u32)>,
 }
 
@@ -48,8 +46,8 @@ impl SocketConfig {
         let any: IpAddr =
             if v6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
         let socket = bind(any, port)?;
-        // The loopback's multicasts stay here; an interface without multicast says so by nothing
-        // arriving.
+        // Send multicasts on the ring's interface. If it does not support them, that shows up as
+        // missing replies.
         match (self.group, self.own) {
             (Some(IpAddr::V4(group)), Some((IpAddr::V4(ip), _))) if !v6 => {
                 let joined = socket.join_multicast_v4(&group, &ip);
@@ -67,7 +65,7 @@ impl SocketConfig {
     }
 }
 
-/// Whether an engine runs, or is about to open its port.
+/// Also true while corosync is starting: it writes its PID file before opening the ring's port.
 fn is_engine_running() -> bool {
     let pid = std::fs::read_to_string(&base::paths::COROSYNC_PID).unwrap_or_default();
     let pid = pid.trim();
@@ -87,8 +85,8 @@ fn bind(ip: IpAddr, port: u16) -> io::Result<UdpSocket> {
 }
 
 impl Probe {
-    /// Opens the sockets. Who only asks needs no port of its own: beside an engine and a doctor that
-    /// answers, any will do.
+    /// Opens the sockets. If both the ring's port and the fallback port are in use, a doctor that
+    /// is not a responder (`--answer`) uses an ephemeral port.
     pub(crate) fn open(facts: &Facts, is_responder: bool) -> io::Result<Probe> {
         let port = crate::checks::ring_port(facts);
         let own = ring_addresses(facts);
@@ -167,7 +165,7 @@ impl Probe {
                 let same =
                     socket.local_addr().is_ok_and(|own| own.is_ipv6() == packet.to.is_ipv6());
                 if same {
-                    // What cannot be sent gets no answer, which is what we are here to see.
+                    // A send error shows up as a missing reply.
                     let _ = socket.send_to(&packet.bytes, packet.to);
                 }
             }
@@ -194,7 +192,7 @@ impl Probe {
         }
     }
 
-    /// Leaves the ring's port to an engine that is being started.
+    /// Moves to the fallback port so that corosync can start.
     fn release_ring_port(&mut self) -> io::Result<()> {
         self.sockets.clear();
         self.port = self.config.port.saturating_add(FALLBACK_PORT_OFFSET);
@@ -203,8 +201,8 @@ impl Probe {
         Ok(())
     }
 
-    /// Talks until everything was asked (if `until_done`) or the time is over; `seen` is told of
-    /// each peer whose packet came.
+    /// Runs for `duration`, or with `until_done` until all peers are measured. Calls `on_peer` for
+    /// each packet from a peer.
     pub(crate) fn run(
         &mut self,
         duration: Duration,
@@ -237,7 +235,6 @@ impl Probe {
         Ok(())
     }
 
-    /// What was learnt.
     pub(crate) fn peers(&self) -> Vec<PeerResult> {
         self.session.peers().to_vec()
     }

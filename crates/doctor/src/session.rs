@@ -1,36 +1,35 @@
-//! Doctors in conversation: each asks every other node, answers what it is asked, and notes what
-//! gets through. No socket and no clock in here: time and packets come in, packets go out.
+//! The state machine that probes other nodes. Each doctor sends requests to all peers, replies to
+//! theirs, and records what arrives. No I/O.
 //!
-//! What can be told apart: nothing comes back; questions come but answers do not (a one-way link);
-//! short packets pass and long ones do not (then the largest is searched for); unicast passes and
-//! multicast does not; another key, other settings, another time.
+//! It detects unreachable peers, one-way links, a reduced path MTU, blocked multicast, and
+//! differences in key, settings and time.
+//!
+//! Unlike in other state machines, [`Time`] counts from 1970 here, because the nodes compare their
+//! wall clocks. Internally, times are in microseconds, as in the packets.
 
 use crate::packet::{MAX_LENGTH, MAX_SETTINGS, MIN_LENGTH, Packet, Signature, hash};
 use base::{NodeId, Time};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
-/// Time between two questions to a node, microseconds.
+/// Per peer, in microseconds.
 const REQUEST_INTERVAL: u64 = 100_000;
-/// An answer later than this is none.
+/// Later replies are ignored. In microseconds.
 const REPLY_TIMEOUT: u64 = 90_000;
-/// Questions of one length before it counts as not passing.
+/// A length counts as too long after this many unanswered requests.
 const TRIES: u32 = 3;
-/// The search for the largest packet ends when it is this close.
+/// The path MTU search ends when its bounds are this many bytes apart.
 const MTU_PRECISION: usize = 8;
-/// Where a doctor listens while an engine holds the ring's port: this much above it.
+/// Added to the ring's port while corosync holds that port.
 pub const FALLBACK_PORT_OFFSET: u16 = 10;
 
-/// What a doctor knows of itself.
 #[derive(Clone, Debug, Default)]
 pub struct LocalNode {
-    /// Node id.
     pub node: NodeId,
-    /// Name.
     pub name: String,
-    /// Whether an engine runs here.
+    /// Whether corosync is running.
     pub engine: bool,
-    /// The authentication key, if the configuration wants one.
+    /// The authentication key, if the configuration uses one.
     pub key: Option<Vec<u8>>,
     /// Settings that must be the same everywhere.
     pub settings: Vec<(String, String)>,
@@ -38,51 +37,47 @@ pub struct LocalNode {
     pub port: u16,
     /// The ring's multicast group.
     pub group: Option<IpAddr>,
-    /// The longest datagram that the interface sends in one piece.
+    /// The largest payload that the interface sends without fragmenting.
     pub max_length: usize,
-    /// There is no nodelist: who asks is a peer.
+    /// Treat every sender as a peer. Used when the configuration has no nodelist.
     pub discover: bool,
 }
 
-/// Peers that are discovered at most; strangers may send packets too.
+/// Limits discovery, since any host can send packets.
 const MAX_PEERS: usize = 128;
 
-/// Another node, and what was seen of it.
+/// The measurements for one address of another node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PeerResult {
-    /// Its id in the nodelist.
     pub node: NodeId,
-    /// Its name.
     pub name: String,
-    /// Where it was asked.
     pub address: IpAddr,
-    /// Answers that came in time.
+    /// Replies received in time.
     pub replies: u32,
-    /// Questions it asked us.
+    /// Requests received from the peer.
     pub requests: u32,
-    /// Of those, how many said that it had had answers from us.
+    /// How many of those requests confirmed that the peer gets our replies.
     pub acknowledged: u32,
-    /// The longest packet that came back.
+    /// The length of the longest request that was answered.
     pub largest: usize,
-    /// The shortest that did not, when long ones do not pass.
+    /// The shortest length found not to pass, if any.
     pub too_long: Option<usize>,
-    /// An answer to a multicast question came.
+    /// The peer replied to a multicast request.
     pub multicast: bool,
-    /// What its key is.
     pub signature: Signature,
-    /// Its clock minus ours, microseconds, at the fastest answer.
+    /// The peer's clock minus ours in microseconds, measured on the fastest reply.
     pub clock_offset: i64,
-    /// The fastest answer, microseconds.
+    /// The shortest round trip, in microseconds.
     pub round_trip: u64,
-    /// Settings that differ (by name), when it answered.
+    /// The names of settings whose values differ.
     pub differing: Vec<String>,
-    /// Settings that it lacks.
+    /// Settings that the peer lacks.
     pub only_local: Vec<String>,
-    /// Settings that we lack, where the hash is that of a known name.
+    /// Settings that only the peer has, as far as their hashes match known names.
     pub only_on_peer: Vec<String>,
-    /// How many more settings we lack.
+    /// The number of further settings that only the peer has.
     pub unnamed: usize,
-    /// An engine runs there.
+    /// Corosync is running on the peer.
     pub engine: bool,
 }
 
@@ -99,9 +94,7 @@ pub enum Input<'a> {
 /// A packet to be sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Output {
-    /// Where to.
     pub to: SocketAddr,
-    /// What.
     pub bytes: Vec<u8>,
 }
 
@@ -122,7 +115,6 @@ struct PendingRequest {
     length: usize,
 }
 
-/// The conversation.
 #[derive(Debug)]
 pub struct Session {
     local: LocalNode,
@@ -136,7 +128,7 @@ pub struct Session {
 }
 
 impl Session {
-    /// A conversation with the listed peers. `seed` makes the questions' names unguessable.
+    /// `seed` makes the nonces hard to guess.
     pub fn new(mut local: LocalNode, peers: &[(NodeId, String, IpAddr)], seed: u64) -> Session {
         local.settings = fold(local.settings);
         let hashes = local.settings.iter().map(|(key, value)| (hash(key), hash(value))).collect();
@@ -186,7 +178,7 @@ impl Session {
         });
     }
 
-    /// Without a nodelist, who speaks our language is a peer.
+    /// Without a nodelist, any sender of a valid packet becomes a peer.
     fn discover(&mut self, from: SocketAddr, packet: &Packet) {
         let known = self.peers.iter().any(|peer| peer.address == from.ip());
         if self.local.discover && !known && self.peers.len() < MAX_PEERS {
@@ -196,7 +188,6 @@ impl Session {
         }
     }
 
-    /// When to call [`poll`](Self::poll) next, microseconds.
     pub fn next_deadline(&self) -> Option<Time> {
         Some(from_micros(self.next_request_at))
     }
@@ -205,12 +196,11 @@ impl Session {
         self.outputs.pop_front()
     }
 
-    /// What is known of the peers.
     pub fn peers(&self) -> &[PeerResult] {
         &self.peers
     }
 
-    /// Whether every peer was asked all there is to ask.
+    /// Whether the path MTU to every peer is known.
     pub fn is_done(&self) -> bool {
         self.peers.iter().all(|peer| {
             peer.largest >= self.local.max_length
@@ -219,8 +209,8 @@ impl Session {
     }
 
     fn request(&mut self, now: u64, peer: Option<usize>, length: usize) -> Vec<u8> {
-        // A fixed odd step through all numbers: unguessable enough for strangers who do not
-        // listen, and no answer is believed far.
+        // An odd increment visits every value. That is enough against off-path spoofing, since
+        // replies are only used for diagnosis.
         self.next_nonce = self.next_nonce.wrapping_add(0x9E37_79B9_7F4A_7C15);
         self.pending.insert(self.next_nonce, PendingRequest { peer, sent: now, length });
         Packet {
@@ -238,7 +228,7 @@ impl Session {
         .encode(self.local.key.as_deref())
     }
 
-    /// Asks, when it is time. `now` is microseconds since 1970.
+    /// Sends the next round of requests if it is due.
     pub fn handle_timeout(&mut self, now: Time) {
         let now = micros(now);
         if now < self.next_request_at {
@@ -258,7 +248,7 @@ impl Session {
             let bytes = self.request(now, Some(at), length);
             self.outputs.push_back(Output { to, bytes });
         }
-        // Engines hear these, too, and Debian's log each: no more of them than are needed.
+        // Send as few multicasts as possible: upstream corosync receives and logs each one.
         let is_known = self.local.engine || self.peers.iter().all(|peer| peer.multicast);
         if let Some(group) = self.local.group.filter(|_| self.local.discover || !is_known) {
             let bytes = self.request(now, None, MIN_LENGTH);
@@ -266,7 +256,7 @@ impl Session {
         }
     }
 
-    /// Chooses the length of the next question to a peer.
+    /// Performs one step of the binary search for the path MTU.
     fn choose_length(&mut self, at: usize) {
         let (peer, search) = (&mut self.peers[at], &mut self.searches[at]);
         let max_length = self.local.max_length;
@@ -302,7 +292,7 @@ impl Session {
         }
     }
 
-    /// Takes a packet; returns the answer to a question.
+    /// Returns the reply if the packet is a request.
     fn on_packet(&mut self, now: u64, from: SocketAddr, bytes: &[u8]) -> Option<Output> {
         let (packet, signature) = Packet::decode(bytes, self.local.key.as_deref())?;
         if packet.is_reply {
@@ -332,7 +322,7 @@ impl Session {
             ..Packet::default()
         };
         let bytes = reply.encode(self.local.key.as_deref());
-        // Never more than was received: nobody shall use us to flood somebody else.
+        // Never send more than was received, to prevent amplification attacks.
         (bytes.len() <= packet.length).then_some(Output { to: from, bytes })
     }
 
@@ -391,8 +381,7 @@ fn from_micros(micros: u64) -> Time {
     Time::from_nanos(micros.saturating_mul(1000))
 }
 
-/// As many settings as a packet holds: those of large clusters are compared in part one by one, and
-/// the rest as one.
+/// Merges the settings that do not fit into a packet into one last entry.
 fn fold(mut settings: Vec<(String, String)>) -> Vec<(String, String)> {
     if settings.len() > MAX_SETTINGS {
         let rest = settings.split_off(MAX_SETTINGS - 1);
@@ -402,7 +391,7 @@ fn fold(mut settings: Vec<(String, String)>) -> Vec<(String, String)> {
     settings
 }
 
-/// Below this, the search for the largest packet is over.
+/// The path MTU search is finished once its upper bound is at or below this.
 fn search_end(peer: &PeerResult) -> usize {
     peer.largest + MTU_PRECISION
 }
@@ -440,8 +429,8 @@ mod tests {
         }
     }
 
-    /// Two doctors; `pass(from, length, multicast)` is the network. The second one's clock is an
-    /// hour ahead.
+    /// Runs two sessions against each other. `pass(from, length, multicast)` decides which packets
+    /// are delivered. The second node's clock is an hour ahead.
     fn exchange(
         one: LocalNode,
         two: LocalNode,

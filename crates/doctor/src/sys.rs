@@ -1,10 +1,10 @@
-//! Two questions to the kernel that no library asks.
+//! System calls that our dependencies have no safe wrappers for.
 #![allow(unsafe_code)]
 
 use std::io;
 use std::os::fd::AsRawFd;
 
-/// Lets a socket send only what goes in one piece all the way, whatever was learnt of the path.
+/// Disables fragmentation on a socket and makes it ignore the cached path MTU.
 pub(crate) fn never_fragment(socket: &impl AsRawFd, v6: bool) -> io::Result<()> {
     let value: libc::c_int = if v6 { libc::IPV6_PMTUDISC_PROBE } else { libc::IP_PMTUDISC_PROBE };
     let (level, option) = if v6 {
@@ -26,14 +26,15 @@ pub(crate) fn never_fragment(socket: &impl AsRawFd, v6: bool) -> io::Result<()> 
     if failed == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
-/// An error of the clock, in microseconds, from which on it does not count as synchronised. The kernel
-/// raises its estimate by 0.5 ms a second while no program corrects the clock. Its flag `STA_UNSYNC`
-/// says less: chrony leaves it set unless it also adjusts the hardware clock. systemd does the same.
+/// The clock counts as unsynchronised once its estimated error reaches this many microseconds, as
+/// in systemd. The kernel raises the estimate by 0.5 ms per second while no daemon adjusts the
+/// clock. `STA_UNSYNC` is less reliable: chrony leaves it set unless it also adjusts the hardware
+/// clock.
 const CLOCK_ERROR_MAX: libc::c_long = 16_000_000;
 
-/// Whether a program keeps the clock of this machine right; `None` when the kernel does not say.
+/// Returns `None` if the kernel cannot be queried.
 pub(crate) fn clock_synchronised() -> Option<bool> {
-    // SAFETY: all zeros is a valid `timex`, and asks for nothing to be changed (`modes` is 0).
+    // SAFETY: all zeros is a valid `timex`. With `modes` 0, the call only reads.
     let mut timex: libc::timex = unsafe { std::mem::zeroed() };
     // SAFETY: the struct is live and writable.
     let state = unsafe { libc::adjtimex(&raw mut timex) };

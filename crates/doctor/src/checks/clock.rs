@@ -1,4 +1,4 @@
-//! The clock of this node. (Differences between nodes: [`super::peers`].)
+//! Checks that the local clock is synchronised. [`super::peers`] compares clocks between nodes.
 
 use crate::facts::Facts;
 use crate::finding::Finding;

@@ -1,4 +1,4 @@
-//! The file itself: is it there, can it be read, does the engine accept it.
+//! Checks that `corosync.conf` exists, parses, and allows corosync to start.
 
 use crate::facts::{Facts, StartBlocker};
 use crate::finding::Finding;
@@ -52,7 +52,6 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     found
 }
 
-/// What the engine would stumble over.
 fn start_blocker(found: &StartBlocker) -> Finding {
     match found {
         StartBlocker::Folder { purpose, path } => Finding::problem(

@@ -1,12 +1,12 @@
-//! Room for what the cluster writes.
+//! Checks the free space in the folders that the cluster writes to.
 
 use crate::facts::Facts;
 use crate::finding::Finding;
 
 const CHECK: &str = "disk";
-/// A document of a large cluster, twice: it is written anew beside the old one.
+/// Two copies of a large CIB, in bytes: the new one is written before the old one is removed.
 const FAIL_BELOW: u64 = 16 << 20;
-/// Less than this is used up by a busy log in a day.
+/// A busy log can grow by this many bytes in a day.
 const WARN_BELOW: u64 = 128 << 20;
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {

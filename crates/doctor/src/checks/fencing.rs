@@ -1,4 +1,4 @@
-//! Fencing: whether a node that hangs can be got rid of.
+//! Checks that fencing and the related cluster options are configured safely.
 
 use cib::settings::NoQuorum;
 

@@ -1,13 +1,13 @@
-//! The authentication key of this node.
+//! Checks the size and permissions of corosync's authentication key.
 
 use crate::facts::Facts;
 use crate::finding::Finding;
 
 const CHECK: &str = "key";
-/// What `corosync-keygen` writes at least; the engine takes no less than 1024 bits.
+/// In bytes. Corosync requires at least 1024 bits.
 const MIN_KEY_SIZE: u64 = 128;
 
-/// Whether the configuration wants packets to be authenticated.
+/// Whether the configuration enables packet authentication.
 pub(crate) fn is_secure(facts: &Facts) -> bool {
     let on = |key: &str| facts.text(key).is_some_and(|value| value != "none");
     facts.text("totem.secauth").is_some_and(|value| value == "on")

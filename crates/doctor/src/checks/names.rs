@@ -1,4 +1,4 @@
-//! Names and addresses of the nodelist: every node must know itself and find the others.
+//! Checks the nodelist: names resolve, addresses and ids are unique, and the local host is listed.
 
 use crate::facts::{Facts, ListedNode};
 use crate::finding::Finding;
@@ -114,7 +114,7 @@ fn ids(listed: &[ListedNode], found: &mut Vec<Finding>) {
     let mut seen = BTreeMap::new();
     for node in listed {
         if node.id.0 == 0 {
-            continue; // the engine's own refusal names it
+            continue; // reported by the configuration check
         }
         if let Some(other) = seen.insert(node.id, &node.name) {
             found.push(Finding::problem(

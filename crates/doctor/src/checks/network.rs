@@ -1,4 +1,4 @@
-//! Interfaces and firewall of this host.
+//! Checks the local interfaces and firewall.
 
 use crate::facts::Facts;
 use crate::finding::Finding;
@@ -6,7 +6,7 @@ use corosync_conf::host::{LocalAddress, same_network};
 use std::net::IpAddr;
 
 const CHECK: &str = "network";
-/// What an Ethernet carries; totem's default assumes it.
+/// Ethernet's MTU, which totem assumes by default.
 const DEFAULT_MTU: u32 = 1500;
 
 /// The local addresses that the ring uses.
@@ -68,7 +68,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             ));
         }
         match facts.mtus.get(name) {
-            // knet finds the size of every path itself.
+            // knet does its own path MTU discovery.
             Some(mtu)
                 if *mtu < DEFAULT_MTU
                     && facts.transport() != "knet"
@@ -104,7 +104,7 @@ pub(crate) fn port(facts: &Facts) -> u16 {
     facts.text(key).and_then(|text| text.parse().ok()).unwrap_or(5405)
 }
 
-/// Whether link 0 goes over SCTP. The doctor always asks by UDP.
+/// Whether link 0 uses SCTP. The doctor can only test UDP.
 pub(crate) fn is_sctp(facts: &Facts) -> bool {
     facts.text("totem.interface.0.knet_transport").is_some_and(|carrier| carrier == "sctp")
 }

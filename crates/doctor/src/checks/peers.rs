@@ -1,4 +1,4 @@
-//! What the conversation with the other nodes' doctors showed.
+//! Evaluates the results of probing the other nodes (`--peers`).
 
 use super::key::is_secure;
 use super::network::{is_sctp, port};
@@ -8,7 +8,7 @@ use crate::packet::Signature;
 use crate::session::PeerResult;
 
 const CHECK: &str = "peers";
-/// Clocks further apart than this are worth a word, microseconds: about what NTP never shows.
+/// In microseconds. Clocks synchronised by NTP practically never differ this much.
 const MAX_CLOCK_SKEW: u64 = 1_000_000;
 /// IPv4 and UDP headers.
 pub(crate) const HEADERS_V4: usize = 28;
@@ -41,7 +41,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
                 ),
             )
         } else if is_sctp(facts) {
-            // A firewall may well let SCTP through and nothing else.
+            // The firewall may allow SCTP and block UDP.
             Finding::note(
                 CHECK,
                 format!(
@@ -238,14 +238,14 @@ mod tests {
                 "{reported:?}"
             );
         }
-        // A node that is in the ring is well, whether its doctor answers or not.
+        // A ring member that does not reply is not a problem.
         facts.peers = vec![PeerResult { replies: 0, requests: 0, ..good.clone() }];
         let members = vec![NodeId(1), NodeId(2)];
         facts.engine = Some(crate::facts::Engine { members, ..Default::default() });
         assert!(
             messages(&check(&facts))[0].starts_with("note: n2 is in the ring, but did not reply")
         );
-        // The doctor does not speak SCTP.
+        // The doctor cannot test SCTP.
         let sctp = "interface {\nlinknumber: 0\nknet_transport: sctp\n}\n";
         let text =
             conf(2, "").replace("udpu", "knet").replace("totem {\n", &format!("totem {{\n{sctp}"));
@@ -253,7 +253,7 @@ mod tests {
         silent.peers_probed = true;
         silent.peers = vec![PeerResult { replies: 0, requests: 0, ..good.clone() }];
         assert!(messages(&check(&silent))[0].starts_with("note: no reply from n2"));
-        // knet finds the size of a path itself.
+        // knet does its own path MTU discovery.
         let mut knet = crate::checks::tests::facts(&conf(2, "").replace("udpu", "knet"));
         knet.peers_probed = true;
         knet.peers = vec![PeerResult { largest: 1300, too_long: Some(1308), ..good }];

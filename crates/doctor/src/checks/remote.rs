@@ -1,4 +1,4 @@
-//! Connections to Pacemaker Remote: whether this node can make them.
+//! Checks that this node has the key for connecting to Pacemaker Remote nodes.
 
 use crate::facts::Facts;
 use crate::finding::Finding;

@@ -1,4 +1,4 @@
-//! What the running engine says of the ring.
+//! Checks the membership, links and quorum that the running corosync reports.
 
 use crate::facts::{Engine, Facts};
 use crate::finding::Finding;
@@ -67,8 +67,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     found
 }
 
-/// What is wrong with a link. With knet its status is a character for each node, ascending by id:
-/// `n` oneself, 3 connected. Nodes that are not in the ring are told of elsewhere.
+/// Describes a link's fault, if any. With knet, the status has one character per node in id order:
+/// `n` is the local node and `3` means connected. Nodes outside the ring are reported separately.
 fn link_fault(facts: &Facts, engine: &Engine, status: &str) -> Option<String> {
     if !status.is_empty() && status.chars().all(|c| "nd?0123".contains(c)) {
         let mut listed = facts.listed();
@@ -119,7 +119,7 @@ mod tests {
             (vec![1, 2, 3], "n33", None),
             (vec![1, 2, 3], "n31", Some("PROBLEM: link 0 10.0.0.1: no connection to n3")),
             (vec![1, 2, 3], "n11", Some("PROBLEM: link 0 10.0.0.1: no connection to n2, n3")),
-            // That it is missing is said already.
+            // A missing node is not also reported as a link fault.
             (vec![1, 2], "n31", Some("PROBLEM: listed, but not in the ring: n3")),
         ] {
             facts.engine = Some(Engine {

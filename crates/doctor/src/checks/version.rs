@@ -1,5 +1,5 @@
-//! Versions: whether this version can be a node of the cluster that is here. It is asked before the
-//! daemons of another version are stopped.
+//! Checks that this release can join the local node's cluster. Installation runs this check before
+//! it replaces another version.
 //!
 //! Source: `spec/versions.md` §2.
 
@@ -19,23 +19,18 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     }
 }
 
-/// Whether a node of this version can join a cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Compatibility {
-    /// It can.
     Compatible(String),
-    /// It cannot.
     Incompatible {
-        /// Why.
         what: String,
-        /// What to do.
         advice: &'static str,
     },
-    /// The document does not say which version wrote it.
+    /// The CIB has no valid feature set, or an old one in a cluster that is not running here.
     Unknown,
 }
 
-/// Judges by the feature set of the cluster's document.
+/// Compares the CIB's feature set with the supported range.
 pub(crate) fn compatibility(cluster: &Cluster) -> Compatibility {
     let Ok(set) = cluster.feature_set.parse::<FeatureSet>() else { return Compatibility::Unknown };
     let (min, max) = (FeatureSet::MIN, FeatureSet::MAX);
@@ -76,7 +71,7 @@ mod tests {
             ("3.20.6", false, "install a newer version"),
             ("3.21.0", true, "install a newer version"),
             ("3.2.0", true, "stop the cluster on all nodes"),
-            // All nodes start with what is on disk.
+            // A stopped cluster can be upgraded on all nodes at once.
             ("3.2.0", false, ""),
             ("", true, ""),
         ] {

@@ -1,4 +1,5 @@
-//! Votes: can the cluster have quorum, lose a node, and never have it twice.
+//! Checks the quorum settings: the cluster should survive the loss of a node, and two partitions
+//! must never both be quorate.
 
 use crate::facts::Facts;
 use crate::finding::Finding;
