@@ -1,4 +1,4 @@
-//! Writes the table of what `share/` holds, so that the executable carries it.
+//! Generates the table that embeds the files of `share/` in the executable.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};

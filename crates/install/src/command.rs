@@ -1,4 +1,4 @@
-//! `quorate install` and `quorate uninstall`: what is typed, and what they say.
+//! The `quorate install` and `quorate uninstall` commands: options and output.
 
 use std::fs;
 use std::io;
@@ -36,7 +36,6 @@ Removes the files that `quorate install` wrote. Settings in /etc, the cluster co
 and the user hacluster are kept.
 ";
 
-/// What was asked for.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Args {
     root: PathBuf,
@@ -92,7 +91,7 @@ fn parse(argv: &[String]) -> Result<Args, String> {
     Ok(args)
 }
 
-/// Reads the words and does it; a refusal is told with its reason.
+/// Parses the options, runs `work`, and maps its error to an exit status.
 fn run(argv: &[String], name: &str, usage: &str, work: fn(&Args) -> io::Result<()>) -> i32 {
     let args = match parse(&argv[1..]) {
         Ok(args) if args.help => {
@@ -117,12 +116,10 @@ fn run(argv: &[String], name: &str, usage: &str, work: fn(&Args) -> io::Result<(
     }
 }
 
-/// `quorate install`.
 pub(crate) fn install(argv: &[String]) -> i32 {
     run(argv, "install", INSTALL, do_install)
 }
 
-/// `quorate uninstall`.
 pub(crate) fn uninstall(argv: &[String]) -> i32 {
     run(argv, "uninstall", UNINSTALL, do_uninstall)
 }
@@ -151,7 +148,7 @@ fn do_install(args: &Args) -> io::Result<()> {
             )));
         }
     }
-    // Daemons that run go on with what they have: a node that could not come back stays as it is.
+    // Do not replace anything if the node could not rejoin its cluster after a restart.
     if !args.no_files && machine.as_ref().is_some_and(Machine::is_running) {
         match crate::can_join() {
             Ok(None) => {}
@@ -252,7 +249,7 @@ fn do_uninstall(args: &Args) -> io::Result<()> {
         let units = services(&units);
         let running = machine.running(&units);
         if !running.is_empty() {
-            // What a stop does to resources is the administrator's decision.
+            // Stopping the cluster affects resources, so leave that to the administrator.
             let reversed: Vec<&str> = running.iter().rev().copied().collect();
             return Err(io::Error::other(format!(
                 "cannot uninstall while services are running ({}); stop them first: systemctl \
@@ -293,7 +290,7 @@ fn do_uninstall(args: &Args) -> io::Result<()> {
     Ok(())
 }
 
-/// The prefix this executable is installed in, if it is; else the usual.
+/// The prefix that this executable is installed in, or the default.
 fn own_prefix(root: &Path) -> io::Result<Prefix> {
     let exe = fs::read_link("/proc/self/exe")?;
     let folder = exe.parent().and_then(Path::parent).and_then(Path::to_str).unwrap_or("");
@@ -313,7 +310,7 @@ fn require_root(machine: &Machine) -> io::Result<()> {
     ))
 }
 
-/// What a package manager installed is for the package manager.
+/// Fails if a package owns the executable; only the package manager should change it then.
 fn reject_if_packaged(
     machine: &Machine,
     root: &Path,
@@ -334,7 +331,7 @@ fn reject_if_packaged(
     }
 }
 
-/// The services among the files, by name.
+/// The names of the systemd services among the entries.
 fn services(entries: &[Entry]) -> Vec<&str> {
     let units = entries.iter().filter(|entry| matches!(entry.content, Content::File { .. }));
     units.filter_map(|entry| entry.path.file_name()?.to_str()?.strip_suffix(".service")).collect()
@@ -369,7 +366,7 @@ mod tests {
         assert_eq!(args.root, Path::new("/mnt"));
         assert_eq!(args.prefix, Some(Prefix::parse("/opt/q").unwrap()));
         assert_eq!((args.enable, args.now), (vec!["corosync".into(), "pacemaker".into()], true));
-        // `make install` hands on an empty DESTDIR.
+        // `make install` passes an empty DESTDIR.
         assert_eq!(parse_line("--root= --no-files").unwrap().root, Path::new("/"));
     }
 

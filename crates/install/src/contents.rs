@@ -1,4 +1,4 @@
-//! What an installation consists of: the one list.
+//! The list of all files in an installation.
 
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
@@ -7,53 +7,44 @@ use base::Applet;
 
 use crate::prefix::Prefix;
 
-/// What the executable brings beside `share/`.
+/// Functions that the executable supplies from crates that this one cannot depend on.
 #[derive(Clone, Copy, Debug)]
 pub struct Carried {
-    /// Its commands, which become links.
+    /// The commands, each of which is installed as a symbolic link.
     pub applets: fn() -> Vec<Applet>,
-    /// Files that it writes from its tables, by their path below `/usr/share`: schemas, manual
-    /// pages, completions.
+    /// Generated files (schemas, manual pages, completions), as paths under `/usr/share` with their
+    /// text.
     pub share: fn() -> Vec<(String, String)>,
-    /// Whether this machine, as a node of its cluster, can run this version: what to say of it, or why
-    /// not.
+    /// Checks that this release can join the host's cluster. May return a confirmation to print.
     pub can_join: fn() -> Result<Option<String>, String>,
 }
 
 /// One file of an installation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Its path on the machine.
     pub path: PathBuf,
-    /// What is there.
     pub content: Content,
 }
 
-/// What lies at a path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
     /// The executable.
     Program,
-    /// A link to the executable, relative, so that the tree can lie anywhere.
+    /// A symbolic link to the executable. It is relative, so the tree can be moved.
     Link(PathBuf),
-    /// A file that goes and comes with the version.
-    File {
-        /// Its bytes.
-        text: Cow<'static, [u8]>,
-        /// Whether it is run.
-        is_executable: bool,
-    },
-    /// A file that an administrator may edit: written only where there is none, never taken away.
+    /// A file that is replaced on update and removed on uninstall.
+    File { text: Cow<'static, [u8]>, is_executable: bool },
+    /// A file that administrators may edit. It is only created if missing, and never removed.
     Settings(Cow<'static, [u8]>),
 }
 
 /// The files of `share/`: path, text, whether it is executable.
 const SHARE: &[(&str, &[u8], bool)] = include!(concat!(env!("OUT_DIR"), "/share.rs"));
 
-/// Files that name programs by their path.
+/// Folders whose files contain absolute paths of programs.
 const PREFIX_DEPENDENT: [&str; 2] = ["usr/lib/systemd/", "etc/logrotate.d/"];
 
-/// Everything, in the order in which it is written: first what the links lead to.
+/// Lists all files in installation order: the executable comes before the links to it.
 pub fn contents(prefix: &Prefix, hooks: &Carried) -> Vec<Entry> {
     let mut all = vec![Entry { path: prefix.program(), content: Content::Program }];
     for applet in (hooks.applets)().iter().filter(|applet| !applet.dir.is_empty()) {
@@ -82,8 +73,8 @@ pub fn contents(prefix: &Prefix, hooks: &Carried) -> Vec<Entry> {
     all
 }
 
-/// The text of a unit for programs below this prefix. Agents call the cluster's commands by name, so
-/// these must be found there, too.
+/// Rewrites program paths for a non-default prefix. Also sets `PATH` in units, because agents run
+/// the cluster's commands by name.
 fn with_prefix(prefix: &Prefix, text: &'static [u8]) -> Cow<'static, [u8]> {
     let Some(text) = std::str::from_utf8(text).ok().filter(|_| !prefix.is_default()) else {
         return Cow::Borrowed(text);
@@ -100,7 +91,7 @@ fn with_prefix(prefix: &Prefix, text: &'static [u8]) -> Cow<'static, [u8]> {
     Cow::Owned(text.into_bytes())
 }
 
-/// The way from a folder to a file.
+/// The path of `file` relative to `folder`.
 fn relative(folder: &Path, file: &Path) -> PathBuf {
     let common = folder.components().zip(file.components()).take_while(|(a, b)| a == b).count();
     let up = folder.components().skip(common).map(|_| "..");

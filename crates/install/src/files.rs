@@ -1,7 +1,7 @@
-//! Writes an installation below a root, remembers what it wrote, and takes that away again.
+//! Writes an installation under a root folder and removes it again.
 //!
-//! The memory is a list of files with their digests: what somebody changed since is not ours to
-//! remove, and what a newer version lacks goes with the update.
+//! A manifest records each file's digest. It lets an update remove obsolete files, and keeps
+//! locally modified files from being removed.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,25 +14,24 @@ use md5::{Digest, Md5};
 use crate::contents::{Content, Entry};
 use crate::prefix::Prefix;
 
-/// The list, below the prefix.
+/// Relative to the prefix.
 const MANIFEST: &str = "share/quorate/installed";
 
-/// What became of an installation's files.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outcome {
-    /// Files written, or for [`remove`] removed.
+    /// Files that were written, or removed by [`remove`].
     pub changed: Vec<PathBuf>,
-    /// How many were as they should be.
+    /// The number of files that were already up to date.
     pub unchanged: usize,
-    /// Settings that were there and stay.
+    /// Existing settings files, which were kept.
     pub settings: Vec<PathBuf>,
-    /// Files of somebody else, or changed by somebody, which stay.
+    /// Files that were kept because they belong to other software or were modified.
     pub foreign: Vec<PathBuf>,
 }
 
 type Manifest = BTreeMap<PathBuf, String>;
 
-/// What is remembered of an installation; nothing where there is none.
+/// Returns an empty manifest if nothing is installed.
 pub fn read_manifest(root: &Path, prefix: &Prefix) -> io::Result<Manifest> {
     let path = below(root, &prefix.path(MANIFEST));
     let text = match fs::read_to_string(&path) {
@@ -45,7 +44,7 @@ pub fn read_manifest(root: &Path, prefix: &Prefix) -> io::Result<Manifest> {
     Ok(text.lines().filter_map(line).collect())
 }
 
-/// Files of the list that are there already and not from an earlier installation.
+/// The entries that already exist but do not come from an earlier installation.
 pub fn conflicting_files(
     root: &Path,
     prefix: &Prefix,
@@ -76,7 +75,7 @@ pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> i
             Content::Program => (digest(&program), true),
             Content::File { text, is_executable } => (digest(text), *is_executable),
         };
-        // Where a file has one place for everybody, another package's is as good.
+        // Outside a non-default prefix, keep a file that another package has installed.
         let is_shared = !prefix.is_default() && !entry.path.starts_with(prefix.as_str());
         let is_ours = previous.contains_key(&entry.path);
         if found.as_ref().is_some_and(|found| *found != wanted) && is_shared && !is_ours {
@@ -100,7 +99,7 @@ pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> i
         manifest.insert(entry.path.clone(), wanted);
     }
     put_settings(root, entries, &mut outcome)?;
-    // What an older version had and this one has not.
+    // Remove files that only the previous version had.
     let gone = previous.into_iter().filter(|(path, _)| !manifest.contains_key(path)).collect();
     remove_unmodified(root, &gone)?;
     let text: String =
@@ -109,7 +108,7 @@ pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> i
     Ok(outcome)
 }
 
-/// Writes the settings that are missing. Gives these, and those that were there.
+/// Writes only the settings files that are missing.
 pub fn settings(root: &Path, entries: &[Entry]) -> io::Result<Outcome> {
     let mut outcome = Outcome::default();
     put_settings(root, entries, &mut outcome)?;
@@ -119,7 +118,7 @@ pub fn settings(root: &Path, entries: &[Entry]) -> io::Result<Outcome> {
 fn put_settings(root: &Path, entries: &[Entry], outcome: &mut Outcome) -> io::Result<()> {
     for entry in entries {
         let Content::Settings(text) = &entry.content else { continue };
-        // Where systems have this folder, it is the one for the settings of services.
+        // Use /etc/sysconfig on distributions that have it.
         let mut target = entry.path.clone();
         if let Ok(name) = entry.path.strip_prefix("/etc/default")
             && below(root, Path::new("/etc/sysconfig")).is_dir()
@@ -137,7 +136,7 @@ fn put_settings(root: &Path, entries: &[Entry], outcome: &mut Outcome) -> io::Re
     Ok(())
 }
 
-/// Removes what [`put`] wrote and nobody changed. Settings stay.
+/// Removes the unmodified files that [`put`] wrote. Settings are kept.
 pub fn remove(root: &Path, prefix: &Prefix) -> io::Result<Outcome> {
     let manifest = read_manifest(root, prefix)?;
     let outcome = remove_unmodified(root, &manifest)?;
@@ -166,7 +165,7 @@ fn remove_unmodified(root: &Path, manifest: &Manifest) -> io::Result<Outcome> {
     Ok(outcome)
 }
 
-/// Removes the folders above a file that are empty now, up to those every system has.
+/// Removes a file's empty parent folders, except the top two levels, such as `/usr/lib`.
 fn remove_empty(root: &Path, path: &Path) {
     for folder in path.ancestors().skip(1) {
         let depth = folder.strip_prefix(root).map_or(0, |below| below.components().count());
@@ -176,12 +175,12 @@ fn remove_empty(root: &Path, path: &Path) {
     }
 }
 
-/// A path of the machine whose root is here.
+/// Resolves an absolute path of the target system under `root`.
 pub fn below(root: &Path, path: &Path) -> PathBuf {
     root.join(path.strip_prefix("/").unwrap_or(path))
 }
 
-/// Names the file in an error.
+/// Adds the path to an error message.
 pub(crate) fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
@@ -190,12 +189,12 @@ fn digest(bytes: &[u8]) -> String {
     Md5::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Of a link its target counts. No file has a digest of this form.
+/// Hashes a link's target. The `->` prefix distinguishes it from a file's digest.
 fn link_digest(target: &Path) -> String {
     format!("->{}", digest(target.as_os_str().as_encoded_bytes()))
 }
 
-/// Digest of what is at a path, if anything is.
+/// Returns `None` if the path does not exist.
 fn digest_of(path: &Path) -> io::Result<Option<String>> {
     let kind = match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -217,7 +216,7 @@ fn mode(is_executable: bool) -> u32 {
     if is_executable { 0o755 } else { 0o644 }
 }
 
-/// Puts a file into place whole: who runs the old one keeps it, who opens it gets one or the other.
+/// Replaces a file atomically. Processes that are running the old one are not affected.
 pub(crate) fn write(path: &Path, text: &[u8], is_executable: bool) -> io::Result<()> {
     let temp = temp_path(path)?;
     let mode = fs::Permissions::from_mode(mode(is_executable));
@@ -235,7 +234,7 @@ fn link(path: &Path, target: &Path) -> io::Result<()> {
     symlink(target, &temp).and_then(|()| fs::rename(&temp, path)).map_err(with_path(path))
 }
 
-/// A name in the same folder, which is made if need be; nothing is there.
+/// Returns an unused path in the same folder, creating the folder if necessary.
 fn temp_path(path: &Path) -> io::Result<PathBuf> {
     let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else {
         return Err(io::Error::other(format!("{}: not a valid file path", path.display())));

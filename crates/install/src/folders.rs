@@ -1,8 +1,8 @@
-//! The folders of a running cluster, as `tmpfiles.d` lists them for systemd: one list for both.
+//! Reads the cluster's folders from our `tmpfiles.d` file, so that systemd and the installer share
+//! one list.
 
 use std::path::PathBuf;
 
-/// A folder, who owns it and who may enter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Folder {
     pub path: PathBuf,
@@ -11,7 +11,7 @@ pub(crate) struct Folder {
     pub group: String,
 }
 
-/// The folders of a file of `tmpfiles.d(5)`: lines of type `d`.
+/// Parses the lines of type `d` in a `tmpfiles.d(5)` file.
 pub(crate) fn parse(text: &str) -> Vec<Folder> {
     text.lines()
         .filter_map(|line| {

@@ -1,10 +1,9 @@
-//! Getting Quorate onto a machine and off it again, with nothing but the executable.
+//! Installs and uninstalls Quorate. The executable contains all the files to install.
 //!
-//! * [`contents`]: what lies where, for any [`prefix`]: the one list that installing, packages and
-//!   the lab's hosts are made from.
-//! * [`place`]: writes that list below a root, and remembers what it wrote; takes it away again.
-//! * [`machine`]: what a machine needs beside files: accounts, folders, systemd, and whose files
-//!   would be replaced.
+//! * [`contents`]: the list of files for a given [`prefix`]. Installations, packages and test hosts
+//!   are all built from it.
+//! * [`files`]: writes those files under a root folder, records them, and removes them again.
+//! * [`machine`]: accounts, folders, systemd, and queries to the package manager.
 //! * [`command`]: `quorate install` and `quorate uninstall`.
 
 pub mod contents;
@@ -33,23 +32,22 @@ pub fn applets() -> Vec<Applet> {
 
 static HOOKS: OnceLock<Carried> = OnceLock::new();
 
-/// Told by the executable when it starts: what else it carries.
+/// The executable calls this once at start-up.
 pub fn know(hooks: Carried) {
-    // It is the same each time.
+    // Repeated calls pass the same hooks.
     let _ = HOOKS.set(hooks);
 }
 
-/// All that an installation consists of.
+/// Lists all files of an installation. Empty before [`register`] is called.
 pub fn all_entries(prefix: &Prefix) -> Vec<Entry> {
     HOOKS.get().map(|hooks| contents(prefix, hooks)).unwrap_or_default()
 }
 
-/// Whether this machine, as a node of its cluster, can run this version.
 fn can_join() -> Result<Option<String>, String> {
     HOOKS.get().map_or(Ok(None), |hooks| (hooks.can_join)())
 }
 
-/// Lays out a tree for `/usr` in an empty folder, the executable being this one.
+/// Installs the running executable and all files under `root`, with the prefix `/usr`.
 pub fn lay_out(root: &Path) -> std::io::Result<()> {
     let prefix = Prefix::default();
     files::put(root, &prefix, &all_entries(&prefix), Path::new("/proc/self/exe")).map(drop)

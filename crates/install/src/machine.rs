@@ -1,5 +1,5 @@
-//! What a machine needs beside files: the cluster's account, its folders, a key for remote nodes,
-//! and a systemd that knows of it.
+//! Prepares the target system: the cluster's user and group, its folders, the Pacemaker Remote key,
+//! and systemd.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -14,24 +14,23 @@ use crate::contents::{Content, Entry};
 use crate::files::{below, with_path, write};
 use crate::folders;
 
-/// The account that most daemons run as, and the group that may talk to them.
+/// The user that most daemons run as, and the group that may connect to them.
 const USER: &str = "hacluster";
 const GROUP: &str = "haclient";
 const HOME: &str = "/var/lib/pacemaker";
-/// What remote nodes and the cluster know each other by, and its size.
+/// The key that the cluster shares with its remote nodes.
 const REMOTE_KEY: &str = "/etc/pacemaker/authkey";
 const REMOTE_KEY_BYTES: u64 = 4096;
 const READABLE_BY_GROUP: u32 = 0o640;
 
-/// A system: the running one, or one whose root lies in a folder.
+/// The target system: either the running one, or one mounted in a folder.
 #[derive(Clone, Debug)]
 pub struct Machine {
     root: PathBuf,
 }
 
 impl Machine {
-    /// The system with this root; `None` for a folder that is none, such as one that becomes a
-    /// package.
+    /// Returns `None` if `root` has no `etc/passwd`, as in a staging folder for packages.
     pub fn at(root: &Path) -> Option<Machine> {
         let is_system = below(root, Path::new("/etc/passwd")).exists();
         is_system.then(|| Machine { root: root.to_owned() })
@@ -42,11 +41,11 @@ impl Machine {
         self.root == Path::new("/")
     }
 
-    /// Makes accounts, folders and the key that are missing. Tells what it made.
+    /// Creates missing accounts, folders and the key. Returns a description of each item created.
     pub fn prepare(&self, entries: &[Entry]) -> io::Result<Vec<String>> {
         let mut created = self.make_account()?;
         for folder in wanted_folders(entries) {
-            // What is below /run comes with the start of the system.
+            // Folders under /run are created at boot.
             if !self.is_running() && folder.path.starts_with("/run") {
                 continue;
             }
@@ -71,7 +70,7 @@ impl Machine {
         Ok(created)
     }
 
-    /// System accounts, with the tool that this system has for them.
+    /// Creates the group and the user with the shadow tools or BusyBox.
     fn make_account(&self) -> io::Result<Vec<String>> {
         let (group, user) = (self.gid(GROUP).is_ok(), self.uid(USER).is_ok());
         let release = ["/etc/os-release", "/usr/lib/os-release"]
@@ -114,7 +113,7 @@ impl Machine {
         Ok(created)
     }
 
-    /// Runs the first command that there is, with this id; without it if the id is taken.
+    /// Tries the first command with the reserved id. If that fails, lets the system choose the id.
     fn run_with_id(&self, commands: &[&[&str]], option: &str, id: &str) -> io::Result<()> {
         if let Some((first, _)) = commands.split_first().filter(|_| !id.is_empty()) {
             let mut words = vec![first[0], option, id];
@@ -126,7 +125,7 @@ impl Machine {
         self.run_first_available(commands)
     }
 
-    /// Runs the first of these commands that there is, for this system.
+    /// Runs the first of these commands that is installed.
     fn run_first_available(&self, commands: &[&[&str]]) -> io::Result<()> {
         for words in commands {
             let mut command = Command::new(words[0]);
@@ -175,7 +174,7 @@ impl Machine {
         })
     }
 
-    /// Whether there was none yet.
+    /// Returns whether a key was created.
     fn make_remote_key(&self) -> io::Result<bool> {
         let path = below(&self.root, Path::new(REMOTE_KEY));
         if path.exists() {
@@ -183,7 +182,7 @@ impl Machine {
         }
         let mut key = Vec::new();
         fs::File::open("/dev/urandom")?.take(REMOTE_KEY_BYTES).read_to_end(&mut key)?;
-        // Nobody reads it before it has its owner.
+        // Set the owner and mode before writing the secret.
         let temp = path.with_extension("new");
         write(&temp, b"", false)?;
         fs::set_permissions(&temp, fs::Permissions::from_mode(READABLE_BY_GROUP))?;
@@ -193,12 +192,12 @@ impl Machine {
         Ok(true)
     }
 
-    /// Whether systemd runs this system now.
+    /// Whether the target is the running system and was booted with systemd.
     pub fn has_systemd(&self) -> bool {
         self.is_running() && Path::new("/run/systemd/system").is_dir()
     }
 
-    /// `systemctl WORDS`; what it said if it failed.
+    /// Runs `systemctl` for the target system. An error includes its stderr.
     pub fn systemctl(&self, words: &[&str]) -> io::Result<()> {
         let mut command = Command::new("systemctl");
         if !self.is_running() {
@@ -214,7 +213,7 @@ impl Machine {
         Err(io::Error::other(format!("systemctl {}: {}", words.join(" "), text.trim())))
     }
 
-    /// Those of the services that run now.
+    /// Returns the services that are active.
     pub fn running<'a>(&self, services: &[&'a str]) -> Vec<&'a str> {
         if !self.has_systemd() {
             return Vec::new();
@@ -223,8 +222,8 @@ impl Machine {
         services.iter().copied().filter(|name| is_active(name)).collect()
     }
 
-    /// The first folder on the way to a path that others than root cannot enter: the daemons run as
-    /// a user of their own.
+    /// The topmost ancestor of `path` that is not world-searchable. Such a folder would keep the
+    /// unprivileged daemons from running.
     pub fn inaccessible_folder(&self, path: &Path) -> Option<PathBuf> {
         let mut above: Vec<&Path> = path.ancestors().skip(1).collect();
         above.reverse();
@@ -260,8 +259,8 @@ impl Machine {
     }
 }
 
-/// The id that a distribution reserves for the cluster's user and group, from its `os-release`. All
-/// nodes then agree on the owners of files that they share.
+/// The id that the distribution reserves for the cluster's user and group, given its `os-release`.
+/// Using it keeps the ownership of shared files consistent across nodes.
 fn reserved_id(release: &str) -> Option<&'static str> {
     let of = |key: &str| release.lines().find_map(|line| line.strip_prefix(key)).unwrap_or("");
     let names = format!("{} {}", of("ID="), of("ID_LIKE="));
@@ -278,7 +277,7 @@ fn reserved_id(release: &str) -> Option<&'static str> {
     }
 }
 
-/// The packages of a line `NAME, NAME:ARCH: /path`. (A diverted file has a line without any.)
+/// Parses the package names from `NAME, NAME:ARCH: /path`. Lines about diversions yield none.
 fn packages_in(line: &str) -> Vec<&str> {
     match line.rsplit_once(": ") {
         Some((names, _)) if !names.contains(' ') || names.contains(", ") => {

@@ -1,9 +1,9 @@
-//! Where the programs go. Some files have their place whatever the prefix: others look for them
-//! there.
+//! The installation prefix. Some files ignore it, because other software expects them at fixed
+//! locations.
 
 use std::path::{Component, Path, PathBuf};
 
-/// A folder that programs, manual pages and schemas go below: `/usr`, `/usr/local`, `/opt/quorate`.
+/// The base folder for programs, manual pages and schemas: `/usr`, `/usr/local`, `/opt/quorate`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Prefix(String);
 
@@ -14,7 +14,6 @@ impl Default for Prefix {
 }
 
 impl Prefix {
-    /// Reads one, or says why it cannot be one.
     pub fn parse(text: &str) -> Result<Prefix, String> {
         let refuse = |reason: &str| Err(format!("invalid prefix `{text}`: {reason}"));
         let trimmed = text.trim_end_matches('/');
@@ -45,28 +44,26 @@ impl Prefix {
         Ok(Prefix(trimmed.to_owned()))
     }
 
-    /// The path itself.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Whether it is the system's own, where everybody looks.
     pub fn is_default(&self) -> bool {
         self.0 == "/usr"
     }
 
-    /// The executable.
+    /// The path of the executable.
     pub fn program(&self) -> PathBuf {
         self.path("bin/quorate")
     }
 
-    /// The place of a file that would be `/usr/FILE`.
+    /// Where to install a file whose default path is `/usr/FILE`.
     pub fn path(&self, file: &str) -> PathBuf {
         if self.is_default() {
             return Path::new("/usr").join(file);
         }
-        // Agents have one place by their standard; fence agents are looked for in one folder;
-        // systemd and D-Bus read what was not installed by the system from /etc.
+        // OCF agents and fence agents are only searched for under /usr. systemd and D-Bus read
+        // locally installed files from /etc.
         if file.starts_with("lib/ocf/") || file.starts_with("sbin/fence_") {
             return Path::new("/usr").join(file);
         }
