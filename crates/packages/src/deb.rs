@@ -1,5 +1,5 @@
-//! Debian's packages: an `ar` archive of a version, a tar archive about the package, and one with its
-//! files. And the index with which a folder of them is a source for apt.
+//! Writes Debian packages, and the index that makes their folder an apt repository. A package is an
+//! `ar` archive with a format version, a control tarball and a data tarball.
 //!
 //! Source: deb(5), deb-control(5).
 
@@ -14,12 +14,12 @@ use crate::scripts;
 use crate::table::{PROGRAM, Package};
 use crate::tree::{Content, File, required_glibc};
 
-/// Above every version that Debian may ever have.
+/// Makes our versions sort above Debian's.
 const EPOCH: u32 = 1;
-/// Of files in the archives: the same tree gives the same packages.
+/// A fixed modification time makes the packages reproducible.
 const MTIME: u64 = 0;
 
-/// Writes all packages of a tree, and their index, into a folder. Gives their file names.
+/// Writes the packages and their index to `folder`. Returns the packages' file names.
 pub fn write_all(
     packages: &[(&'static Package, Vec<File>)],
     version: &str,
@@ -45,9 +45,9 @@ pub fn write_all(
     Ok(names)
 }
 
-/// What there is beside the packages: without it apt asks for files in many forms that are not there.
-/// The date never changes, since apt takes no index that is older than the last one, and an older
-/// build may be wanted again.
+/// Generates the `Release` file. Without it, apt requests many index variants that do not exist.
+/// The date is fixed because apt rejects an index older than the previous one, which would prevent
+/// downgrades.
 fn release(index: &str) -> String {
     let sum = ring::digest::digest(&ring::digest::SHA256, index.as_bytes());
     format!(
@@ -57,7 +57,7 @@ fn release(index: &str) -> String {
     )
 }
 
-/// Only the executable is of one kind of machine, but Debian's own packages say so of most.
+/// Only the executable depends on the architecture, but we declare what Debian's packages do.
 fn architecture(package: &Package) -> &'static str {
     match (package.name, std::env::consts::ARCH) {
         ("pacemaker-common" | "pacemaker-resource-agents" | "crmsh", _) => "all",
@@ -88,7 +88,7 @@ fn control(package: &Package, files: &[File], version: &str) -> String {
             depends.extend([format!("libc6 (>= {major}.{minor})"), "libgcc-s1".to_owned()]);
         }
     } else {
-        // Links must lead somewhere from the first moment on.
+        // The executable must be installed before the links to it are unpacked.
         lines.push(format!("Pre-Depends: {PROGRAM}"));
         depends.insert(0, format!("{PROGRAM} (= {version})"));
     }
@@ -182,8 +182,8 @@ fn archive(package: &Package, files: &[File], control_file: &str) -> io::Result<
     Ok(out)
 }
 
-/// Debian 12 knows its units by the way over `/lib`; that a link leads on to `/usr/lib` is not in
-/// its records, and a second name for one file would cost the file.
+/// Debian 12 packages install units under `/lib`. dpkg is unaware that this links to `/usr/lib`, so
+/// using the other path would make it delete the file during the upgrade.
 fn packaged_path(path: &str) -> String {
     match path.strip_prefix("/usr/lib/systemd/") {
         Some(rest) => format!("/lib/systemd/{rest}"),

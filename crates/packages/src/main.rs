@@ -1,4 +1,4 @@
-//! Makes packages out of an installed tree, without a tool of any distribution:
+//! Builds Debian or RPM packages from an installed tree, without any distribution's tools:
 //! `packages deb|rpm TREE FOLDER [REVISION]`.
 
 mod deb;

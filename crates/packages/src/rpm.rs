@@ -1,4 +1,4 @@
-//! Packages for distributions with RPM.
+//! Writes RPM packages.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,8 +11,8 @@ use crate::table::{PACKAGES, PROGRAM, Package};
 use crate::tree::{Content, File, required_glibc};
 
 const EPOCH: u32 = 1;
-/// Writes all packages of a tree into a folder. Gives their file names. `files` is the whole tree,
-/// settings included.
+/// Writes the packages to `folder` and returns their file names. `files` is the whole tree,
+/// including settings.
 pub fn write_all(
     packages: &[(&'static Package, Vec<File>)],
     files: &[File],
@@ -56,7 +56,7 @@ fn build(
     builder.pre_trans_script(pretrans(name == PROGRAM));
     if name == PROGRAM {
         builder
-            // The interpreter is part of rpm; the library that writes the packages requires it by name.
+            // Lua is built into rpm, but the `rpm` crate adds a dependency on it by name.
             .provides(Dependency::any("<lua>"))
             .post_install_script("/usr/bin/quorate install --no-files\n")
             .post_trans_script(POSTTRANS);
@@ -73,7 +73,7 @@ fn build(
             builder.provides(Dependency::any(*provided));
         }
         for file in tree.iter().filter(|file| package.has_settings(&file.path)) {
-            // Without an owner here, rpm would take them away with the package that is replaced.
+            // Unless we own these files, rpm removes them with the package that ours replaces.
             if let Content::Regular { bytes, .. } = &file.content {
                 let path = file.path.replace("/etc/default/", "/etc/sysconfig/");
                 let options = FileOptions::new(path).permissions(0o644).config().noreplace();
@@ -107,7 +107,7 @@ fn build(
         .filter_map(|part| Some(format!("{}.service", part.0.service.as_ref()?.name)))
         .collect();
     if !units.is_empty() {
-        // The distribution's presets say what starts with the machine; usually nothing does.
+        // The distribution's presets decide what starts at boot; usually nothing does.
         let units = units.join(" ");
         builder
             .post_install_script(format!(
@@ -126,9 +126,9 @@ fn build(
     builder.build()
 }
 
-/// Before rpm changes anything. rpm leaves out the packages whose script fails, so each has it, and one of
-/// them tells why. rpm runs Lua itself, so that systems can be made from nothing, where there is no
-/// shell yet.
+/// The compatibility check that runs before rpm changes anything. rpm only skips the packages whose
+/// script fails, so every package has it, but only one prints the reason. It is wrapped in Lua
+/// because a system that is being bootstrapped has no shell yet.
 fn pretrans(is_verbose: bool) -> Scriptlet {
     let quiet = if is_verbose { "" } else { "exec >/dev/null 2>&1\n" };
     let script = format!("{quiet}{}: >{TRANSACTION_MARKER}\n", scripts::can_join());
@@ -140,11 +140,11 @@ fn pretrans(is_verbose: bool) -> Scriptlet {
     Scriptlet::new(lua).prog(vec!["<lua>"])
 }
 
-/// Marks when a change of packages began.
+/// Its timestamp records the start of the rpm transaction.
 const TRANSACTION_MARKER: &str = "/run/quorate-swap";
 
-/// After rpm removed the packages that ours replace. Settings that these owned and an administrator
-/// had changed were renamed; folders and unchanged settings are gone.
+/// Runs after rpm has removed the packages that ours replace. Restores modified settings, which rpm
+/// renamed to `*.rpmsave`, and recreates the folders and default settings that it deleted.
 const POSTTRANS: &str = "\
 if [ -e /run/quorate-swap ]; then
     find /etc/crm /etc/corosync /etc/pacemaker -name '*.rpmsave' -cnewer /run/quorate-swap 2>/dev/null |
@@ -156,18 +156,18 @@ fi
 /usr/bin/quorate install --no-files
 ";
 
-/// What Debian's name of one of our packages is here; alternatives are left to the administrator.
+/// Maps the Debian name of one of our packages to its RPM name. Of alternatives, uses the first.
 fn rpm_name(needed: &str) -> Option<&'static str> {
     let first = needed.split(" | ").next();
     PACKAGES.iter().find(|package| Some(package.name) == first)?.rpm
 }
 
-/// The daemons are below `libexec` here.
+/// RPM distributions keep the daemons under `libexec`.
 fn packaged_path(path: &str) -> String {
     path.replace("/usr/lib/pacemaker/", "/usr/libexec/pacemaker/")
 }
 
-/// A link that moved leads to the same file when both folders are as deep.
+/// A relative link stays valid if it moves to a folder of the same depth.
 fn target_from(path: &str, before: &str, target: &str) -> String {
     debug_assert_eq!(path.matches('/').count(), before.matches('/').count());
     target.to_owned()

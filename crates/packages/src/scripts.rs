@@ -1,20 +1,20 @@
-//! What runs when a package comes or goes. The work itself is the executable's: `quorate install
-//! --no-files` makes what is missing, and is harmless to repeat.
+//! The packages' maintainer scripts. Most of the work is done by `quorate install --no-files`,
+//! which is idempotent.
 
 use cib::FeatureSet;
 
 use crate::table::{PROGRAM, Package};
 
-/// Remembers, between unpacking and configuring, that a package was not there before.
+/// `preinst` creates this file so that `postinst` can distinguish a first installation.
 const FIRST_INSTALL_MARKER: &str = "/run/quorate-new";
 
-/// Ends with 1, before anything is replaced, if this node could not join its cluster again. Reads the
-/// document on disk: the daemons that run may be of any version.
+/// A script that exits with 1 if this node could not rejoin its cluster with this release. It reads
+/// the CIB from disk, because the running daemons may be of any version.
 pub fn can_join() -> String {
     join_check("/var/lib/pacemaker/cib/cib.xml", "pacemakerd")
 }
 
-/// The same for the document of this name, and the process whose presence means that the cluster runs.
+/// The cluster counts as running if a process named `daemon` exists.
 fn join_check(cib_file: &str, daemon: &str) -> String {
     let version = env!("CARGO_PKG_VERSION");
     let (min, max) = (FeatureSet::MIN, FeatureSet::MAX);
@@ -54,7 +54,7 @@ pub fn before_install(package: &Package) -> Option<String> {
     ))
 }
 
-/// `postinst`. An update never touches what runs: resources would move, on every node at once.
+/// `postinst`. An update never restarts services: that could move resources on all nodes at once.
 pub fn after_install(package: &Package) -> Option<String> {
     if package.name == PROGRAM {
         return Some(
@@ -93,7 +93,7 @@ pub fn before_removal(package: &Package) -> Option<String> {
     ))
 }
 
-/// `postrm`. The user stays: files of his may be anywhere.
+/// `postrm`. The cluster's user is kept, since it may own files anywhere.
 pub fn after_removal(package: &Package) -> Option<String> {
     if package.service.is_none() && package.state.is_empty() {
         return None;
@@ -119,7 +119,7 @@ mod tests {
 
     use super::*;
 
-    /// The script's exit status and words, with a document of this feature set beside this process.
+    /// Runs the check on a CIB with this feature set. Returns the exit status and the output.
     fn run_check(set: &str, daemon: &str) -> (Option<i32>, String) {
         let folder = std::env::temp_dir().join(format!("can-join-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
@@ -142,7 +142,7 @@ mod tests {
             ("3.21.0", "none", 1, "Install a newer version"),
             ("4.0", "none", 1, "Install a newer version"),
             ("3.2.0", "sh", 1, "stop the cluster on all nodes"),
-            // Nothing runs: all nodes may be replaced together.
+            // A stopped cluster can be upgraded on all nodes at once.
             ("3.2.0", "none", 0, ""),
         ] {
             let (found, output) = run_check(set, daemon);

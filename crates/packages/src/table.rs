@@ -1,45 +1,36 @@
-//! What is in which package. Names and division are Debian's, so that ours take the place of theirs
-//! and whatever depends on them finds them.
+//! Assigns files to packages. The names and the split follow Debian, so that our packages replace
+//! Debian's and satisfy the same dependencies.
 
-/// One package.
 #[derive(Debug)]
 pub struct Package {
-    /// Its name in Debian.
+    /// The Debian package name.
     pub name: &'static str,
-    /// The package that has its files in distributions with RPM.
+    /// The RPM package that contains these files.
     pub rpm: Option<&'static str>,
-    /// What that package provides beside its own name. Names without a version satisfy every version
-    /// that a package of the distribution requires.
+    /// Additional RPM `Provides`. Being unversioned, they satisfy any version requirement.
     pub rpm_provides: &'static [&'static str],
-    /// One line about it.
     pub summary: &'static str,
-    /// What it holds, by path; `*` at the end stands for any rest. The first package that wants a
-    /// file gets it, and those that cannot be there beside that one.
+    /// Path patterns; a trailing `*` matches any suffix. A file goes into the first package that
+    /// matches, and into matching packages that conflict with that one.
     pub files: &'static [&'static str],
-    /// Packages that it needs beside `quorate`.
+    /// Dependencies in addition to `quorate`.
     pub depends: &'static [&'static str],
-    /// Packages that go well with it.
     pub recommends: &'static [&'static str],
-    /// Others that may.
     pub suggests: &'static [&'static str],
-    /// Packages that cannot be there at the same time.
     pub conflicts: &'static [&'static str],
-    /// The service it brings.
     pub service: Option<Service>,
-    /// What goes when the package is purged.
+    /// Paths to delete when the package is purged.
     pub state: &'static [&'static str],
 }
 
-/// A service of systemd.
 #[derive(Debug)]
 pub struct Service {
-    /// Its unit, without the ending.
+    /// The systemd unit name without `.service`.
     pub name: &'static str,
-    /// Whether a first installation starts it.
     pub starts_on_install: bool,
 }
 
-/// The package that holds the executable, and what no other package wants; the first of all.
+/// The first package. It contains the executable and all files that no other package matches.
 pub const PROGRAM: &str = "quorate";
 
 const DEFAULTS: Package = Package {
@@ -56,7 +47,7 @@ const DEFAULTS: Package = Package {
     state: &[],
 };
 
-/// All packages. One without a file in the tree is not made.
+/// A package that matches no files is not built.
 pub static PACKAGES: &[Package] = &[
     Package {
         name: PROGRAM,
@@ -211,8 +202,8 @@ pub static PACKAGES: &[Package] = &[
     },
     Package {
         name: "pacemaker-common",
-        // pcs refuses answers that do not fit the installed schemas. The distribution's client
-        // libraries require these in their own version.
+        // pcs rejects output that does not match the installed schemas. The distribution's client
+        // libraries depend on this package in their own version.
         rpm: Some("pacemaker-schemas"),
         rpm_provides: &["pacemaker-schemas"],
         summary: "schemas and samples of the resource manager",
@@ -228,8 +219,8 @@ pub static PACKAGES: &[Package] = &[
     },
 ];
 
-/// The package that a file belongs to. Settings belong to none: an installation makes those that are
-/// missing, so that no package manager ever asks whether to overwrite them.
+/// The package that a file belongs to. Settings belong to none: the scripts create missing ones, so
+/// the package manager never asks whether to overwrite them.
 pub fn package_of(path: &str) -> Option<&'static Package> {
     if !path.starts_with("/usr/") || path == MANIFEST {
         return None;
@@ -238,8 +229,7 @@ pub fn package_of(path: &str) -> Option<&'static Package> {
 }
 
 impl Package {
-    /// Whether a file is one of the settings that an administrator may edit, and that only rpm wants
-    /// to be in a package.
+    /// Whether this is an editable settings file that the package must own on RPM systems.
     pub fn has_settings(&self, path: &str) -> bool {
         let is_kind =
             ["/etc/default/", "/etc/logrotate.d/"].iter().any(|dir| path.starts_with(dir));
@@ -259,7 +249,7 @@ impl Package {
     }
 }
 
-/// Where an installation without packages remembers itself.
+/// The manifest of `quorate install`, which packages do not need.
 const MANIFEST: &str = "/usr/share/quorate/installed";
 
 fn matches(pattern: &str, path: &str) -> bool {
@@ -296,7 +286,7 @@ mod tests {
         let has = |name: &str, path: &str| {
             PACKAGES.iter().any(|package| package.name == name && package.has(path))
         };
-        // Agents ask on remote nodes, too, where they are.
+        // Agents also call crm_node on remote nodes.
         assert!(
             has("pacemaker", "/usr/sbin/crm_node") && has("pacemaker-remote", "/usr/sbin/crm_node")
         );

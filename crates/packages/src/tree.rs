@@ -1,4 +1,4 @@
-//! The files of an installed tree, sorted into packages.
+//! Reads an installed tree and groups its files by package.
 
 use std::fs;
 use std::io;
@@ -7,37 +7,31 @@ use std::path::Path;
 
 use crate::table::{PACKAGES, Package};
 
-/// A file of a package.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct File {
-    /// Its path on the machine.
+    /// The absolute path on the target system.
     pub path: String,
-    /// What it is.
     pub content: Content,
 }
 
-/// What lies at a path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
-    /// A link, and where it leads.
+    /// A symbolic link with this target.
     Link(String),
-    /// A file.
     Regular {
-        /// Its bytes.
         bytes: Vec<u8>,
-        /// Whether it is run.
         is_executable: bool,
     },
 }
 
-/// All files of a tree, in the order of their paths.
+/// Reads all files of a tree, sorted by path.
 pub fn files(tree: &Path) -> io::Result<Vec<File>> {
     let mut files = Vec::new();
     collect(tree, "", &mut files)?;
     Ok(files)
 }
 
-/// What an installation consists of, by package. Packages without a file are left out.
+/// Packages without files are omitted.
 pub fn group_by_package(files: &[File]) -> io::Result<Vec<(&'static Package, Vec<File>)>> {
     let of = |package: &Package| {
         files.iter().filter(|file| package.has(&file.path)).cloned().collect::<Vec<_>>()
@@ -79,7 +73,7 @@ fn collect(folder: &Path, path: &str, files: &mut Vec<File>) -> io::Result<()> {
     Ok(())
 }
 
-/// The newest version of the C library that an executable asks for, such as 2.34.
+/// The highest glibc symbol version that an executable refers to, such as 2.34.
 pub fn required_glibc(program: &[u8]) -> Option<(u32, u32)> {
     const MARK: &[u8] = b"GLIBC_";
     let version = |at: usize| {
