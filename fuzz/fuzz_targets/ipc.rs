@@ -1,8 +1,8 @@
-//! A local program that does not keep to the rules of the IPC: half a handshake, rings in shared
-//! memory with whatever it likes in them, files cut short, wakeups for nothing, datagrams.
+//! Runs IPC clients that violate the protocol: partial handshakes, corrupt rings, truncated files,
+//! spurious wakeups and arbitrary datagrams.
 //!
-//! The server hands out requests that say how long they are and no longer than agreed; and an honest
-//! client beside the other is served as if there were none.
+//! The server must only return requests with a correct size within the limit, and must keep serving
+//! a well-behaved client.
 #![no_main]
 
 mod script;
@@ -22,7 +22,7 @@ use script::Script;
 const MAGIC: u32 = 0xA1A1_A1A1;
 const WRITE_PT: u64 = 0;
 const SEMAPHORE: u64 = 8208;
-/// The fields of a ring's header that are looked at: indices, sizes, references, semaphore, flow.
+/// Offsets of the ring header's fields: indices, size, reference count, semaphore, flow control.
 const HEADER_WORDS: [u64; 9] = [0, 4, 8, 8204, 8208, 8212, 8216, 8236, 8240];
 const LIMIT: u32 = 12_328;
 
@@ -37,16 +37,16 @@ struct World {
     server: Server,
     name: String,
     request: Vec<u8>,
-    /// Requests as the server gave them.
+    /// The requests that the server returned.
     got: Vec<(ConnId, Vec<u8>)>,
 }
 
-/// A client's end, without any library.
+/// A client that bypasses the library.
 struct Raw {
     stream: UnixStream,
     /// Header and data of the request, response and event rings; or the control file.
     files: Vec<File>,
-    /// The end for requests, and where they go, when they are datagrams.
+    /// With the socket transport: the request socket and its destination.
     datagrams: Option<(UnixDatagram, SocketAddr)>,
     /// Where the next request goes, in words.
     at: u32,
@@ -67,7 +67,7 @@ impl World {
         World { server, name, request: Vec::new(), got: Vec::new() }
     }
 
-    /// One pass: lets everybody in, answers everything and tells an event besides.
+    /// Runs one pass: accepts all clients, and sends a response and an event for each request.
     fn serve(&mut self) {
         for _ in 0..10_000 {
             let Some(event) = self.server.next(&mut self.request) else { return };
@@ -140,11 +140,11 @@ impl Raw {
     }
 
     fn wake(&mut self, count: usize) {
-        // A full socket, or one that the server closed, is nothing to a hostile client.
+        // The socket may be full or closed.
         let _ = self.stream.write(&[0; 300][..count.min(300)]);
     }
 
-    /// Writes a request as it should be, except for what it says of itself.
+    /// Writes a request that is well-formed except possibly for its declared length.
     fn send(&mut self, bytes: &[u8], length: u32) {
         if let Some((socket, to)) = &self.datagrams {
             // The server may have hung up.
@@ -209,7 +209,7 @@ fn act(world: &mut World, evil: &mut Vec<Raw>, script: &mut Script<'_>) {
             let _ = file.set_len(script.below(20_000) as u64);
         }
         7 => match &raw.datagrams {
-            // A stranger's datagram.
+            // A datagram from an unrelated socket.
             Some((_, to)) => {
                 let socket = UnixDatagram::unbound().expect("a socket");
                 let _ = socket.set_nonblocking(true);
@@ -243,7 +243,7 @@ fuzz_target!(|data: &[u8]| {
     request.extend_from_slice(b"still there?");
     wire::set_size(&mut request);
     honest.send(&request, request.len() as u32);
-    // What the others did may take more than one pass.
+    // The hostile clients' backlog may take several passes.
     for _ in 0..20 {
         world.serve();
     }

@@ -1,7 +1,7 @@
-//! How fast requests go round and events arrive: `cargo bench -p qb`.
+//! Measures IPC throughput: `cargo bench -p qb`.
 //!
-//! A server thread and a client thread of one process, in both transports. One line each:
-//! round trips a second, one-way requests a second, events a second.
+//! The server and the client are threads of one process. For each transport and message size, it
+//! prints round trips, one-way requests and events per second.
 
 #![allow(clippy::unwrap_used)]
 
@@ -59,7 +59,7 @@ fn main() {
         let mut client = Client::connect(&name, 1 << 20).unwrap();
         let mut buffer = vec![];
         for size in [64usize, 1_024, 16_384, 131_072] {
-            // Event queues have no limit: keep them small enough to measure the transport.
+            // Keep the event queue small, so that the transport is what gets measured.
             let count = (32 << 20) / size as u32;
             let count = count.min(50_000);
             let mut echo = wire::request(ECHO, size);

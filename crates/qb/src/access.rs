@@ -1,34 +1,33 @@
-//! Who may connect to what, and what he may ask there: the one place that every daemon reads.
+//! The access rules of all IPC services: which users may connect, and which requests they may send.
 //!
-//! [`DOORS`] has a row for each service. The engine's know people by `uidgid`, the resource
-//! manager's by the cluster's group. Everything here is what Debian's daemons were seen to do for
-//! each kind of person; they leave it to the modes of the files of a connection, so they let in
-//! whom the kernel lets open those. We say no before any file is made.
+//! [`RULES`] has one row per service. Corosync's services admit users by `uidgid`, Pacemaker's by
+//! membership in the cluster's group. The rules match the observed behaviour of Debian's daemons.
+//! Those rely on the permissions of a connection's files; we reject a client before creating any.
 //!
-//! What a person with access-control roles may read and change in the CIB is judged there
-//! (`cib::acl`), for everybody but [`Person::is_privileged`].
+//! CIB ACLs are enforced separately, in `cib::acl`, for all callers that are not
+//! [privileged](CallerRole::is_privileged).
 
 use std::sync::OnceLock;
 
-/// A service of a daemon of this host.
+/// An IPC service of a local daemon.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Door {
-    /// The engine's configuration map.
+    /// Corosync's configuration map.
     Cmap,
-    /// The engine's administration.
+    /// Corosync administration.
     Cfg,
     /// Process groups.
     Cpg,
-    /// Is this partition quorate?
+    /// Quorum state.
     Quorum,
-    /// Votes.
+    /// Vote-based quorum.
     Votequorum,
-    /// The CIB, for callers that only read. (Nobody is held to it: who is let in here is let in at
-    /// the others, too.)
+    /// The CIB, for read-only clients. This is not a restriction: the same users may connect to the
+    /// other CIB services.
     CibRo,
-    /// The CIB.
+    /// The CIB, for reading and writing.
     CibRw,
-    /// The CIB, for callers that do not wait.
+    /// The CIB, for non-blocking clients.
     CibShm,
     /// Fencing.
     Fencer,
@@ -44,36 +43,36 @@ pub enum Door {
     Launcher,
 }
 
-/// Whom a door lets in.
+/// The users that may connect to a service.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AllowedCallers {
-    /// Root, the group of root, and whom `uidgid` lists, by user or primary group.
+    /// Root, root's group, and the users and primary groups listed under `uidgid`.
     UidGid,
     /// Root, the cluster's user, and members of its group, primary or not.
     ClusterGroup,
 }
 
-/// What those who are let in may ask.
+/// The requests that unprivileged clients may send.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Requests {
-    /// Everything.
+    /// All requests.
     All,
-    /// Everything but these, which are for root and the cluster's user.
+    /// All except these, which are reserved for root and the cluster's user.
     AllBut(&'static [&'static str]),
-    /// These; all others are for root and the cluster's user.
+    /// Only these; all others are reserved for root and the cluster's user.
     Only(&'static [&'static str]),
 }
 
-/// The rules of one door.
+/// The access rules of one service.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rule {
-    /// Which door.
+    /// The service.
     pub ipc_service: Door,
-    /// The name its socket has.
+    /// The name of its socket.
     pub service: &'static str,
-    /// Who gets in.
+    /// The users that may connect.
     pub callers: AllowedCallers,
-    /// What is done there for whom.
+    /// The requests that they may send.
     pub requests: Requests,
 }
 
@@ -86,13 +85,13 @@ const fn rule(
     Rule { ipc_service, service, callers, requests }
 }
 
-/// Devices and levels that are registered past the CIB would be unknown to the other nodes.
+/// Devices and levels registered directly, bypassing the CIB, would be unknown to other nodes.
 const FENCER_RESERVED: &[&str] =
     &["st_device_register", "st_device_remove", "st_level_add", "st_level_remove"];
-/// The executor runs as root whatever it is told to.
+/// The executor runs agents as root, so only harmless requests are open.
 const EXECUTOR_OPEN: &[&str] = &["register", "lrmd_rsc_poke"];
 
-/// All doors.
+/// The rules of all services.
 #[rustfmt::skip]
 pub const RULES: [Rule; 14] = [
     rule(Door::Cmap,       "cmap",       AllowedCallers::UidGid,       Requests::All),
@@ -112,18 +111,18 @@ pub const RULES: [Rule; 14] = [
 ];
 
 impl Door {
-    /// The rules of this door.
+    /// The rules of this service.
     pub fn rule(self) -> &'static Rule {
-        // The table is in the order of the doors; a test sees to that.
+        // The table is in enum order; a test checks that.
         &RULES[self as usize]
     }
 
-    /// The name of its service.
+    /// The name of the service's socket.
     pub fn service(self) -> &'static str {
         self.rule().service
     }
 
-    /// Whether a request is done for somebody who was let in.
+    /// Whether a connected client may send this request.
     pub fn allows(self, is_privileged: bool, request: &str) -> bool {
         match self.rule().requests {
             Requests::All => true,
@@ -133,7 +132,7 @@ impl Door {
     }
 }
 
-/// The cluster's user and its primary group (`hacluster`, `haclient`), by number.
+/// The numeric ids of the cluster's user and its primary group (`hacluster`, `haclient`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClusterIds {
     /// The user.
@@ -142,21 +141,21 @@ pub struct ClusterIds {
     pub gid: u32,
 }
 
-/// Who somebody is to the resource manager.
+/// How Pacemaker's services classify a caller.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Person {
     /// User 0.
     Root,
     /// The user that the daemons themselves run as.
     ClusterUser,
-    /// A member of the cluster's group. With access control he may do what his roles say.
+    /// A member of the cluster's group. CIB ACLs apply, if enabled.
     Member,
-    /// Anybody else.
+    /// Any other user.
     Stranger,
 }
 
 impl Person {
-    /// Who a process is, by the kernel's word. `groups` are those it has besides `gid`.
+    /// Classifies a process by its credentials. `groups` are its supplementary groups.
     pub fn of(cluster: ClusterIds, uid: u32, gid: u32, groups: &[u32]) -> Person {
         if uid == 0 {
             Person::Root
@@ -169,12 +168,12 @@ impl Person {
         }
     }
 
-    /// Whether doors of the resource manager let him in.
+    /// Whether the caller may connect to Pacemaker's services.
     pub fn is_welcome(self) -> bool {
         self != Person::Stranger
     }
 
-    /// Whether he may do everything: no request is reserved, no access control applies.
+    /// Whether the caller may send reserved requests and is exempt from ACLs.
     pub fn is_privileged(self) -> bool {
         matches!(self, Person::Root | Person::ClusterUser)
     }
@@ -183,30 +182,30 @@ impl Person {
 /// An entry of `uidgid`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Listed {
-    /// A user's.
+    /// A user id.
     User(u32),
-    /// A group's.
+    /// A group id.
     Group(u32),
 }
 
-/// Whether the engine's doors let somebody in. Only the primary group counts.
+/// Whether a caller may connect to corosync's services. Only the primary group counts.
 pub fn is_listed(uid: u32, gid: u32, has: impl Fn(Listed) -> bool) -> bool {
     uid == 0 || gid == 0 || has(Listed::User(uid)) || has(Listed::Group(gid))
 }
 
-/// Whose door did not let this process in; the first one.
+/// The policy of the first service that rejected this process.
 static REFUSED_BY: OnceLock<AllowedCallers> = OnceLock::new();
 
-/// A service did not let this process in.
+/// Records that a service rejected this process, for [`advice`].
 pub(crate) fn note_refusal(service: &str) {
     if let Some(rule) = RULES.iter().find(|rule| rule.service == service) {
-        // Later ones are of no interest: the first is what the program failed by.
+        // Keep the first rejection, which is the cause of the failure.
         let _ = REFUSED_BY.set(rule.callers);
     }
 }
 
-/// What somebody can do whose program was not let in by a daemon of this host; for the end of its
-/// messages. Nothing, if it was.
+/// If a daemon has rejected this process, explains how to get access. Tools print this after their
+/// error message.
 pub fn advice() -> Option<&'static str> {
     REFUSED_BY.get().map(|callers| match callers {
         AllowedCallers::UidGid => {
@@ -226,8 +225,8 @@ mod tests {
 
     const CLUSTER: ClusterIds = ClusterIds { uid: 102, gid: 105 };
 
-    /// User, primary group, other groups; who that is; whether the engine lets him in when only the
-    /// cluster's group is listed. As seen at Debian's doors.
+    /// Description, uid, gid, supplementary groups, expected role, and whether corosync accepts the
+    /// caller if `uidgid` lists only the cluster's group. Observed with Debian's daemons.
     const CALLERS: &[(&str, u32, u32, &[u32], Person, bool)] = &[
         ("root", 0, 0, &[], Person::Root, true),
         ("root in another group", 0, 2001, &[], Person::Root, true),

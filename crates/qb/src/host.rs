@@ -1,11 +1,10 @@
-//! Small questions to the C library that Rust's does not ask: names of addresses, the local time
-//! as `ctime` writes it.
+//! C library functions that the standard library lacks: reverse name lookup and `ctime`.
 #![allow(unsafe_code)]
 
 use std::ffi::CStr;
 use std::net::{IpAddr, SocketAddr};
 
-/// The name of an address by reverse look-up (files and DNS as the host is set up), or `None`.
+/// Looks up the name of an address with the system resolver.
 pub fn name_of(address: IpAddr) -> Option<String> {
     if let Some(name) = base::paths::name_of(address) {
         return Some(name);
@@ -13,8 +12,8 @@ pub fn name_of(address: IpAddr) -> Option<String> {
     let mut name = [0 as libc::c_char; 1025];
     let lookup =
         |socket_address: *const libc::sockaddr, length: usize, name: &mut [libc::c_char]| {
-            // SAFETY: the address is a live struct of that length, the buffer is as long as said;
-            // no service is asked for.
+            // SAFETY: the address points to a live struct of `length` bytes, and the buffer is
+            // passed with its real length. No service name is requested.
             unsafe {
                 libc::getnameinfo(
                     socket_address,

@@ -1,12 +1,12 @@
-//! What every daemon and tool here stands on: libqb-compatible IPC ([`ipc`]), the event loop
-//! ([`mainloop`]), the places log lines go to ([`log`]), who may use what ([`access`]), and what a supervisor sees of a
-//! daemon's work ([`progress`]).
+//! The runtime support for all daemons and tools: libqb-compatible IPC ([`ipc`]), the event loop
+//! ([`mainloop`]), log targets ([`log`]), access rules ([`access`]), and a progress counter for
+//! supervisors ([`progress`]).
 //!
-//! This is one of the few crates that talk to the kernel directly. The rest of the house sees
-//! safe types: a [`mainloop::Loop`] that owns an epoll descriptor, an [`ipc::Server`] that is one
-//! more descriptor in that loop, an [`ipc::Client`], and a sink for the macros of `base::log`.
+//! This is one of the few crates that make system calls directly. It exposes safe types: a
+//! [`mainloop::Loop`] that owns an epoll descriptor, an [`ipc::Server`] that is one descriptor in
+//! that loop, an [`ipc::Client`], and a sink for the macros of `base::log`.
 //!
-//! A daemon is, in full:
+//! A complete daemon:
 //!
 //! ```no_run
 //! use qb::ipc::{Server, ServerConfig, ServerEvent};
@@ -36,7 +36,7 @@
 //! # }
 //! ```
 //!
-//! A first change you could make here: count bytes beside messages in [`ipc::ConnStats`].
+//! A good first change: count bytes as well as messages in [`ipc::ConnStats`].
 
 #![warn(missing_docs)]
 

@@ -1,8 +1,8 @@
-//! A daemon's count of the steps it made, for a supervisor that has to tell busy from hung.
+//! A progress counter that lets a supervisor distinguish a busy daemon from a hung one.
 //!
-//! The count lies in a memory file that the daemon keeps open and nobody has to know of: a
-//! supervisor finds it among the process's descriptors, also when it did not start the process
-//! itself. A process without one is not ours, or old; then there is no count, which is no fault.
+//! The counter is in a memfd that the daemon keeps open. The supervisor finds it in `/proc/PID/fd`,
+//! even if it did not start the daemon. Upstream's daemons and older releases have no counter,
+//! which is not an error.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -19,31 +19,31 @@ const NAME: &str = "quorate-progress";
 static FILE: OnceLock<File> = OnceLock::new();
 static STEPS: AtomicU64 = AtomicU64::new(0);
 
-/// Begins to show this process's steps. A second call changes nothing.
+/// Creates this process's counter. Further calls do nothing.
 ///
 /// # Errors
-/// The kernel has no descriptors left.
+/// The process is out of file descriptors.
 pub fn open() -> std::io::Result<()> {
     if FILE.get().is_none() {
         let file = File::from(rustix::fs::memfd_create(NAME, MemfdFlags::CLOEXEC)?);
         file.write_all_at(&[0; 8], 0)?;
-        // Another thread's file is as good.
+        // If another thread was faster, use its file.
         let _ = FILE.set(file);
     }
     Ok(())
 }
 
-/// Counts a step: a turn of the event loop ([`Loop::wait`](crate::mainloop::Loop::wait) does it), a
-/// request, a message. Does nothing in a process that never called [`open`].
+/// Counts one step: a request, a message, or an event loop iteration (counted by
+/// [`Loop::wait`](crate::mainloop::Loop::wait)). Does nothing unless [`open`] was called.
 pub fn step() {
     if let Some(file) = FILE.get() {
         let steps = STEPS.fetch_add(1, Ordering::Relaxed) + 1;
-        // It cannot fail for a file in memory that has its size.
+        // Overwriting allocated bytes of a memfd cannot fail.
         let _ = file.write_all_at(&steps.to_ne_bytes(), 0);
     }
 }
 
-/// How many steps a process has made; `None` if it does not count them, or may not be looked at.
+/// Reads a process's counter. Returns `None` if it has none or access is denied.
 pub fn steps_of(pid: u32) -> Option<u64> {
     let mark = format!("/memfd:{NAME}");
     let entries = std::fs::read_dir(format!("/proc/{pid}/fd")).ok()?;

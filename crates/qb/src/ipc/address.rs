@@ -1,8 +1,7 @@
-//! Names of sockets.
+//! The socket addresses of services and connections.
 //!
-//! Abstract names are padded with NULs to the full length of the address: a name bound shorter is
-//! a different one. When `/etc/libqb/force-filesystem-sockets` exists, services listen (and are
-//! looked for) in the file system instead.
+//! Abstract names are padded with NULs to the full address length; an unpadded name is a different
+//! address. If `/etc/libqb/force-filesystem-sockets` exists, services use socket files instead.
 //!
 //! Source: `spec/libqb-ipc.md` §3, §6.1.
 
@@ -15,8 +14,8 @@ use std::path::{Path, PathBuf};
 
 const NAME_MAX: usize = 107;
 
-/// The abstract address of a name, of full length. Longer names are cut to 106 bytes, as upstream
-/// does for the datagram sockets.
+/// The padded abstract address for a name. Names are truncated to 106 bytes, as upstream does for
+/// datagram sockets.
 pub(crate) fn abstract_address(name: &[u8]) -> Result<SocketAddrUnix, Errno> {
     let mut padded = [0u8; NAME_MAX];
     let length = name.len().min(NAME_MAX - 1);
@@ -24,14 +23,13 @@ pub(crate) fn abstract_address(name: &[u8]) -> Result<SocketAddrUnix, Errno> {
     SocketAddrUnix::new_abstract_name(&padded)
 }
 
-/// The directory of file-system sockets, when this host wants them.
+/// The directory for socket files, if this host uses them instead of abstract names.
 pub(crate) fn forced_socket_dir() -> Option<PathBuf> {
-    // Several hosts of one machine would have the same abstract names.
+    // Test nodes that share one host would collide in the abstract namespace.
     let is_forced = paths::is_moved() || paths::FORCE_SOCKET_FILES.path().exists();
     is_forced.then(|| paths::SOCKETS.path().to_owned())
 }
 
-/// The address a service is found at.
 pub(crate) fn service_address(
     service: &str,
     socket_dir: Option<&Path>,
@@ -42,7 +40,7 @@ pub(crate) fn service_address(
     }
 }
 
-/// The datagram sockets' names of a connection, all from one base.
+/// The addresses of a connection's datagram sockets, derived from one base name.
 pub(crate) struct DatagramNames {
     /// The server's end for requests and responses.
     pub(crate) request: SocketAddrUnix,
@@ -66,7 +64,6 @@ impl DatagramNames {
     }
 }
 
-/// Bytes from a message as a path.
 pub(crate) fn path_of(bytes: &[u8]) -> &Path {
     Path::new(OsStr::from_bytes(bytes))
 }

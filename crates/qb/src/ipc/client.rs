@@ -1,8 +1,8 @@
-//! The client: a connection to a daemon, ours or upstream's.
+//! The IPC client. It works with both our daemons and upstream's.
 //!
-//! Calls may block up to a timeout of the caller's; events are read without blocking when
-//! [`Client::fd`] is readable. Errors are `io::Error`s that carry the errno upstream's library
-//! would return, because its clients tell "again" from "gone" by them.
+//! Calls block up to the caller's timeout. Events can be read without blocking when [`Client::fd`]
+//! is readable. Errors carry the same errno as in libqb, because callers use it to distinguish "try
+//! again" from "disconnected".
 //!
 //! Source: `spec/libqb-ipc.md` §4.1, §7, §12.
 
@@ -24,11 +24,10 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-/// How long a server may take to let us in.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
-/// How often a wait for a response looks whether the server still lives.
+/// How often a blocking call checks that the server is still connected.
 const LIVENESS_INTERVAL: Duration = Duration::from_millis(250);
-/// So many events are taken before their wakeup bytes are, all in one call.
+/// Wakeup bytes are read in batches of up to this many, to save system calls.
 const UNREAD_WAKEUPS_MAX: usize = 64;
 
 #[derive(Debug)]
@@ -46,11 +45,11 @@ pub struct Client {
     is_own_server: bool,
     max_msg_size: u32,
     flow_control_max: u32,
-    /// Set once the connection was found broken; it never mends.
+    /// Set permanently once the connection has failed.
     broken: bool,
-    /// Events taken whose wakeup bytes still lie in the stream.
+    /// The number of consumed events whose wakeup bytes have not been read from the stream.
     unread_wakeups: usize,
-    /// The connection's files: the server's to remove, ours if it died before.
+    /// The connection's files. The server removes them; the client only does if the server died.
     files: Vec<PathBuf>,
 }
 
@@ -59,10 +58,10 @@ fn error(errno: Errno) -> io::Error {
 }
 
 impl Client {
-    /// Connects to a service by name. `max_msg_size` is the largest message wanted; the server
-    /// has the last word, see [`max_msg_size`](Self::max_msg_size).
+    /// Connects to a service. `max_msg_size` is the requested message size limit; the server
+    /// decides the [actual one](Self::max_msg_size).
     pub fn connect(service: &str, max_msg_size: u32) -> io::Result<Client> {
-        // A daemon of others may say yes, and leave the no to the modes of the files.
+        // Upstream's daemons may accept the handshake and deny access through file permissions.
         Client::open(service, max_msg_size).inspect_err(|error| {
             if error.kind() == io::ErrorKind::PermissionDenied {
                 access::note_refusal(service);
@@ -119,7 +118,7 @@ impl Client {
         })
     }
 
-    /// The descriptor that becomes readable when an event came or the server went.
+    /// The descriptor that becomes readable when an event arrives or the server disconnects.
     pub fn fd(&self) -> BorrowedFd<'_> {
         match &self.channels {
             Channels::Shm { .. } => self.stream.as_fd(),
@@ -127,13 +126,13 @@ impl Client {
         }
     }
 
-    /// Who the server is.
+    /// The server's credentials.
     pub fn server(&self) -> Credentials {
         self.server
     }
 
-    /// Whether the server is one of this project, not upstream's. (Releases that do not say so count
-    /// as upstream's.)
+    /// Whether the server is Quorate's. False for upstream's, and for early releases that do not
+    /// identify themselves.
     pub fn is_own_server(&self) -> bool {
         self.is_own_server
     }
@@ -143,13 +142,13 @@ impl Client {
         self.max_msg_size
     }
 
-    /// Which flow-control words stop our requests: those from 1 to this. (CPG's multicasts obey
-    /// 2, everything else 1.)
+    /// Makes flow-control values from 1 to `word` block sending. CPG multicasts use 2, all other
+    /// requests 1.
     pub fn set_flow_control_max(&mut self, word: u32) {
         self.flow_control_max = word;
     }
 
-    /// Whether the server is still there.
+    /// Whether the connection is still open.
     pub fn is_connected(&self) -> bool {
         !self.broken && !poll(&self.stream, PollFlags::RDHUP, Duration::ZERO).hung_up
     }
@@ -159,7 +158,8 @@ impl Client {
         error(Errno::NOTCONN)
     }
 
-    /// Sends a request made of several parts. EAGAIN: no room, or the server asks to slow down.
+    /// Sends the parts as one request. Fails with EAGAIN if the buffer is full or flow control is
+    /// on.
     pub fn send(&mut self, parts: &[&[u8]]) -> io::Result<()> {
         let length: usize = parts.iter().map(|part| part.len()).sum();
         if length > self.max_msg_size as usize {
@@ -197,7 +197,8 @@ impl Client {
         Ok(())
     }
 
-    /// One byte per request. It must get through: the request is in the ring already.
+    /// Sends the request's wakeup byte. Retries until it succeeds, because the request is already
+    /// in the ring.
     fn send_wakeup(&mut self) -> io::Result<()> {
         loop {
             match rustix::net::send(&self.stream, &[0], SendFlags::NOSIGNAL) {
@@ -212,8 +213,8 @@ impl Client {
         }
     }
 
-    /// Waits for the next response and puts it into the buffer. `None` waits as long as the
-    /// server lives. ETIMEDOUT: it did not come.
+    /// Waits for the next response and stores it in the buffer. Fails with ETIMEDOUT after the
+    /// timeout; without one, waits until the server disconnects.
     pub fn recv(&mut self, response: &mut Vec<u8>, timeout: Option<Duration>) -> io::Result<()> {
         let deadline = timeout.map(|timeout| Instant::now() + timeout);
         loop {
@@ -226,7 +227,7 @@ impl Client {
                 Channels::Shm { response: ring, .. } => ring.read_wait(response, slice),
                 Channels::Socket(datagrams) => match datagrams.recv_response(response) {
                     Ok(false) => {
-                        // The stream has only its end to tell, so waiting for both is right.
+                        // With this transport, the stream only becomes readable on disconnect.
                         poll_two(datagrams.calls_fd(), self.stream.as_fd(), slice);
                         datagrams.recv_response(response)
                     }
@@ -259,20 +260,21 @@ impl Client {
         self.recv(response, timeout)
     }
 
-    /// Takes the next event if there is one. ENOTCONN: the server is gone.
+    /// Reads the next event without blocking, and returns whether there was one. Fails with
+    /// ENOTCONN if the server has disconnected.
     pub fn try_event(&mut self, event: &mut Vec<u8>) -> io::Result<bool> {
         if self.broken {
             return Err(error(Errno::NOTCONN));
         }
         let got = match &mut self.channels {
             Channels::Shm { event: ring, .. } => match ring.read(event) {
-                // What remains in the stream belongs to events that are still to come.
+                // Drain the wakeups of consumed events; any further bytes belong to new events.
                 Ok(false) if self.unread_wakeups > 0 => {
                     self.take_wakeups();
                     Ok(false)
                 }
-                // A byte follows its event, so one that is there without an event is one too many.
-                // Left alone it would keep us awake for ever.
+                // A wakeup byte is sent after its event, so a byte without an event is spurious.
+                // Discard it, or the descriptor would stay readable and the caller would spin.
                 Ok(false) => match peek(&self.stream) {
                     Peeked::Byte => match ring.read(event) {
                         Ok(false) => {
@@ -313,7 +315,8 @@ impl Client {
         }
     }
 
-    /// Waits for the next event; `None` waits as long as the server lives. `Ok(false)`: none came.
+    /// Waits for the next event. Returns `Ok(false)` after the timeout; without one, waits until
+    /// the server disconnects.
     pub fn event(&mut self, event: &mut Vec<u8>, timeout: Option<Duration>) -> io::Result<bool> {
         let deadline = timeout.map(|timeout| Instant::now() + timeout);
         loop {
@@ -332,15 +335,15 @@ impl Client {
         }
     }
 
-    /// Waits until an event is there or the server is gone (true), or until the deadline.
+    /// Waits for an event or a disconnect. Returns false on timeout.
     pub fn wait_readable(&mut self, deadline: Option<Instant>) -> io::Result<bool> {
         let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
         Ok(poll_two(self.fd(), self.stream.as_fd(), left.unwrap_or(LIVENESS_INTERVAL)))
     }
 
-    /// Takes the bytes of the events taken so far. A byte is sent after its event, so the last
-    /// ones may be on their way still: they stay owed. Never more bytes are taken than events, so
-    /// that the stream is readable as long as an event waits.
+    /// Reads the wakeup bytes of the events consumed so far. A byte is sent after its event, so
+    /// some may not have arrived yet; those are read later. Never reads more bytes than events were
+    /// consumed, which keeps the stream readable while an event is pending.
     fn take_wakeups(&mut self) {
         let mut bytes = [0u8; UNREAD_WAKEUPS_MAX];
         while self.unread_wakeups > 0 {
@@ -363,8 +366,8 @@ impl Client {
 }
 
 impl Client {
-    /// Whether the server's process is gone for good. One that just closed the connection may be
-    /// on its way out, so this is asked a few times.
+    /// Whether the server process has exited. Checks several times, because it may still be exiting
+    /// after closing the connection.
     fn server_is_dead(&self) -> bool {
         if self.is_connected() {
             return false;
@@ -378,7 +381,7 @@ impl Client {
         })
     }
 
-    /// Removes what a dead server left of this connection.
+    /// Removes the files that a dead server left behind.
     fn remove_files(&self) {
         for file in &self.files {
             let _ = std::fs::remove_file(file);
@@ -396,7 +399,7 @@ impl Drop for Client {
         }
         let _ = rustix::net::shutdown(&self.stream, rustix::net::Shutdown::Both);
         if let Channels::Shm { request, response, event } = &self.channels {
-            // libqb's clients do so, and servers only look for "2".
+            // libqb's clients do the same; servers only test for the value 2.
             for ring in [request, response, event] {
                 ring.ref_count().store(0, Ordering::Release);
             }
@@ -426,7 +429,6 @@ pub(super) fn receive_handshake(stream: &OwnedFd) -> io::Result<Vec<u8>> {
     Ok(answer)
 }
 
-/// What comes next in a stream.
 enum Peeked {
     Byte,
     Nothing,
@@ -453,7 +455,7 @@ fn timespec(timeout: Duration) -> Timespec {
     }
 }
 
-/// Waits for a socket; an interrupted or failed wait counts as nothing happened.
+/// Waits for a socket. An interrupted or failed wait counts as a timeout.
 fn poll(fd: impl AsFd, flags: PollFlags, timeout: Duration) -> Polled {
     let fd = fd.as_fd();
     let mut fds = [PollFd::from_borrowed_fd(fd, flags)];
@@ -462,7 +464,7 @@ fn poll(fd: impl AsFd, flags: PollFlags, timeout: Duration) -> Polled {
     Polled { hung_up: done.is_ok() && fds[0].revents().intersects(gone) }
 }
 
-/// Waits for either of two sockets, which may be one; whatever woke us, the caller looks at both.
+/// Waits until either socket is readable. They may be the same descriptor.
 fn poll_two(a: BorrowedFd<'_>, b: BorrowedFd<'_>, timeout: Duration) -> bool {
     let flags = PollFlags::IN;
     let mut fds = [PollFd::from_borrowed_fd(a, flags), PollFd::from_borrowed_fd(b, flags)];

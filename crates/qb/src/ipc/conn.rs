@@ -1,7 +1,7 @@
-//! One accepted connection as the server has it: the transport, and what could not be sent yet.
+//! The server's side of an accepted connection: its transport and its send queues.
 //!
-//! Upstream's rings have no queue beyond themselves; like corosync's layer above them, a message
-//! that finds its ring full waits here, in order, and the server tries again soon.
+//! libqb itself does not queue. As in corosync's layer above it, messages that do not fit into the
+//! ring are queued here in order, and the server retries on a timer.
 //!
 //! Source: `spec/libqb-ipc.md` §5–§8, §13.
 
@@ -20,7 +20,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// Whose the files of a connection shall be. Their directory is the client's and the group's.
+/// The ownership and mode of a connection's files. Their directory belongs to the client's user and
+/// this group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FileOwner {
     /// Owner; by default the client.
@@ -32,50 +33,49 @@ pub struct FileOwner {
 }
 
 impl FileOwner {
-    /// The client itself, and nobody else.
+    /// Gives access to the client's user only.
     pub fn client(credentials: Credentials) -> FileOwner {
         FileOwner { uid: credentials.uid, gid: credentials.gid, mode: 0o600 }
     }
 }
 
-/// What a connection did so far.
+/// The statistics of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct ConnStats {
-    /// Requests taken.
+    /// Requests received.
     pub requests: u64,
     /// Responses sent.
     pub responses: u64,
     /// Events sent.
     pub events: u64,
-    /// Times a response or event found no room.
+    /// How often a response or event had to be queued.
     pub send_retries: u64,
-    /// Times a wakeup found no request.
+    /// Wakeups without a request.
     pub recv_retries: u64,
-    /// The flow-control word now.
+    /// The current flow-control value.
     pub flow_control_state: u32,
-    /// Times it changed.
+    /// How often the flow-control value changed.
     pub flow_control_count: u64,
     /// Events the client has not read yet.
     pub event_q_length: u32,
-    /// Events that wait in our queue because the client's is full.
+    /// Events queued in the server because the transport is full.
     pub queued: usize,
-    /// What those events take, in bytes.
+    /// The memory used by queued events, in bytes.
     pub queued_bytes: usize,
 }
 
-/// What an event in the queue costs beyond its bytes.
+/// The estimated bookkeeping cost of a queued event, in bytes.
 const QUEUED_OVERHEAD: usize = 48;
 
-/// Room for so many waiting events is kept.
+/// An empty event queue shrinks to this capacity.
 const QUEUE_CAPACITY_KEPT: usize = 1024;
 
-/// So many events are not kept from a client for the sake of fewer system calls.
+/// Deferred wakeups are sent at the latest after this many events.
 const WAKE_AFTER: u64 = 64;
 
-/// What a datagram socket takes before somebody reads, with the kernel's usual limit.
+/// The bytes that a datagram socket buffers with the kernel's default limits.
 const SOCKET_CAPACITY: usize = 128 * 1024;
 
-/// Which way a message goes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Channel {
     Response,
@@ -94,26 +94,26 @@ enum Channels {
 /// An accepted connection.
 #[derive(Debug)]
 pub(crate) struct Open {
-    // Before the directory, so that mappings go first.
+    // Declared before `dir`, so that the files are unmapped before they are removed.
     channels: Channels,
     dir: ConnectionDir,
     pub(crate) max_msg_size: u32,
     responses: VecDeque<Vec<u8>>,
     events: VecDeque<Vec<u8>>,
-    /// What waits in `events`, and how much may.
+    /// The memory used by `events`.
     queued_bytes: usize,
     pub(super) queued_bytes_max: usize,
-    /// The flow-control word is only for the client: its requests are taken all the same.
+    /// Flow control is signalled to the client, but its requests are still read.
     pub(crate) is_advisory: bool,
-    /// Bytes that tell the client of events already in the ring, which the socket had no room for.
+    /// Wakeup bytes not yet sent for events that are already in the ring.
     pub(crate) pending_wakeups: u64,
-    /// The server pays the bytes of many events at once.
+    /// Batch the wakeup bytes of several events into one system call.
     pub(crate) defers_wakeups: bool,
     pub(crate) stats: ConnStats,
 }
 
 impl Open {
-    /// Makes the transport's objects. Also returns the handshake's answer.
+    /// Creates the transport's files and sockets. Also returns the handshake response.
     pub(crate) fn create(
         transport: Transport,
         service: &str,
@@ -176,7 +176,7 @@ impl Open {
         Ok((open, answer.encode()))
     }
 
-    /// So many bytes of events fit between server and client, about.
+    /// Roughly how many bytes of events the transport holds.
     pub(crate) fn event_capacity(&self) -> usize {
         match self.channels {
             Channels::Shm { .. } => super::ring::data_length(self.max_msg_size),
@@ -210,7 +210,7 @@ impl Open {
         }
     }
 
-    /// Publishes the flow-control word. Returns the word before.
+    /// Publishes the flow-control value and returns the previous one.
     pub(crate) fn set_flow_control(&mut self, word: u32) -> u32 {
         let before = self.stats.flow_control_state;
         if before != word {
@@ -230,8 +230,8 @@ impl Open {
         ConnStats { event_q_length, queued, queued_bytes, ..self.stats }
     }
 
-    /// Whether requests stay where they are: by flow control, or because the client does not take
-    /// the answers it has (it could ask for more for ever).
+    /// Whether reading requests is paused: by flow control, or because the client is not reading
+    /// its responses, which would otherwise queue without bound.
     pub(crate) fn is_stopped(&self) -> bool {
         (self.stats.flow_control_state != 0 && !self.is_advisory) || !self.responses.is_empty()
     }
@@ -240,7 +240,8 @@ impl Open {
         !self.responses.is_empty() || !self.events.is_empty()
     }
 
-    /// Sends or queues. `Err`: the connection is beyond repair, or the message too big for it.
+    /// Sends or queues a message. Fails if the connection is broken, the message is too big, or the
+    /// event queue is full.
     pub(crate) fn send(
         &mut self,
         channel: Channel,
@@ -278,11 +279,10 @@ impl Open {
         }
     }
 
-    /// Sends what waits, as far as there is room. Returns the bytes that went, on the channel that took
-    /// more of them.
+    /// Sends as many queued messages as fit. Returns the bytes sent on the busier channel.
     pub(crate) fn flush(&mut self, stream: &OwnedFd) -> Result<usize, RingError> {
         let mut most = 0;
-        // One call wakes the client for all of them, not one for each.
+        // Wake the client once for the whole batch.
         self.defers_wakeups = true;
         for channel in [Channel::Response, Channel::Event] {
             let mut sent = 0;
@@ -305,7 +305,7 @@ impl Open {
                         }
                         break;
                     }
-                    // The kernel refuses a datagram of this size: it can never go.
+                    // The kernel rejects a datagram of this size, so retrying is pointless.
                     Err(RingError::TooBig) => base::log!(
                         base::log::Priority::Error, sub: "QB",
                         "dropped a message of {} bytes, too big for its transport ({})",
@@ -352,7 +352,7 @@ impl Open {
         Ok(())
     }
 
-    /// Sends as many of the owed wakeup bytes as the socket takes: exactly one per event, ever.
+    /// Sends as many pending wakeup bytes as the socket accepts. Each event gets exactly one.
     pub(crate) fn send_wakeups(&mut self, stream: &OwnedFd) -> Result<(), RingError> {
         const BYTES: [u8; 256] = [0; 256];
         while self.pending_wakeups > 0 {
@@ -372,7 +372,7 @@ impl Open {
 
 impl Drop for Open {
     fn drop(&mut self) {
-        // The owner's last word, for clients that look: nobody serves these rings any more.
+        // Clients check the reference count to detect that the server has detached.
         if let Channels::Shm { request, response, event } = &self.channels {
             for ring in [request, response, event] {
                 ring.ref_count().store(0, Ordering::Release);

@@ -1,9 +1,9 @@
 //! The SOCKET transport: one datagram is one message.
 //!
-//! Both sides have one socket for requests and responses and one for events, under abstract
-//! names made from the connection's base name, and share a control file with three pairs of
-//! counters (messages under way, flow control). Anybody may send to an abstract name, so both
-//! sides drop what does not come from their peer's.
+//! Each side has one socket for requests and responses and one for events, with abstract names
+//! derived from the connection's base name. A shared control file holds three pairs of counters
+//! (messages in flight, flow control). Any process can send to an abstract name, so both sides
+//! discard datagrams that do not come from their peer.
 //!
 //! Source: `spec/libqb-ipc.md` §6.
 
@@ -25,7 +25,7 @@ pub(crate) const CONTROL_FILE: usize = 24;
 const REQUEST: usize = 0;
 const RESPONSE: usize = 8;
 const EVENT: usize = 16;
-/// Datagrams of strangers that are thrown away in search of one of the peer's.
+/// The most datagrams from other senders that one receive call discards.
 const FOREIGN_DATAGRAMS_MAX: usize = 16;
 
 /// One side's sockets.
@@ -33,7 +33,7 @@ const FOREIGN_DATAGRAMS_MAX: usize = 16;
 pub(crate) struct Datagrams {
     control: Mapping,
     max_msg_size: u32,
-    /// Requests come or go, responses go or come.
+    /// Carries requests and responses.
     calls: Socket,
     events: Socket,
 }
@@ -65,7 +65,8 @@ impl Socket {
         let mut no_control = SendAncillaryBuffer::default();
         match rustix::net::sendmsg_addr(&self.fd, &self.peer, &parts, &mut no_control, flags) {
             Ok(_) => Ok(()),
-            // Refused: the client has not bound its end yet (or is gone, which its stream tells).
+            // ECONNREFUSED: the client has not bound its socket yet, or has exited, which is
+            // detected on the stream.
             Err(Errno::AGAIN | Errno::INTR | Errno::NOBUFS | Errno::NOMEM | Errno::CONNREFUSED) => {
                 Err(RingError::Full)
             }
@@ -74,9 +75,9 @@ impl Socket {
         }
     }
 
-    /// The next datagram of the peer, replacing the buffer's content.
+    /// Receives the peer's next datagram, replacing the buffer's content.
     fn recv(&self, buffer: &mut Vec<u8>, max: u32) -> Result<bool, RingError> {
-        // The kernel lets everybody send here. Whoever does not stop must not keep us.
+        // Bound the loop so that a flood from another process cannot stall us.
         for _ in 0..FOREIGN_DATAGRAMS_MAX {
             buffer.clear();
             buffer.reserve(max as usize);
@@ -84,12 +85,11 @@ impl Socket {
             match rustix::net::recvfrom(&self.fd, room, RecvFlags::DONTWAIT) {
                 Ok((_, _, from)) => {
                     let from = from.and_then(|from| SocketAddrUnix::try_from(from).ok());
-                    // Otherwise a stranger's.
                     if from.as_ref() == Some(&self.peer) {
                         return Ok(true);
                     }
                 }
-                // Refused: an error of an earlier send that the kernel reports late.
+                // ECONNREFUSED is a delayed error from an earlier send.
                 Err(Errno::INTR | Errno::CONNREFUSED) => {}
                 Err(Errno::AGAIN) => {
                     buffer.clear();
@@ -129,12 +129,10 @@ impl Datagrams {
         })
     }
 
-    /// The socket of requests and responses.
     pub(crate) fn calls_fd(&self) -> BorrowedFd<'_> {
         self.calls.fd.as_fd()
     }
 
-    /// The socket of events.
     pub(crate) fn events_fd(&self) -> BorrowedFd<'_> {
         self.events.fd.as_fd()
     }
@@ -143,13 +141,13 @@ impl Datagrams {
         self.control.u32_at(REQUEST + 4)
     }
 
-    /// Messages under way in the event channel, as far as the peer keeps to the rules.
+    /// The number of events in flight. A misbehaving peer can falsify it.
     pub(crate) fn events_unread(&self) -> u32 {
         self.control.u32_at(EVENT).load(Ordering::Relaxed)
     }
 
     fn send(&self, socket: &Socket, pair: usize, parts: &[&[u8]]) -> Result<(), RingError> {
-        // Counted before: a quick receiver would count it off before we count it in.
+        // Increment before sending, or a fast receiver could decrement first.
         let sent = self.control.u32_at(pair);
         sent.fetch_add(1, Ordering::AcqRel);
         let done = socket.send(parts);

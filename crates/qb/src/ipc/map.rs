@@ -1,9 +1,9 @@
 //! Files mapped into memory and shared with a process that may be hostile.
 //!
-//! A [`Mapping`] hands out atomics and copies bytes in and out; it never lends a plain reference,
-//! because the other side may write at any time. The owner of a file can truncate it under the
-//! mapping, after which touching it raises SIGBUS: a handler then puts zero pages in the
-//! mapping's place and marks it, and [`Mapping::is_lost`] tells.
+//! A [`Mapping`] offers atomics and copies bytes in and out. It never returns a plain reference,
+//! because the peer may write at any time. The file's owner can also truncate it, after which an
+//! access raises SIGBUS. A signal handler then replaces the mapping with zero pages and sets
+//! [`Mapping::is_truncated`].
 //!
 //! Source: `spec/libqb-ipc.md` §5.2, §7 (force close).
 #![allow(unsafe_code)]
@@ -32,7 +32,7 @@ impl Mapping {
     pub(crate) fn new(file: impl AsFd, len: usize) -> Result<Mapping, Errno> {
         install_handler();
         let slot = Slot::claim().ok_or(Errno::NOMEM)?;
-        // SAFETY: no fixed address is asked for, so no other mapping is harmed.
+        // SAFETY: no fixed address is requested, so no existing mapping is affected.
         let mapped = unsafe {
             rustix::mm::mmap(
                 std::ptr::null_mut(),
@@ -58,20 +58,19 @@ impl Mapping {
         Ok(Mapping { start, len, slot })
     }
 
-    /// Whether the file was truncated under us: what is read now are zeros nobody wrote.
+    /// Whether the file was truncated and the mapping replaced with zero pages.
     pub(crate) fn is_truncated(&self) -> bool {
         SLOTS[self.slot].truncated.load(Ordering::Relaxed)
     }
 
-    /// The u32 at an offset (a multiple of 4 within the mapping; both are the caller's constants
-    /// or checked indices).
+    /// The u32 at an offset, which must be in bounds and a multiple of 4.
     pub(crate) fn u32_at(&self, at: usize) -> &AtomicU32 {
         assert!(at.is_multiple_of(4) && at + 4 <= self.len);
         // SAFETY: inside the mapping, aligned, and alive as long as `self`.
         unsafe { AtomicU32::from_ptr(self.start.as_ptr().add(at).cast()) }
     }
 
-    /// The u64 at an offset; conditions as above, with 8.
+    /// The u64 at an offset, which must be in bounds and a multiple of 8.
     pub(crate) fn u64_at(&self, at: usize) -> &AtomicU64 {
         assert!(at.is_multiple_of(8) && at + 8 <= self.len);
         // SAFETY: inside the mapping, aligned, and alive as long as `self`.
@@ -92,8 +91,9 @@ impl Mapping {
     pub(crate) fn read_to(&self, at: usize, len: usize, buffer: &mut Vec<u8>) {
         assert!(at.checked_add(len).is_some_and(|end| end <= self.len));
         buffer.reserve(len);
-        // SAFETY: source inside the mapping, target in the reserved room, which is then
-        // initialised. A concurrent writer can make the copied bytes arbitrary, which any byte is.
+        // SAFETY: the source is inside the mapping and the target inside the reserved capacity,
+        // which the copy initialises. A concurrent writer can make the bytes arbitrary, but every
+        // value is a valid `u8`.
         unsafe {
             let source = self.start.as_ptr().add(at);
             let target = buffer.as_mut_ptr().add(buffer.len());
@@ -112,7 +112,7 @@ impl Drop for Mapping {
     }
 }
 
-/// What the signal handler needs to know of one mapping.
+/// The signal handler's record of one mapping.
 struct Slot {
     taken: AtomicBool,
     start: AtomicUsize,
@@ -120,7 +120,8 @@ struct Slot {
     truncated: AtomicBool,
 }
 
-/// Six mappings a connection: room for some 2700 connections, more than descriptors allow.
+/// At six mappings per connection, enough for about 2700 connections. File descriptors run out
+/// first.
 const SLOTS_MAX: usize = 16384;
 static SLOTS: [Slot; SLOTS_MAX] = [const {
     Slot {
@@ -187,7 +188,7 @@ extern "C" fn on_bus_error(_: libc::c_int, info: *mut libc::siginfo_t, _: *mut l
             }
         }
     }
-    // Not ours: die of it, as without a handler.
+    // The fault is outside our mappings, so let it kill the process.
     // SAFETY: restoring the default action is async-signal-safe.
     unsafe { libc::signal(libc::SIGBUS, libc::SIG_DFL) };
 }

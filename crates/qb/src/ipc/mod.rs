@@ -1,18 +1,18 @@
-//! libqb's IPC: programs of one host talk to a daemon by requests, responses and events.
+//! libqb-compatible IPC: requests, responses and events between local programs and a daemon.
 //!
-//! A client connects to a stream socket named after the service and sends 24 bytes; the answer
-//! names the transport. In the usual one (*SHM*) requests, responses and events are chunks in
-//! three ring buffers in `/dev/shm`, each with a process-shared semaphore, and the stream socket
-//! carries one byte per request or event so that both sides can sleep in poll. In the other
-//! (*SOCKET*) they are datagrams. The end of the stream socket is the end of the connection.
+//! A client connects to a stream socket named after the service and sends a 24-byte handshake. The
+//! response selects the transport. With the usual one (*SHM*), messages are chunks in three ring
+//! buffers in `/dev/shm`, each with a process-shared semaphore. The stream socket carries one
+//! wakeup byte per request or event, so that both sides can sleep in poll. With the other
+//! (*SOCKET*), messages are datagrams. Closing the stream socket ends the connection.
 //!
-//! [`Server`] and [`Client`] are both sides; [`wire`] has the message headers everybody needs.
-//! Layouts are upstream's to the byte: unmodified programs linked with libqb 2.0.6 connect here,
-//! and the client connects to unmodified daemons.
+//! [`Server`] and [`Client`] implement the two sides; [`wire`] has the message headers. All layouts
+//! match upstream's exactly: unmodified programs linked with libqb 2.0.6 can connect to the server,
+//! and the client can connect to unmodified daemons.
 //!
-//! What a peer writes into shared memory is never trusted: every index and length read from there
-//! is checked or kept in a private copy, payloads are copied out before anyone looks at them, and
-//! a file truncated under a mapping costs that connection, not the process.
+//! Shared memory is never trusted. Every index and length is validated or kept in a private copy,
+//! and payloads are copied out before they are parsed. Truncating a mapped file ends that
+//! connection but does not crash the process.
 //!
 //! Source: `spec/libqb-ipc.md`.
 

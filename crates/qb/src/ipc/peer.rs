@@ -1,7 +1,7 @@
-//! Who is at the other end of a stream socket.
+//! Reads the credentials of a stream socket's peer.
 //!
-//! Asked of the kernel by hand: the process id is 0 when the peer lives in a process namespace we
-//! cannot see, which `rustix`'s type for it has no room for.
+//! This calls `getsockopt` directly. The process id is 0 if the peer is in a PID namespace that is
+//! not visible to us, and `rustix`'s type cannot represent that.
 #![allow(unsafe_code)]
 
 use super::server::Credentials;
@@ -29,11 +29,11 @@ pub(crate) fn credentials(stream: impl AsFd) -> Result<Credentials, Errno> {
     Ok(Credentials { pid: peer.pid.max(0).unsigned_abs(), uid: peer.uid, gid: peer.gid })
 }
 
-/// The groups the peer has besides its primary one, at the time it connected. A kernel that does not
-/// tell names none.
+/// The peer's supplementary groups at the time it connected. Empty if the kernel does not support
+/// the query.
 pub(crate) fn groups(stream: impl AsFd) -> Vec<u32> {
     let mut groups: Vec<libc::gid_t> = vec![0; 32];
-    // Once for the usual case, once more with the room that the kernel asked for.
+    // If the buffer is too small, retry once with the size that the kernel reports.
     for _ in 0..2 {
         let mut length = libc::socklen_t::try_from(size_of_val(groups.as_slice())).unwrap_or(0);
         // SAFETY: the kernel writes at most `length` bytes into the vector's own, initialised

@@ -1,9 +1,10 @@
-//! One direction of a connection: chunks in a ring of words, and a semaphore that counts them.
+//! The shared-memory ring buffer for one direction of a connection. Messages are stored as chunks
+//! of 32-bit words and counted by a semaphore.
 //!
-//! Two files: a header with the indices and the semaphore, and the data. One process writes, one
-//! reads. Each side keeps its own index privately and only publishes it; the other side's index
-//! is read and checked. Upstream maps the data twice so that chunks run over the end; here the
-//! copy wraps instead, which gives the same image.
+//! A ring has two files: a header with the indices and the semaphore, and the data. One process
+//! writes and one reads. Each side keeps a private copy of its own index and validates the peer's.
+//! Upstream maps the data twice so that chunks can run past the end; we split the copy instead,
+//! which gives the same layout.
 //!
 //! Source: `spec/libqb-ipc.md` §5.2–§5.4.
 
@@ -27,9 +28,9 @@ const DATA_PATH: usize = 4108;
 const REF_COUNT: usize = 8204;
 const SEMAPHORE: usize = 8208;
 const USER_DATA: usize = 8240;
-/// What everybody maps of a header.
+/// The mapped length of the header.
 const HEADER_SIZE: usize = 8248;
-/// What the server makes a header file: the header and four bytes of user data.
+/// The length of the header file: the header plus four bytes of user data.
 const HEADER_FILE: usize = HEADER_SIZE + 4;
 const PATH_MAX: usize = 4096;
 /// Two words before the payload and one that stays free.
@@ -40,14 +41,13 @@ pub(crate) fn data_length(max_msg_size: u32) -> usize {
     (max_msg_size as usize + CHUNK_MARGIN + 1).next_multiple_of(rustix::param::page_size())
 }
 
-/// Why nothing was written or read.
 #[derive(Debug, PartialEq, Eq, Clone, Copy)]
 pub(crate) enum RingError {
-    /// No room for this message now.
+    /// The message does not fit right now.
     Full,
-    /// No room for this message ever.
+    /// The message exceeds the ring's capacity.
     TooBig,
-    /// The peer's indices, magics or lengths make no sense, or the file was truncated.
+    /// The peer wrote an invalid index, magic number or length, or truncated the file.
     Corrupt,
 }
 
@@ -57,7 +57,7 @@ pub(crate) struct Ring {
     data: Mapping,
     /// Words in the data file.
     words: u32,
-    /// Our own position: the writer's next chunk or the reader's.
+    /// The word index of the next chunk that this side writes or reads.
     position: u32,
 }
 
@@ -89,12 +89,12 @@ impl Ring {
         }
         Semaphore::new(&header, SEMAPHORE).init();
         header.u32_at(REF_COUNT).store(1, Ordering::Release);
-        // Upstream leaves this mark at the word after the end, which is the first one.
+        // Upstream writes this marker one word past the end, which wraps to the first word.
         data.u32_at(0).store(5, Ordering::Relaxed);
         Ok(Ring { header, data, words, position: 0 })
     }
 
-    /// Maps the files a server made. `write`: whether this side is the writer.
+    /// Maps the files that a server created. `write` is true if this side is the writer.
     pub(crate) fn open(base: &Path, write: bool) -> Result<Ring, Errno> {
         let (header_path, _) = paths(base);
         let header_file = super::shm::open_file(&header_path)?;
@@ -121,13 +121,13 @@ impl Ring {
         Ok(Ring { header, data, words, position })
     }
 
-    /// The files of a base path.
+    /// The paths of the header and data files.
     pub(crate) fn files(base: &Path) -> [PathBuf; 2] {
         let (header, data) = paths(base);
         [header, data]
     }
 
-    /// How many processes have it mapped, as far as they keep to the rules.
+    /// The number of processes that have the ring mapped. A misbehaving peer can falsify it.
     pub(crate) fn ref_count(&self) -> &AtomicU32 {
         self.header.u32_at(REF_COUNT)
     }
@@ -199,7 +199,8 @@ impl Ring {
         }
     }
 
-    /// Takes the next chunk, replacing the buffer's content. `Ok(false)`: there is none.
+    /// Reads the next chunk, replacing the buffer's content. Returns `Ok(false)` if the ring is
+    /// empty.
     pub(crate) fn read(&mut self, buffer: &mut Vec<u8>) -> Result<bool, RingError> {
         if !Semaphore::new(&self.header, SEMAPHORE).try_wait() {
             return if self.is_truncated() { Err(RingError::Corrupt) } else { Ok(false) };
@@ -219,7 +220,7 @@ impl Ring {
         self.take(buffer).map(|()| true)
     }
 
-    /// Takes the chunk the semaphore promised.
+    /// Reads a chunk after the semaphore was decremented for it.
     fn take(&mut self, buffer: &mut Vec<u8>) -> Result<(), RingError> {
         let magic_at = self.wrap(u64::from(self.position) + 1);
         if self.word(magic_at).load(Ordering::Acquire) != MAGIC {

@@ -1,9 +1,9 @@
 //! glibc's process-shared `sem_t` on a 64-bit machine, driven by atomics and futexes.
 //!
-//! The value is the low half of a u64, the number of waiters the high half; a marker of 128 after
-//! it says "process-shared", that is non-private futexes. Written out here, it works under any C
-//! library, and a hostile peer's values can do no harm: a wrong value only makes the ring look
-//! empty or corrupt.
+//! The low half of a u64 is the value and the high half the number of waiters. It is followed by
+//! the marker 128, which means process-shared (non-private futexes). This implementation works with
+//! any C library and is safe against a hostile peer: a wrong value only makes the ring appear empty
+//! or corrupt.
 //!
 //! Source: `spec/libqb-ipc.md` §5.5.
 
@@ -42,7 +42,7 @@ impl<'a> Semaphore<'a> {
     pub(crate) fn post(&self) {
         let before = self.map.u64_at(self.at).fetch_add(1, Ordering::Release);
         if before & !VALUE != 0 {
-            // Fails only for bad addresses, which ours is not.
+            // Only fails for an invalid address.
             let _ = futex::wake(self.map.u32_at(self.at), futex::Flags::empty(), 1);
         }
     }
@@ -51,7 +51,7 @@ impl<'a> Semaphore<'a> {
         self.take(0)
     }
 
-    /// Takes 1 from the value, and `waiters` from the waiters, if the value is not 0.
+    /// If the value is positive, decrements it and subtracts `waiters` from the waiter count.
     fn take(&self, waiters: u64) -> bool {
         let word = self.map.u64_at(self.at);
         word.fetch_update(Ordering::Acquire, Ordering::Relaxed, |word| {
@@ -60,7 +60,7 @@ impl<'a> Semaphore<'a> {
         .is_ok()
     }
 
-    /// Waits until it can be taken; false after the timeout.
+    /// Waits until the value can be decremented. Returns false on timeout.
     pub(crate) fn wait(&self, timeout: Duration) -> bool {
         if self.try_wait() {
             return true;

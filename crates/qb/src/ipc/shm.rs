@@ -1,7 +1,7 @@
-//! Files of a connection: where they lie, whose they are, how they go.
+//! Creates and removes a connection's files in `/dev/shm`, and sets their ownership.
 //!
-//! Everything of one connection is in a directory of its own, made by the server with a name
-//! nobody can foresee and handed to the client once complete.
+//! Each connection has its own directory. The server creates it with an unpredictable name and
+//! hands it over to the client once it is complete.
 //!
 //! Source: `spec/libqb-ipc.md` §5.1.
 
@@ -12,7 +12,7 @@ use std::fs::File;
 use std::hash::{BuildHasher, Hasher};
 use std::path::{Path, PathBuf};
 
-/// A connection's directory; removed with all that is in it when dropped.
+/// A connection's directory. Dropping it removes the directory and its files.
 #[derive(Debug)]
 pub(crate) struct ConnectionDir {
     path: PathBuf,
@@ -43,15 +43,15 @@ impl ConnectionDir {
         Ok(path)
     }
 
-    /// Files to be removed with the directory.
     pub(crate) fn remove_on_drop(&mut self, files: impl IntoIterator<Item = PathBuf>) {
         self.files.extend(files);
     }
 
-    /// Gives the directory to the client. Last, so that nobody else can plant files in it before.
+    /// Makes the client the directory's owner. Call this last, so that the client cannot plant
+    /// files during set-up.
     pub(crate) fn hand_over(&self, client: u32, group: u32) -> Result<(), Errno> {
         let (uid, gid) = (Uid::from_raw(client), Gid::from_raw(group));
-        // An unprivileged server cannot give files away; then only its own user can connect.
+        // An unprivileged server cannot change the owner; then only its own user can connect.
         match rustix::fs::chown(&self.path, Some(uid), Some(gid)) {
             Ok(()) | Err(Errno::PERM) => {}
             Err(error) => return Err(error),
@@ -75,7 +75,7 @@ impl Drop for ConnectionDir {
     }
 }
 
-/// Gives a file to its owner. Not being allowed to is no error, see above.
+/// Sets a file's owner and mode. Ignores EPERM, like [`ConnectionDir::hand_over`].
 pub(crate) fn set_owner(file: &File, owner: &FileOwner) -> Result<(), Errno> {
     let (uid, gid) = (Uid::from_raw(owner.uid), Gid::from_raw(owner.gid));
     match rustix::fs::fchown(file, Some(uid), Some(gid)) {
@@ -85,8 +85,8 @@ pub(crate) fn set_owner(file: &File, owner: &FileOwner) -> Result<(), Errno> {
     rustix::fs::fchmod(file, Mode::from_raw_mode(owner.mode))
 }
 
-/// Makes a file with all its room allocated: a full `/dev/shm` denies the connection now instead
-/// of killing somebody later.
+/// Creates a fully allocated file, so that a full `/dev/shm` fails the connection now instead of
+/// causing SIGBUS later.
 pub(crate) fn create_file(path: &Path, length: usize) -> Result<File, Errno> {
     let flags = OFlags::RDWR | OFlags::CREATE | OFlags::EXCL | OFlags::CLOEXEC | OFlags::NOFOLLOW;
     let fd = rustix::fs::open(path, flags, Mode::RUSR | Mode::WUSR)?;

@@ -1,8 +1,8 @@
 //! The headers of all messages, and the two handshake messages.
 //!
-//! Integers are in host byte order: IPC never leaves the host. The helpers [`put_u32`],
-//! [`get_u32`] and their kin are what services use to lay out their bodies by the offsets the
-//! specification gives; reads beyond the end give `None`.
+//! Integers are in host byte order, since IPC never leaves the host. Services use [`put_u32`],
+//! [`get_u32`] and similar functions to access message bodies at the offsets in the specification.
+//! Reads past the end return `None`.
 //!
 //! Source: `spec/libqb-ipc.md` §2, §4.
 
@@ -16,12 +16,12 @@ pub const ID_AUTHENTICATE: i32 = -1;
 pub const ID_DISCONNECT: i32 = -3;
 /// Size of the handshake's request.
 pub const CONNECT_REQUEST: usize = 24;
-/// Size of the handshake's answer, also of a denial. No connection's message limit is asked for
-/// below it.
+/// Size of the handshake response, including a denial. Also the smallest message size limit that a
+/// client requests.
 pub const CONNECT_RESPONSE: usize = 12328;
 const PATH_FIELD: usize = 4096;
-/// The upper half of the numbers that our servers give to connections, so that our clients recognise
-/// them. Upstream's servers send an address there, which never has these bits.
+/// Marks our servers, in the upper half of the connection id. Upstream's servers send a pointer
+/// there, which never has these bits.
 const OWN_SERVER: u64 = 0x5155_4f52 << 32;
 
 /// Reads an i32 at an offset.
@@ -84,7 +84,7 @@ pub fn id(message: &[u8]) -> Option<i32> {
     get_i32(message, 0)
 }
 
-/// The size a message's header gives.
+/// The size field of a message's header.
 pub fn size(message: &[u8]) -> Option<i32> {
     get_i32(message, 8)
 }
@@ -100,7 +100,7 @@ pub fn set_size(message: &mut Vec<u8>) {
     put_i32(message, 8, size);
 }
 
-/// What a client asks for first: the wanted message limit. `None`: not a handshake.
+/// Returns the requested message size limit, or `None` if this is not a handshake.
 pub(crate) fn parse_connect_request(message: &[u8]) -> Option<u32> {
     (message.len() == CONNECT_REQUEST && id(message)? == ID_AUTHENTICATE)
         .then(|| get_u32(message, 16))?
@@ -112,7 +112,7 @@ pub(crate) fn connect_request(max_msg_size: u32) -> Vec<u8> {
     message
 }
 
-/// The handshake's positive answer.
+/// The response to an accepted handshake.
 #[derive(Debug, PartialEq, Eq, Clone)]
 pub(crate) struct ConnectResponse {
     pub(crate) connection_type: i32,
@@ -123,7 +123,7 @@ pub(crate) struct ConnectResponse {
     pub(crate) event: Vec<u8>,
 }
 
-/// The number of a connection as our servers send it.
+/// Tags a connection id with [`OWN_SERVER`].
 pub(crate) fn own_connection(id: u64) -> u64 {
     OWN_SERVER | (id & u64::from(u32::MAX))
 }
@@ -140,14 +140,14 @@ impl ConnectResponse {
         put_u32(&mut message, 28, self.max_msg_size);
         put_u64(&mut message, 32, self.connection);
         for (field, path) in [&self.request, &self.response, &self.event].into_iter().enumerate() {
-            // One byte stays for the NUL.
+            // Leave room for the NUL.
             let path = &path[..path.len().min(PATH_FIELD - 1)];
             put(&mut message, 40 + field * PATH_FIELD, path);
         }
         message
     }
 
-    /// Err: the errno of a denial, or EBADMSG when the answer is none.
+    /// Fails with the errno of a denial, or with EBADMSG if the response is malformed.
     pub(crate) fn parse(message: &[u8]) -> Result<ConnectResponse, i32> {
         if message.len() != CONNECT_RESPONSE || id(message) != Some(ID_AUTHENTICATE) {
             return Err(libc::EBADMSG);

@@ -1,12 +1,12 @@
-//! The flight recorder: the last records of every priority, kept in memory whatever the targets
-//! say, and written to a file on request or when the process crashes.
+//! The flight recorder (blackbox). It keeps recent log records of all priorities in memory,
+//! regardless of the log targets, and writes them to a file on request or on a crash.
 //!
-//! In memory records already have the file's form (chunks of libqb's ring buffer), so that a dump
-//! is a header and two writes, without allocating: a signal handler may do it. The file is what
-//! `qb-blackbox` reads; [`decode`] reads files of either side.
+//! Records are stored in the file's format, as chunks of a libqb ring buffer. A dump therefore
+//! needs no allocation and can run in a signal handler. `qb-blackbox` can read our files, and
+//! [`decode`] reads both ours and upstream's.
 //!
-//! Source: `spec/corosync-conf-and-tools.md` §7, `spec/libqb-ipc.md` §5.4; tags as Debian's
-//! corosync was seen to write them.
+//! Source: `spec/corosync-conf-and-tools.md` §7, `spec/libqb-ipc.md` §5.4. The tags were observed
+//! with Debian's corosync.
 
 use base::log::{Priority, Record};
 use std::fs::{File, OpenOptions};
@@ -16,17 +16,17 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, TryLockError};
 use std::time::Duration;
 
-/// What the recorder keeps, in bytes. Memory is only used as far as there is something to keep.
+/// In bytes. Memory is allocated on demand.
 const CAPACITY: usize = 2 << 20;
 /// Longest record.
 const RECORD_MAX: usize = 4096;
 const MAGIC: u32 = 0xa1a1_a1a1;
 const MARKER: [u32; 5] = [0, 0xccbb_ccbb, 0xbbcc_bbcc, 2, 0];
 const HEADER: usize = 40;
-/// A record without name and text: line, tag, priority, two lengths, time.
+/// The size of a record's fixed fields: line, tag, priority, two lengths, time.
 const FIXED: usize = 33;
 
-/// The numbers of subsystems in files.
+/// The tag of each subsystem in dump files.
 const TAGS: &[(u32, &str)] = &[
     (1, "QUORUM"),
     (2, "SYNC"),
@@ -50,7 +50,7 @@ const TAGS: &[(u32, &str)] = &[
 /// libqb's own records carry this bit instead of a number.
 const LIBQB: u32 = 0x8000_0000;
 
-/// The subsystem behind a number in a file.
+/// The subsystem name for a tag.
 pub fn subsystem(tag: u32) -> Option<&'static str> {
     if tag & LIBQB != 0 {
         return Some("QB");
@@ -62,7 +62,7 @@ fn tag_of(subsys: &str) -> u32 {
     TAGS.iter().find(|(_, name)| *name == subsys).map_or(0, |(number, _)| *number)
 }
 
-/// The recorder.
+/// An in-memory ring of recent log records.
 #[derive(Debug, Default)]
 pub struct Recorder {
     ring: Mutex<Ring>,
@@ -115,7 +115,6 @@ impl Ring {
 }
 
 impl Recorder {
-    /// Keeps a record.
     pub(crate) fn record(&self, record: &Record<'_>, message: &str, time: Duration) {
         let mut payload = Vec::with_capacity(FIXED + 64 + message.len());
         let word = |payload: &mut Vec<u8>, value: u32| payload.extend(value.to_ne_bytes());
@@ -127,7 +126,7 @@ impl Recorder {
         payload.push(0);
         payload.extend((time.as_secs() as i64).to_ne_bytes());
         payload.extend(i64::from(time.subsec_nanos()).to_ne_bytes());
-        // A format and its argument; the text is never read as a format.
+        // Store the message as the argument of "%s", so that it is never parsed as a format.
         let room = RECORD_MAX.saturating_sub(payload.len() + 8);
         let text: Vec<u8> = message.bytes().filter(|byte| *byte != 0).take(room).collect();
         word(&mut payload, text.len() as u32 + 4);
@@ -138,10 +137,10 @@ impl Recorder {
         ring.push(&payload);
     }
 
-    /// Writes the records to a file, mode 0700 as upstream's.
+    /// Writes the records to a file, with mode 0700 as upstream does.
     ///
     /// # Errors
-    /// What the file system says; `WouldBlock` when the crash happened in the recorder itself.
+    /// An I/O error, or `WouldBlock` if the recorder is locked, as after a crash inside it.
     pub fn dump(&self, path: &Path) -> io::Result<()> {
         let mut file = open(path)?;
         match self.ring.try_lock() {
@@ -151,7 +150,6 @@ impl Recorder {
         }
     }
 
-    /// Forgets everything.
     pub(crate) fn clear(&self) {
         let mut ring = self.ring.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         ring.chunks = std::collections::VecDeque::new();
@@ -168,25 +166,22 @@ pub fn file_name(dir: &Path) -> PathBuf {
     dir.join(format!("fdata-{time}-{}", std::process::id()))
 }
 
-/// Has `dir/fdata` point to a dump.
-///
-/// # Errors
-/// What the file system says.
+/// Points the symbolic link `dir/fdata` at a dump.
 pub fn point_to(dir: &Path, dump: &Path) -> io::Result<()> {
     let link = dir.join("fdata");
     let fresh = dir.join(format!(".fdata-{}", std::process::id()));
-    // Left behind by a crash.
+    // A crash may have left this behind.
     let _ = std::fs::remove_file(&fresh);
     std::os::unix::fs::symlink(dump, &fresh)?;
     std::fs::rename(&fresh, &link)
 }
 
-/// A record of a file.
+/// A record decoded from a dump.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Since 1970.
+    /// The time since 1970.
     pub time: Duration,
-    /// How important it was.
+    /// The log priority.
     pub priority: Priority,
     /// The subsystem's number; see [`subsystem`].
     pub tag: u32,
@@ -201,7 +196,7 @@ pub struct Entry {
 /// Why a file cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// Not a flight recorder's file.
+    /// The file does not have a valid blackbox header.
     #[error("not a libqb blackbox file")]
     Header,
     /// A crash before anything was recorded leaves such files.
@@ -209,10 +204,10 @@ pub enum DecodeError {
     Empty,
 }
 
-/// Reads a file, oldest record first. A record that makes no sense ends the reading.
+/// Decodes a dump, oldest record first. Stops at the first malformed record.
 ///
 /// # Errors
-/// When it is not such a file.
+/// The header is invalid or incomplete.
 pub fn decode(bytes: &[u8]) -> Result<Vec<Entry>, DecodeError> {
     let number = |at: usize| Some(u32::from_ne_bytes(bytes.get(at..at + 4)?.try_into().ok()?));
     if (0..3).any(|nth| number(4 * nth) != Some(MARKER[nth])) {

@@ -1,7 +1,7 @@
-//! The files of a daemon's flight recorder: numbered, beside each other.
+//! Writes a daemon's flight recorder to numbered files.
 //!
-//! Source: `spec/remote-and-fencing.md` §11; names, modes and numbers as Debian's daemons were seen
-//! to write them.
+//! Source: `spec/remote-and-fencing.md` §11. Names, modes and numbering were observed with Debian's
+//! daemons.
 
 use std::io;
 use std::path::PathBuf;
@@ -11,14 +11,14 @@ use std::time::{Duration, Instant};
 
 use super::blackbox::Recorder;
 
-/// A daemon that fails again and again must not fill the disk with the same records.
+/// Limits the dumps triggered by errors, so that a failing daemon does not fill the disk.
 const MIN_INTERVAL: Duration = Duration::from_secs(10);
 const TRIES: usize = 100;
 
 pub(super) struct Dumps {
     stem: PathBuf,
     written: AtomicU32,
-    /// When an error last had one written.
+    /// When an error last triggered a dump.
     last: Mutex<Option<Instant>>,
 }
 
@@ -32,7 +32,7 @@ impl Dumps {
         let mut path = self.stem.clone().into_os_string();
         path.push(format!(".{number}"));
         let path = PathBuf::from(path);
-        // Somebody may be recording just now.
+        // Another thread may hold the recorder's lock.
         for _ in 0..TRIES {
             match recorder.dump(&path) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -45,12 +45,12 @@ impl Dumps {
         Err(io::ErrorKind::WouldBlock.into())
     }
 
-    /// An error was logged.
+    /// Writes a dump after an error was logged, at most once per [`MIN_INTERVAL`].
     pub(super) fn write_for_error(&self, recorder: &Recorder) {
         let Ok(mut last) = self.last.lock() else { return };
         if last.is_none_or(|last| last.elapsed() >= MIN_INTERVAL) {
             *last = Some(Instant::now());
-            // There is nobody to tell: this is the log.
+            // A failure inside the logger cannot be logged.
             let _ = self.write(recorder);
         }
     }

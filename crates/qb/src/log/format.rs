@@ -1,4 +1,4 @@
-//! The lines, to the byte.
+//! Formats log lines exactly as upstream does.
 
 use super::wallclock::WallClock;
 use super::{Config, Format, Timestamp};
@@ -35,7 +35,7 @@ pub(crate) fn file(
     match config.format {
         Format::Corosync { timestamp, .. } => {
             push_time(&mut line, timestamp, now);
-            // Upstream's blank after the name belongs to the time: without one it is missing.
+            // Upstream omits the space after the name when timestamps are off.
             let blank = if timestamp == Timestamp::Off { "" } else { " " };
             push(&mut line, format_args!("[{pid}] {host} {ident}{blank}"));
             push_priority(&mut line, record);
@@ -49,24 +49,24 @@ pub(crate) fn file(
     line
 }
 
-/// The text for syslog, which has the time, name and priority beside it.
+/// The text for syslog, which carries the time, name and priority separately.
 pub(crate) fn syslog(config: &Config, record: &Record<'_>, message: &str) -> String {
     match config.format {
         Format::Corosync { timestamp, .. } => {
-            // The blanks behind the time and the priority, which syslog has beside the text, are
-            // still there in upstream's lines; log watchers know them so.
+            // Upstream keeps the spaces that would follow the time and the priority, and log
+            // watchers expect them.
             let blanks = if timestamp == Timestamp::Off { " " } else { "  " };
             let mut line = blanks.to_owned();
             push_body(&mut line, config, record, message);
             line
         }
-        // The blank at the beginning is upstream's.
+        // The leading space matches upstream.
         Format::Pacemaker => format!(" {}: {message}", record.priority.as_str()),
     }
 }
 
-/// Syslog's severity. Corosync sends debug output as information, because syslog daemons drop
-/// debug by default, and trace, which syslog does not know, as debug.
+/// The syslog severity. Corosync sends debug as info, because syslog daemons drop debug by default.
+/// Syslog has no trace level, so trace becomes debug.
 pub(crate) fn syslog_severity(config: &Config, priority: Priority) -> u8 {
     match (config.format, priority) {
         (Format::Corosync { .. }, Priority::Debug) => Priority::Info as u8,

@@ -1,8 +1,8 @@
-//! Where log lines go: files, stderr, syslog; in the formats people's log watchers know.
+//! Writes log lines to files, stderr and syslog, in upstream's formats.
 //!
-//! [`install`] makes a [`Logger`] the process's sink for the macros of `base::log`. What goes
-//! where is one value, [`Config`], which can be replaced at any time ([`Logger::configure`]);
-//! corosync does so on reload, every daemon on a request for debug output.
+//! [`install`] makes a [`Logger`] the process's sink for the macros of `base::log`. Its [`Config`]
+//! can be replaced at any time with [`Logger::configure`]. Corosync does that on reload, and every
+//! daemon does when debug output is requested.
 //!
 //! Two line formats exist. Corosync's has the subsystem in brackets, and each subsystem may have
 //! priorities and a file of its own; pacemaker's has the function's name.
@@ -30,10 +30,10 @@ use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 use std::time::Duration;
 
-/// How long a process that ends waits for a log daemon that is behind.
+/// How long an exiting process waits for a slow log daemon.
 const FLUSH_TIME: Duration = Duration::from_secs(1);
 
-/// How lines begin with the time.
+/// The timestamp at the start of a line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Timestamp {
     /// No time.
@@ -45,12 +45,12 @@ pub enum Timestamp {
     Millis,
 }
 
-/// Whose line format it is.
+/// The line format.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
     /// `notice  [TOTEM ] text`.
     Corosync {
-        /// The time before it (not in syslog).
+        /// The leading timestamp (omitted for syslog).
         timestamp: Timestamp,
         /// Source file and line after the subsystem.
         fileline: bool,
@@ -61,7 +61,7 @@ pub enum Format {
     Pacemaker,
 }
 
-/// Which records of a subsystem go where: the least important priority that still does.
+/// The lowest priority that each target logs. `None` disables the target.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Targets {
     /// To stderr.
@@ -79,7 +79,7 @@ impl Targets {
     }
 }
 
-/// Everything about logging.
+/// The logging configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Config {
     /// The program's name in syslog and files.
@@ -88,20 +88,20 @@ pub struct Config {
     pub host: String,
     /// The lines' format.
     pub format: Format,
-    /// What applies where nothing else is said.
+    /// The default targets.
     pub targets: Targets,
-    /// What applies to single subsystems instead.
+    /// Overrides for individual subsystems.
     pub subsystems: BTreeMap<String, Targets>,
     /// Syslog's facility.
     pub facility: Facility,
-    /// Owner and group of log files, when this process may give them away.
+    /// Owner and group of new log files, if this process is allowed to set them.
     pub file_owner: Option<(u32, u32)>,
     /// Mode new log files are created with.
     pub file_mode: u32,
 }
 
 impl Config {
-    /// Corosync's defaults: stderr and syslog from `info` on, time with milliseconds.
+    /// Corosync's defaults: `info` and above to stderr and syslog, with millisecond timestamps.
     pub fn corosync() -> Config {
         Config {
             ident: "corosync".to_owned(),
@@ -124,7 +124,7 @@ impl Config {
     }
 
     fn targets_of(&self, subsys: &str) -> &Targets {
-        // Almost always empty, and then not searched.
+        // Fast path for the common case.
         if self.subsystems.is_empty() {
             return &self.targets;
         }
@@ -136,7 +136,7 @@ impl Config {
     }
 }
 
-/// A time since 1970 as lines have it: `Nov 21 00:50:06.382`, in the host's zone.
+/// Formats a time since 1970 as in log lines: `Nov 21 00:50:06.382`, in the local time zone.
 pub fn time_text(time: Duration) -> String {
     let seconds = i64::try_from(time.as_secs()).unwrap_or(i64::MAX);
     wallclock::at(seconds, i64::from(time.subsec_nanos())).millis()
@@ -148,13 +148,13 @@ pub use base::paths::host_name;
 #[derive(Debug, thiserror::Error)]
 #[error("Can't open logfile '{}' for reason: {}", path.display(), reason(source))]
 pub struct FileError {
-    /// Which one.
+    /// The file's path.
     pub path: PathBuf,
-    /// Why.
+    /// The cause.
     pub source: io::Error,
 }
 
-/// The system's words with the error's number, as upstream has them.
+/// Formats an error as upstream does: `description (errno)`.
 fn reason(error: &io::Error) -> String {
     let text = error.to_string();
     match (text.split_once(" (os error"), error.raw_os_error()) {
@@ -165,27 +165,27 @@ fn reason(error: &io::Error) -> String {
 
 struct Shared {
     config: RwLock<Config>,
-    /// The most verbose priority any target takes: the quick answer for the others.
+    /// The most verbose priority of any target, plus one. Rejects other records without locking.
     max_priority: AtomicU8,
     files: Mutex<BTreeMap<PathBuf, File>>,
-    /// Keeps the last records of all priorities, once asked for.
+    /// Keeps recent records of all priorities while `is_recording` is set.
     recorder: blackbox::Recorder,
     is_recording: AtomicBool,
-    /// Where its records are written, for daemons that do so by themselves.
+    /// Set by daemons that write numbered dumps.
     dumps: OnceLock<dumps::Dumps>,
     syslog: syslog::Syslog,
-    /// Taken when the format was set: corosync's files show the pid before daemonising.
+    /// Captured at creation, because corosync's log files show the pid from before daemonising.
     pid: u32,
 }
 
-/// The process's logging; clones are the same one.
+/// A handle to the process's logger. Clones share their state.
 #[derive(Clone)]
 pub struct Logger {
     shared: Arc<Shared>,
 }
 
-/// Makes a logger the process's sink. A process has one: later calls configure the first.
-/// Files that cannot be opened are reported; the logger works without them.
+/// Installs the process's logger; later calls reconfigure it. Also returns the files that could not
+/// be opened. The logger works without them.
 pub fn install(config: Config) -> (Logger, Vec<FileError>) {
     static INSTALLED: Mutex<Option<Logger>> = Mutex::new(None);
     let mut installed = INSTALLED.lock().unwrap_or_else(PoisonError::into_inner);
@@ -193,7 +193,7 @@ pub fn install(config: Config) -> (Logger, Vec<FileError>) {
         Some(logger) => logger.clone(),
         None => {
             let logger = Logger::new();
-            // Fails when someone set another sink before, whose lines are then not ours.
+            // If another sink is already installed, it stays in use.
             let _ = base::log::set_sink(Box::new(logger.clone()));
             *installed = Some(logger.clone());
             logger
@@ -248,23 +248,23 @@ impl Logger {
         self.shared.is_recording.load(Ordering::Relaxed).then_some(&self.shared.recorder)
     }
 
-    /// Has the flight recorder write to `STEM.1`, `STEM.2`, …: when told to
-    /// ([`dump`](Self::dump)), and while it is on with each error.
+    /// Makes the flight recorder write to `STEM.1`, `STEM.2`, …: on [`dump`](Self::dump), and when
+    /// an error is logged while recording.
     pub fn set_dump_stem(&self, stem: PathBuf) {
-        // A process has one; a second caller has the same.
+        // Repeated calls pass the same stem.
         let _ = self.shared.dumps.set(dumps::Dumps::new(stem));
     }
 
-    /// Writes what the flight recorder has; returns the file.
+    /// Dumps the flight recorder and returns the file's path.
     ///
     /// # Errors
-    /// What the file system says; `NotFound` without [`set_dump_stem`](Self::set_dump_stem).
+    /// An I/O error, or `NotFound` if [`set_dump_stem`](Self::set_dump_stem) was not called.
     pub fn dump(&self) -> io::Result<PathBuf> {
         let dumps = self.shared.dumps.get().ok_or(io::ErrorKind::NotFound)?;
         dumps.write(&self.shared.recorder)
     }
 
-    /// Closes and opens all files, after they were rotated.
+    /// Reopens all files after log rotation.
     pub fn reopen(&self) -> Vec<FileError> {
         self.open_files(&self.config(), true)
     }
@@ -294,8 +294,8 @@ impl Logger {
 
 fn open_file(path: &Path, config: &Config) -> io::Result<File> {
     let is_new = !path.exists();
-    // What is no file (a pipe, a terminal) may be without a reader, or have a slow one. Then lines
-    // are lost; the process must not wait. Whoever opens a pipe for both needs no reader.
+    // The path may be a pipe or terminal with a slow reader or none. Drop lines rather than block.
+    // Opening a pipe for both reading and writing succeeds without a reader.
     let flags = libc::O_NONBLOCK | libc::O_NOCTTY;
     let file = OpenOptions::new()
         .read(true)
@@ -305,10 +305,10 @@ fn open_file(path: &Path, config: &Config) -> io::Result<File> {
         .custom_flags(flags)
         .open(path)?;
     if let (true, Some((uid, gid))) = (is_new, config.file_owner) {
-        // Without the right to, the file stays ours.
+        // An unprivileged process remains the owner.
         let _ = std::os::unix::fs::fchown(&file, Some(uid), Some(gid));
         let mode = rustix::fs::Mode::from_raw_mode(config.file_mode);
-        // The umask took part of it.
+        // Restore the bits that the umask cleared.
         let _ = rustix::fs::fchmod(&file, mode);
     }
     Ok(file)
@@ -338,7 +338,7 @@ impl Sink for Logger {
         let targets = config.targets_of(record.subsys);
         let takes = |limit: Option<Priority>| limit.is_some_and(|limit| record.priority <= limit);
         let message = record.message.to_string();
-        // A record is a line, whatever the values in it hold.
+        // Escape control characters so that a record is always one line.
         let message = &*base::text::shown_line(message.trim_end_matches('\n'));
         if let Some(recorder) = self.recorder() {
             let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
@@ -355,7 +355,7 @@ impl Sink for Logger {
         let now = wallclock::now();
         if takes(targets.stderr) {
             let line = format::stderr(&config, record, message, now);
-            // Nowhere to complain to.
+            // A failure inside the logger cannot be logged.
             let _ = io::stderr().lock().write_all(line.as_bytes());
         }
         if takes(targets.syslog) {

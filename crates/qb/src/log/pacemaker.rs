@@ -1,4 +1,4 @@
-//! What pacemaker's environment says about logging.
+//! Builds the logging configuration from Pacemaker's environment variables.
 //!
 //! Source: `spec/cli-pacemaker.md` §5.
 
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 pub use base::paths::DETAIL_LOG;
 
-/// An option of the environment, under either of its spellings.
+/// Reads `PCMK_<name>`, falling back to `HA_<name>`.
 fn option(env: &dyn Fn(&str) -> Option<String>, name: &str) -> Option<String> {
     env(&format!("PCMK_{name}")).or_else(|| env(&format!("HA_{name}")))
 }
@@ -18,15 +18,15 @@ fn is_true(word: &str) -> bool {
     ["true", "on", "yes", "y", "1"].iter().any(|yes| yes.eq_ignore_ascii_case(word))
 }
 
-/// Whether a yes/no/list option means this daemon.
+/// Whether an option, which is a boolean or a list of daemon names, applies to this daemon.
 pub fn is_enabled(value: Option<String>, daemon: &str) -> bool {
     value.is_some_and(|value| is_true(&value) || value.split(',').any(|name| name == daemon))
 }
 
 impl Config {
-    /// A daemon of pacemaker: detail log and syslog as the environment wants them.
-    /// `verbosity` counts `-V`, which logs more and to stderr.
-    /// `file_owner`: whose new log files shall be (the cluster's user and group).
+    /// The configuration of a Pacemaker daemon: detail log and syslog, as set in the environment.
+    /// `verbosity` is the number of `-V` options, which add detail and enable stderr. `file_owner`
+    /// is the user and group for new log files.
     pub fn pacemaker_daemon(
         name: &str,
         verbosity: u8,

@@ -1,9 +1,9 @@
-//! C's formats as flight data has them: the format, then its arguments one after the other.
+//! Expands the printf-style messages in blackbox files.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §7.
 
-/// Expands a NUL-terminated format with the serialized arguments behind it. What is missing or
-/// makes no sense is shown as it stands in the format.
+/// Expands a NUL-terminated format followed by its serialized arguments. A conversion that is
+/// invalid or lacks its argument is copied unchanged.
 pub(super) fn expand(record: &[u8]) -> String {
     let end = record.iter().position(|byte| *byte == 0).unwrap_or(record.len());
     let format = String::from_utf8_lossy(&record[..end]).into_owned();
@@ -108,7 +108,7 @@ fn pad(text: &str, spec: &str, kind: char) -> String {
     let digits = flags.trim_start_matches(['-', '+', ' ', '#']);
     let width: String = digits.chars().take_while(char::is_ascii_digit).collect();
     let is_zero = width.starts_with('0') && kind != 's';
-    // Nobody's line is wider.
+    // Cap the width, which comes from an untrusted file.
     let width = width.parse::<usize>().unwrap_or(0).min(1000);
     let missing = width.saturating_sub(text.chars().count());
     let fill = if is_zero && !is_left { "0" } else { " " };

@@ -1,4 +1,4 @@
-//! Syslog's local socket, without the program ever waiting for it.
+//! Sends lines to the local syslog socket without blocking the caller.
 
 use super::wallclock::WallClock;
 use crate::mainloop::without_signals;
@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Lines that may wait for the log daemon; some hundred kilobytes.
+/// The most lines to queue for the log daemon; a few hundred kilobytes.
 const BACKLOG_MAX: usize = 4096;
-/// The thread that waits does little, and the engine's memory is locked.
+/// The sender thread's stack is small because corosync locks all its memory.
 const STACK: usize = 64 << 10;
 
 /// A syslog facility.
@@ -21,7 +21,7 @@ impl Facility {
     /// What daemons use by default.
     pub const DAEMON: Facility = Facility(3);
 
-    /// The facility of a configured word: `daemon`, `local0`, …, in any letter case.
+    /// Parses a facility name (`daemon`, `local0`, …), ignoring case.
     pub fn parse(word: &str) -> Option<Facility> {
         const NAMES: [(&str, u8); 20] = [
             ("kern", 0),
@@ -52,7 +52,7 @@ impl Facility {
     }
 }
 
-/// The way to the log daemon.
+/// A syslog client with a backlog.
 pub(crate) struct Syslog {
     state: Arc<Mutex<State>>,
 }
@@ -68,8 +68,8 @@ impl Syslog {
         Syslog { state: Arc::new(Mutex::new(State { connection, backlog })) }
     }
 
-    /// Sends one line without waiting for the log daemon: when that is behind (the kernel keeps as
-    /// few as ten lines for it), a thread waits instead. The line is lost when nobody listens.
+    /// Sends one line without blocking. If the socket is full (the kernel may buffer only ten
+    /// lines), a background thread sends it. Without a log daemon, the line is discarded.
     pub(crate) fn send(
         &self,
         facility: Facility,
@@ -83,7 +83,7 @@ impl Syslog {
         let head = format!("<{priority}>{} {ident}[{pid}]: ", now.syslog());
         let text = format!("{head}{text}");
         let mut state = lock(&self.state);
-        // After a fork the thread is the parent's, and what it had not sent is for a new one.
+        // The thread does not survive a fork, so the child must start its own.
         let is_sending = state.backlog.sender == Some(pid);
         if !is_sending && state.backlog.lines.is_empty() && state.connection.send(&text, false) {
             return;
@@ -95,11 +95,11 @@ impl Syslog {
         let shared = Arc::clone(&self.state);
         let thread = std::thread::Builder::new().name("syslog".into()).stack_size(STACK);
         let started = without_signals(|| thread.spawn(move || catch_up(&shared)));
-        // Without a thread the next line tries again.
+        // If spawning failed, the next line tries again.
         state.backlog.sender = started.is_ok().then_some(pid);
     }
 
-    /// Waits until the log daemon has everything, or this time is over.
+    /// Waits until the backlog is sent, for at most `limit`.
     pub(crate) fn flush(&self, limit: Duration) {
         let end = Instant::now() + limit;
         while lock(&self.state).backlog.sender == Some(std::process::id()) && Instant::now() < end {
@@ -117,7 +117,7 @@ fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
     state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Sends what waits, in its order, and ends when there is nothing more.
+/// The background thread: sends the backlog in order and exits when it is empty.
 fn catch_up(shared: &Mutex<State>) {
     let path = lock(shared).connection.path.clone();
     let mut connection = Connection { path, socket: None };
@@ -135,17 +135,17 @@ fn catch_up(shared: &Mutex<State>) {
     }
 }
 
-/// Lines that wait for a log daemon that is behind.
+/// Lines queued for a slow log daemon.
 struct Backlog {
     lines: VecDeque<String>,
-    /// How many there was no room for after the last of them, and how this program's lines begin.
+    /// The number of lines dropped since the last queued one, and the header for reporting that.
     dropped: Option<(usize, String)>,
-    /// The process whose thread sends them.
+    /// The id of the process whose thread is sending the backlog.
     sender: Option<u32>,
 }
 
 impl Backlog {
-    /// `head` is what every line of this program begins with.
+    /// `head` is the line's syslog header.
     fn push(&mut self, head: String, text: String) {
         if self.lines.len() >= BACKLOG_MAX {
             self.dropped.get_or_insert((0, head)).0 += 1;
@@ -160,22 +160,22 @@ impl Backlog {
         self.lines.pop_front().or_else(|| self.take_drop_notice())
     }
 
-    /// The line that stands for those that found no room.
+    /// Returns a line that reports the dropped lines, if any, and resets the count.
     fn take_drop_notice(&mut self) -> Option<String> {
         let (count, head) = self.dropped.take()?;
         Some(format!("{head}lines missing here: {count}; the log daemon was too far behind"))
     }
 }
 
-/// A connection to the log daemon, made when first needed and again when it broke.
+/// A connection to the log daemon, opened on first use and reopened after an error.
 struct Connection {
     path: PathBuf,
     socket: Option<UnixDatagram>,
 }
 
 impl Connection {
-    /// Sends one line; `false` when the listener is behind and this may not wait for it. A line
-    /// that nobody listens to counts as sent.
+    /// Returns false if sending would block and `may_wait` is false. Without a log daemon, the line
+    /// counts as sent.
     fn send(&mut self, text: &str, may_wait: bool) -> bool {
         for _ in 0..2 {
             if self.socket.is_none() {
@@ -200,7 +200,7 @@ fn connect(path: &Path, may_wait: bool) -> Option<UnixDatagram> {
     Some(socket)
 }
 
-/// Single lines to syslog under a name of their own, for programs that log nothing else.
+/// Writes directly to syslog, for programs that do not need a full logger.
 pub struct SyslogLine {
     ident: String,
     facility: Facility,
@@ -208,12 +208,12 @@ pub struct SyslogLine {
 }
 
 impl SyslogLine {
-    /// Lines of this program under this facility.
+    /// Creates a writer with this program name and facility.
     pub fn new(ident: &str, facility: Facility) -> SyslogLine {
         SyslogLine { ident: ident.to_owned(), facility, syslog: Syslog::new() }
     }
 
-    /// Sends one line. It is lost when nobody listens.
+    /// Sends one line. Without a log daemon, it is discarded.
     pub fn send(&self, priority: base::log::Priority, text: &str) {
         // Syslog has nothing below debug.
         let severity = (priority as u8).min(7);
@@ -254,7 +254,7 @@ mod tests {
     fn a_log_daemon_that_is_behind_gets_every_line_in_order() {
         let (path, listener) = listener("behind");
         let syslog = Syslog::at(&path);
-        // Many more than the kernel keeps, and nobody reads: this must not wait either.
+        // Sending far more than the kernel buffers must not block, even without a reader.
         for nth in 0..2000 {
             send(&syslog, &format!("line {nth}."));
         }

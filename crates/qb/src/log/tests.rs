@@ -116,7 +116,7 @@ fn each_subsystem_has_priorities_and_files_of_its_own() {
     std::fs::remove_dir_all(&dir).unwrap();
 }
 
-/// A pipe is no good place for a log, but who names one must not stop a cluster.
+/// Configuring a pipe as the log file must not stall the cluster.
 #[test]
 fn a_pipe_without_a_reader_does_not_block() {
     let path = std::env::temp_dir().join(format!("qb-log-pipe-{}", std::process::id()));

@@ -28,7 +28,7 @@ impl WallClock {
         format!("{}.{:03}", self.seconds(), self.millis)
     }
 
-    /// `2026-11-21T06:34:35`, as upstream's flight data files are called.
+    /// `2026-11-21T06:34:35`, as in the names of upstream's blackbox files.
     pub(crate) fn file_name(&self) -> String {
         format!(
             "{:04}-{:02}-{:02}T{:02}:{:02}:{:02}",
@@ -41,7 +41,7 @@ impl WallClock {
         )
     }
 
-    /// `Nov  1 00:50:06`: syslog's, with a blank for the day's missing digit.
+    /// `Nov  1 00:50:06`: syslog pads the day with a space.
     pub(crate) fn syslog(&self) -> String {
         let month = MONTHS[usize::from(self.month) % 12];
         format!("{month} {:2} {:02}:{:02}:{:02}", self.day, self.hour, self.minute, self.second)

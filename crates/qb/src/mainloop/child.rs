@@ -1,7 +1,7 @@
-//! A child process as a descriptor that becomes readable when it ended.
+//! Watches a child process through a descriptor that becomes readable when it exits.
 //!
-//! That is a pidfd where the kernel has them (Linux 5.3) and a container may ask for one; elsewhere a
-//! thread waits, and the descriptor is the end of a pipe.
+//! The descriptor is a pidfd if available (Linux 5.3, unless a container blocks it). Otherwise it
+//! is a pipe that a waiting thread closes.
 
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::io::Errno;
@@ -13,17 +13,17 @@ use rustix::process::{
 use std::io;
 use std::time::Duration;
 
-/// How often a process that is not a child is looked for where there are no pidfds.
+/// Without pidfds, how often to check on a process that is not our child.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// A descriptor that becomes readable when a process has ended. Whoever started the process still has
-/// to reap it.
+/// Returns a descriptor that becomes readable when the process exits. The parent must still reap
+/// it.
 ///
 /// # Errors
-/// There is no such process; no descriptor or thread can be had.
+/// The process does not exist, or a descriptor or thread cannot be created.
 pub fn end_of(pid: Pid) -> io::Result<OwnedFd> {
     match pidfd_open(pid, PidfdFlags::empty()) {
-        // An older kernel; a container whose system calls are filtered.
+        // An old kernel, or a container that filters system calls.
         Err(Errno::NOSYS | Errno::PERM) => watched_by_a_thread(pid),
         other => Ok(other?),
     }
@@ -33,7 +33,7 @@ fn watched_by_a_thread(pid: Pid) -> io::Result<OwnedFd> {
     let (reader, writer) = pipe_with(PipeFlags::CLOEXEC)?;
     test_kill_process(pid)?;
     let wait = move || {
-        // NOWAIT: the exit status is for whoever reaps the process.
+        // NOWAIT leaves the process for its parent to reap.
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
         loop {
             match waitid(WaitId::Pid(pid), options) {
@@ -84,8 +84,8 @@ impl ChildWatch {
     /// Reaps the child if it ended. `Ok(None)`: it still runs.
     pub fn try_reap(&self) -> io::Result<Option<ChildExit>> {
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG;
-        // By number: nobody else gets it before the child is reaped, and Linux 5.3 cannot wait for a
-        // pidfd.
+        // Wait by pid, since Linux 5.3 cannot wait on a pidfd. The pid cannot be reused before the
+        // child is reaped.
         Ok(waitid(WaitId::Pid(self.target), options)?.map(|status| {
             match (status.exit_status(), status.terminating_signal()) {
                 (Some(code), _) => ChildExit::Code(code),
@@ -95,10 +95,10 @@ impl ChildWatch {
         }))
     }
 
-    /// Signals the child; cannot hit another process that got its id.
+    /// Signals the child. With a pidfd, this is safe against pid reuse.
     pub fn kill(&self, signal: Signal) -> io::Result<()> {
         match pidfd_send_signal(&self.fd, signal) {
-            // The kernel has no such descriptors, or does not let this process use them.
+            // pidfds are unsupported or blocked.
             Err(Errno::BADF | Errno::NOSYS | Errno::PERM | Errno::INVAL) => {
                 kill_process(self.target, signal)?;
             }

@@ -1,8 +1,8 @@
-//! The event loop: level-triggered epoll and nothing else.
+//! The event loop: a thin wrapper around level-triggered epoll.
 //!
-//! There are no callbacks. A daemon adds descriptors under tokens of its own choice, waits until
-//! its core's next deadline, and looks at what came: `lp.wait(core.next_deadline(), &mut events)`.
-//! Signals ([`Signals`]) and child processes ([`ChildWatch`]) are descriptors like all others.
+//! It has no callbacks. A daemon registers descriptors with tokens of its choice, calls
+//! `lp.wait(core.next_deadline(), &mut events)`, and handles the events. Signals ([`Signals`]) and
+//! child processes ([`ChildWatch`]) are descriptors too.
 
 mod child;
 mod signals;
@@ -18,7 +18,7 @@ use rustix::time::{ClockId, Timespec};
 use std::io;
 use std::time::Duration;
 
-/// The caller's name for a descriptor in the loop.
+/// A caller-chosen id for a registered descriptor.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Token(pub u64);
 
@@ -56,27 +56,27 @@ impl Interest {
 /// What happened on a descriptor.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Event {
-    /// Whose event it is.
+    /// The descriptor's token.
     pub token: Token,
     /// There is something to read (end of file counts).
     pub readable: bool,
     /// There is room to write.
     pub writable: bool,
-    /// The peer closed, wholly or its sending side.
+    /// The peer closed the connection or shut down its sending side.
     pub hangup: bool,
     /// The descriptor has an error.
     pub error: bool,
 }
 
-/// An epoll descriptor. All methods take `&self`, so descriptors may come and go while events
-/// are being handled; an event of a descriptor that was removed in the same round may still be in
-/// the caller's list, so look the token up before acting on it.
+/// An epoll descriptor. All methods take `&self`, so descriptors can be added and removed while
+/// handling events. The current batch may still contain an event for a removed descriptor, so check
+/// that a token is still valid.
 #[derive(Debug)]
 pub struct Loop {
     epoll: OwnedFd,
 }
 
-/// How many events one wait may report; the others come with the next.
+/// The most events per wait; the next wait reports the rest.
 const EVENTS_MAX: usize = 256;
 
 impl Loop {
@@ -90,7 +90,7 @@ impl Loop {
         Ok(epoll::add(&self.epoll, fd, epoll::EventData::new_u64(token.0), interest.flags())?)
     }
 
-    /// Changes what a watched descriptor is waited for (or its token).
+    /// Changes a watched descriptor's interest or token.
     pub fn modify(&self, fd: impl AsFd, token: Token, interest: Interest) -> io::Result<()> {
         Ok(epoll::modify(&self.epoll, fd, epoll::EventData::new_u64(token.0), interest.flags())?)
     }
@@ -100,9 +100,9 @@ impl Loop {
         Ok(epoll::delete(&self.epoll, fd)?)
     }
 
-    /// Waits until something happens or the deadline passes; `None` waits without end, a past
-    /// deadline only looks. `events` is cleared first. A signal handler that runs meanwhile ends
-    /// the wait with no events.
+    /// Waits for events until the deadline, replacing the content of `events`. `None` waits
+    /// indefinitely; a past deadline polls without blocking. Returns no events if a signal handler
+    /// interrupts the wait.
     pub fn wait(&self, deadline: Option<Time>, events: &mut Vec<Event>) -> io::Result<()> {
         events.clear();
         crate::progress::step();
@@ -110,7 +110,7 @@ impl Loop {
             let nanos = self.await_short(deadline.since(now())).as_nanos();
             // Rounded up to the next millisecond: waking too early would only make us spin.
             let millis = i64::try_from(nanos.div_ceil(1_000_000)).unwrap_or(i64::MAX);
-            // Epoll's own limit is i32 milliseconds; waking once in 24 days harms nobody.
+            // Epoll's timeout is an i32 of milliseconds; an extra wakeup every 24 days is harmless.
             let millis = millis.min(i64::from(i32::MAX));
             Timespec { tv_sec: millis / 1000, tv_nsec: (millis % 1000) * 1_000_000 }
         });
@@ -135,14 +135,13 @@ impl Loop {
 }
 
 impl Loop {
-    /// Epoll counts in milliseconds: less than one is waited for here, until something happens.
-    /// Gives what is left to wait.
+    /// Handles waits below epoll's resolution of one millisecond. Returns the time left to wait.
     fn await_short(&self, left: Duration) -> Duration {
         if left.is_zero() || left >= Duration::from_millis(1) {
             return left;
         }
         let limit = Timespec { tv_sec: 0, tv_nsec: left.subsec_nanos().into() };
-        // Whatever ended it: epoll is asked next, and tells.
+        // The result does not matter; the following epoll call reports any events.
         let _ = poll(&mut [PollFd::new(&self.epoll, PollFlags::IN)], Some(&limit));
         Duration::ZERO
     }
@@ -155,7 +154,7 @@ impl AsFd for Loop {
     }
 }
 
-/// The time on the clock deadlines are meant on: `CLOCK_MONOTONIC`.
+/// The current time on `CLOCK_MONOTONIC`, which all deadlines refer to.
 pub fn now() -> Time {
     let t = rustix::time::clock_gettime(ClockId::Monotonic);
     // The monotonic clock is never negative.

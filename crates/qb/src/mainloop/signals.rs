@@ -4,13 +4,13 @@
 use rustix::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
 use std::io;
 
-/// Starts something with all signals blocked that others may send. A thread that is started in it
-/// leaves them to the rest of the process for as long as it lives.
+/// Runs `start` with all asynchronous signals blocked. A thread spawned inside inherits the mask,
+/// so it never receives signals meant for the main loop.
 pub fn without_signals<T>(start: impl FnOnce() -> T) -> T {
-    // What a thread does to itself stays deadly, and is reported by the handlers for it.
+    // Faults stay unblocked so that their handlers still run.
     const OWN: [i32; 5] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGFPE, libc::SIGILL, libc::SIGABRT];
-    // SAFETY: both sets are live locals, the first filled before use, the second by the call that
-    // is given it; the mask is this thread's own and is put back.
+    // SAFETY: both sets are live locals. `sigfillset` initialises `all` and `pthread_sigmask`
+    // initialises `before`. Only this thread's mask changes, and it is restored.
     unsafe {
         let mut all = std::mem::zeroed::<libc::sigset_t>();
         let mut before = std::mem::zeroed::<libc::sigset_t>();
@@ -27,10 +27,11 @@ pub fn without_signals<T>(start: impl FnOnce() -> T) -> T {
     }
 }
 
-/// Blocks some signals and lets them be read instead.
+/// Blocks signals and delivers them through a descriptor instead.
 ///
-/// Make it early: threads started before keep the signals unblocked and would be killed by them.
-/// Children started by `std::process::Command` begin with an empty mask, so nothing needs undoing.
+/// Create it before spawning threads: existing threads keep the signals unblocked, so a signal
+/// could still kill the process. Children started by `std::process::Command` begin with an empty
+/// mask.
 #[derive(Debug)]
 pub struct Signals {
     fd: OwnedFd,
@@ -62,10 +63,9 @@ impl Signals {
         }
     }
 
-    /// Lets the signals do again what they did before, in this thread. For who watches them only for a
-    /// while.
+    /// Unblocks the signals in this thread, for callers that only watch them temporarily.
     pub fn release(self, signals: &[i32]) {
-        // One that arrived meanwhile was answered, or would be deadly now.
+        // Discard pending signals, which would kill the process once unblocked.
         while self.read().is_some() {}
         // SAFETY: `set` is initialised by sigemptyset before any other use; the mask is this thread's.
         unsafe {
@@ -83,8 +83,8 @@ impl Signals {
     pub fn read(&self) -> Option<(i32, u32)> {
         let mut info = std::mem::MaybeUninit::<libc::signalfd_siginfo>::uninit();
         let size = size_of::<libc::signalfd_siginfo>();
-        // SAFETY: the kernel writes at most `size` bytes into the local; it is read only when it
-        // was filled wholly.
+        // SAFETY: the kernel writes at most `size` bytes into the local, which is only read if it
+        // was filled completely.
         unsafe {
             let got = libc::read(self.fd.as_raw_fd(), info.as_mut_ptr().cast(), size);
             if usize::try_from(got) != Ok(size) {
@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn a_signal_is_read_instead_of_killing() {
-        // In a thread of its own: the mask is the thread's.
+        // Use a separate thread so that the mask does not affect other tests.
         std::thread::spawn(|| {
             let signals = Signals::new(&[libc::SIGUSR2]).unwrap();
             assert_eq!(signals.read(), None);

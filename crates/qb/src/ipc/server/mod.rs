@@ -1,13 +1,14 @@
-//! The server: one descriptor in the daemon's loop, however many clients there are.
+//! The IPC server. It adds a single descriptor to the daemon's event loop, regardless of the number
+//! of clients.
 //!
-//! A [`Server`] has an epoll descriptor of its own in which the listening socket, the clients and
-//! a retry timer live; [`Server::fd`] is that descriptor. When it is readable, call
-//! [`Server::next`] until it gives `None`. It hands out one thing at a time, so the daemon can
-//! answer, send events or disconnect anybody in between, and nothing is copied twice.
+//! [`Server::fd`] is an epoll descriptor that watches the listener, the clients and a retry timer.
+//! When it is readable, call [`Server::next`] until it returns `None`; this is one *pass*. Events
+//! are returned one at a time, so the daemon can respond, send events or disconnect clients in
+//! between, and no request is copied twice.
 //!
-//! Nothing here blocks. Clients are served in turn, a request at a time; one pass takes at most
-//! [`REQUESTS_PER_TURN`] of each, and a daemon that needs long for them ends it early
-//! ([`Server::break_off`]), so that new clients are heard.
+//! Nothing blocks. Clients are served round-robin, with at most [`REQUESTS_PER_TURN`] requests from
+//! each per pass. If handling them takes long, the daemon calls [`Server::end_pass`] so that new
+//! clients are not starved.
 //!
 //! Source: `spec/libqb-ipc.md` §3–§8.
 
@@ -33,28 +34,28 @@ use rustix::time::{TimerfdClockId, TimerfdFlags};
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 
-/// As many as a client's socket has room for bytes, about.
+/// Roughly the number of wakeup bytes that a client's socket can buffer.
 const REQUESTS_PER_TURN: usize = 256;
-/// Clients of one user that may be in their handshake; the oldest makes room for one more.
+/// The limit on incomplete handshakes per user. Beyond it, the oldest is dropped.
 const HANDSHAKES_MAX: usize = 128;
-/// Clients looked at in passing.
+/// The number of clients that [`Server::try_next_recent`] checks.
 const RECENT_MAX: usize = 4;
-/// How soon a message that found no room is tried again, while that helps …
+/// The shortest retry delay for queued messages, used while the client reads quickly.
 const RETRY_MIN_NANOS: i64 = 100_000;
-/// … and when the client turns out to be asleep.
+/// The longest retry delay, reached when the client is not reading.
 const RETRY_MAX_NANOS: i64 = 5_000_000;
 
 const LISTENER: u64 = 0;
 const TIMER: u64 = 1;
 const KICK: u64 = 2;
-/// Tokens from here: connection id × 2, +1 for its request socket.
+/// The first connection id. A stream's token is id × 2; its request socket's is id × 2 + 1.
 const FIRST_CONN: u64 = 2;
 
 #[derive(Debug)]
 enum State {
-    /// The 24 bytes of the request, as far as they came.
+    /// The part of the 24-byte handshake received so far.
     Handshake(Vec<u8>),
-    /// Waiting for the daemon's decision, with the message limit asked for.
+    /// Waiting for the daemon to accept or reject. Holds the requested message size limit.
     AwaitingAccept(u32),
     Open(Box<Open>),
 }
@@ -65,9 +66,9 @@ struct Conn {
     credentials: Credentials,
     state: State,
     interest: Interest,
-    /// Requests it may still bring in this pass.
+    /// How many more requests may be read in this pass.
     turn: usize,
-    /// Its stream ended; requests it left behind are still taken.
+    /// The stream was closed. Requests already sent are still read.
     hung_up: bool,
 }
 
@@ -78,21 +79,21 @@ pub struct Server {
     epoll: Loop,
     listener: OwnedFd,
     timer: OwnedFd,
-    /// The delay the timer is running with; 0 when it is not.
+    /// The timer's current delay; 0 if it is stopped.
     retry_nanos: i64,
     kick: OwnedFd,
-    /// Given up for a moment when there are no more descriptors.
+    /// A spare descriptor, released to accept and close a connection when descriptors run out.
     reserve: Option<OwnedFd>,
     conns: BTreeMap<u64, Conn>,
     next_id: u64,
     ready: VecDeque<u64>,
-    /// Clients that asked lately, see [`next_at_once`](Server::next_at_once).
+    /// Clients that recently sent a request; see [`Server::try_next_recent`].
     recent: VecDeque<u64>,
     outbox: VecDeque<ServerEvent>,
     events: Vec<Event>,
     in_pass: bool,
     closed: u64,
-    /// Wakeups are put off until [`pay_wakeups`](Server::pay_wakeups).
+    /// Wakeups are deferred until [`Server::flush_wakeups`].
     defers_wakeups: bool,
     to_wake: Vec<u64>,
 }
@@ -109,7 +110,7 @@ impl Server {
             rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None)?;
         let address = address::service_address(&config.name, dir)?;
         if let Some(dir) = dir {
-            // A stale socket of a predecessor; anything else makes bind fail.
+            // Remove a stale socket. If that fails, bind reports the error.
             let _ = std::fs::remove_file(dir.join(&config.name));
         }
         rustix::net::bind(&listener, &address)?;
@@ -159,8 +160,8 @@ impl Server {
         &self.config.name
     }
 
-    /// The next thing that happened; `None` ends the pass. A request's bytes replace the content
-    /// of `request`, which is otherwise left alone (pass the same buffer always).
+    /// Returns the next event, or `None` at the end of the pass. For a request, its bytes replace
+    /// the content of `request`. Reuse that buffer across calls.
     #[allow(clippy::should_implement_trait)]
     pub fn next(&mut self, request: &mut Vec<u8>) -> Option<ServerEvent> {
         if !self.in_pass {
@@ -178,7 +179,7 @@ impl Server {
             };
             match self.take_request(id, request) {
                 ReadResult::Request => {
-                    // The next one is somebody else's.
+                    // Serve another client next.
                     self.ready.rotate_left(1);
                     self.mark_recent(id);
                     return Some(ServerEvent::Request { conn: ConnId(id) });
@@ -194,9 +195,9 @@ impl Server {
         }
     }
 
-    /// A request of a client that has asked lately, if one is there. This looks at no descriptor,
-    /// so it costs no system call, and who is in a hurry can ask again and again; the clients'
-    /// wakeup bytes stay for the next pass.
+    /// Reads a request from a recently active client, if one is pending. This only checks shared
+    /// memory and makes no system call, so it is cheap to call in a loop. The wakeup bytes are left
+    /// for the next pass.
     pub fn next_at_once(&mut self, request: &mut Vec<u8>) -> Option<ConnId> {
         for at in 0..self.recent.len() {
             let id = self.recent[at];
@@ -215,13 +216,13 @@ impl Server {
         None
     }
 
-    /// Ends the pass early. What is left makes [`fd`](Self::fd) readable again.
+    /// Ends the pass early. Remaining work makes [`fd`](Self::fd) readable again.
     pub fn break_off(&mut self) {
         self.in_pass = false;
         self.rearm_if_pending();
     }
 
-    /// Lets a client in; its files belong to it alone.
+    /// Accepts a client. Only the client's user can access the connection's files.
     pub fn accept(&mut self, conn: ConnId) {
         if let Some(owner) = self.conns.get(&conn.0).map(|conn| FileOwner::client(conn.credentials))
         {
@@ -229,8 +230,8 @@ impl Server {
         }
     }
 
-    /// Lets a client in, with files of another owner or mode. (Pacemaker's daemons give them to
-    /// the cluster's group, mode 0660.)
+    /// Accepts a client, with the given owner and mode for the files. Pacemaker's daemons use the
+    /// cluster's group and mode 0660.
     pub fn accept_as(&mut self, conn: ConnId, owner: FileOwner) {
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
         let State::AwaitingAccept(wanted) = client.state else { return };
@@ -259,14 +260,15 @@ impl Server {
             Ok(made) => made,
             Err(error) => {
                 self.reject(conn, error.raw_os_error());
-                // The daemon believes it is in.
+                // The daemon already treats the client as connected.
                 self.outbox.push_back(ServerEvent::Disconnect { conn });
                 return self.kick();
             }
         };
         let description = open.description();
         client.state = State::Open(Box::new(open));
-        // One send: the client reads once. 12 kB always fit into an empty socket buffer.
+        // Use a single send, because the client reads once. 12 kB always fit into an empty socket
+        // buffer.
         let sent = rustix::net::send(&client.stream, &answer, SendFlags::NOSIGNAL);
         if sent != Ok(answer.len()) {
             return self.end(conn.0);
@@ -276,8 +278,8 @@ impl Server {
         self.wake(conn.0);
     }
 
-    /// Gives a client that is to be accepted a larger message limit than it asks for, if it asks for
-    /// at least `from`: it expects long messages.
+    /// Raises a client's message size limit to `max_msg_size` if it requested at least `from`,
+    /// which suggests that it expects large messages. Call this before accepting it.
     pub fn widen(&mut self, conn: ConnId, from: usize, max_msg_size: usize) {
         if let Some(State::AwaitingAccept(wanted)) =
             self.conns.get_mut(&conn.0).map(|conn| &mut conn.state)
@@ -287,7 +289,7 @@ impl Server {
         }
     }
 
-    /// Sends a client away with an errno (`libc::EACCES`, `libc::EAGAIN`, …).
+    /// Rejects a client with an errno (`libc::EACCES`, `libc::EAGAIN`, …) and logs that.
     pub fn reject(&mut self, conn: ConnId, errno: i32) {
         let Some(client) = self.conns.get(&conn.0) else { return };
         if !matches!(client.state, State::AwaitingAccept(_)) {
@@ -309,44 +311,44 @@ impl Server {
         self.turn_away(conn, errno);
     }
 
-    /// As [`reject`](Self::reject), for a daemon that has logged why.
+    /// Like [`reject`](Self::reject), but leaves logging to the caller.
     pub fn turn_away(&mut self, conn: ConnId, errno: i32) {
         let Some(client) = self.conns.get(&conn.0) else { return };
         if !matches!(client.state, State::AwaitingAccept(_)) {
             return;
         }
         let answer = wire::connect_denial(errno);
-        // A client that is gone needs no answer.
+        // The client may already have disconnected.
         let _ = rustix::net::send(&client.stream, &answer, SendFlags::NOSIGNAL);
         self.conns.remove(&conn.0);
     }
 
-    /// Answers a request. False: the client is gone or the answer larger than it can take.
+    /// Sends a response. Returns false if the client is gone or the response exceeds its size
+    /// limit.
     pub fn respond(&mut self, conn: ConnId, response: &[u8]) -> bool {
         self.send(conn, Channel::Response, Message::Borrowed(response))
     }
 
-    /// Sends an event. It waits in a queue when the client is slow; when that is full
-    /// ([`ServerConfig::queued_bytes_max`]) the connection ends. False as for
-    /// [`respond`](Self::respond).
+    /// Sends an event, or queues it if the client is slow. Exceeding
+    /// [`ServerConfig::queued_bytes_max`] disconnects the client. Returns false if the client is
+    /// gone or the event exceeds its size limit.
     pub fn event(&mut self, conn: ConnId, event: &[u8]) -> bool {
         self.send(conn, Channel::Event, Message::Borrowed(event))
     }
 
-    /// As [`event`](Self::event), for a caller that no longer needs the bytes: a long event that
-    /// must wait is then not copied.
+    /// Like [`event`](Self::event), but avoids a copy if the event has to be queued.
     pub fn event_owned(&mut self, conn: ConnId, event: Vec<u8>) -> bool {
         self.send(conn, Channel::Event, Message::Owned(event))
     }
 
-    /// From now on events wake their clients only at [`pay_wakeups`](Self::pay_wakeups): for
-    /// servers that send many in a row.
+    /// Defers waking clients until [`flush_wakeups`](Self::flush_wakeups). This saves system calls
+    /// when sending many events in a row.
     pub fn put_off_wakeups(&mut self) {
         self.defers_wakeups = true;
     }
 
-    /// Wakes the clients of all events since [`put_off_wakeups`](Self::put_off_wakeups), which
-    /// ends here.
+    /// Sends the wakeups held back since [`defer_wakeups`](Self::defer_wakeups), and stops
+    /// deferring.
     pub fn pay_wakeups(&mut self) {
         self.defers_wakeups = false;
         for id in std::mem::take(&mut self.to_wake) {
@@ -361,13 +363,13 @@ impl Server {
         }
     }
 
-    /// Ends a connection. The [`ServerEvent::Disconnect`] comes as for any other end.
+    /// Closes a connection. A [`ServerEvent::Disconnect`] follows as usual.
     pub fn disconnect(&mut self, conn: ConnId) {
         self.end(conn.0);
     }
 
-    /// Sets the flow-control word: 0 lets requests flow, 1 stops them all, 2 stops CPG's
-    /// multicasts. While it is not 0, the client's requests are not taken.
+    /// Sets the flow-control value: 0 allows requests, 1 blocks all, 2 blocks CPG multicasts. While
+    /// it is not 0, the client's requests are not read.
     pub fn set_flow_control(&mut self, conn: ConnId, word: u32) {
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
         let State::Open(open) = &mut client.state else { return };
@@ -379,8 +381,8 @@ impl Server {
         self.update_interest(conn.0);
     }
 
-    /// Sets the flow-control word for the client to see; its requests are taken all the same. For
-    /// clients that should send no more but must be able to ask.
+    /// Sets the flow-control value but keeps reading the client's requests. This throttles a client
+    /// that must still be able to make queries.
     pub fn advise_flow_control(&mut self, conn: ConnId, word: u32) {
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
         let State::Open(open) = &mut client.state else { return };
@@ -390,8 +392,8 @@ impl Server {
         }
     }
 
-    /// Lets so many bytes more than [`ServerConfig::queued_bytes_max`] wait for this client: for one
-    /// that is kept from reading by what it is asked to do first.
+    /// Lets this client's queue exceed [`ServerConfig::queued_bytes_max`] by `bytes`. Use it while
+    /// the client cannot read events because it must finish other work first.
     pub fn allow_more(&mut self, conn: ConnId, bytes: usize) {
         let max = self.config.queued_bytes_max.saturating_add(bytes);
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
@@ -400,12 +402,12 @@ impl Server {
         }
     }
 
-    /// Events that wait for a slow client.
+    /// The number of events queued for a slow client.
     pub fn queued(&self, conn: ConnId) -> usize {
         self.stats(conn).map_or(0, |stats| stats.queued)
     }
 
-    /// What those events take, in bytes.
+    /// The memory used by a client's queued events, in bytes.
     pub fn queued_bytes(&self, conn: ConnId) -> usize {
         self.stats(conn).map_or(0, |stats| stats.queued_bytes)
     }
@@ -415,12 +417,12 @@ impl Server {
         self.open(conn).map(Open::stats)
     }
 
-    /// Who a client is.
+    /// A client's credentials.
     pub fn credentials(&self, conn: ConnId) -> Option<Credentials> {
         self.conns.get(&conn.0).map(|conn| conn.credentials)
     }
 
-    /// The groups a client has besides its primary one.
+    /// A client's supplementary groups.
     pub fn groups(&self, conn: ConnId) -> Vec<u32> {
         self.conns.get(&conn.0).map(|conn| peer::groups(&conn.stream)).unwrap_or_default()
     }
@@ -438,7 +440,7 @@ impl Server {
             .map(|(id, _)| ConnId(*id))
     }
 
-    /// Accepted connections that ended so far.
+    /// The number of accepted connections that have closed so far.
     pub fn closed_connections(&self) -> u64 {
         self.closed
     }
@@ -474,8 +476,8 @@ impl Server {
                 true
             }
             Ok(()) => {
-                // What cannot go now goes by the timer or when the socket has room; both are
-                // rare, so the common case costs one comparison.
+                // Queued messages are retried by the timer, and pending wakeups when the socket
+                // becomes writable. Both are rare, so keep the common case cheap.
                 if self.retry_nanos == 0 && open.has_backlog() {
                     self.set_timer(RETRY_MIN_NANOS);
                 }
@@ -509,7 +511,6 @@ impl Server {
 }
 
 impl Conn {
-    /// Whether epoll may have to be told something else.
     fn needs_interest_update(&self) -> bool {
         self.wants_write() || matches!(&self.state, State::Open(open) if open.is_stopped())
     }

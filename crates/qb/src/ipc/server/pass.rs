@@ -1,9 +1,9 @@
-//! One pass over what is ready: new clients, handshakes, requests, messages that waited.
+//! One pass of the server over its ready descriptors: new clients, handshakes, requests and queued
+//! messages.
 //!
-//! The counting of wakeup bytes is the delicate part: a client writes a request, posts the
-//! semaphore, and then sends one byte. A pass takes at most as many bytes as it takes requests,
-//! or it empties the ring; either way every request that remains has a byte that remains, and the
-//! level-triggered epoll wakes us for it.
+//! Wakeup bytes need careful counting. A client writes a request, posts the semaphore, and then
+//! sends one byte. A pass either reads no more bytes than requests, or empties the ring. Every
+//! unread request therefore still has an unread byte, and level-triggered epoll reports it.
 
 use super::{
     Conn, ConnId, HANDSHAKES_MAX, KICK, LISTENER, REQUESTS_PER_TURN, RETRY_MAX_NANOS,
@@ -15,7 +15,7 @@ use rustix::io::Errno;
 use rustix::net::{RecvFlags, SocketFlags};
 use rustix::time::{Itimerspec, TimerfdTimerFlags, Timespec};
 
-/// What looking for a request gave.
+/// The result of trying to read a request.
 pub(super) enum ReadResult {
     Request,
     Nothing,
@@ -23,10 +23,10 @@ pub(super) enum ReadResult {
 }
 
 impl Server {
-    /// Looks at all descriptors once.
+    /// Polls all descriptors once, without blocking.
     pub(super) fn poll(&mut self) {
         let mut events = std::mem::take(&mut self.events);
-        // Fails only for a bad descriptor, which ours is not.
+        // Only fails for an invalid descriptor.
         let _ = self.epoll.wait(Some(base::Time::ZERO), &mut events);
         for event in &events {
             match event.token.0 {
@@ -49,8 +49,8 @@ impl Server {
                 Ok(stream) => stream,
                 Err(Errno::INTR | Errno::CONNABORTED) => continue,
                 Err(Errno::MFILE | Errno::NFILE) => {
-                    // The client stays in the backlog and would wake us for ever: with the
-                    // descriptor kept for this it can be sent away.
+                    // A connection left in the backlog would make the loop spin. Use the spare
+                    // descriptor to accept and close it.
                     self.reserve = None;
                     let refused = rustix::net::accept_with(&self.listener, flags);
                     let more = refused.is_ok();
@@ -79,7 +79,7 @@ impl Server {
         }
     }
 
-    /// Makes room for one more client of a user by giving up the one that has dawdled longest.
+    /// Drops a user's oldest incomplete handshake if the user is at the limit.
     fn limit_handshakes(&mut self, uid: u32) {
         let waiting = self.conns.iter().filter(|(_, conn)| {
             conn.credentials.uid == uid && matches!(conn.state, State::Handshake(_))
@@ -91,13 +91,13 @@ impl Server {
     }
 
     pub(super) fn stream_event(&mut self, id: u64, is_datagram: bool, event: &Event) {
-        // A pass that was broken off left it in its turn: the bytes of those requests are taken, and
-        // no more may be before the turn is over.
+        // After an interrupted pass, the client may still be in its turn. That turn's wakeup bytes
+        // are already consumed, so no more may be read until it ends.
         let in_turn = self.ready.contains(&id);
         let Some(conn) = self.conns.get_mut(&id) else { return };
         match &mut conn.state {
             State::Handshake(_) => self.handshake(id),
-            // It must wait for the answer; if it does not, it is gone.
+            // The client must wait for the handshake response, so only a hang-up matters.
             State::AwaitingAccept(_) => {
                 if event.hangup || event.error {
                     self.conns.remove(&id);
@@ -108,8 +108,8 @@ impl Server {
                     conn.hung_up = true;
                 }
                 if event.readable && !is_datagram && !in_turn {
-                    // No more bytes than requests are taken in a turn, so that a byte remains for
-                    // every request that remains (each is written before its byte).
+                    // Read no more bytes than a turn has requests, so that every unread request
+                    // keeps its wakeup byte.
                     let mut bytes = [0u8; REQUESTS_PER_TURN];
                     let reading = !open.is_stopped();
                     if reading {
@@ -174,7 +174,7 @@ impl Server {
         conn.turn -= 1;
         match open.recv_request(request) {
             Ok(true) => {
-                // Neither the chunk's length nor the header's word is trusted.
+                // Trust neither the chunk's length nor the size in the header.
                 let size = wire::size(request).and_then(|size| usize::try_from(size).ok());
                 match size {
                     Some(size)
@@ -202,8 +202,8 @@ impl Server {
         }
     }
 
-    /// Ends an accepted connection. It may be found dead at any time, so the daemon is woken to hear
-    /// of it.
+    /// Closes a connection. This can happen outside a pass, so it also wakes the daemon to deliver
+    /// the disconnect event.
     pub(super) fn end(&mut self, id: u64) {
         if let Some(conn) = self.conns.remove(&id) {
             let _ = rustix::net::shutdown(&conn.stream, rustix::net::Shutdown::Both);
@@ -215,7 +215,7 @@ impl Server {
         }
     }
 
-    /// Has a connection's requests looked at although no byte came.
+    /// Schedules a connection for reading even without a wakeup byte.
     pub(super) fn wake(&mut self, id: u64) {
         if let Some(conn) = self.conns.get_mut(&id) {
             conn.turn = REQUESTS_PER_TURN;
@@ -224,7 +224,7 @@ impl Server {
         }
     }
 
-    /// Makes our descriptor readable, unless the daemon is already asking.
+    /// Makes the server's descriptor readable, unless a pass is in progress.
     pub(super) fn kick(&self) {
         if !self.in_pass {
             // The counter can only overflow after 2^64 kicks.
@@ -232,7 +232,7 @@ impl Server {
         }
     }
 
-    /// At the end of a pass: what was left to do in it has been done, or is known to epoll.
+    /// Requests another pass if work remains that epoll would not report.
     pub(super) fn rearm_if_pending(&mut self) {
         if !self.outbox.is_empty() || !self.ready.is_empty() {
             self.kick();
@@ -243,7 +243,7 @@ impl Server {
         let mut expirations = [0; 8];
         let _ = rustix::io::read(&self.timer, &mut expirations);
         let mut backlog = false;
-        // The largest part of a client's room that has become free, in quarters.
+        // The largest share of its transport's capacity that any client freed, in quarters.
         let mut freed_quarters = 0;
         let (mut broken, mut freed) = (Vec::new(), Vec::new());
         for (id, conn) in &mut self.conns {
@@ -278,7 +278,7 @@ impl Server {
         }
     }
 
-    /// Has the timer run out once, after so long; 0 stops it.
+    /// Arms the one-shot timer; 0 stops it.
     pub(super) fn set_timer(&mut self, nanos: i64) {
         let never = Timespec { tv_sec: 0, tv_nsec: 0 };
         let spec =
@@ -296,7 +296,7 @@ impl Server {
         if wanted == conn.interest {
             return;
         }
-        // Fail only for descriptors that are not in the set, which these are.
+        // These calls only fail for unregistered descriptors.
         let _ = self.epoll.modify(&conn.stream, Token(id * 2), wanted);
         if let Some(datagrams) = open.datagrams() {
             let interest = Interest { read, write: false };
@@ -306,10 +306,9 @@ impl Server {
     }
 }
 
-/// When to look again whether a client has room, after so long a wait and so many quarters of its
-/// room that had become free by then. A client that reads should find something at any time, and
-/// get it in large portions: being there for every message that it takes would keep the processor
-/// from the client itself.
+/// Adapts the retry delay to how many quarters of the transport's capacity the client freed during
+/// the last one. The goal is to refill before the client runs dry, but in large batches: refilling
+/// after every message would take CPU time away from the client.
 fn next_retry(waited_nanos: i64, freed_quarters: usize) -> i64 {
     let next = match freed_quarters {
         0 => waited_nanos * 2,
@@ -323,8 +322,8 @@ fn next_retry(waited_nanos: i64, freed_quarters: usize) -> i64 {
 mod tests {
     use super::*;
 
-    /// A client that empties its room in so many nanoseconds is visited up to four times in that time,
-    /// and never finds nothing.
+    /// In the time that a client needs to drain the transport, it is refilled up to four times and
+    /// never runs dry.
     #[test]
     fn a_client_is_refilled_before_it_waits_and_not_for_every_message() {
         for empties in [400_000, 1_000_000, 3_000_000, 8_000_000_i64] {

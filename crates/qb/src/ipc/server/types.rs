@@ -1,13 +1,13 @@
-//! The words a server and its daemon use.
+//! The types of the server's public interface.
 
 use crate::ipc::address;
 use std::path::PathBuf;
 
-/// A connection of one server. Never used twice in the life of the server.
+/// Identifies a connection. A server never reuses an id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ConnId(pub u64);
 
-/// Who the client is, by the kernel's word.
+/// A peer's identity, as reported by the kernel.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Credentials {
     /// Process id.
@@ -18,10 +18,10 @@ pub struct Credentials {
     pub gid: u32,
 }
 
-/// How messages travel. Clients accept either.
+/// The message transport. Clients support both.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Transport {
-    /// Rings in shared memory: fast, and messages as large as agreed.
+    /// Rings in shared memory: fast, and supports the full negotiated message size.
     Shm,
     /// Datagram sockets: no shared memory, messages up to the kernel's socket buffer limits.
     Socket,
@@ -36,19 +36,19 @@ impl Transport {
     }
 }
 
-/// How a server is to be.
+/// The settings of a server.
 #[derive(Clone, Debug)]
 pub struct ServerConfig {
-    /// The service's name: that of the socket.
+    /// The service name, which is also the socket name.
     pub name: String,
-    /// How messages travel.
+    /// The transport for all connections.
     pub transport: Transport,
-    /// The message limit of a connection is at least this (0: the client's wish alone).
+    /// The lower bound on a connection's message size limit; 0 uses what the client requests.
     pub min_msg_size: u32,
-    /// And at most this: what a client may cost in `/dev/shm` is three times as much.
+    /// The upper bound on that limit. A connection uses up to three times as much in `/dev/shm`.
     pub max_msg_size: u32,
-    /// Events may wait for a slow client up to this many bytes; one more ends its connection. A
-    /// client that lost an event could not go on, and one that never reads must not cost more.
+    /// The most bytes of events to queue for a slow client. Beyond that it is disconnected: memory
+    /// must stay bounded, and a client cannot continue after losing an event.
     pub queued_bytes_max: usize,
     /// Listen on `<dir>/<name>` instead of the abstract name.
     pub socket_dir: Option<PathBuf>,
@@ -69,24 +69,26 @@ impl ServerConfig {
     }
 }
 
-/// What [`Server::next`](super::Server::next) tells.
+/// An event returned by [`Server::next`](super::Server::next).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ServerEvent {
-    /// Somebody wants in. Answer with [`Server::accept`](super::Server::accept) or [`Server::reject`](super::Server::reject), now or later.
+    /// A client requests a connection. Call [`Server::accept`](super::Server::accept) or
+    /// [`Server::reject`](super::Server::reject), now or later.
     Connect {
-        /// The connection to be.
+        /// The pending connection.
         conn: ConnId,
-        /// Who it is.
+        /// The client's identity.
         credentials: Credentials,
     },
-    /// A request is in the buffer: at least a header, and `size` in it is the buffer's length.
+    /// A request is in the buffer. It has a complete header, whose `size` equals the buffer's
+    /// length.
     Request {
-        /// Whose request it is.
+        /// The sender.
         conn: ConnId,
     },
-    /// An accepted connection ended, whoever ended it; nothing more comes from it.
+    /// Either side closed an accepted connection. This is its last event.
     Disconnect {
-        /// Which one.
+        /// The closed connection.
         conn: ConnId,
     },
 }

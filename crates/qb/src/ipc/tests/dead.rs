@@ -1,11 +1,11 @@
-//! Either process is killed: the other one sees it, and no files stay behind.
+//! When either process is killed, the other detects it and removes the connection's files.
 
 use super::*;
 use std::process::{Child, Command, Stdio};
 
 const HELPER: &str = "QB_TEST_HELPER";
 
-/// This test program again, doing what the variable says instead of testing.
+/// Runs this test executable as a server or client in a separate process.
 fn helper(what: &str) -> Child {
     Command::new(std::env::current_exe().unwrap())
         .args(["ipc::tests::dead::be_a_helper", "--exact"])
@@ -61,7 +61,7 @@ fn a_killed_server_is_noticed_and_cleaned_up_after() {
     let stem = format!("qb-{}-", server.id());
     assert!(eventually(|| Client::connect(&name, 0).is_ok()));
     let mut client = Client::connect(&name, 0).unwrap();
-    // The first one has been cleaned up after, by the server.
+    // The server removes the first connection's directory.
     assert!(eventually(|| directories(&stem) == 1));
     server.kill().unwrap();
     server.wait().unwrap();
@@ -100,8 +100,8 @@ fn a_killed_client_is_cleaned_up_after() {
     client.wait().unwrap();
 }
 
-/// Its end is found when its wakeup cannot be delivered, after the pass: the daemon must be woken for
-/// it, or the process group keeps a dead member until somebody else asks something.
+/// A failed wakeup can reveal a dead client after the pass has ended. The daemon must be woken
+/// then, or a process group would keep the dead member until the next request arrives.
 #[test]
 fn a_failed_wakeup_reports_the_disconnect_immediately() {
     let name = format!("qb-test-{}-dead-debtor", std::process::id());

@@ -10,7 +10,7 @@ use rustix::net::{AddressFamily, SendFlags, SocketFlags, SocketType};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
-/// xorshift: the same garbage every time.
+/// A xorshift generator, so that the garbage is reproducible.
 struct Garbage(u64);
 
 impl Garbage {
@@ -29,7 +29,7 @@ impl Garbage {
         (0..length).map(|_| self.next() as u8).collect()
     }
 
-    /// Words that mean something to the other side, among others.
+    /// A random word, biased towards values that are meaningful in the protocol.
     fn word(&mut self) -> u32 {
         match self.below(6) {
             0 => 0xA1A1_A1A1,
@@ -52,7 +52,7 @@ fn stream(name: &str) -> OwnedFd {
 }
 
 fn send(stream: &OwnedFd, bytes: &[u8]) {
-    // The server may have hung up on us, as it should.
+    // The server may already have closed the connection.
     let _ = rustix::net::send(stream, bytes, SendFlags::NOSIGNAL | SendFlags::DONTWAIT);
 }
 
@@ -90,7 +90,7 @@ fn garbage_instead_of_a_handshake() {
     echo.finish();
 }
 
-/// The files of a fresh connection, whose rings nobody follows.
+/// Performs only the handshake, and returns the stream and the rings' files.
 fn raw_connection(name: &str) -> (OwnedFd, Vec<PathBuf>) {
     let stream = stream(name);
     send(&stream, &wire::connect_request(20_000));
@@ -117,7 +117,7 @@ fn garbage_in_the_rings() {
             match garbage.below(8) {
                 0 => file.set_len(0).unwrap(),
                 1 => file.set_len(garbage.below(length)).unwrap(),
-                // The server may have been quicker.
+                // The server may already have removed it.
                 2 => drop(std::fs::remove_file(path)),
                 _ => {}
             }
@@ -156,14 +156,14 @@ fn a_chunk_that_lies_about_its_size_ends_the_connection() {
         let mut end = [0; 1];
         let is_honest = chunk == 16 && size == 16;
         if is_honest {
-            // Answered; the connection stays.
+            // The request gets a response and the connection stays open.
             std::thread::sleep(Duration::from_millis(50));
             let mut semaphore = [0; 4];
             let response = std::fs::File::open(&paths[2]).unwrap();
             response.read_exact_at(&mut semaphore, 8208).unwrap();
             assert_eq!(u32::from_ne_bytes(semaphore), 1);
         } else {
-            // Reset instead of end when our byte was not read any more.
+            // We get a reset instead of EOF if the server did not read our byte.
             let end = rustix::net::recv(&stream, &mut end, rustix::net::RecvFlags::empty());
             let ended = matches!(end, Ok((0, _)) | Err(rustix::io::Errno::CONNRESET));
             assert!(ended, "chunk {chunk} size {size}: {end:?}");
@@ -228,7 +228,7 @@ fn half_open_connections_make_room_for_others() {
         let flags = rustix::net::RecvFlags::DONTWAIT;
         matches!(rustix::net::recv(stream, &mut [0u8; 1], flags), Ok((0, _)))
     };
-    // 128 may wait; the one that was served came last.
+    // The limit is 128, and the well-behaved client displaced one more.
     assert_eq!(half_open.iter().filter(ended).count(), 200 - 128 + 1);
     assert!(ended(&&half_open[0]) && !ended(&&half_open[199]));
     echo.finish();

@@ -1,4 +1,4 @@
-//! Server and client over the real kernel, in both transports.
+//! Tests the server and the client over real sockets and shared memory, with both transports.
 
 use super::*;
 use crate::mainloop::{Interest, Loop, Token};
@@ -13,8 +13,8 @@ mod stalled;
 
 static COUNTER: AtomicU32 = AtomicU32::new(0);
 
-/// A service of its own name that answers requests in a thread: request bytes come back as the
-/// response; a first payload byte `e` sends as many events as the next u32 says, `d` disconnects.
+/// A uniquely named service that echoes requests in a thread. A payload starting with `e` requests
+/// as many events as the next u32 specifies; `d` requests a disconnect.
 struct Echo {
     name: String,
     stop: Arc<AtomicBool>,
@@ -91,7 +91,7 @@ const TIMEOUT: Option<Duration> = Some(Duration::from_secs(10));
 fn requests_are_answered_and_sizes_wrap_around_the_ring() {
     for transport in [Transport::Shm, Transport::Socket] {
         let echo = Echo::start(transport);
-        // The second is the buffer of Pacemaker's clients, which fill it exactly.
+        // The second is the buffer size of Pacemaker's clients, which fill it exactly.
         for max in [60_000, 131_072] {
             let mut client = Client::connect(&echo.name, max).unwrap();
             assert_eq!((client.max_msg_size(), client.is_own_server()), (max, true));
@@ -158,7 +158,7 @@ fn both_sides_detect_a_disconnect_and_no_files_remain() {
         let ends = seen.iter().filter(|e| matches!(e, ServerEvent::Disconnect { .. })).count();
         assert_eq!(ends, 2, "{transport:?}");
     }
-    // Other tests run beside this one; theirs come and go, too.
+    // Tests running in parallel create directories too, so wait for those to go.
     let calm = (0..500).any(|_| {
         std::thread::sleep(Duration::from_millis(20));
         left_behind() == 0

@@ -1,4 +1,4 @@
-//! A client that waits sleeps, whatever state the server leaves it in.
+//! A waiting client must not busy-loop, whatever the server does.
 
 use super::*;
 use crate::ipc::ring::Ring;
@@ -8,29 +8,27 @@ use rustix::time::{ClockId, clock_gettime};
 use std::path::PathBuf;
 use std::time::Instant;
 
-/// What the server does after it let a client in.
+/// What the server does after a client connects.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Behavior {
     Nothing,
     /// Wakeup bytes without events.
     Bytes(usize),
-    /// No byte, but an event.
+    /// An event without its wakeup byte.
     EventWithoutByte,
-    /// Shuts down what it sends, or both ways, or closes.
     ShutdownWrite,
     ShutdownBoth,
     Close,
-    /// Closes with a request of the client's unread, which resets the stream.
+    /// Closes with an unread request, which resets the stream.
     Reset,
-    /// An event, and its byte, and the end.
     EventThenClose,
-    /// Answers the handshake halfway, or not at all.
+    /// Sends only part of the handshake response.
     HalfAnswer,
     NoAnswer,
     Refusal,
 }
 
-/// A server of one client, by hand: it can do what no server of ours would.
+/// A minimal server for one client that can violate the protocol.
 fn serve(name: &str, behavior: Behavior) -> std::thread::JoinHandle<()> {
     let flags = SocketFlags::CLOEXEC;
     let listener = rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None);
@@ -63,7 +61,7 @@ fn serve(name: &str, behavior: Behavior) -> std::thread::JoinHandle<()> {
             Behavior::Refusal => send(&wire::connect_denial(libc::EACCES)),
             _ => {
                 send(&answer);
-                // Until the client has mapped the rings.
+                // Wait until the client has mapped the rings.
                 while rings[2].ref_count().load(Ordering::Acquire) < 2 {
                     std::thread::sleep(Duration::from_millis(1));
                 }
@@ -146,7 +144,7 @@ fn a_waiting_client_sleeps_whatever_the_server_does() {
         assert_eq!(matches!(got, Ok(true)), gets_event, "{behavior:?} {got:?}");
         assert_eq!(matches!(got, Ok(false)), times_out, "{behavior:?} {got:?}");
         if times_out {
-            // What woke it is consumed: a loop around the descriptor sleeps, too.
+            // The spurious bytes were consumed, so polling the descriptor blocks too.
             let deadline = Some(Instant::now() + Duration::from_millis(50));
             assert!(!client.wait_readable(deadline).unwrap(), "{behavior:?}");
             let error = client.recv(&mut event, wait).unwrap_err();

@@ -1,4 +1,4 @@
-//! Clients that do not read: what waits for them is bounded, and nobody else waits.
+//! Clients that stop reading must use bounded memory and must not delay other clients.
 
 use super::*;
 use crate::ipc::conn::{Channel, Message, Open};
@@ -6,10 +6,10 @@ use crate::ipc::ring::Ring;
 use crate::ipc::wire::ConnectResponse;
 use rustix::net::{AddressFamily, RecvFlags, SocketFlags, SocketType, recv, socketpair};
 
-/// What a client sends without reading.
+/// The number of requests that a client sends without reading.
 const REQUESTS: usize = 180;
 
-/// A service whose events may queue up to this many bytes.
+/// The event queue limit, in bytes.
 const QUEUE_MAX: usize = 40_000;
 
 fn service(transport: Transport) -> (Server, Loop, String) {
@@ -23,7 +23,7 @@ fn service(transport: Transport) -> (Server, Loop, String) {
     (server, lp, name)
 }
 
-/// Serves until `enough` says so; gives the requests taken.
+/// Serves until `enough` returns true. Returns the number of requests read.
 fn serve(server: &mut Server, lp: &Loop, mut enough: impl FnMut(&ServerEvent) -> bool) -> usize {
     let (mut events, mut request, mut taken) = (vec![], vec![], 0);
     for _ in 0..200 {
@@ -51,7 +51,7 @@ fn serve(server: &mut Server, lp: &Loop, mut enough: impl FnMut(&ServerEvent) ->
 
 #[test]
 fn a_client_that_reads_no_events_is_disconnected_when_its_queue_is_full() {
-    // Some may have more before them.
+    // The last case extends the queue limit.
     for (transport, more) in [(Transport::Shm, 0), (Transport::Socket, 0), (Transport::Shm, 30_000)]
     {
         let (mut server, lp, name) = service(transport);
@@ -76,7 +76,7 @@ fn a_client_that_reads_no_events_is_disconnected_when_its_queue_is_full() {
             assert!(server.queued_bytes(conn) <= QUEUE_MAX + more);
             assert!(sent < 100_000, "no end for {transport:?}");
         }
-        // The ring or the socket took some, the queue its share.
+        // The transport holds some events in addition to the full queue.
         assert!(sent >= (QUEUE_MAX + more) / 1048, "{transport:?}: {sent}");
         assert!(server.stats(conn).is_none(), "{transport:?}");
         let mut ended = false;
@@ -96,8 +96,8 @@ fn unread_responses_pause_a_clients_requests() {
         let mut client = Client::connect(&name, 60_000).unwrap();
         let request = message(b"more");
         let mut sent = 0;
-        // Fewer than the socket holds wakeups that nobody reads (about 270): the client must not
-        // wait for the server, which waits for the client.
+        // Stay below the roughly 270 unread wakeups that the socket holds, or client and server
+        // would wait for each other.
         for _ in 0..REQUESTS {
             sent += usize::from(client.send(&[&request]).is_ok());
         }
@@ -106,7 +106,7 @@ fn unread_responses_pause_a_clients_requests() {
     let taken = serve(&mut server, &lp, |_| false);
     let (mut client, sent) = join.join().unwrap();
     assert!(sent == REQUESTS && taken < 100, "{taken} of {sent} answered");
-    // Once it reads, all are answered.
+    // Once the client reads, every request gets its response.
     let reader = std::thread::spawn(move || {
         let mut answer = vec![];
         (0..sent).filter(|_| client.recv(&mut answer, TIMEOUT).is_ok()).count()
@@ -130,8 +130,7 @@ fn unread_responses_pause_a_clients_requests() {
     assert_eq!((total, reader.join().unwrap()), (sent, sent));
 }
 
-/// Takes requests without answering them until there are no more or `enough` were taken; then the
-/// pass is broken off.
+/// Reads requests without responding. Ends the pass early after `enough` of them.
 fn take(server: &mut Server, lp: &Loop, enough: usize) -> usize {
     let (mut events, mut request, mut taken) = (vec![], vec![], 0);
     for _ in 0..20 {
@@ -163,7 +162,7 @@ fn an_interrupted_pass_loses_no_requests() {
     let sender = std::thread::spawn(move || {
         let mut client = Client::connect(&name, 60_000).unwrap();
         let request = message(b"more");
-        // Together more than a turn; each less than the socket holds wakeups.
+        // Together the batches exceed one turn, but each one's wakeups fit into the socket.
         for count in [150, 200] {
             going_on.recv().unwrap();
             for _ in 0..count {
@@ -185,8 +184,7 @@ fn an_interrupted_pass_loses_no_requests() {
     drop(sender.join().unwrap());
 }
 
-/// Who asked lately can be asked in passing; no request is lost or taken twice by it, and nothing
-/// keeps the server awake.
+/// `try_next_recent` must not lose or duplicate requests, or leave the descriptor readable.
 #[test]
 fn recent_clients_can_be_read_without_polling() {
     let (mut server, lp, name) = service(Transport::Shm);
@@ -208,7 +206,7 @@ fn recent_clients_can_be_read_without_polling() {
         }
         has_sent.recv().unwrap();
     };
-    // Strangers are not looked at; after its first request it is none.
+    // The first request marks the client as recently active.
     send(&mut server, 1);
     send(&mut server, 5);
     let mut request = Vec::new();
@@ -232,7 +230,7 @@ fn recent_clients_can_be_read_without_polling() {
 
 #[test]
 fn queued_events_share_one_wakeup_call() {
-    // Packets, so that the wakeups can be counted.
+    // SEQPACKET preserves message boundaries, so the send calls can be counted.
     let packets = |ends| socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, ends, None);
     let (server, client) = packets(SocketFlags::NONBLOCK).unwrap();
     let (pid, uid, gid) =
