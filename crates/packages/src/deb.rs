@@ -34,7 +34,7 @@ pub fn write_all(
         fs::write(folder.join(&name), &bytes)?;
         let sum = ring::digest::digest(&ring::digest::SHA256, &bytes);
         index += &format!(
-            "{summary}Filename: ./{name}\nSize: {}\nSHA256: {}\n\n",
+            "{control_file}Filename: ./{name}\nSize: {}\nSHA256: {}\n\n",
             bytes.len(),
             hex(sum.as_ref())
         );
