@@ -22,6 +22,7 @@ pub struct Carried {
 /// One file of an installation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
+    /// The absolute path on the target system.
     pub path: PathBuf,
     pub content: Content,
 }
