@@ -93,22 +93,26 @@ const EXECUTOR_OPEN: &[&str] = &["register", "lrmd_rsc_poke"];
 
 /// The rules of all services.
 #[rustfmt::skip]
-pub const RULES: [Rule; 14] = [
-    rule(Door::Cmap,       "cmap",       AllowedCallers::UidGid,       Requests::All),
-    rule(Door::Cfg,        "cfg",        AllowedCallers::UidGid,       Requests::All),
-    rule(Door::Cpg,        "cpg",        AllowedCallers::UidGid,       Requests::All),
-    rule(Door::Quorum,     "quorum",     AllowedCallers::UidGid,       Requests::All),
-    rule(Door::Votequorum, "votequorum", AllowedCallers::UidGid,       Requests::All),
-    rule(Door::CibRo,      "cib_ro",     AllowedCallers::ClusterGroup, Requests::All),
-    rule(Door::CibRw,      "cib_rw",     AllowedCallers::ClusterGroup, Requests::All),
-    rule(Door::CibShm,     "cib_shm",    AllowedCallers::ClusterGroup, Requests::All),
-    rule(Door::Fencer,     "stonith-ng", AllowedCallers::ClusterGroup, Requests::AllBut(FENCER_RESERVED)),
-    rule(Door::Executor,   "lrmd",       AllowedCallers::ClusterGroup, Requests::Only(EXECUTOR_OPEN)),
-    rule(Door::Attributes, "attrd",      AllowedCallers::ClusterGroup, Requests::All),
-    rule(Door::Scheduler,  "pengine",    AllowedCallers::ClusterGroup, Requests::All),
-    rule(Door::Controller, "crmd",       AllowedCallers::ClusterGroup, Requests::AllBut(&["lrm_fail"])),
-    rule(Door::Launcher,   "pacemakerd", AllowedCallers::ClusterGroup, Requests::AllBut(&["quit"])),
-];
+pub const RULES: [Rule; 14] = {
+    use AllowedCallers::{ClusterGroup, UidGid};
+    use Requests::{All, AllBut, Only};
+    [
+        rule(Door::Cmap,       "cmap",       UidGid,       All),
+        rule(Door::Cfg,        "cfg",        UidGid,       All),
+        rule(Door::Cpg,        "cpg",        UidGid,       All),
+        rule(Door::Quorum,     "quorum",     UidGid,       All),
+        rule(Door::Votequorum, "votequorum", UidGid,       All),
+        rule(Door::CibRo,      "cib_ro",     ClusterGroup, All),
+        rule(Door::CibRw,      "cib_rw",     ClusterGroup, All),
+        rule(Door::CibShm,     "cib_shm",    ClusterGroup, All),
+        rule(Door::Fencer,     "stonith-ng", ClusterGroup, AllBut(FENCER_RESERVED)),
+        rule(Door::Executor,   "lrmd",       ClusterGroup, Only(EXECUTOR_OPEN)),
+        rule(Door::Attributes, "attrd",      ClusterGroup, All),
+        rule(Door::Scheduler,  "pengine",    ClusterGroup, All),
+        rule(Door::Controller, "crmd",       ClusterGroup, AllBut(&["lrm_fail"])),
+        rule(Door::Launcher,   "pacemakerd", ClusterGroup, AllBut(&["quit"])),
+    ]
+};
 
 impl Door {
     /// The rules of this service.

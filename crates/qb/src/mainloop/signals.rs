@@ -67,7 +67,8 @@ impl Signals {
     pub fn release(self, signals: &[i32]) {
         // Discard pending signals, which would kill the process once unblocked.
         while self.read().is_some() {}
-        // SAFETY: `set` is initialised by sigemptyset before any other use; the mask is this thread's.
+        // SAFETY: `set` is initialised by sigemptyset before any other use; the mask is this
+        // thread's.
         unsafe {
             let mut set = std::mem::zeroed::<libc::sigset_t>();
             libc::sigemptyset(&mut set);
