@@ -54,7 +54,7 @@ fuzz_target!(|data: &[u8]| {
                     server.handle_input(now, Input::NodeAdded(Ok(())));
                 }
                 Output::ConnectRemote(..) => {
-                    server.handle_input(now, Input::RemoteConnected(Ok(())))
+                    server.handle_input(now, Input::RemoteConnected(Ok(())));
                 }
                 _ => {}
             }

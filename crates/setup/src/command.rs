@@ -374,7 +374,8 @@ fn add_fence(args: &Args) -> Result<(), String> {
     }
     if let Some(line) = added.delay {
         println!(
-            "two nodes that lose contact fence each other; add a delay so that one survives:\n    {line}"
+            "two nodes that lose contact fence each other; add a delay so that one \
+             survives:\n    {line}"
         );
     }
     Ok(())
