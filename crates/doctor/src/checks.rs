@@ -1,5 +1,5 @@
-//! The checks: from facts to findings. Each is a pure function; the order below is the order in
-//! which an administrator should read them, since a later one often follows from an earlier one.
+//! The checks: pure functions from facts to findings. They run in the order in which an
+//! administrator should read the results, since early findings often cause later ones.
 
 mod clock;
 mod configuration;
@@ -17,11 +17,10 @@ mod votes;
 use crate::facts::Facts;
 use crate::finding::Finding;
 
-pub(crate) use key::is_secure as key_wanted;
+pub(crate) use key::is_secure as needs_key;
 pub(crate) use network::{port as ring_port, used as ring_addresses};
 pub(crate) use peers::{HEADERS_V4, HEADERS_V6};
 
-/// Everything there is to say.
 pub fn all(facts: &Facts) -> Vec<Finding> {
     [
         configuration::check,
@@ -42,7 +41,7 @@ pub fn all(facts: &Facts) -> Vec<Finding> {
     .collect()
 }
 
-/// What there is to say of a machine that is to become a node.
+/// The checks that apply to a host before it becomes a node.
 pub fn machine(facts: &Facts) -> Vec<Finding> {
     [names::check, network::check, clock::check, disk::check]
         .iter()
@@ -54,7 +53,7 @@ pub fn machine(facts: &Facts) -> Vec<Finding> {
 pub fn common_settings(facts: &Facts) -> Vec<(String, String)> {
     let Some(map) = facts.map() else { return Vec::new() };
     let own = |key: &str| {
-        // What belongs to one node, or is derived when the file is read, or is secret.
+        // Skip keys that are per node, derived or secret.
         key.ends_with(".bindnetaddr")
             || key.starts_with("totem.key")
             || matches!(key, "totem.nodeid" | "nodelist.local_node_pos")
@@ -74,9 +73,9 @@ pub(crate) mod tests {
     use corosync_conf::cmap::Map;
     use corosync_conf::parse::{Accounts, Parsed, parse};
 
-    struct Nobody;
+    struct NoAccounts;
 
-    impl Accounts for Nobody {
+    impl Accounts for NoAccounts {
         fn uid(&self, _: &str) -> Option<u32> {
             None
         }
@@ -85,10 +84,10 @@ pub(crate) mod tests {
         }
     }
 
-    /// Facts of node `n1` at 10.0.0.1 with this configuration and nothing wrong.
+    /// The facts of a healthy node `n1` at 10.0.0.1 with this configuration.
     pub(crate) fn facts(conf: &str) -> Facts {
         let mut parsed = Parsed::default();
-        parse("corosync.conf", conf.as_bytes(), &Nobody, &mut parsed).expect("configuration");
+        parse("corosync.conf", conf.as_bytes(), &NoAccounts, &mut parsed).expect("configuration");
         let mut map = Map::new();
         for (key, value) in parsed.keys {
             map.put(&key, value);
@@ -104,7 +103,7 @@ pub(crate) mod tests {
             node: "n1".into(),
             config_path: "corosync.conf".into(),
             config: Some(Ok(map)),
-            engine_view: Some(Ok(NodeId(1))),
+            validated_node_id: Some(Ok(NodeId(1))),
             addresses: vec![address(1, "eth0")],
             mtus: [("eth0".to_owned(), 1500)].into(),
             clock_synchronised: Some(true),
@@ -114,7 +113,7 @@ pub(crate) mod tests {
         facts
     }
 
-    /// A nodelist of `count` nodes `nX` at 10.0.0.X, and more.
+    /// A configuration with `count` nodes `nX` at 10.0.0.X, followed by `more`.
     pub(crate) fn conf(count: u8, more: &str) -> String {
         let nodes: String = (1..=count)
             .map(|n| format!("node {{\nring0_addr: 10.0.0.{n}\nname: n{n}\nnodeid: {n}\n}}\n"))
@@ -122,8 +121,8 @@ pub(crate) mod tests {
         format!("totem {{\nversion: 2\ntransport: udpu\n}}\nnodelist {{\n{nodes}}}\n{more}")
     }
 
-    /// The findings worth saying, as `level: text`.
-    pub(crate) fn said(findings: &[Finding]) -> Vec<String> {
+    /// Formats all findings except passed checks as `level: text`.
+    pub(crate) fn messages(findings: &[Finding]) -> Vec<String> {
         findings
             .iter()
             .filter(|finding| finding.level > crate::finding::Level::Good)
@@ -135,12 +134,12 @@ pub(crate) mod tests {
 
     #[test]
     fn a_sound_cluster_has_no_finding() {
-        let said = said(&all(&facts(&conf(3, QUORUM))));
-        assert!(said.iter().all(|text| text.starts_with("note: ")), "{said:?}");
+        let reported = messages(&all(&facts(&conf(3, QUORUM))));
+        assert!(reported.iter().all(|text| text.starts_with("note: ")), "{reported:?}");
     }
 
     #[test]
-    fn common_settings_leave_out_what_is_ones_own() {
+    fn common_settings_omit_per_node_keys() {
         let facts = facts("totem {\nversion: 2\nnodeid: 4\nkey: secret\ntoken: 3000\n}\n");
         let keys: Vec<String> = common_settings(&facts).into_iter().map(|(key, _)| key).collect();
         assert_eq!(keys, ["totem.token", "totem.version"]);

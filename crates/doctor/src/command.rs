@@ -1,8 +1,9 @@
-//! `quorate doctor`: options and what is printed.
+//! The `quorate doctor` command: options and output.
 
 use crate::finding::{self, Level};
-use crate::talk::Talk;
+use crate::probe::Probe;
 use crate::{checks, gather};
+use base::options::{self, Opt, flag, value};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,24 +11,24 @@ use std::time::Duration;
 const USAGE: &str = "\
 Usage: quorate doctor [OPTIONS]
 
-Looks for what breaks clusters and says what to do: the configuration file, names, interfaces, the
-key, votes, the clock, the ring, fencing. Changes nothing.
+Finds common causes of cluster failures and suggests fixes. Checks corosync.conf, name resolution,
+interfaces, the key, votes, the clock, the ring and fencing. Changes nothing.
 
-To try the network between nodes, run `quorate doctor --answer` on the others, then
-`quorate doctor --peers` here: are packets stopped on the way there or back, long ones, multicasts;
-is the key the same, the configuration, the time? Best before the engine is started, since it then
-goes through the ring's own port.
+To test the network between nodes, run `quorate doctor --answer` on the other nodes, then
+`quorate doctor --peers` here. This detects blocked or one-way traffic, MTU and multicast problems,
+and differences in key, configuration and time. If possible, do it before starting corosync, so
+that the ring's own port is tested.
 
-  -p, --peers           ask the other nodes too
-  -a, --answer          answer other nodes' questions (until interrupted, or --seconds)
-  -s, --seconds S       how long to ask (default 5) or to answer (default 3600)
-  -c, --config FILE     the configuration (default /etc/corosync/corosync.conf)
-  -v, --verbose         show what was found right, too
-      --json            for programs
-  -h, --help            this text
+  -p, --peers           also check the other nodes
+  -a, --answer          reply to checks from other nodes (until interrupted, or for --seconds)
+  -s, --seconds S       how long to check (default 5) or to reply (default 3600)
+  -c, --config FILE     configuration file (default /etc/corosync/corosync.conf)
+  -v, --verbose         also show checks that passed
+      --json            print the findings as JSON
+  -h, --help            show this help
 
-Exit status: 0 nothing wrong (or merely warnings), 1 problems, 64 wrong command line, 71 the
-network cannot be used.
+Exit status: 0 no problems (warnings are possible), 1 problems found, 64 invalid command line,
+71 socket error.
 ";
 
 const OK: i32 = 0;
@@ -36,7 +37,7 @@ const USAGE_ERROR: i32 = 64;
 const OS_ERROR: i32 = 71;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Wish {
+struct Args {
     peers: bool,
     answer: bool,
     seconds: Option<u64>,
@@ -46,53 +47,65 @@ struct Wish {
     help: bool,
 }
 
-fn parse(args: &[String]) -> Result<Wish, String> {
-    let mut wish = Wish::default();
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        let mut value = || words.next().ok_or_else(|| format!("`{word}` needs a value"));
-        match word.as_str() {
-            "-p" | "--peers" => wish.peers = true,
-            "-a" | "--answer" => wish.answer = true,
-            "-v" | "--verbose" => wish.verbose = true,
-            "--json" => wish.json = true,
-            "-h" | "--help" => wish.help = true,
-            "-c" | "--config" => wish.config = Some(value()?.into()),
-            "-s" | "--seconds" => {
-                let text = value()?;
-                let seconds = text.parse::<u32>().ok().filter(|seconds| *seconds > 0);
-                let seconds = seconds
-                    .ok_or_else(|| format!("`{word} {text}`: expected a number of seconds"))?;
-                wish.seconds = Some(seconds.into());
-            }
-            _ => return Err(format!("no option `{word}`; --help lists them")),
+/// The help text describes these, so the rows have no help of their own.
+const OPTIONS: &[Opt] = &[
+    flag("peers", 'p', "", ""),
+    flag("answer", 'a', "", ""),
+    value("seconds", 's', "S", "", ""),
+    value("config", 'c', "FILE", "", ""),
+    flag("verbose", 'v', "", ""),
+    flag("json", ' ', "", ""),
+    flag("help", 'h', "", ""),
+];
+
+fn parse(argv: &[String]) -> Result<Args, String> {
+    let parsed = options::parse(OPTIONS, argv).map_err(|error| format!("{error}; see --help"))?;
+    if let Some(word) = parsed.rest.first() {
+        return Err(format!("unexpected argument `{word}`; see --help"));
+    }
+    let mut seconds = None;
+    for text in parsed.values("seconds") {
+        match text.parse::<u32>() {
+            Ok(number @ 1..) => seconds = Some(number.into()),
+            _ => return Err(format!("invalid --seconds `{text}`: expected a positive number")),
         }
     }
-    if wish.peers && wish.answer {
-        return Err("--peers and --answer are for different nodes".into());
+    let args = Args {
+        peers: parsed.has("peers"),
+        answer: parsed.has("answer"),
+        seconds,
+        config: parsed.value("config").map(PathBuf::from),
+        verbose: parsed.has("verbose"),
+        json: parsed.has("json"),
+        help: parsed.has("help"),
+    };
+    if args.peers && args.answer {
+        return Err("--peers and --answer cannot be combined; run them on different nodes".into());
     }
-    Ok(wish)
+    Ok(args)
 }
 
-pub(crate) fn run(args: &[String]) -> i32 {
-    let wish = match parse(args.get(1..).unwrap_or_default()) {
-        Ok(wish) => wish,
+pub(crate) fn run(argv: &[String]) -> i32 {
+    let args = match parse(argv.get(1..).unwrap_or_default()) {
+        Ok(args) => args,
         Err(error) => {
             eprintln!("quorate doctor: {error}");
             return USAGE_ERROR;
         }
     };
-    if wish.help {
+    if args.help {
         print!("{USAGE}");
         return OK;
     }
     let default = || base::paths::COROSYNC_CONF.path().to_owned();
-    let mut facts = gather::facts(&wish.config.clone().unwrap_or_else(default));
-    if wish.answer || wish.peers {
-        let mut talk = match Talk::open(&facts, wish.answer) {
-            Ok(talk) => talk,
+    let mut facts = gather::facts(&args.config.clone().unwrap_or_else(default));
+    if args.answer || args.peers {
+        let mut probe = match Probe::open(&facts, args.answer) {
+            Ok(probe) => probe,
             Err(error) if error.kind() == std::io::ErrorKind::AddrInUse => {
-                eprintln!("quorate doctor: another doctor answers here already");
+                eprintln!(
+                    "quorate doctor: port in use; another doctor is already running on this host"
+                );
                 return OS_ERROR;
             }
             Err(error) => {
@@ -100,31 +113,32 @@ pub(crate) fn run(args: &[String]) -> i32 {
                 return OS_ERROR;
             }
         };
-        let span = Duration::from_secs(wish.seconds.unwrap_or(if wish.answer { 3600 } else { 5 }));
-        if wish.answer && !wish.json {
-            println!("answering on UDP port {}; interrupt to end", talk.port);
+        let duration =
+            Duration::from_secs(args.seconds.unwrap_or(if args.answer { 3600 } else { 5 }));
+        if args.answer && !args.json {
+            println!("answering on UDP port {}; press Ctrl-C to stop", probe.port);
         }
-        let mut told = BTreeSet::new();
-        let ran = talk.run(span, wish.peers, |peer| {
-            if wish.answer && !wish.json && told.insert(peer.address) {
-                println!("{} ({}) can be heard", peer.name, peer.address);
+        let mut announced = BTreeSet::new();
+        let ran = probe.run(duration, args.peers, |peer| {
+            if args.answer && !args.json && announced.insert(peer.address) {
+                println!("received packets from {} ({})", peer.name, peer.address);
             }
         });
         if let Err(error) = ran {
             eprintln!("quorate doctor: {error}");
             return OS_ERROR;
         }
-        facts.peers = talk.peers();
-        facts.asked = true;
+        facts.peers = probe.peers();
+        facts.peers_probed = true;
     }
     let findings = checks::all(&facts);
-    if wish.json {
+    if args.json {
         println!("{}", finding::json(&facts.node, &findings));
     } else {
-        print!("{}", finding::text(&findings, wish.verbose));
+        print!("{}", finding::text(&findings, args.verbose));
     }
-    let bad = findings.iter().any(|finding| finding.level == Level::Problem);
-    if bad { PROBLEMS } else { OK }
+    let has_problems = findings.iter().any(|finding| finding.level == Level::Problem);
+    if has_problems { PROBLEMS } else { OK }
 }
 
 #[cfg(test)]
@@ -136,7 +150,7 @@ mod tests {
         let parse =
             |line: &str| parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
         let expected =
-            Wish { peers: true, seconds: Some(3), config: Some("x".into()), ..Wish::default() };
+            Args { peers: true, seconds: Some(3), config: Some("x".into()), ..Args::default() };
         assert_eq!(parse("--peers -s 3 -c x"), Ok(expected));
         for bad in ["-s", "-s 0", "-s x", "--peers --answer", "more"] {
             assert!(parse(bad).is_err(), "{bad}");

@@ -1,12 +1,12 @@
-//! The packets of doctors: a question, and its answer of the same length.
+//! The UDP packets that doctors exchange: a request, and a reply of the same length.
 //!
-//! They go to the ring's own port (or ten above it while an engine holds that), so that what is
-//! tried is the way the ring will take. Anybody may send one: nothing in them is believed further
-//! than to be shown, and an answer is never longer than its question.
+//! They use the ring's own port (plus 10 while corosync holds it) in order to test the path that
+//! the ring will use. Any host can send them, so their contents are only displayed, and a reply is
+//! never longer than its request.
 //!
 //! ```text
 //!  0 "QDOC" 4 version 5 kind 6 flags 7 0   8 nonce u64  16 sent µs u64  24 echoed µs u64
-//! 32 node id u32   36 proof [32]   68 name length u8   69 settings u8   70 length u16
+//! 32 node id u32   36 HMAC [32]   68 name length u8   69 settings u8   70 length u16
 //! 72 name, then settings: 4 bytes hash of the key, 4 of its value; then zeros
 //! ```
 //! All numbers are little endian.
@@ -15,59 +15,55 @@ use ring::{digest, hmac};
 
 const MAGIC: &[u8; 4] = b"QDOC";
 const VERSION: u8 = 1;
-const HEAD: usize = 72;
-const PROOF: std::ops::Range<usize> = 36..68;
-/// Settings that fit with a long name into the smallest question.
+const HEADER_LENGTH: usize = 72;
+const SIGNATURE: std::ops::Range<usize> = 36..68;
+/// The number of settings that fit into [`MIN_LENGTH`] bytes along with the longest name.
 pub const MAX_SETTINGS: usize = 60;
 const MAX_NAME: usize = 64;
-/// The smallest question: everything fits.
-pub const SMALLEST: usize = HEAD + MAX_NAME + 8 * MAX_SETTINGS;
-/// The longest datagram.
-pub const LONGEST: usize = 65_507;
+/// The length of the shortest request, which has room for all fields.
+pub const MIN_LENGTH: usize = HEADER_LENGTH + MAX_NAME + 8 * MAX_SETTINGS;
+/// The largest UDP payload.
+pub const MAX_LENGTH: usize = 65_507;
 
-/// A question or an answer.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Packet {
-    /// It answers a question.
-    pub answer: bool,
-    /// The sender has had answers from the receiver.
-    pub heard: bool,
-    /// The question went to the multicast group.
+    pub is_reply: bool,
+    /// The sender has received replies from the recipient.
+    pub got_replies: bool,
+    /// The request was sent to the multicast group.
     pub multicast: bool,
-    /// An engine runs at the sender.
+    /// Corosync is running on the sender.
     pub engine: bool,
-    /// Names the question.
+    /// Matches a reply to its request.
     pub nonce: u64,
-    /// When it was sent, by the sender's clock: microseconds since 1970.
+    /// The send time on the sender's clock, in microseconds since 1970.
     pub sent: u64,
-    /// In an answer: when the question was sent, by the asker's clock.
+    /// In a reply: the request's `sent`.
     pub echoed: u64,
     /// The sender's node id; 0 when it has none.
     pub node: u32,
-    /// The sender's name.
     pub name: String,
     /// Hashes of the settings that must be the same everywhere.
     pub settings: Vec<(u32, u32)>,
-    /// The whole length.
+    /// The total length, including padding.
     pub length: usize,
 }
 
-/// What a proof says about the sender's key.
+/// The result of verifying a packet's HMAC.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Proof {
+pub enum Signature {
     /// The sender has no key.
     #[default]
     None,
-    /// Made with our key.
-    Ours,
-    /// Made with another one, or we have none.
-    Other,
+    SameKey,
+    /// Signed with another key, or the local node has no key.
+    DifferentKey,
 }
 
-fn proof(packet: &[u8], key: &[u8]) -> hmac::Tag {
+fn signature(packet: &[u8], key: &[u8]) -> hmac::Tag {
     let mut mac = hmac::Context::with_key(&hmac::Key::new(hmac::HMAC_SHA256, key));
-    mac.update(&packet[..PROOF.start]);
-    mac.update(&packet[PROOF.end..]);
+    mac.update(&packet[..SIGNATURE.start]);
+    mac.update(&packet[SIGNATURE.end..]);
     mac.sign()
 }
 
@@ -82,25 +78,25 @@ fn number<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
 }
 
 impl Packet {
-    /// The bytes, proved with the key if there is one.
+    /// Encodes the packet, and signs it if a key is given.
     pub fn encode(&self, key: Option<&[u8]>) -> Vec<u8> {
         let mut name = self.name.as_bytes();
         name = &name[..name.len().min(MAX_NAME)];
         let settings = &self.settings[..self.settings.len().min(MAX_SETTINGS)];
-        let length = self.length.clamp(HEAD + name.len() + 8 * settings.len(), LONGEST);
+        let length = self.length.clamp(HEADER_LENGTH + name.len() + 8 * settings.len(), MAX_LENGTH);
         let mut out = Vec::with_capacity(length);
         out.extend_from_slice(MAGIC);
-        let flags = u8::from(self.heard)
+        let flags = u8::from(self.got_replies)
             | u8::from(self.multicast) << 1
             | u8::from(self.engine) << 2
             | u8::from(key.is_some()) << 3;
-        out.extend_from_slice(&[VERSION, u8::from(self.answer), flags, 0]);
+        out.extend_from_slice(&[VERSION, u8::from(self.is_reply), flags, 0]);
         for word in [self.nonce, self.sent, self.echoed] {
             out.extend_from_slice(&word.to_le_bytes());
         }
         out.extend_from_slice(&self.node.to_le_bytes());
-        out.resize(PROOF.end, 0);
-        // Both were cut to less than 256 and the length to less than 65536 above.
+        out.resize(SIGNATURE.end, 0);
+        // The casts are lossless: all three values were clamped above.
         out.extend_from_slice(&[name.len() as u8, settings.len() as u8]);
         out.extend_from_slice(&(length as u16).to_le_bytes());
         out.extend_from_slice(name);
@@ -110,15 +106,15 @@ impl Packet {
         }
         out.resize(length, 0);
         if let Some(key) = key {
-            let proof = proof(&out, key);
-            out[PROOF].copy_from_slice(proof.as_ref());
+            let signature = signature(&out, key);
+            out[SIGNATURE].copy_from_slice(signature.as_ref());
         }
         out
     }
 
-    /// Reads a packet; `None` for anything that is none.
-    pub fn decode(bytes: &[u8], key: Option<&[u8]>) -> Option<(Packet, Proof)> {
-        if bytes.len() < HEAD || bytes.len() > LONGEST || !bytes.starts_with(MAGIC) {
+    /// Returns `None` for a malformed packet.
+    pub fn decode(bytes: &[u8], key: Option<&[u8]>) -> Option<(Packet, Signature)> {
+        if bytes.len() < HEADER_LENGTH || bytes.len() > MAX_LENGTH || !bytes.starts_with(MAGIC) {
             return None;
         }
         let (version, kind, flags) = (bytes[4], bytes[5], bytes[6]);
@@ -126,9 +122,9 @@ impl Packet {
         if version != VERSION || kind > 1 || length != bytes.len() {
             return None;
         }
-        let name_end = HEAD + usize::from(bytes[68]).min(MAX_NAME);
-        let name = bytes.get(HEAD..name_end)?;
-        // What is shown on a terminal must not steer it.
+        let name_end = HEADER_LENGTH + usize::from(bytes[68]).min(MAX_NAME);
+        let name = bytes.get(HEADER_LENGTH..name_end)?;
+        // The name is printed, so strip terminal control characters.
         let name: String =
             String::from_utf8_lossy(name).chars().filter(|c| !c.is_control()).collect();
         let count = usize::from(bytes[69]);
@@ -143,16 +139,16 @@ impl Packet {
                 Some((key, u32::from_le_bytes(number(pair, 4)?)))
             })
             .collect();
-        let proved = if flags & 8 == 0 {
-            Proof::None
-        } else if key.is_some_and(|key| proof(bytes, key).as_ref() == &bytes[PROOF]) {
-            Proof::Ours
+        let verified = if flags & 8 == 0 {
+            Signature::None
+        } else if key.is_some_and(|key| signature(bytes, key).as_ref() == &bytes[SIGNATURE]) {
+            Signature::SameKey
         } else {
-            Proof::Other
+            Signature::DifferentKey
         };
         let packet = Packet {
-            answer: kind == 1,
-            heard: flags & 1 != 0,
+            is_reply: kind == 1,
+            got_replies: flags & 1 != 0,
             multicast: flags & 2 != 0,
             engine: flags & 4 != 0,
             nonce: u64::from_le_bytes(number(bytes, 8)?),
@@ -163,7 +159,7 @@ impl Packet {
             settings,
             length,
         };
-        Some((packet, proved))
+        Some((packet, verified))
     }
 }
 
@@ -173,8 +169,8 @@ mod tests {
 
     fn packet() -> Packet {
         Packet {
-            answer: true,
-            heard: true,
+            is_reply: true,
+            got_replies: true,
             multicast: true,
             engine: true,
             nonce: 7,
@@ -188,14 +184,14 @@ mod tests {
     }
 
     #[test]
-    fn there_and_back() {
+    fn packets_round_trip() {
         let key: &[u8] = b"secret";
         for (sent_with, read_with, expected) in [
-            (None, None, Proof::None),
-            (None, Some(key), Proof::None),
-            (Some(key), Some(key), Proof::Ours),
-            (Some(key), Some(&b"other"[..]), Proof::Other),
-            (Some(key), None, Proof::Other),
+            (None, None, Signature::None),
+            (None, Some(key), Signature::None),
+            (Some(key), Some(key), Signature::SameKey),
+            (Some(key), Some(&b"other"[..]), Signature::DifferentKey),
+            (Some(key), None, Signature::DifferentKey),
         ] {
             let bytes = packet().encode(sent_with);
             assert_eq!(bytes.len(), 900);
@@ -204,23 +200,26 @@ mod tests {
     }
 
     #[test]
-    fn damaged_packets_are_none_or_unproved() {
+    fn damaged_packets_fail_to_decode_or_verify() {
         let key: &[u8] = b"secret";
         let good = packet().encode(Some(key));
         for at in 0..good.len() {
             let mut bad = good.clone();
             bad[at] ^= 0x55;
-            assert_ne!(Packet::decode(&bad, Some(key)).map(|(_, proof)| proof), Some(Proof::Ours));
+            assert_ne!(
+                Packet::decode(&bad, Some(key)).map(|(_, signature)| signature),
+                Some(Signature::SameKey)
+            );
             assert_eq!(Packet::decode(&good[..at], Some(key)), None);
         }
     }
 
     #[test]
-    fn long_names_and_many_settings_are_cut() {
+    fn long_names_and_many_settings_are_truncated() {
         let long =
             Packet { name: "n".repeat(300), settings: vec![(1, 1); 300], length: 0, ..packet() };
         let bytes = long.encode(None);
-        assert_eq!(bytes.len(), SMALLEST);
+        assert_eq!(bytes.len(), MIN_LENGTH);
         assert!(Packet::decode(&bytes, None).is_some());
     }
 }

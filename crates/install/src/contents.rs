@@ -1,4 +1,4 @@
-//! What an installation consists of: the one list.
+//! The list of all files in an installation.
 
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
@@ -7,85 +7,77 @@ use base::Applet;
 
 use crate::prefix::Prefix;
 
-/// What the executable brings beside `share/`.
+/// Functions that the executable supplies from crates that this one cannot depend on.
 #[derive(Clone, Copy, Debug)]
 pub struct Carried {
-    /// Its commands, which become links.
+    /// The commands, each of which is installed as a symbolic link.
     pub applets: fn() -> Vec<Applet>,
-    /// Files that it writes from its tables, by their path below `/usr/share`: schemas, manual
-    /// pages, completions.
+    /// Generated files (schemas, manual pages, completions), as paths under `/usr/share` with their
+    /// text.
     pub share: fn() -> Vec<(String, String)>,
-    /// Whether this machine, as a node of its cluster, can run this version: what to say of it, or why
-    /// not.
+    /// Checks that this release can join the host's cluster. May return a confirmation to print.
     pub can_join: fn() -> Result<Option<String>, String>,
 }
 
 /// One file of an installation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Its path on the machine.
+    /// The absolute path on the target system.
     pub path: PathBuf,
-    /// What is there.
-    pub what: What,
+    pub content: Content,
 }
 
-/// What lies at a path.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum Content {
     /// The executable.
     Program,
-    /// A link to the executable, relative, so that the tree can lie anywhere.
+    /// A symbolic link to the executable. It is relative, so the tree can be moved.
     Link(PathBuf),
-    /// A file that goes and comes with the version.
-    File {
-        /// Its bytes.
-        text: Cow<'static, [u8]>,
-        /// Whether it is run.
-        is_executable: bool,
-    },
-    /// A file that an administrator may edit: written only where there is none, never taken away.
+    /// A file that is replaced on update and removed on uninstall.
+    File { text: Cow<'static, [u8]>, is_executable: bool },
+    /// A file that administrators may edit. It is only created if missing, and never removed.
     Settings(Cow<'static, [u8]>),
 }
 
 /// The files of `share/`: path, text, whether it is executable.
 const SHARE: &[(&str, &[u8], bool)] = include!(concat!(env!("OUT_DIR"), "/share.rs"));
 
-/// Files that name programs by their path.
-const NAME_PROGRAMS: [&str; 2] = ["usr/lib/systemd/", "etc/logrotate.d/"];
+/// Folders whose files contain absolute paths of programs.
+const PREFIX_DEPENDENT: [&str; 2] = ["usr/lib/systemd/", "etc/logrotate.d/"];
 
-/// Everything, in the order in which it is written: first what the links lead to.
-pub fn contents(prefix: &Prefix, carried: &Carried) -> Vec<Entry> {
-    let mut all = vec![Entry { path: prefix.program(), what: What::Program }];
-    for applet in (carried.applets)().iter().filter(|applet| !applet.dir.is_empty()) {
+/// Lists all files in installation order: the executable comes before the links to it.
+pub fn contents(prefix: &Prefix, hooks: &Carried) -> Vec<Entry> {
+    let mut all = vec![Entry { path: prefix.program(), content: Content::Program }];
+    for applet in (hooks.applets)().iter().filter(|applet| !applet.dir.is_empty()) {
         let path = prefix.path(&format!("{}/{}", applet.dir, applet.name));
         let folder = path.parent().unwrap_or(Path::new("/"));
-        let what = What::Link(relative(folder, &prefix.program()));
-        all.push(Entry { path, what });
+        let content = Content::Link(relative(folder, &prefix.program()));
+        all.push(Entry { path, content });
     }
-    for (path, text) in (carried.share)() {
-        let what = What::File { text: Cow::Owned(text.into_bytes()), is_executable: false };
-        all.push(Entry { path: prefix.path(&format!("share/{path}")), what });
+    for (path, text) in (hooks.share)() {
+        let content = Content::File { text: Cow::Owned(text.into_bytes()), is_executable: false };
+        all.push(Entry { path: prefix.path(&format!("share/{path}")), content });
     }
     for &(path, text, is_executable) in SHARE {
-        let text = if NAME_PROGRAMS.iter().any(|folder| path.starts_with(folder)) {
-            naming_programs_of(prefix, text)
+        let text = if PREFIX_DEPENDENT.iter().any(|folder| path.starts_with(folder)) {
+            with_prefix(prefix, text)
         } else {
             Cow::Borrowed(text)
         };
         all.push(match path.strip_prefix("usr/") {
             Some(file) => {
-                Entry { path: prefix.path(file), what: What::File { text, is_executable } }
+                Entry { path: prefix.path(file), content: Content::File { text, is_executable } }
             }
-            None => Entry { path: Path::new("/").join(path), what: What::Settings(text) },
+            None => Entry { path: Path::new("/").join(path), content: Content::Settings(text) },
         });
     }
     all
 }
 
-/// The text of a unit for programs below this prefix. Agents call the cluster's commands by name, so
-/// these must be found there, too.
-fn naming_programs_of(prefix: &Prefix, text: &'static [u8]) -> Cow<'static, [u8]> {
-    let Some(text) = std::str::from_utf8(text).ok().filter(|_| !prefix.is_usual()) else {
+/// Rewrites program paths for a non-default prefix. Also sets `PATH` in units, because agents run
+/// the cluster's commands by name.
+fn with_prefix(prefix: &Prefix, text: &'static [u8]) -> Cow<'static, [u8]> {
+    let Some(text) = std::str::from_utf8(text).ok().filter(|_| !prefix.is_default()) else {
         return Cow::Borrowed(text);
     };
     let folder = prefix.as_str();
@@ -100,7 +92,7 @@ fn naming_programs_of(prefix: &Prefix, text: &'static [u8]) -> Cow<'static, [u8]
     Cow::Owned(text.into_bytes())
 }
 
-/// The way from a folder to a file.
+/// The path of `file` relative to `folder`.
 fn relative(folder: &Path, file: &Path) -> PathBuf {
     let common = folder.components().zip(file.components()).take_while(|(a, b)| a == b).count();
     let up = folder.components().skip(common).map(|_| "..");
@@ -113,8 +105,8 @@ fn relative(folder: &Path, file: &Path) -> PathBuf {
 mod tests {
     use super::*;
 
-    fn some(prefix: &str) -> Vec<Entry> {
-        let carried = Carried {
+    fn sample_entries(prefix: &str) -> Vec<Entry> {
+        let hooks = Carried {
             applets: || {
                 [("corosync", "sbin"), ("IPaddr", "lib/ocf/resource.d/quorate"), ("demo", "")]
                     .map(|(name, dir)| Applet { name, dir, run: |_| 0 })
@@ -123,24 +115,24 @@ mod tests {
             share: || vec![("man/man8/crm_mon.8".into(), ".TH".into())],
             can_join: || Ok(None),
         };
-        contents(&Prefix::parse(prefix).unwrap(), &carried)
+        contents(&Prefix::parse(prefix).unwrap(), &hooks)
     }
 
-    fn at<'a>(all: &'a [Entry], path: &str) -> &'a What {
+    fn at<'a>(all: &'a [Entry], path: &str) -> &'a Content {
         let found = all.iter().find(|entry| entry.path == Path::new(path));
-        &found.unwrap_or_else(|| panic!("no {path}")).what
+        &found.unwrap_or_else(|| panic!("no {path}")).content
     }
 
     #[test]
     fn links_lead_to_the_program_from_every_folder() {
-        let all = some("/usr");
-        assert_eq!(at(&all, "/usr/sbin/corosync"), &What::Link("../bin/quorate".into()));
+        let all = sample_entries("/usr");
+        assert_eq!(at(&all, "/usr/sbin/corosync"), &Content::Link("../bin/quorate".into()));
         let agent = "/usr/lib/ocf/resource.d/quorate/IPaddr";
-        assert_eq!(at(&all, agent), &What::Link("../../../../bin/quorate".into()));
-        let all = some("/opt/quorate");
-        assert_eq!(at(&all, "/opt/quorate/sbin/corosync"), &What::Link("../bin/quorate".into()));
+        assert_eq!(at(&all, agent), &Content::Link("../../../../bin/quorate".into()));
+        let all = sample_entries("/opt/quorate");
+        assert_eq!(at(&all, "/opt/quorate/sbin/corosync"), &Content::Link("../bin/quorate".into()));
         let away = "../../../../../opt/quorate/bin/quorate";
-        assert_eq!(at(&all, agent), &What::Link(away.into()));
+        assert_eq!(at(&all, agent), &Content::Link(away.into()));
         assert!(!all.iter().any(|entry| entry.path.ends_with("demo")));
     }
 
@@ -150,26 +142,26 @@ mod tests {
             ("/usr", "/usr/lib/systemd/system/corosync.service"),
             ("/usr/local", "/etc/systemd/system/corosync.service"),
         ] {
-            let all = some(prefix);
-            let What::File { text, .. } = at(&all, unit) else { panic!("{unit}") };
+            let all = sample_entries(prefix);
+            let Content::File { text, .. } = at(&all, unit) else { panic!("{unit}") };
             let text = std::str::from_utf8(text).unwrap();
             assert!(text.contains(&format!("\nExecStart={prefix}/sbin/corosync ")), "{text}");
             assert_eq!(text.contains("Environment=PATH=/usr/local/sbin"), prefix != "/usr");
             let member = unit.replace("corosync", "quorate-member");
-            let What::File { text, .. } = at(&all, &member) else { panic!("{member}") };
+            let Content::File { text, .. } = at(&all, &member) else { panic!("{member}") };
             let text = std::str::from_utf8(text).unwrap();
             assert!(text.contains(&format!("\nExecStart={prefix}/bin/quorate ")), "{text}");
         }
     }
 
     #[test]
-    fn what_an_administrator_edits_is_told_apart() {
-        let all = some("/usr");
-        assert!(matches!(at(&all, "/etc/default/pacemaker"), What::Settings(_)));
+    fn configuration_files_are_marked_as_settings() {
+        let all = sample_entries("/usr");
+        assert!(matches!(at(&all, "/etc/default/pacemaker"), Content::Settings(_)));
         let agent = at(&all, "/usr/lib/ocf/resource.d/pacemaker/Dummy");
-        assert!(matches!(agent, What::File { is_executable: true, .. }));
+        assert!(matches!(agent, Content::File { is_executable: true, .. }));
         let sample = at(&all, "/usr/share/pacemaker/alerts/alert_file.sh.sample");
-        assert!(matches!(sample, What::File { is_executable: false, .. }));
+        assert!(matches!(sample, Content::File { is_executable: false, .. }));
         let mut paths: Vec<_> = all.iter().map(|entry| &entry.path).collect();
         paths.sort();
         paths.dedup();

@@ -1,5 +1,5 @@
-//! What a machine needs beside files: the cluster's account, its folders, a key for remote nodes,
-//! and a systemd that knows of it.
+//! Prepares the target system: the cluster's user and group, its folders, the Pacemaker Remote key,
+//! and systemd.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,28 +10,27 @@ use std::process::{Command, Stdio};
 
 use nix::unistd::{Group, User};
 
-use crate::contents::{Entry, What};
+use crate::contents::{Content, Entry};
+use crate::files::{below, with_path, write};
 use crate::folders;
-use crate::place::{at, below, write};
 
-/// The account that most daemons run as, and the group that may talk to them.
+/// The user that most daemons run as, and the group that may connect to them.
 const USER: &str = "hacluster";
 const GROUP: &str = "haclient";
 const HOME: &str = "/var/lib/pacemaker";
-/// What remote nodes and the cluster know each other by, and its size.
+/// The key that the cluster shares with its remote nodes.
 const REMOTE_KEY: &str = "/etc/pacemaker/authkey";
 const REMOTE_KEY_BYTES: u64 = 4096;
 const READABLE_BY_GROUP: u32 = 0o640;
 
-/// A system: the running one, or one whose root lies in a folder.
+/// The target system: either the running one, or one mounted in a folder.
 #[derive(Clone, Debug)]
 pub struct Machine {
     root: PathBuf,
 }
 
 impl Machine {
-    /// The system with this root; `None` for a folder that is none, such as one that becomes a
-    /// package.
+    /// Returns `None` if `root` has no `etc/passwd`, as in a staging folder for packages.
     pub fn at(root: &Path) -> Option<Machine> {
         let is_system = below(root, Path::new("/etc/passwd")).exists();
         is_system.then(|| Machine { root: root.to_owned() })
@@ -42,50 +41,54 @@ impl Machine {
         self.root == Path::new("/")
     }
 
-    /// Makes accounts, folders and the key that are missing. Tells what it made.
+    /// Creates missing accounts, folders and the key. Returns a description of each item created.
     pub fn prepare(&self, entries: &[Entry]) -> io::Result<Vec<String>> {
-        let mut made = self.make_account()?;
+        let mut created = self.make_account()?;
         for folder in wanted_folders(entries) {
-            // What is below /run comes with the start of the system.
+            // Folders under /run are created at boot.
             if !self.is_running() && folder.path.starts_with("/run") {
                 continue;
             }
             let path = below(&self.root, &folder.path);
             let is_new = !path.is_dir();
-            fs::DirBuilder::new().recursive(true).mode(0o755).create(&path).map_err(at(&path))?;
+            fs::DirBuilder::new()
+                .recursive(true)
+                .mode(0o755)
+                .create(&path)
+                .map_err(with_path(&path))?;
             let (uid, gid) = (self.uid(&folder.user)?, self.gid(&folder.group)?);
-            chown(&path, Some(uid), Some(gid)).map_err(at(&path))?;
+            chown(&path, Some(uid), Some(gid)).map_err(with_path(&path))?;
             let mode = fs::Permissions::from_mode(folder.mode);
-            fs::set_permissions(&path, mode).map_err(at(&path))?;
+            fs::set_permissions(&path, mode).map_err(with_path(&path))?;
             if is_new {
-                made.push(format!("folder {}", folder.path.display()));
+                created.push(format!("folder {}", folder.path.display()));
             }
         }
         if self.make_remote_key()? {
-            made.push(format!("{REMOTE_KEY}, the key of this cluster's remote nodes"));
+            created.push(format!("{REMOTE_KEY}, the key of this cluster's remote nodes"));
         }
-        Ok(made)
+        Ok(created)
     }
 
-    /// System accounts, with the tool that this system has for them.
+    /// Creates the group and the user with the shadow tools or BusyBox.
     fn make_account(&self) -> io::Result<Vec<String>> {
         let (group, user) = (self.gid(GROUP).is_ok(), self.uid(USER).is_ok());
         let release = ["/etc/os-release", "/usr/lib/os-release"]
             .iter()
             .find_map(|path| fs::read_to_string(below(&self.root, Path::new(path))).ok());
         let id = release.and_then(|text| reserved_id(&text)).unwrap_or("");
-        let mut made = Vec::new();
+        let mut created = Vec::new();
         if !group {
-            self.with_id(
+            self.run_with_id(
                 &[&["groupadd", "--system", GROUP], &["addgroup", "-S", GROUP]],
                 "--gid",
                 id,
             )?;
             self.gid(GROUP)?;
-            made.push(format!("group {GROUP}"));
+            created.push(format!("group {GROUP}"));
         }
         if !user {
-            let nobody = "/usr/sbin/nologin";
+            let nologin = "/usr/sbin/nologin";
             let commands: [&[&str]; 2] = [
                 &[
                     "useradd",
@@ -96,34 +99,34 @@ impl Machine {
                     HOME,
                     "--no-create-home",
                     "--shell",
-                    nobody,
+                    nologin,
                     "--comment",
                     "cluster user",
                     USER,
                 ],
-                &["adduser", "-S", "-D", "-H", "-h", HOME, "-s", nobody, "-G", GROUP, USER],
+                &["adduser", "-S", "-D", "-H", "-h", HOME, "-s", nologin, "-G", GROUP, USER],
             ];
-            self.with_id(&commands, "--uid", id)?;
+            self.run_with_id(&commands, "--uid", id)?;
             self.uid(USER)?;
-            made.push(format!("user {USER}"));
+            created.push(format!("user {USER}"));
         }
-        Ok(made)
+        Ok(created)
     }
 
-    /// Runs the first command that there is, with this id; without it if the id is taken.
-    fn with_id(&self, commands: &[&[&str]], option: &str, id: &str) -> io::Result<()> {
+    /// Tries the first command with the reserved id. If that fails, lets the system choose the id.
+    fn run_with_id(&self, commands: &[&[&str]], option: &str, id: &str) -> io::Result<()> {
         if let Some((first, _)) = commands.split_first().filter(|_| !id.is_empty()) {
             let mut words = vec![first[0], option, id];
             words.extend(&first[1..]);
-            if self.first_tool(&[&words]).is_ok() {
+            if self.run_first_available(&[&words]).is_ok() {
                 return Ok(());
             }
         }
-        self.first_tool(commands)
+        self.run_first_available(commands)
     }
 
-    /// Runs the first of these commands that there is, for this system.
-    fn first_tool(&self, commands: &[&[&str]]) -> io::Result<()> {
+    /// Runs the first of these commands that is installed.
+    fn run_first_available(&self, commands: &[&[&str]]) -> io::Result<()> {
         for words in commands {
             let mut command = Command::new(words[0]);
             if !self.is_running() {
@@ -136,13 +139,13 @@ impl Machine {
             if output.status.success() {
                 return Ok(());
             }
-            let said = String::from_utf8_lossy(&output.stderr);
-            return Err(io::Error::other(format!("{}: {}", words.join(" "), said.trim())));
+            let text = String::from_utf8_lossy(&output.stderr);
+            return Err(io::Error::other(format!("{}: {}", words.join(" "), text.trim())));
         }
         let names: Vec<&str> = commands.iter().map(|words| words[0]).collect();
         Err(io::Error::other(format!(
-            "found none of the commands {} to make the user {USER} and the group {GROUP}: make \
-             them, and run this again",
+            "cannot create the user {USER} and the group {GROUP}: none of the commands {} was \
+             found. Create both manually and try again",
             names.join(", ")
         )))
     }
@@ -171,7 +174,7 @@ impl Machine {
         })
     }
 
-    /// Whether there was none yet.
+    /// Returns whether a key was created.
     fn make_remote_key(&self) -> io::Result<bool> {
         let path = below(&self.root, Path::new(REMOTE_KEY));
         if path.exists() {
@@ -179,22 +182,22 @@ impl Machine {
         }
         let mut key = Vec::new();
         fs::File::open("/dev/urandom")?.take(REMOTE_KEY_BYTES).read_to_end(&mut key)?;
-        // Nobody reads it before it has its owner.
-        let fresh = path.with_extension("new");
-        write(&fresh, b"", false)?;
-        fs::set_permissions(&fresh, fs::Permissions::from_mode(READABLE_BY_GROUP))?;
-        chown(&fresh, Some(0), Some(self.gid(GROUP)?))?;
-        fs::write(&fresh, key)?;
-        fs::rename(&fresh, &path).map_err(at(&path))?;
+        // Set the owner and mode before writing the secret.
+        let temp = path.with_extension("new");
+        write(&temp, b"", false)?;
+        fs::set_permissions(&temp, fs::Permissions::from_mode(READABLE_BY_GROUP))?;
+        chown(&temp, Some(0), Some(self.gid(GROUP)?))?;
+        fs::write(&temp, key)?;
+        fs::rename(&temp, &path).map_err(with_path(&path))?;
         Ok(true)
     }
 
-    /// Whether systemd runs this system now.
+    /// Whether the target is the running system and was booted with systemd.
     pub fn has_systemd(&self) -> bool {
         self.is_running() && Path::new("/run/systemd/system").is_dir()
     }
 
-    /// `systemctl WORDS`; what it said if it failed.
+    /// Runs `systemctl` for the target system. An error includes its stderr.
     pub fn systemctl(&self, words: &[&str]) -> io::Result<()> {
         let mut command = Command::new("systemctl");
         if !self.is_running() {
@@ -206,11 +209,11 @@ impl Machine {
         if output.status.success() {
             return Ok(());
         }
-        let said = String::from_utf8_lossy(&output.stderr);
-        Err(io::Error::other(format!("systemctl {}: {}", words.join(" "), said.trim())))
+        let text = String::from_utf8_lossy(&output.stderr);
+        Err(io::Error::other(format!("systemctl {}: {}", words.join(" "), text.trim())))
     }
 
-    /// Those of the services that run now.
+    /// Returns the services that are active.
     pub fn running<'a>(&self, services: &[&'a str]) -> Vec<&'a str> {
         if !self.has_systemd() {
             return Vec::new();
@@ -219,15 +222,15 @@ impl Machine {
         services.iter().copied().filter(|name| is_active(name)).collect()
     }
 
-    /// The first folder on the way to a path that others than root cannot enter: the daemons run as
-    /// a user of their own.
-    pub fn closed_folder(&self, path: &Path) -> Option<PathBuf> {
+    /// The topmost ancestor of `path` that is not world-searchable. Such a folder would keep the
+    /// unprivileged daemons from running.
+    pub fn inaccessible_folder(&self, path: &Path) -> Option<PathBuf> {
         let mut above: Vec<&Path> = path.ancestors().skip(1).collect();
         above.reverse();
-        let is_closed = |folder: &Path| {
+        let is_inaccessible = |folder: &Path| {
             fs::metadata(below(&self.root, folder)).is_ok_and(|found| found.mode() & 0o001 == 0)
         };
-        above.into_iter().find(|folder| is_closed(folder)).map(Path::to_owned)
+        above.into_iter().find(|folder| is_inaccessible(folder)).map(Path::to_owned)
     }
 
     /// The distribution's packages that these files belong to.
@@ -235,7 +238,7 @@ impl Machine {
         if files.is_empty() {
             return BTreeSet::new();
         }
-        let ask = |program: &str, words: &[&str]| {
+        let query = |program: &str, words: &[&str]| {
             let mut command = Command::new(program);
             command.args(words).args(files).stdin(Stdio::null()).env("LC_ALL", "C");
             let output = command.output().ok()?;
@@ -245,19 +248,19 @@ impl Machine {
         let mut owners = BTreeSet::new();
         if admin.is_dir() {
             let folder = format!("--admindir={}", admin.display());
-            let said = ask("dpkg-query", &[&folder, "--search"]).unwrap_or_default();
-            owners.extend(said.lines().flat_map(packages_in).map(str::to_owned));
+            let text = query("dpkg-query", &[&folder, "--search"]).unwrap_or_default();
+            owners.extend(text.lines().flat_map(packages_in).map(str::to_owned));
         }
         if below(&self.root, Path::new("/var/lib/rpm")).is_dir() && self.is_running() {
-            let said = ask("rpm", &["-qf", "--qf", "%{NAME}: \n"]).unwrap_or_default();
-            owners.extend(said.lines().flat_map(packages_in).map(str::to_owned));
+            let text = query("rpm", &["-qf", "--qf", "%{NAME}: \n"]).unwrap_or_default();
+            owners.extend(text.lines().flat_map(packages_in).map(str::to_owned));
         }
         owners
     }
 }
 
-/// The id that a distribution reserves for the cluster's user and group, from its `os-release`. All
-/// nodes then agree on the owners of files that they share.
+/// The id that the distribution reserves for the cluster's user and group, given its `os-release`.
+/// Using it keeps the ownership of shared files consistent across nodes.
 fn reserved_id(release: &str) -> Option<&'static str> {
     let of = |key: &str| release.lines().find_map(|line| line.strip_prefix(key)).unwrap_or("");
     let names = format!("{} {}", of("ID="), of("ID_LIKE="));
@@ -274,7 +277,7 @@ fn reserved_id(release: &str) -> Option<&'static str> {
     }
 }
 
-/// The packages of a line `NAME, NAME:ARCH: /path`. (A diverted file has a line without any.)
+/// Parses the package names from `NAME, NAME:ARCH: /path`. Lines about diversions yield none.
 fn packages_in(line: &str) -> Vec<&str> {
     match line.rsplit_once(": ") {
         Some((names, _)) if !names.contains(' ') || names.contains(", ") => {
@@ -284,13 +287,13 @@ fn packages_in(line: &str) -> Vec<&str> {
     }
 }
 
-fn missing(what: &str, name: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::NotFound, format!("this system has no {what} {name}"))
+fn missing(kind: &str, name: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::NotFound, format!("this system has no {kind} {name}"))
 }
 
 fn wanted_folders(entries: &[Entry]) -> Vec<folders::Folder> {
-    let lists = entries.iter().filter_map(|entry| match &entry.what {
-        What::File { text, .. } if entry.path.parent()?.ends_with("tmpfiles.d") => {
+    let lists = entries.iter().filter_map(|entry| match &entry.content {
+        Content::File { text, .. } if entry.path.parent()?.ends_with("tmpfiles.d") => {
             std::str::from_utf8(text).ok()
         }
         _ => None,
@@ -303,7 +306,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn packages_are_read_from_what_dpkg_says() {
+    fn package_names_are_parsed_from_dpkg_output() {
         assert_eq!(packages_in("corosync: /usr/sbin/corosync"), ["corosync"]);
         assert_eq!(packages_in("a:amd64, b: /usr/lib/x"), ["a", "b"]);
         assert!(packages_in("diversion by x from: /usr/sbin/y").is_empty());
@@ -325,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_without_accounts_is_no_machine() {
+    fn a_folder_without_passwd_is_not_a_system_root() {
         assert!(Machine::at(Path::new("/no/such/root")).is_none());
         assert!(Machine::at(Path::new("/")).is_some_and(|machine| machine.is_running()));
     }
@@ -339,7 +342,7 @@ mod tests {
         fs::write(root.join("etc/group"), "haclient:x:190:\n").unwrap();
         let machine = Machine::at(&root).unwrap();
         assert_eq!((machine.uid(USER).unwrap(), machine.gid(GROUP).unwrap()), (189, 190));
-        assert!(machine.uid("somebody").unwrap_err().to_string().contains("no user somebody"));
+        assert!(machine.uid("alice").unwrap_err().to_string().contains("no user alice"));
         fs::remove_dir_all(root).unwrap();
     }
 }

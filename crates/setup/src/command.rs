@@ -1,49 +1,49 @@
-//! `quorate cluster`: options, questions and what is printed.
+//! The `quorate cluster` command: options, prompts and output.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::ops::RangeInclusive;
 
+use base::options::{self, Arg, Opt, UsageError, flag, value};
 use doctor::finding::{self, Finding, Level};
 
 use crate::code::{self, JoinCode};
 use crate::message::Role;
 use crate::{
-    create, fence, imported, join, machine, member, porter, remote, remove, rename, units,
+    create, fence, imported, join, join_listener, machine, member, remote, remove, rename, units,
 };
 
 const USAGE: &str = "\
 Usage: quorate cluster COMMAND
 
-  create NAME            make a cluster of this machine, and print a code for the next one
-  create --from DIR      the same with what `quorate import` wrote into that folder
-  join ADDRESS [CODE]    join the cluster of that machine, with the code that it printed
-  code                   print a new code; each lets one machine in, within ten minutes
-  leave                  take this machine out of its cluster
-  remove NODE            take another one out, also one that does not run any more
-  rename NAME            give the cluster another name
-  add-fence              say which fence devices fit this machine
+  create NAME            create a cluster on this host and print a join code for the next host
+  create --from DIR      the same, from the files that `quorate import` wrote to DIR
+  join ADDRESS [CODE]    join the cluster of the node at ADDRESS, with the code it printed
+  code                   print a new join code, valid for one host and for ten minutes
+  leave                  remove this host from its cluster
+  remove NODE            remove another node, even one that is down
+  rename NAME            rename the cluster
+  add-fence              suggest fence devices for this host
   add-fence AGENT [NAME=VALUE]...
-                         try a fence device, and give it to the cluster if it works; a VALUE of -
-                         is asked for
+                         test a fence device and add it to the cluster if it works; use - as a
+                         VALUE to be prompted for it
 
-  -l, --link ADDRESS     with create and join: an address or interface of this machine for the
-                         cluster's packets; several are several links (default: one in each network)
+  -l, --link ADDRESS     with create and join: local address or interface for cluster traffic;
+                         repeat for redundant links (default: one link per network)
       --from DIR         with create: a folder with corosync.conf and cluster.crm
-      --remote           with join: as a remote node, which runs resources and has no vote
-  -n, --node NODE[=NAME] with add-fence: a node that the device can switch off, and what the device
-                         calls it; once for each node
-      --name ID          with add-fence: the name of the device in the configuration
-  -y, --yes              ask nothing: go on in spite of warnings
-  -f, --force            with leave: also when no other node can be told; with remove: the node is off,
-                         though the cluster could not make sure
-  -q, --quiet            with code: only the address of this machine and the code
-  -h, --help             this text
+      --remote           with join: join as a remote node, which runs resources but has no vote
+  -n, --node NODE[=NAME] with add-fence: a node that the device can fence, and its name on the
+                         device; repeat for each node
+      --name ID          with add-fence: the resource id of the device
+  -y, --yes              do not ask for confirmation; continue despite warnings
+  -f, --force            with leave: do not notify the other nodes; with remove: confirm that the
+                         node is powered off although the cluster could not fence it
+  -q, --quiet            with code: print only this host's address and the code
+  -h, --help             show this help
 
-Machines join over TLS at TCP port 5405; no ssh is needed. docs/first-cluster.md begins with bare
-machines and ends with a floating address.
+Hosts join over TLS on TCP port 5405; ssh is not needed. For a tutorial, see docs/first-cluster.md.
 
-Exit status: 0 done, 1 not done (then nothing was changed, or the text says what), 64 wrong command
-line, 77 not allowed.
+Exit status: 0 success, 1 failure (nothing was changed unless the message says so), 64 invalid
+command line, 77 permission denied.
 ";
 
 const OK: i32 = 0;
@@ -52,7 +52,7 @@ const USAGE_ERROR: i32 = 64;
 const NOT_ALLOWED: i32 = 77;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Wish {
+struct Args {
     command: String,
     words: Vec<String>,
     links: Vec<String>,
@@ -66,87 +66,99 @@ struct Wish {
     help: bool,
 }
 
-fn parse(args: &[String]) -> Result<Wish, String> {
-    let mut wish = Wish::default();
-    let mut args = args.iter();
-    let mut only_words = false;
-    while let Some(arg) = args.next() {
-        let (name, value) = match arg.split_once('=') {
-            Some((name, value)) if name.starts_with("--") => (name, Some(value.to_owned())),
-            _ => (arg.as_str(), None),
-        };
-        match name {
-            _ if only_words || !arg.starts_with('-') => {
-                if wish.command.is_empty() {
-                    wish.command.clone_from(arg);
-                } else {
-                    wish.words.push(arg.clone());
-                }
-            }
-            "--" => only_words = true,
-            "-y" | "--yes" => wish.yes = true,
-            "-f" | "--force" => wish.force = true,
-            "-q" | "--quiet" => wish.quiet = true,
-            "--remote" => wish.remote = true,
-            "-h" | "--help" => wish.help = true,
-            "-l" | "--link" | "-n" | "--node" | "--name" | "--from" => {
-                let text = value.or_else(|| args.next().cloned());
-                let text = text.ok_or_else(|| format!("`{name}` needs a value"))?;
-                match name {
-                    "--name" => wish.name = Some(text),
-                    "--from" => wish.from = Some(text),
-                    "-l" | "--link" => wish.links.push(text),
-                    _ => wish.nodes.push(text),
-                }
-            }
-            _ => return Err(format!("no option `{arg}`; --help lists them")),
-        }
+/// The help text describes these, so the rows have no help of their own.
+const OPTIONS: &[Opt] = &[
+    value("link", 'l', "ADDRESS", "", ""),
+    value("from", ' ', "DIR", "", ""),
+    flag("remote", ' ', "", ""),
+    value("node", 'n', "NODE", "", ""),
+    value("name", ' ', "ID", "", ""),
+    flag("yes", 'y', "", ""),
+    flag("force", 'f', "", ""),
+    flag("quiet", 'q', "", ""),
+    flag("help", 'h', "", ""),
+];
+
+/// Released versions accept `--yes=ANYTHING` and ignore the value.
+fn without_flag_value(word: &str) -> &str {
+    let is_flag = |long| OPTIONS.iter().any(|row| row.long == long && row.arg == Arg::No);
+    match word.split_once('=') {
+        Some((name, _)) if name.strip_prefix("--").is_some_and(is_flag) => name,
+        _ => word,
     }
-    Ok(wish)
 }
 
-pub(crate) fn run(args: &[String]) -> i32 {
-    let wish = match parse(args.get(1..).unwrap_or_default()) {
-        Ok(wish) => wish,
-        Err(why) => return wrong(&why),
+fn parse(argv: &[String]) -> Result<Args, UsageError> {
+    let words: Vec<&str> = argv.iter().map(|word| without_flag_value(word)).collect();
+    let parsed = options::parse(OPTIONS, &words)?;
+    if parsed.rest.iter().any(|word| word == "-") && !words.contains(&"--") {
+        return Err(UsageError::Unknown("-".into()));
+    }
+    let mut operands = parsed.rest.iter().skip_while(|word| word.is_empty()).cloned();
+    Ok(Args {
+        command: operands.next().unwrap_or_default(),
+        words: operands.collect(),
+        links: parsed.values("link").map(str::to_owned).collect(),
+        yes: parsed.has("yes"),
+        force: parsed.has("force"),
+        quiet: parsed.has("quiet"),
+        nodes: parsed.values("node").map(str::to_owned).collect(),
+        name: parsed.value("name").map(str::to_owned),
+        remote: parsed.has("remote"),
+        from: parsed.value("from").map(str::to_owned),
+        help: parsed.has("help"),
+    })
+}
+
+pub(crate) fn run(argv: &[String]) -> i32 {
+    let args = match parse(argv.get(1..).unwrap_or_default()) {
+        Ok(args) => args,
+        Err(error) => return usage_error(&format!("{error}; see --help")),
     };
-    if wish.help {
+    if args.help {
         print!("{USAGE}");
         return OK;
     }
-    if wish.command.is_empty() {
+    if args.command.is_empty() {
         print!("{USAGE}");
         return USAGE_ERROR;
     }
-    let Some((_, counts)) = COMMANDS.iter().find(|(name, _)| *name == wish.command) else {
-        return wrong(&format!("no command `{}`; --help lists them", wish.command));
+    let Some((_, counts)) = COMMANDS.iter().find(|(name, _)| *name == args.command) else {
+        return usage_error(&format!("unknown command `{}`; see --help", args.command));
     };
-    if !counts.contains(&wish.words.len()) {
-        return wrong(&format!("`{}` takes other words; see --help", wish.command));
+    if !counts.contains(&args.words.len()) {
+        return usage_error(&format!(
+            "wrong number of arguments for `{}`; see --help",
+            args.command
+        ));
     }
-    if wish.from.is_some() && wish.command != "create" {
-        return wrong("`--from` goes with `create`");
+    if args.from.is_some() && args.command != "create" {
+        return usage_error("`--from` can only be used with `create`");
     }
-    if wish.command == "create" && wish.from.is_none() && wish.words.is_empty() {
-        return wrong("`create` takes a name, or --from with a folder of `quorate import`");
+    if args.command == "create" && args.from.is_none() && args.words.is_empty() {
+        return usage_error(
+            "`create` needs a cluster name, or --from with a folder written by `quorate import`",
+        );
     }
-    if wish.remote && wish.command != "join" {
-        return wrong("`--remote` goes with `join`");
+    if args.remote && args.command != "join" {
+        return usage_error("`--remote` can only be used with `join`");
     }
     if !rustix::process::geteuid().is_root() {
-        eprintln!("quorate cluster: only root can do this");
+        eprintln!("quorate cluster: permission denied; run this command as root");
         return NOT_ALLOWED;
     }
-    match perform(&wish) {
+    match perform(&args) {
         Ok(()) => OK,
-        Err(why) => {
-            eprintln!("quorate cluster: {}", base::text::shown_lines(&why));
+        Err(reason) => {
+            eprintln!("quorate cluster: {}", base::text::shown_lines(&reason));
             FAILED
         }
     }
 }
 
-/// Commands, and how many words each takes. (A code may be written in groups.)
+/// Subcommands and the number of arguments that each accepts. A join code may be typed as up to
+/// eight separate groups. `member` and `door` (the join server) are internal; systemd units run
+/// them by these names.
 const COMMANDS: [(&str, RangeInclusive<usize>); 9] = [
     ("add-fence", 0..=99),
     ("create", 0..=1),
@@ -159,26 +171,26 @@ const COMMANDS: [(&str, RangeInclusive<usize>); 9] = [
     ("door", 0..=0),
 ];
 
-fn perform(wish: &Wish) -> Result<(), String> {
-    let first = wish.words.first().map_or("", String::as_str);
-    match wish.command.as_str() {
-        "create" => match &wish.from {
-            Some(folder) => make_imported(first, folder, wish),
-            None => make(first, wish),
+fn perform(args: &Args) -> Result<(), String> {
+    let first = args.words.first().map_or("", String::as_str);
+    match args.command.as_str() {
+        "create" => match &args.from {
+            Some(folder) => create_imported(first, folder, args),
+            None => create_cluster(first, args),
         },
-        "join" => enter(first, wish.words.get(1..).unwrap_or_default(), wish),
+        "join" => join_cluster(first, args.words.get(1..).unwrap_or_default(), args),
         "code" => {
             let code = create::new_code()?;
-            if wish.quiet {
+            if args.quiet {
                 println!("{} {code}", create::own_address());
             } else {
-                invite(&code);
+                print_join_command(&code);
             }
             Ok(())
         }
-        "leave" => leave(wish),
+        "leave" => leave(args),
         "remove" => {
-            let name = remove::take_out(first, wish.force)?;
+            let name = remove::take_out(first, args.force)?;
             println!("{name} is no node of this cluster any more");
             Ok(())
         }
@@ -187,33 +199,37 @@ fn perform(wish: &Wish) -> Result<(), String> {
             println!("the cluster is called {first} from its next start on");
             Ok(())
         }
-        "add-fence" => add_fence(wish),
+        "add-fence" => add_fence(args),
         "member" => member::run(),
-        _ => porter::run(),
+        _ => join_listener::run(),
     }
 }
 
-fn wrong(why: &str) -> i32 {
-    eprintln!("quorate cluster: {}", base::text::shown(why));
+fn usage_error(reason: &str) -> i32 {
+    eprintln!("quorate cluster: {}", base::text::shown(reason));
     USAGE_ERROR
 }
 
-/// Shows what was found. `Err`: it is too bad, or nobody wants to go on.
-fn consider(troubles: &[Finding], yes: bool) -> Result<(), String> {
-    let worst = troubles.iter().map(|finding| finding.level).max();
+/// Prints the findings. Fails on a problem, or on a warning that the user does not confirm.
+fn review_findings(findings: &[Finding], yes: bool) -> Result<(), String> {
+    let worst = findings.iter().map(|finding| finding.level).max();
     if worst > Some(Level::Good) {
-        print!("{}", finding::text(troubles, false));
+        print!("{}", finding::text(findings, false));
     }
     match worst {
-        Some(Level::Problem) => Err(create::refusal(troubles)),
-        Some(Level::Warning) if !yes => confirm("Go on in spite of the warnings"),
+        Some(Level::Problem) => Err(create::refusal(findings)),
+        Some(Level::Warning) if !yes => confirm("Continue despite the warnings"),
         _ => Ok(()),
     }
 }
 
 fn confirm(question: &str) -> Result<(), String> {
     if !std::io::stdin().is_terminal() {
-        return Err("nothing was changed; --yes goes on without a question".into());
+        return Err(
+            "cannot ask for confirmation without a terminal; nothing was changed. Add --yes to \
+             continue"
+                .into(),
+        );
     }
     match ask(&format!("{question} (y/n)? ")).to_ascii_lowercase().as_str() {
         "y" | "yes" => Ok(()),
@@ -221,10 +237,10 @@ fn confirm(question: &str) -> Result<(), String> {
     }
 }
 
-/// Asks for a join code, which may come in two lines when it was copied out of a narrow window.
+/// Prompts for a join code. A code copied from a narrow window may span several lines.
 fn ask_code() -> String {
     let mut code = ask("Code: ");
-    while code::is_cut(&code) {
+    while code::is_incomplete(&code) {
         let rest = ask("Rest of the code: ");
         if rest.is_empty() {
             break;
@@ -236,52 +252,54 @@ fn ask_code() -> String {
 
 fn ask(prompt: &str) -> String {
     print!("{prompt}");
-    // A prompt that cannot be shown is no reason not to listen.
+    // Read the answer even if the prompt cannot be shown.
     let _ = std::io::stdout().flush();
     let mut answer = String::new();
     let _ = std::io::stdin().read_line(&mut answer);
     answer.trim().to_owned()
 }
 
-fn draft(cluster: &str, wish: &Wish) -> Result<create::Draft, String> {
-    let wish = create::Wish {
+fn draft(cluster: &str, args: &Args) -> Result<create::Draft, String> {
+    let request = create::Wish {
         cluster: cluster.to_owned(),
-        links: wish.links.clone(),
+        links: args.links.clone(),
         ..create::Wish::default()
     };
-    create::draft(&wish).map_err(|error| error.to_string())
+    create::draft(&request).map_err(|error| error.to_string())
 }
 
-/// Makes this machine free again if an earlier `create` or `join` was killed.
+/// Cleans up after a `create` or `join` that was killed.
 fn clear_unfinished() -> Result<(), String> {
     if machine::clear_unfinished()? {
-        println!("an earlier `quorate cluster` command was interrupted; its changes are removed");
+        println!(
+            "an earlier `quorate cluster` command was interrupted; its changes were rolled back"
+        );
     }
     Ok(())
 }
 
-fn make(name: &str, wish: &Wish) -> Result<(), String> {
+fn create_cluster(name: &str, args: &Args) -> Result<(), String> {
     clear_unfinished()?;
-    let draft = draft(name, wish)?;
-    consider(&create::troubles(&draft.conf)?, wish.yes)?;
+    let draft = draft(name, args)?;
+    review_findings(&create::troubles(&draft.conf)?, args.yes)?;
     for (link, (ip, interface)) in draft.links.iter().enumerate() {
         println!("link {link}: {ip} ({interface})");
     }
     create::create(&draft)?;
     println!("the cluster {name} runs, with this machine as its first node\n");
-    invite(&create::new_code()?);
+    print_join_command(&create::new_code()?);
     Ok(())
 }
 
-/// The cluster that `quorate import` wrote into a folder.
-fn make_imported(name: &str, folder: &str, wish: &Wish) -> Result<(), String> {
+/// Creates the cluster from the output folder of `quorate import`.
+fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), String> {
     clear_unfinished()?;
-    let links = wish.links.clone();
-    let wanted = create::Wish { cluster: name.to_owned(), links, ..create::Wish::default() };
-    let imported = imported::imported(std::path::Path::new(folder), &wanted)?;
-    let mut troubles = create::troubles(&imported.draft.conf)?;
-    troubles.extend(old_systems());
-    consider(&troubles, wish.yes)?;
+    let links = args.links.clone();
+    let request = create::Wish { cluster: name.to_owned(), links, ..create::Wish::default() };
+    let imported = imported::imported(std::path::Path::new(folder), &request)?;
+    let mut findings = create::troubles(&imported.draft.conf)?;
+    findings.extend(conflicting_services());
+    review_findings(&findings, args.yes)?;
     for (link, (ip, interface)) in imported.draft.links.iter().enumerate() {
         println!("link {link}: {ip} ({interface})");
     }
@@ -291,45 +309,46 @@ fn make_imported(name: &str, folder: &str, wish: &Wish) -> Result<(), String> {
     if !imported.others.is_empty() {
         println!("{} can join now.", imported.others.join(" and "));
     }
-    invite(&create::new_code()?);
+    print_join_command(&create::new_code()?);
     if let Some(file) = later {
         println!(
-            "When all have joined, for their settings:\n\n    crm configure load update {}\n",
+            "After all nodes have joined, load their settings:\n\n    crm configure load update \
+             {}\n",
             file.display()
         );
     }
     Ok(())
 }
 
-/// Systems that would fight with the cluster for the same addresses.
-fn old_systems() -> Vec<Finding> {
+/// Warns about other HA software that would compete for the same addresses.
+fn conflicting_services() -> Vec<Finding> {
     let running = ["heartbeat", "rgmanager", "cman", "keepalived"]
         .into_iter()
         .filter(|unit| units::is_active(unit));
-    let say = |unit: &str| {
-        let what = format!("{unit} runs here, and its services would run twice");
+    let warn = |unit: &str| {
+        let what = format!("{unit} is running on this host, so its services would run twice");
         Finding::warning("services", what, format!("on all nodes: systemctl disable --now {unit}"))
     };
-    running.map(say).collect()
+    running.map(warn).collect()
 }
 
-fn invite(code: &str) {
+fn print_join_command(code: &str) {
     println!("On the next machine, within ten minutes:\n");
     println!("    quorate cluster join {} {code}\n", create::own_address());
 }
 
-fn enter(host: &str, code: &[String], wish: &Wish) -> Result<(), String> {
+fn join_cluster(host: &str, code: &[String], args: &Args) -> Result<(), String> {
     let code = if code.is_empty() { ask_code() } else { code.concat() };
     let code: JoinCode = code.parse().map_err(|error| format!("{error}"))?;
     clear_unfinished()?;
-    // What the clock and names of this machine are worth does not depend on the cluster's file.
-    let draft = draft("any", wish)?;
-    consider(&create::troubles(&draft.conf)?, wish.yes)?;
-    let (role, what, option) = match wish.remote {
+    // The checks of this host do not depend on the cluster, so a placeholder name is enough.
+    let draft = draft("any", args)?;
+    review_findings(&create::troubles(&draft.conf)?, args.yes)?;
+    let (role, what, option) = match args.remote {
         true => (Role::Remote, "a remote node", "--remote "),
         false => (Role::Node, "a node", ""),
     };
-    let next = join::join(host, &code, role, &wish.links, &|text| println!("{text}"))?;
+    let next = join::join(host, &code, role, &args.links, &|text| println!("{text}"))?;
     println!("{} is {what} of the cluster\n", machine::name());
     println!(
         "One more machine? Within ten minutes:\n\n    quorate cluster join {option}{host} {next}\n"
@@ -337,47 +356,56 @@ fn enter(host: &str, code: &[String], wish: &Wish) -> Result<(), String> {
     Ok(())
 }
 
-fn add_fence(wish: &Wish) -> Result<(), String> {
-    let Some((agent, words)) = wish.words.split_first() else {
+fn add_fence(args: &Args) -> Result<(), String> {
+    let Some((agent, words)) = args.words.split_first() else {
         print!("{}", fence::propose());
         return Ok(());
     };
-    let tell = |what: &str| println!("{what}");
-    let added = fence::add(agent, words, &wish.nodes, wish.name.as_deref(), &tell)?;
+    let progress = |what: &str| println!("{what}");
+    let added = fence::add(agent, words, &args.nodes, args.name.as_deref(), &progress)?;
     println!("the cluster has the device {}", added.id);
     if added.without.is_empty() {
         println!(
-            "every node has a device. `stonith_admin --reboot NODE` shows that it works (it does)"
+            "every node has a device. Test it with `stonith_admin --reboot NODE` (this really \
+             reboots the node)"
         );
     } else {
         println!("still without one: {}", added.without.join(", "));
     }
     if let Some(line) = added.delay {
         println!(
-            "two nodes that lose sight of each other both shoot; one survives with\n    {line}"
+            "two nodes that lose contact fence each other; add a delay so that one \
+             survives:\n    {line}"
         );
     }
     Ok(())
 }
 
-fn leave(wish: &Wish) -> Result<(), String> {
-    if !wish.yes {
-        confirm("This machine's resources move away, and it forgets the cluster. Go on")?;
+fn leave(args: &Args) -> Result<(), String> {
+    if !args.yes {
+        confirm(
+            "This moves all resources off this host and removes it from the cluster. Continue",
+        )?;
     }
     if units::is_active(remote::UNIT) {
         remote::stop()?;
-        machine::forget_remote_key()?;
+        machine::remove_remote_key()?;
         let name = machine::name();
-        println!("{name} runs no resources any more. On a node of the cluster, to forget it:\n");
+        println!(
+            "{name} runs no resources any more. To remove it from the configuration, run on a \
+             cluster node:\n"
+        );
         println!("    crm resource stop {name} && crm configure delete {name}\n");
         return Ok(());
     }
     if machine::clear_unfinished()? {
-        println!("a `quorate cluster` command was interrupted here; its changes are removed");
+        println!(
+            "an earlier `quorate cluster` command was interrupted; its changes were rolled back"
+        );
         return Ok(());
     }
-    println!("stopping; that takes half a minute when no other node answers");
-    remove::leave(wish.force)?;
+    println!("stopping cluster services; this takes about 30 s if no other node responds");
+    remove::leave(args.force)?;
     println!("{} is no node any more", machine::name());
     Ok(())
 }
@@ -390,29 +418,32 @@ mod tests {
     fn options() {
         let parse =
             |line: &str| parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
-        let expected = Wish {
+        let expected = Args {
             command: "create".into(),
             words: vec!["web".into()],
             links: vec!["10.0.0.1".into(), "eth1".into()],
             yes: true,
-            ..Wish::default()
+            ..Args::default()
         };
         assert_eq!(parse("create web -l 10.0.0.1 --link=eth1 -y"), Ok(expected));
         assert_eq!(parse("remove --yes -- -x").unwrap().words, ["-x"]);
-        for bad in ["create x --link", "--what"] {
+        assert!(parse("leave --yes=1").unwrap().yes);
+        for bad in ["create -", "create x --link", "--what"] {
             assert!(parse(bad).is_err(), "{bad}");
         }
     }
 
     #[test]
-    fn problems_end_it_and_warnings_want_a_word() {
+    fn problems_abort_and_warnings_need_confirmation() {
         let warning = Finding::warning("clock", "late", "run chrony");
         let problem = Finding::problem("cluster", "taken", "leave");
-        assert!(consider(&[], false).is_ok());
-        assert!(consider(&[Finding::note("firewall", "closed")], false).is_ok());
-        assert!(consider(std::slice::from_ref(&warning), true).is_ok());
+        assert!(review_findings(&[], false).is_ok());
+        assert!(review_findings(&[Finding::note("firewall", "closed")], false).is_ok());
+        assert!(review_findings(std::slice::from_ref(&warning), true).is_ok());
         assert!(
-            consider(&[warning, problem], true).unwrap_err().contains("nothing was changed: taken")
+            review_findings(&[warning, problem], true)
+                .unwrap_err()
+                .contains("nothing was changed: taken")
         );
     }
 }

@@ -1,4 +1,4 @@
-//! `quorate cluster create`, and the codes with which other machines join.
+//! Creates a one-node cluster (`quorate cluster create`) and issues join codes.
 
 use std::net::{IpAddr, TcpListener};
 
@@ -8,122 +8,122 @@ use corosync_conf::scratch::Scratch;
 use doctor::finding::{Finding, Level};
 use ring::rand::{SecureRandom, SystemRandom};
 
+use crate::join_listener::{CODE_FILE, PENDING_FILE, PORT};
 use crate::layout::{self, LayoutError, Transport};
-use crate::machine::{self, Present};
+use crate::machine::{self, ExistingCluster};
 use crate::message::Files;
-use crate::porter::{CODE_FILE, GUEST_FILE, PORT};
 use crate::units;
 
 const REMOTE_KEY_SIZE: usize = 4096;
 
-/// What somebody wants to have.
 #[derive(Clone, Debug, Default)]
 pub struct Wish {
     /// The cluster's name.
     pub cluster: String,
-    /// Addresses or interfaces of this machine, one for each link; none for one in each network.
+    /// A local address or interface for each link. If empty, each network becomes a link.
     pub links: Vec<String>,
-    /// How packets travel.
     pub transport: Transport,
-    /// Addresses of IPv6.
+    /// Prefer IPv6 addresses.
     pub v6: bool,
 }
 
-/// A cluster of this machine alone, on paper.
+/// The configuration of a one-node cluster, not yet written to disk.
 #[derive(Clone, Debug)]
 pub struct Draft {
     /// `corosync.conf`.
     pub conf: String,
-    /// This machine's addresses in it, with their interfaces.
+    /// The local address and interface of each link.
     pub links: Vec<(IpAddr, String)>,
-    /// Settings of sbd ([`crate::sbd::prepare`]), if the nodes are to run it.
+    /// The sbd settings from [`crate::sbd::prepare`], if the cluster uses sbd.
     pub sbd: Option<Vec<u8>>,
 }
 
-/// Works out the configuration.
-///
-/// # Errors
-/// Names or addresses that do not fit.
-pub fn draft(wish: &Wish) -> Result<Draft, LayoutError> {
-    let mut links = machine::links(&wish.links, wish.v6)?;
-    if wish.transport != Transport::Knet && wish.links.is_empty() {
+/// Builds the configuration. Fails on an invalid name or address.
+pub fn draft(request: &Wish) -> Result<Draft, LayoutError> {
+    let mut links = machine::links(&request.links, request.v6)?;
+    if request.transport != Transport::Knet && request.links.is_empty() {
         links.truncate(1);
     }
     let ips: Vec<IpAddr> = links.iter().map(|link| link.ip).collect();
-    let conf = layout::first(&wish.cluster, &machine::name(), &ips, wish.transport)?;
+    let conf = layout::initial_conf(&request.cluster, &machine::name(), &ips, request.transport)?;
     let links = links.into_iter().map(|link| (link.ip, link.interface)).collect();
     Ok(Draft { conf, links, sbd: None })
 }
 
-/// Everything that stands against this machine as a node with that configuration.
+/// Checks whether this host can become a node with the given `corosync.conf`.
 ///
 /// # Errors
-/// When the temporary folder cannot be written.
+/// The temporary folder is not writable.
 pub fn troubles(conf: &str) -> Result<Vec<Finding>, String> {
-    let mut found = own_troubles();
+    let mut found = host_findings();
     let file = Scratch::new(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
         .map_err(|error| format!("{}: {error}", std::env::temp_dir().display()))?;
     found.extend(doctor::machine(file.path()));
     Ok(found)
 }
 
-/// Why these troubles end it, for who sees only the last line.
-pub fn refusal(troubles: &[Finding]) -> String {
-    let problems = troubles.iter().filter(|trouble| trouble.level == Level::Problem);
+/// Repeats the problems in one line, for users who only see the final error.
+pub fn refusal(findings: &[Finding]) -> String {
+    let problems = findings.iter().filter(|finding| finding.level == Level::Problem);
     let problems: Vec<&str> = problems.map(|problem| problem.what.as_str()).collect();
     format!("nothing was changed: {}", problems.join("; "))
 }
 
-/// What stands against this machine as any cluster's node.
-fn own_troubles() -> Vec<Finding> {
+/// The checks that do not depend on the configuration.
+fn host_findings() -> Vec<Finding> {
     let mut found = Vec::new();
     if !base::paths::SYSTEMD.path().exists() {
         found.push(Finding::problem(
             "services",
-            "systemd does not run here",
-            "start the daemons as your system does, with a corosync.conf that you wrote (man \
-             corosync.conf)",
+            "systemd is not running on this host",
+            "write corosync.conf by hand (man corosync.conf) and start the daemons with your init \
+             system",
         ));
     }
-    if let Some(why) = Present::look().objection() {
-        let (what, advice) = why.split_once("; ").unwrap_or((&why, ""));
-        found.push(Finding::problem("cluster", format!("this machine is taken: {what}"), advice));
+    if let Some(reason) = ExistingCluster::detect().conflict() {
+        let (what, advice) = reason.split_once("; ").unwrap_or((&reason, ""));
+        found.push(Finding::problem(
+            "cluster",
+            format!("this host is already in use: {what}"),
+            advice,
+        ));
     }
     found.extend(firewall());
     found
 }
 
-/// Firewalls with a manager can be told what a cluster needs.
+/// Warns if firewalld or ufw blocks the cluster's ports, with the command that opens them.
 fn firewall() -> Option<Finding> {
-    let told = |program: &str, words: &[&str]| {
+    let run = |program: &str, words: &[&str]| {
         let output = std::process::Command::new(program).args(words).output().ok()?;
         Some((output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned()))
     };
-    let answers = |program, words: &[&str]| told(program, words).is_some_and(|(well, _)| well);
+    let succeeds =
+        |program, words: &[&str]| run(program, words).is_some_and(|(success, _)| success);
     let is_open = || {
         let tcp = format!("--query-port={PORT}/tcp");
-        answers("firewall-cmd", &["--query-service=high-availability"])
-            && answers("firewall-cmd", &[&tcp])
+        succeeds("firewall-cmd", &["--query-service=high-availability"])
+            && succeeds("firewall-cmd", &[&tcp])
     };
-    if answers("firewall-cmd", &["--state"]) && !is_open() {
+    if succeeds("firewall-cmd", &["--state"]) && !is_open() {
         return Some(Finding::warning(
             "firewall",
-            "firewalld stops the cluster's packets",
+            "firewalld blocks cluster traffic",
             format!(
                 "firewall-cmd --permanent --add-service=high-availability --add-port={PORT}/tcp && \
                  firewall-cmd --reload"
             ),
         ));
     }
-    let ufw = told("ufw", &["status"]).map(|(_, text)| text).unwrap_or_default();
+    let ufw = run("ufw", &["status"]).map(|(_, text)| text).unwrap_or_default();
     let mut words = ufw.lines().next().unwrap_or("").split_whitespace();
     let is_active = words.next_back() == Some("active");
-    let knows = ufw.lines().any(|line| line.starts_with(&PORT.to_string()));
-    (is_active && !knows).then(|| {
+    let has_rule = ufw.lines().any(|line| line.starts_with(&PORT.to_string()));
+    (is_active && !has_rule).then(|| {
         let last = PORT + 7;
         Finding::warning(
             "firewall",
-            "ufw stops the cluster's packets",
+            "ufw blocks cluster traffic",
             format!("ufw allow {PORT}/tcp && ufw allow {PORT}:{last}/udp"),
         )
     })
@@ -133,7 +133,9 @@ fn files(draft: &Draft) -> Result<Files, String> {
     let random = |size: usize| {
         let mut bytes = vec![0; size];
         let filled = SystemRandom::new().fill(&mut bytes);
-        filled.map(|()| bytes).map_err(|_| "the system has no random numbers".to_owned())
+        filled
+            .map(|()| bytes)
+            .map_err(|_| "cannot generate a key: no source of randomness".to_owned())
     };
     let remote_key = match std::fs::read(&REMOTE_KEY) {
         Ok(key) if !key.is_empty() => key,
@@ -149,66 +151,55 @@ fn files(draft: &Draft) -> Result<Files, String> {
     Ok(files)
 }
 
-/// Makes this machine the first node.
-///
-/// # Errors
-/// Why it is none; the machine is as it was.
+/// Makes this host the first node. On failure, all changes are rolled back.
 pub fn create(draft: &Draft) -> Result<(), String> {
     machine::become_node(&files(draft)?)
 }
 
-/// Only writes the files of a first node.
-///
-/// # Errors
-/// Which one cannot be written; all are as they were.
+/// Writes the first node's files without starting services. On failure, no file is changed.
 pub fn write(draft: &Draft) -> Result<(), String> {
     machine::write(&files(draft)?)
 }
 
-/// Starts the cluster of one node that the files describe.
-///
-/// # Errors
-/// Why it does not run.
+/// Starts the one-node cluster after [`write`].
 pub fn start() -> Result<(), String> {
     machine::start()
 }
 
-/// Whether this node's cluster runs.
 pub fn is_running() -> bool {
     units::is_active("corosync.service") || units::is_active("pacemaker.service")
 }
 
-/// Lets the next machine in, for some minutes; gives its code. Older codes are void.
-///
-/// # Errors
-/// Why nobody can join.
+/// Restarts the join server and returns its join code. This invalidates earlier codes.
 pub fn new_code() -> Result<String, String> {
     if !units::is_active("corosync.service") {
-        return Err("this machine is no running node: `systemctl start pacemaker` starts one, \
-                    `quorate cluster create NAME` makes one"
-            .into());
+        return Err(
+            "cannot create a join code: corosync is not running on this host. Start the cluster \
+             with `systemctl start pacemaker`, or create one with `quorate cluster create NAME`"
+                .into(),
+        );
     }
-    if let Ok(name) = std::fs::read_to_string(&GUEST_FILE) {
+    if let Ok(name) = std::fs::read_to_string(&PENDING_FILE) {
         return Err(format!(
-            "{name} is joining with the last code; when it is in, it prints the next one"
+            "cannot create a join code while {name} is joining. Wait until it has joined; it then \
+             prints the next code"
         ));
     }
     units::systemctl(&["stop", units::JOIN])?;
-    TcpListener::bind(("0.0.0.0", PORT)).map_err(|error| {
-        format!("machines join at TCP port {PORT}, and that cannot be used: {error}")
-    })?;
+    TcpListener::bind(("0.0.0.0", PORT))
+        .map_err(|error| format!("the join server cannot listen on TCP port {PORT}: {error}"))?;
     if !units::is_active(units::MEMBER) {
         units::systemctl(&["enable", "--now", "--quiet", units::MEMBER])?;
     }
     units::systemctl(&["start", units::JOIN])?;
     let code =
         std::fs::read_to_string(&CODE_FILE).map_err(|error| format!("{CODE_FILE}: {error}"))?;
-    // The door knows it; here it would only lie about.
+    // The join server has the secret in memory; do not leave it on disk.
     let _ = std::fs::remove_file(&CODE_FILE);
     Ok(code)
 }
 
-/// Where other machines find this one: the first of its addresses in the file.
+/// The first local address in `corosync.conf`, or the host name if none is listed.
 pub fn own_address() -> String {
     let own = machine::addresses();
     let conf = corosync_conf::file::read().unwrap_or_default();

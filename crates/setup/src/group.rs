@@ -1,4 +1,5 @@
-//! The group in which the nodes agree on `corosync.conf`: the shell of [`crate::pact`]'s proposer.
+//! The corosync process group through which nodes coordinate changes to `corosync.conf`.
+//! Authenticates messages and does the I/O for [`crate::conf_commit::Coordinator`].
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -7,114 +8,112 @@ use base::NodeId;
 use corosync_client::cfg::Cfg;
 use corosync_client::cpg::{Cpg, DELIVER_INITIAL_TOTEM_CONF, Event};
 use corosync_client::{CsError, retry};
+use qb::mainloop::now;
 use ring::hmac;
 
+use crate::conf_commit::{
+    CommitMessage, Coordinator, CoordinatorInput, CoordinatorOutput, GROUP, Peer,
+};
 use crate::machine;
-use crate::pact::{GROUP, Peer, Round, Say, Step};
 
-/// How long the nodes may take to answer.
-const PATIENCE: Duration = Duration::from_secs(20);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The length of a seal.
-const SEAL: usize = 32;
+const MAC_LENGTH: usize = 32;
 
-/// Something that happened in the group.
 #[derive(Debug)]
-pub(crate) enum News {
-    /// Somebody said something.
-    Said(Peer, Say),
-    /// These processes went.
-    Gone(Vec<Peer>),
-    /// The ring or the group changed otherwise.
-    Other,
+pub(crate) enum GroupEvent {
+    Message(Peer, CommitMessage),
+    PeersLeft(Vec<Peer>),
+    RingChanged,
 }
 
-/// This process in the group.
+/// This process's connection to the group.
 pub(crate) struct Group {
     cpg: Cpg,
-    /// This process.
     pub(crate) own: Peer,
     ring: Vec<NodeId>,
     peers: Vec<Peer>,
 }
 
-/// Who reads the ring's key is root, and nobody else is obeyed: others may be let into the engine's
-/// groups, too. The sender is part of it, so that nobody can say again what root said.
-fn seal(from: Peer, bytes: &[u8]) -> (hmac::Key, Vec<u8>) {
+/// Returns the HMAC key and the data to sign.
+///
+/// Unprivileged users may be able to join the group, but only root can read the ring's key. The
+/// sender's identity is signed too, so that other processes cannot replay a message.
+fn mac_input(from: Peer, bytes: &[u8]) -> (hmac::Key, Vec<u8>) {
     let key = hmac::Key::new(hmac::HMAC_SHA256, &machine::ring_key());
     let from = [from.node.0.to_be_bytes(), from.pid.to_be_bytes()].concat();
     (key, [&from, bytes].concat())
 }
 
-/// A message as it is sent: a seal, and JSON.
-fn sealed(from: Peer, bytes: &[u8]) -> Vec<u8> {
-    let (key, text) = seal(from, bytes);
+/// Prefixes the payload with its HMAC.
+fn sign(from: Peer, bytes: &[u8]) -> Vec<u8> {
+    let (key, text) = mac_input(from, bytes);
     [hmac::sign(&key, &text).as_ref(), bytes].concat()
 }
 
-/// What is in a message, if the seal is right.
-fn opened(from: Peer, message: &[u8]) -> Option<&[u8]> {
-    let (tag, bytes) = message.split_at_checked(SEAL)?;
-    let (key, text) = seal(from, bytes);
+/// Returns the payload if its HMAC is valid.
+fn verify(from: Peer, message: &[u8]) -> Option<&[u8]> {
+    let (tag, bytes) = message.split_at_checked(MAC_LENGTH)?;
+    let (key, text) = mac_input(from, bytes);
     hmac::verify(&key, &text, tag).ok().map(|()| bytes)
 }
 
-fn engine(error: CsError) -> String {
-    format!("the engine of this node does not answer ({error}); `systemctl status corosync`")
+fn corosync_error(error: CsError) -> String {
+    format!("cannot reach corosync on this node ({error}); check `systemctl status corosync`")
 }
 
 impl Group {
-    /// Joins, and waits until it knows who else is there.
-    ///
-    /// # Errors
-    /// A sentence for people.
+    /// Joins the group and waits for the initial membership.
     pub(crate) fn join() -> Result<Group, String> {
-        let mut cpg = Cpg::connect().map_err(engine)?;
-        let own = Peer { node: cpg.local_get().map_err(engine)?, pid: std::process::id() };
+        let mut cpg = Cpg::connect().map_err(corosync_error)?;
+        let own = Peer { node: cpg.local_get().map_err(corosync_error)?, pid: std::process::id() };
         retry(100, Duration::from_millis(50), || cpg.join(GROUP, DELIVER_INITIAL_TOTEM_CONF))
-            .map_err(engine)?;
+            .map_err(corosync_error)?;
         let mut group = Group { cpg, own, ring: Vec::new(), peers: Vec::new() };
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + JOIN_TIMEOUT;
         while group.ring.is_empty() || !group.peers.contains(&own) {
-            group.next(Some(until))?.ok_or("the engine lets nobody into its groups")?;
+            group.next(Some(until))?.ok_or("timed out joining the corosync process group")?;
         }
         Ok(group)
     }
 
-    /// Tells all, this process too.
-    pub(crate) fn say(&mut self, say: &Say) -> Result<(), String> {
-        let bytes = serde_json::to_vec(say).map_err(|error| error.to_string())?;
-        let message = sealed(self.own, &bytes);
-        retry(200, Duration::from_millis(20), || self.cpg.mcast(&[&message])).map_err(engine)
+    /// Sends to all members, including this process.
+    pub(crate) fn send(&mut self, message: &CommitMessage) -> Result<(), String> {
+        let bytes = serde_json::to_vec(message).map_err(|error| error.to_string())?;
+        let message = sign(self.own, &bytes);
+        retry(200, Duration::from_millis(20), || self.cpg.mcast(&[&message]))
+            .map_err(corosync_error)
     }
 
-    /// The next news; none when it takes longer than `until`.
-    pub(crate) fn next(&mut self, until: Option<Instant>) -> Result<Option<News>, String> {
+    /// Waits for the next event. Returns `None` if `until` passes first.
+    pub(crate) fn next(&mut self, until: Option<Instant>) -> Result<Option<GroupEvent>, String> {
         loop {
-            if let Some(event) = self.cpg.dispatch().map_err(engine)? {
-                if let Some(news) = self.understand(event) {
-                    return Ok(Some(news));
+            if let Some(event) = self.cpg.dispatch().map_err(corosync_error)? {
+                if let Some(group_event) = self.on_event(event) {
+                    return Ok(Some(group_event));
                 }
                 continue;
             }
             let left = until.map(|until| until.saturating_duration_since(Instant::now()));
-            if left.is_some_and(|left| left.is_zero()) || !self.cpg.wait(left).map_err(engine)? {
+            if left.is_some_and(|left| left.is_zero())
+                || !self.cpg.wait(left).map_err(corosync_error)?
+            {
                 return Ok(None);
             }
         }
     }
 
-    fn understand(&mut self, event: Event) -> Option<News> {
+    fn on_event(&mut self, event: Event) -> Option<GroupEvent> {
         match event {
             Event::Deliver { node, pid, message, .. } => {
                 let from = Peer { node, pid };
-                // What a later version says and this one does not know is for others.
-                let say = serde_json::from_slice(opened(from, &message)?).ok()?;
-                Some(News::Said(from, say))
+                // Ignore unknown messages, which a newer release may send.
+                let message = serde_json::from_slice(verify(from, &message)?).ok()?;
+                Some(GroupEvent::Message(from, message))
             }
             Event::TotemConfchg { members, .. } => {
                 self.ring = members;
-                Some(News::Other)
+                Some(GroupEvent::RingChanged)
             }
             Event::Confchg { members, left, .. } => {
                 let peer = |member: &corosync_client::cpg::Member| Peer {
@@ -122,7 +121,7 @@ impl Group {
                     pid: member.pid,
                 };
                 self.peers = members.iter().map(peer).collect();
-                Some(News::Gone(left.iter().map(peer).collect()))
+                Some(GroupEvent::PeersLeft(left.iter().map(peer).collect()))
             }
         }
     }
@@ -132,41 +131,44 @@ impl Group {
         self.ring.contains(&node)
     }
 
-    fn has_keeper(&self, node: NodeId) -> bool {
+    fn has_participant(&self, node: NodeId) -> bool {
         self.peers.iter().any(|peer| peer.node == node && *peer != self.own)
     }
 
-    /// Gives all nodes of the file `old` the file `new`, or none. `but` needs none: it leaves.
-    /// `between` is done when all have agreed, and can still call it off.
+    /// Replaces `old` with `new` on all nodes listed in `old`, except `leaving`. `before_apply`
+    /// runs after all nodes have agreed, and can still abort the change.
     ///
     /// # Errors
-    /// Which node could not, and why; all files are as they were.
+    /// Names the node that failed. All nodes keep the old file.
     pub(crate) fn change(
         &mut self,
         old: &[u8],
         new: &[u8],
-        but: Option<NodeId>,
-        between: &mut dyn FnMut(&mut Group) -> Result<(), String>,
+        leaving: Option<NodeId>,
+        before_apply: &mut dyn FnMut(&mut Group) -> Result<(), String>,
     ) -> Result<(), String> {
-        let nodes = crate::nodes::of(old, but)?;
-        self.all_there(&nodes)?;
-        let mut round = Round::new(nodes);
-        let propose =
-            Say::Propose { old: old.to_vec(), new: new.to_vec(), but: but.map(|id| id.0) };
-        self.say(&propose)?;
-        let result = self.until(&mut round, &Step::Agreed).and_then(|()| {
-            between(self)?;
-            round.taking();
-            self.say(&Say::Take)?;
-            self.until(&mut round, &Step::Done)
+        let nodes = crate::nodes::from_conf(old, leaving)?;
+        self.check_all_reachable(&nodes)?;
+        let propose = CommitMessage::Propose {
+            old: old.to_vec(),
+            new: new.to_vec(),
+            leaving: leaving.map(|id| id.0),
+        };
+        self.send(&propose)?;
+        let mut coordinator = Coordinator::new(now(), nodes);
+        let result = self.await_phase(&mut coordinator).and_then(|()| {
+            before_apply(self)?;
+            self.send(&CommitMessage::Apply)?;
+            coordinator.handle_input(now(), CoordinatorInput::ApplySent);
+            self.await_phase(&mut coordinator)
         });
         if result.is_err() {
-            self.say(&Say::Drop)?;
+            self.send(&CommitMessage::Abort)?;
         }
         result
     }
 
-    fn all_there(&self, nodes: &BTreeMap<NodeId, String>) -> Result<(), String> {
+    fn check_all_reachable(&self, nodes: &BTreeMap<NodeId, String>) -> Result<(), String> {
         let names = |missing: &dyn Fn(NodeId) -> bool| {
             let missing = nodes.iter().filter(|(id, _)| missing(**id));
             missing.map(|(_, name)| name.as_str()).collect::<Vec<_>>().join(", ")
@@ -174,48 +176,51 @@ impl Group {
         let down = names(&|id| !self.has_node(id));
         if !down.is_empty() {
             return Err(format!(
-                "{down} is not running, and all nodes change their corosync.conf together: start \
-                 it (`systemctl start pacemaker`), or take it out (`quorate cluster remove {down}`)"
+                "cannot change corosync.conf on all nodes: {down} is not running. Start it \
+                 (`systemctl start pacemaker`) or remove it (`quorate cluster remove {down}`)"
             ));
         }
-        let deaf = names(&|id| !self.has_keeper(id));
-        if !deaf.is_empty() {
+        let without_service = names(&|id| !self.has_participant(id));
+        if !without_service.is_empty() {
             return Err(format!(
-                "nobody changes corosync.conf on {deaf}: run `systemctl enable --now \
-                 quorate-member` there"
+                "cannot change corosync.conf: quorate-member is not running on {without_service}. \
+                 Run `systemctl enable --now quorate-member` there"
             ));
         }
         Ok(())
     }
 
-    fn until(&mut self, round: &mut Round, wanted: &Step) -> Result<(), String> {
-        let until = Instant::now() + PATIENCE;
+    fn await_phase(&mut self, coordinator: &mut Coordinator) -> Result<(), String> {
         loop {
-            let step = match self.next(Some(until))? {
-                Some(News::Said(from, say)) => round.heard(from, &say),
-                Some(News::Gone(peers)) => {
-                    let lost = peers.iter().find(|peer| !self.has_keeper(peer.node));
-                    lost.and_then(|peer| round.gone(peer.node))
+            let until = coordinator.next_deadline().map(|at| Instant::now() + at.since(now()));
+            match self.next(until)? {
+                Some(GroupEvent::Message(from, message)) => {
+                    coordinator.handle_input(now(), CoordinatorInput::Message(from, message));
                 }
-                Some(News::Other) => None,
-                None => Some(round.late()),
-            };
-            match step {
-                Some(Step::Off(why)) => return Err(why),
-                Some(step) if step == *wanted => return Ok(()),
-                _ => {}
+                Some(GroupEvent::PeersLeft(peers)) => {
+                    if let Some(lost) = peers.iter().find(|peer| !self.has_participant(peer.node)) {
+                        coordinator.handle_input(now(), CoordinatorInput::NodeLeft(lost.node));
+                    }
+                }
+                Some(GroupEvent::RingChanged) => {}
+                None => coordinator.handle_timeout(now()),
+            }
+            match coordinator.poll_output() {
+                Some(CoordinatorOutput::Aborted(reason)) => return Err(reason),
+                Some(CoordinatorOutput::Agreed | CoordinatorOutput::Done) => return Ok(()),
+                None => {}
             }
         }
     }
 }
 
-/// Has the engines of all nodes read their files again.
+/// Makes corosync reload its configuration on all nodes.
 pub(crate) fn reload() -> Result<(), String> {
-    let mut cfg = Cfg::connect().map_err(engine)?;
+    let mut cfg = Cfg::connect().map_err(corosync_error)?;
     retry(50, Duration::from_millis(100), || cfg.reload()).map_err(|error| {
         format!(
-            "the nodes have the new corosync.conf, but did not read it: {error}; run \
-                 `corosync-cfgtool -R`"
+            "all nodes have the new corosync.conf, but reloading it failed: {error}; run \
+             `corosync-cfgtool -R`"
         )
     })
 }
@@ -225,14 +230,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_sender_can_say_it_again() {
+    fn forged_and_replayed_messages_are_rejected() {
         let from = Peer { node: NodeId(1), pid: 7 };
-        let message = sealed(from, b"leave");
-        assert_eq!(opened(from, &message), Some(&b"leave"[..]));
-        assert_eq!(opened(Peer { pid: 8, ..from }, &message), None);
-        assert_eq!(opened(from, b"leave"), None);
+        let message = sign(from, b"leave");
+        assert_eq!(verify(from, &message), Some(&b"leave"[..]));
+        assert_eq!(verify(Peer { pid: 8, ..from }, &message), None);
+        assert_eq!(verify(from, b"leave"), None);
         let mut other = message.clone();
-        other[SEAL] ^= 1;
-        assert_eq!(opened(from, &other), None);
+        other[MAC_LENGTH] ^= 1;
+        assert_eq!(verify(from, &other), None);
     }
 }

@@ -1,16 +1,15 @@
-//! Which network interfaces lead to other machines, as the kernel's files below a root folder tell.
+//! Finds out from `/proc` and `/sys` which network interfaces reach other hosts.
 
 use std::fs;
 use std::path::Path;
 
-/// The interface of the default route.
 pub fn of_default_route(root: &Path) -> Option<String> {
     let v4 = fs::read_to_string(root.join("proc/net/route")).unwrap_or_default();
     let v6 = fs::read_to_string(root.join("proc/net/ipv6_route")).unwrap_or_default();
     default_v4(&v4).or_else(|| default_v6(&v6)).map(str::to_owned)
 }
 
-/// `Iface Destination Gateway Flags RefCnt Use Metric Mask …`, numbers in hexadecimal.
+/// Columns: `Iface Destination Gateway Flags RefCnt Use Metric Mask …`; addresses are in hex.
 fn default_v4(table: &str) -> Option<&str> {
     let rows = table.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
     let defaults = rows.filter(|row| row.get(1) == Some(&"00000000") && row.get(7) == row.get(1));
@@ -18,7 +17,7 @@ fn default_v4(table: &str) -> Option<&str> {
     defaults.min_by_key(metric).and_then(|row| row.first().copied())
 }
 
-/// Destination, its length, source, its length, next hop, metric, …, and the interface at the end.
+/// Columns: destination, prefix length, source, prefix length, next hop, metric, …, interface.
 fn default_v6(table: &str) -> Option<&str> {
     let rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
     let mut defaults = rows.filter(|row| {
@@ -28,16 +27,16 @@ fn default_v6(table: &str) -> Option<&str> {
     defaults.next()?.last().copied()
 }
 
-/// Whether an interface is for guests, containers or tunnels on this machine.
-pub fn is_inner(root: &Path, name: &str) -> bool {
+/// Whether an interface is a tunnel, or serves only local virtual machines or containers.
+pub fn is_host_only(root: &Path, name: &str) -> bool {
     let dir = root.join("sys/class/net").join(name);
     let kind = fs::read_to_string(dir.join("uevent")).unwrap_or_default();
     let is_tunnel = kind.lines().any(|line| matches!(line, "DEVTYPE=wireguard" | "DEVTYPE=vxlan"));
-    is_tunnel || dir.join("tun_flags").exists() || is_inner_bridge(root, &dir)
+    is_tunnel || dir.join("tun_flags").exists() || is_host_only_bridge(root, &dir)
 }
 
-/// A bridge reaches other machines through a card (or a bond or VLAN on one), not through guests.
-fn is_inner_bridge(root: &Path, dir: &Path) -> bool {
+/// A bridge reaches other hosts only if one of its ports is a network card, a bond or a VLAN.
+fn is_host_only_bridge(root: &Path, dir: &Path) -> bool {
     if !dir.join("bridge").exists() {
         return false;
     }
@@ -75,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn bridges_of_guests_and_tunnels_are_inner() {
+    fn guest_bridges_and_tunnels_are_host_only() {
         let root = std::env::temp_dir().join(format!("setup-net-{}", std::process::id()));
         let net = root.join("sys/class/net");
         for dir in [
@@ -96,7 +95,7 @@ mod tests {
         fs::write(net.join("wg0/uevent"), "DEVTYPE=wireguard\nINTERFACE=wg0\n").unwrap();
         let inner = ["docker0", "virbr0", "wg0"];
         for name in ["eth0", "br0", "br1", "bond0.5", "docker0", "virbr0", "wg0", "nosuch"] {
-            assert_eq!(is_inner(&root, name), inner.contains(&name), "{name}");
+            assert_eq!(is_host_only(&root, name), inner.contains(&name), "{name}");
         }
         fs::remove_dir_all(&root).unwrap();
     }

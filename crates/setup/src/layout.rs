@@ -1,4 +1,4 @@
-//! What stands in `corosync.conf`: for the first node, with one more, with one less. Pure.
+//! Selects link addresses, generates `corosync.conf`, and adds or removes nodes in it. No I/O.
 
 use std::fmt::Write as _;
 use std::net::IpAddr;
@@ -6,128 +6,101 @@ use std::net::IpAddr;
 use corosync_conf::host::{LocalAddress, same_network};
 use corosync_conf::text::{Conf, EditError, Node};
 
-use crate::message::{Address, Joiner};
+use crate::message::{Address, JoinRequest};
 
-/// As many links as knet has.
+/// knet's limit.
 pub const LINKS_MAX: usize = 8;
-/// The longest name of a host (`HOST_NAME_MAX`).
+/// `HOST_NAME_MAX`.
 const NAME_MAX: usize = 64;
 
-/// Why a configuration cannot be made.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum LayoutError {
-    /// It would be no name for a cluster.
     #[error(
-        "`{0}` cannot be a cluster's name: expected up to 64 letters, digits, dots, dashes and \
+        "invalid cluster name `{0}`: expected up to 64 letters, digits, dots, dashes and \
          underscores"
     )]
-    Cluster(String),
-    /// It would be no name for a node.
+    InvalidClusterName(String),
     #[error(
-        "`{0}` cannot be a node's name: expected up to 64 letters, digits, dots, dashes and \
-         underscores (`hostnamectl hostname NAME` changes it)"
+        "invalid node name `{0}`: expected up to 64 letters, digits, dots, dashes and \
+         underscores. Rename the host with `hostnamectl hostname NAME`"
     )]
-    Node(String),
-    /// Nothing to send packets from.
-    #[error("this machine has no address but those of the loopback: give it one")]
+    InvalidNodeName(String),
+    #[error(
+        "this host has no address that other nodes can reach; configure one, or select one with \
+         --link"
+    )]
     NoAddress,
-    /// Somebody else's, or a typing error.
-    #[error("{0} is no address or interface of this machine; it has {1}")]
-    NotHere(String, String),
-    /// What only knet can.
-    #[error("the transport {0} has one link, and {1} addresses were named: knet has up to 8")]
+    #[error("{0} is not an address or interface of this host; available: {1}")]
+    NotLocal(String, String),
+    #[error("transport {0} supports one link, but {1} addresses were given; knet supports up to 8")]
     OneLink(&'static str, usize),
-    /// Other than the number of links.
     #[error(
-        "the cluster has {wanted} links (networks {networks}), and {found} addresses were named"
+        "the cluster has {wanted} links (networks {networks}), but --link gave {found}; specify \
+         one address per link"
     )]
-    Count {
-        /// The cluster's.
-        wanted: usize,
-        /// What `--link` said.
-        found: usize,
-        /// The cluster's networks.
-        networks: String,
-    },
-    /// Not connected to a network of the cluster.
+    LinkCount { wanted: usize, found: usize, networks: String },
     #[error(
-        "{name} has no address in {network}, the network of the cluster's link {link}: give it \
-         one, \
-         or name its address for each link with --link"
+        "{name} has no address in {network}, the network of the cluster's link {link}. Configure \
+         one, or specify an address for each link with --link"
     )]
-    NoLink {
-        /// The new machine.
-        name: String,
-        /// The network.
-        network: String,
-        /// The link's number.
-        link: u8,
-    },
-    /// Each of them in a network of its own.
+    NoLink { name: String, network: String, link: u8 },
     #[error(
-        "{name} and a node of the cluster both have the address {ip}, so that network does not \
-         connect them (hypervisors give it to every guest): make the cluster with --link and an \
-         address that the others can reach"
+        "{name} and a node of the cluster both have the address {ip}, which is typical of virtual \
+         machines behind NAT. Create the cluster again with --link and an address that the other \
+         hosts can reach"
     )]
-    SameAddress {
-        /// The new machine.
-        name: String,
-        /// The address.
-        ip: IpAddr,
-    },
-    /// The name is taken.
+    SameAddress { name: String, ip: IpAddr },
     #[error(
-        "the cluster has a node {0}: if this is that machine, installed anew, run `quorate cluster \
-         remove {0}` on another node first; else give it another name"
+        "the cluster already has a node {0}. If you reinstalled that host, first run `quorate \
+         cluster remove {0}` on another node; otherwise rename this host"
     )]
     NameTaken(String),
-    /// The file is not as expected.
     #[error("/etc/corosync/corosync.conf: {0}")]
     Conf(#[from] EditError),
 }
 
-pub(crate) fn is_name(text: &str) -> bool {
-    let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_');
-    (1..=NAME_MAX).contains(&text.len()) && text.chars().all(fits) && !text.starts_with('-')
+pub(crate) fn is_valid_name(text: &str) -> bool {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_');
+    (1..=NAME_MAX).contains(&text.len()) && text.chars().all(is_allowed) && !text.starts_with('-')
 }
 
-/// An address as one of a ring: no loopback, and valid beyond one cable.
+/// Whether an address can carry a link: it is up, and neither loopback nor link-local.
 pub(crate) fn is_usable(address: &&LocalAddress) -> bool {
-    let is_far = match address.ip {
+    let is_routable = match address.ip {
         IpAddr::V4(ip) => !ip.is_link_local(),
         IpAddr::V6(ip) => !ip.is_unicast_link_local(),
     };
-    // Nodes that share a machine reach each other there.
-    let is_closed = address.ip.is_loopback() && !base::paths::is_moved();
-    address.is_up && is_far && !is_closed
+    // Test nodes that share one host do communicate over loopback.
+    let is_unreachable = address.ip.is_loopback() && !base::paths::is_moved();
+    address.is_up && is_routable && !is_unreachable
 }
 
-/// What QEMU and VirtualBox give to every guest behind their own NAT: no other guest is there.
-const GUESTS_OWN: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 2, 15));
+/// QEMU and VirtualBox assign this address to every guest behind their NAT. It cannot reach other
+/// guests.
+const NAT_GUEST_ADDRESS: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 2, 15));
 
-/// Without what only leads to the hypervisor, if the guest has another way.
-pub fn beyond_hypervisor(mut addresses: Vec<LocalAddress>) -> Vec<LocalAddress> {
-    if addresses.iter().filter(is_usable).any(|address| address.ip != GUESTS_OWN) {
-        addresses.retain(|address| address.ip != GUESTS_OWN);
+/// Drops [`NAT_GUEST_ADDRESS`] unless it is the only usable address.
+pub fn without_nat_address(mut addresses: Vec<LocalAddress>) -> Vec<LocalAddress> {
+    if addresses.iter().filter(is_usable).any(|address| address.ip != NAT_GUEST_ADDRESS) {
+        addresses.retain(|address| address.ip != NAT_GUEST_ADDRESS);
     }
     addresses
 }
 
-/// How the ring's packets travel.
+/// The value of `totem.transport`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Transport {
     /// Several links, encrypted.
     #[default]
     Knet,
-    /// To each node, in clear text.
+    /// Unencrypted unicast.
     Udpu,
-    /// To a multicast group, in clear text.
+    /// Unencrypted multicast.
     Udp,
 }
 
 impl Transport {
-    /// The word in the file.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Transport::Knet => "knet",
             Transport::Udpu => "udpu",
@@ -135,23 +108,24 @@ impl Transport {
         }
     }
 
-    /// What a word means.
     pub fn parse(word: &str) -> Option<Transport> {
-        [Transport::Knet, Transport::Udpu, Transport::Udp].into_iter().find(|t| t.word() == word)
+        [Transport::Knet, Transport::Udpu, Transport::Udp].into_iter().find(|t| t.as_str() == word)
     }
 }
 
-/// The addresses of a machine's links: one for each network, all of one family, IPv4 unless `v6`
-/// or there is none. `inner` says which interfaces lead to no other machine; `first` is the one to
-/// begin with.
+/// Selects one address per network, skipping host-only interfaces. All have the same family: IPv6
+/// is preferred if `v6` is set, otherwise IPv4. The interface `first` becomes link 0.
 pub fn links(
     addresses: &[LocalAddress],
-    inner: &dyn Fn(&str) -> bool,
+    is_host_only: &dyn Fn(&str) -> bool,
     first: Option<&str>,
     v6: bool,
 ) -> Vec<LocalAddress> {
-    let mut usable: Vec<&LocalAddress> =
-        addresses.iter().filter(is_usable).filter(|address| !inner(&address.interface)).collect();
+    let mut usable: Vec<&LocalAddress> = addresses
+        .iter()
+        .filter(is_usable)
+        .filter(|address| !is_host_only(&address.interface))
+        .collect();
     if usable.iter().any(|address| address.ip.is_ipv6() == v6) {
         usable.retain(|address| address.ip.is_ipv6() == v6);
     }
@@ -169,10 +143,7 @@ pub fn links(
     links
 }
 
-/// The addresses that somebody named, by themselves or by their interface.
-///
-/// # Errors
-/// [`LayoutError::NotHere`].
+/// Resolves `--link` arguments, each a local address or an interface name.
 pub fn named_links(
     named: &[String],
     addresses: &[LocalAddress],
@@ -191,44 +162,41 @@ pub fn named_links(
                 .filter(is_usable)
                 .map(|address| format!("{} ({})", address.ip, address.interface))
                 .collect();
-            LayoutError::NotHere(word.clone(), all.join(", "))
+            LayoutError::NotLocal(word.clone(), all.join(", "))
         })
     };
     named.iter().map(own).collect()
 }
 
-/// The file of a cluster of one node.
-///
-/// # Errors
-/// Names that cannot stand in it, or no link.
-pub fn first(
+/// Generates `corosync.conf` for a one-node cluster.
+pub fn initial_conf(
     cluster: &str,
     name: &str,
     links: &[IpAddr],
     transport: Transport,
 ) -> Result<String, LayoutError> {
-    if !is_name(cluster) {
-        return Err(LayoutError::Cluster(cluster.to_owned()));
+    if !is_valid_name(cluster) {
+        return Err(LayoutError::InvalidClusterName(cluster.to_owned()));
     }
-    if !is_name(name) {
-        return Err(LayoutError::Node(name.to_owned()));
+    if !is_valid_name(name) {
+        return Err(LayoutError::InvalidNodeName(name.to_owned()));
     }
     if links.is_empty() {
         return Err(LayoutError::NoAddress);
     }
     if transport != Transport::Knet && links.len() > 1 {
-        return Err(LayoutError::OneLink(transport.word(), links.len()));
+        return Err(LayoutError::OneLink(transport.as_str(), links.len()));
     }
     let crypto = match transport {
         Transport::Knet => "    crypto_cipher: aes256\n    crypto_hash: sha256\n",
         Transport::Udpu | Transport::Udp => "",
     };
     let mut text = format!(
-        "# The same on all nodes. `quorate cluster` changes it on all of them at once.\n\
-         # What can stand here: man corosync.conf\n\
+        "# Must be identical on all nodes. `quorate cluster` updates all copies at once.\n\
+         # Available options: man corosync.conf\n\
          totem {{\n    version: 2\n    cluster_name: {cluster}\n    transport: {}\n{crypto}}}\n\n\
          nodelist {{\n    node {{\n",
-        transport.word()
+        transport.as_str()
     );
     for (link, ip) in links.iter().enumerate() {
         // Writing to a string does not fail.
@@ -244,7 +212,7 @@ pub fn first(
     Ok(text)
 }
 
-/// How a network is written: `10.0.0.0/24`.
+/// Formats the network in CIDR notation: `10.0.0.0/24`.
 fn network(address: &Address) -> String {
     match (address.ip, address.netmask) {
         (IpAddr::V4(ip), IpAddr::V4(mask)) => {
@@ -259,15 +227,14 @@ fn network(address: &Address) -> String {
     }
 }
 
-/// A node of the cluster that another machine joins, as it sees itself and the others.
-pub struct Here<'a> {
-    /// Its addresses.
+/// The network environment of the node that runs the join server.
+pub struct LocalNode<'a> {
     pub addresses: &'a [Address],
-    /// What a name in the file stands for.
+    /// Resolves a host name from the nodelist.
     pub resolve: &'a dyn Fn(&str) -> Option<IpAddr>,
 }
 
-impl Here<'_> {
+impl LocalNode<'_> {
     /// The cluster's links, with this node's address on each.
     fn links(&self, nodes: &[Node]) -> Vec<(u8, Option<Address>)> {
         let numbers = nodes.first().map(|node| node.addresses.iter().map(|(link, _)| *link));
@@ -282,28 +249,25 @@ impl Here<'_> {
     }
 }
 
-/// The file with one more node. `from` is where the new machine was seen to come from.
-///
-/// # Errors
-/// When it cannot be a node as it is; the text says what to do.
-pub fn with(
+/// Adds the joining host to the nodelist. `from` is the source address of its connection.
+pub fn with_node(
     conf: &[u8],
-    here: &Here<'_>,
-    joiner: &Joiner,
+    local_node: &LocalNode<'_>,
+    joiner: &JoinRequest,
     from: IpAddr,
 ) -> Result<Vec<u8>, LayoutError> {
-    if !is_name(&joiner.name) {
-        return Err(LayoutError::Node(joiner.name.clone()));
+    if !is_valid_name(&joiner.name) {
+        return Err(LayoutError::InvalidNodeName(joiner.name.clone()));
     }
     let mut conf = Conf::parse(conf).map_err(EditError::from)?;
     let nodes = conf.nodes();
     if nodes.iter().any(|node| node.name.as_ref() == Some(&joiner.name)) {
         return Err(LayoutError::NameTaken(joiner.name.clone()));
     }
-    let links = here.links(&nodes);
+    let links = local_node.links(&nodes);
     let word = |address: &Option<Address>| address.as_ref().map_or("?".into(), network);
     if !joiner.links.is_empty() && joiner.links.len() != links.len() {
-        return Err(LayoutError::Count {
+        return Err(LayoutError::LinkCount {
             wanted: links.len(),
             found: joiner.links.len(),
             networks: links.iter().map(|(_, own)| word(own)).collect::<Vec<_>>().join(", "),
@@ -316,7 +280,7 @@ pub fn with(
             let is_near = |a: &&Address| same_network(a.ip, own.ip, own.netmask) && a.ip != own.ip;
             joiner.addresses.iter().find(is_near).map(|address| address.ip)
         };
-        // A node in another network, behind a router: where it came from leads to it.
+        // For a host behind a router, link 0 can use the connection's source address.
         let routed = || joiner.addresses.iter().map(|a| a.ip).find(|ip| *ip == from && at == 0);
         let ip = joiner.links.get(at).copied().or_else(near).or_else(routed);
         if let (None, Some(own)) = (ip, own)
@@ -335,43 +299,36 @@ pub fn with(
     Ok(conf.text())
 }
 
-/// The file without a node, which is called by its name or an address.
-///
-/// # Errors
-/// When there is none.
-pub fn without(conf: &[u8], node: &str) -> Result<Vec<u8>, LayoutError> {
+/// Removes the node with this name or address from the nodelist.
+pub fn without_node(conf: &[u8], node: &str) -> Result<Vec<u8>, LayoutError> {
     let mut conf = Conf::parse(conf).map_err(EditError::from)?;
     conf.delete_node(node)?;
     Ok(conf.text())
 }
 
-/// The file with one node of its list alone, and the names of the others. The node is called `name`, or
-/// has one of the addresses.
-///
-/// # Errors
-/// When it is not in the list.
-pub fn alone(
+/// Reduces the nodelist to the local node, identified by `name` or one of `addresses`. Also returns
+/// the names of the removed nodes. Fails if the local node is not listed.
+pub fn only_own_node(
     conf: &[u8],
     name: &str,
     addresses: &[String],
 ) -> Result<(Vec<u8>, Vec<String>), String> {
     let mut conf = Conf::parse(conf).map_err(|error| error.to_string())?;
-    let called = |node: &Node| {
+    let name_of = |node: &Node| {
         let first = node.addresses.first().map(|(_, address)| address.clone());
         node.name.clone().or(first).unwrap_or_default()
     };
     let nodes = conf.nodes();
-    let by_name = nodes.iter().position(|node| called(node) == name);
+    let by_name = nodes.iter().position(|node| name_of(node) == name);
     let by_address = || {
         let has = |node: &Node| node.addresses.iter().any(|(_, word)| addresses.contains(word));
         nodes.iter().position(|node| node.name.is_none() && has(node))
     };
-    let names: Vec<String> = nodes.iter().map(called).collect();
+    let names: Vec<String> = nodes.iter().map(name_of).collect();
     let own = by_name.or_else(by_address).ok_or_else(|| {
         format!(
-            "this machine is called {name}, and the nodes are {}. Constraints use these names: \
-             repeat the import with \
-             the machines' names, or correct both files",
+            "this host, {name}, is not one of the imported nodes ({}). Repeat the import with the \
+             real host names, or correct the names in corosync.conf and cluster.crm",
             names.join(", ")
         )
     })?;
@@ -383,18 +340,18 @@ pub fn alone(
     Ok((conf.text(), others))
 }
 
-/// The file of one node with these addresses in place of names, or of all if they were `chosen`. Gives
-/// the addresses that are in it now, with their interfaces.
+/// Replaces host names in a one-node file with the addresses in `links`. If the user has `chosen`
+/// the links, IP addresses are replaced too. Also returns each link's address and interface.
 ///
 /// # Errors
-/// When there are fewer addresses than links.
+/// There are fewer addresses than links.
 pub fn with_own_addresses(
     conf: &[u8],
     links: &[LocalAddress],
     chosen: bool,
 ) -> Result<(Vec<u8>, Vec<(IpAddr, String)>), String> {
     let mut conf = Conf::parse(conf).map_err(|error| error.to_string())?;
-    let node = conf.nodes().into_iter().next().ok_or("it has no node")?;
+    let node = conf.nodes().into_iter().next().ok_or("the nodelist is empty")?;
     let mut found = Vec::new();
     for (at, (link, word)) in node.addresses.iter().enumerate() {
         let known = word.parse::<IpAddr>().ok().filter(|_| !chosen);
@@ -405,9 +362,7 @@ pub fn with_own_addresses(
             continue;
         }
         let own = links.get(at).ok_or_else(|| {
-            format!(
-                "link {link} needs an address of this machine: name one for each link with --link"
-            )
+            format!("this host has no address for link {link}; specify one per link with --link")
         })?;
         conf.set(&format!("nodelist.node.ring{link}_addr"), &own.ip.to_string())
             .map_err(|error| error.to_string())?;
@@ -416,13 +371,10 @@ pub fn with_own_addresses(
     Ok((conf.text(), found))
 }
 
-/// The file with another name for the cluster.
-///
-/// # Errors
-/// When it would be none.
+/// Changes the cluster name.
 pub fn renamed(conf: &[u8], cluster: &str) -> Result<Vec<u8>, LayoutError> {
-    if !is_name(cluster) {
-        return Err(LayoutError::Cluster(cluster.to_owned()));
+    if !is_valid_name(cluster) {
+        return Err(LayoutError::InvalidClusterName(cluster.to_owned()));
     }
     let mut conf = Conf::parse(conf).map_err(EditError::from)?;
     conf.set("totem.cluster_name", cluster)?;

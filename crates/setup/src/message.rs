@@ -1,7 +1,8 @@
-//! What a new machine and the cluster say to each other, over TLS: a question, an answer, in turn.
+//! The join protocol's messages. The joining host sends requests over TLS and gets one reply to
+//! each.
 //!
-//! Each message is its length (4 bytes, big endian) and JSON. Unknown members are passed over, so
-//! that later versions can say more.
+//! A message is a 4-byte big-endian length followed by JSON. Unknown fields are ignored, so later
+//! releases can add some.
 
 use std::io::{self, Read, Write};
 use std::net::IpAddr;
@@ -12,19 +13,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::code::Secret;
 
-/// The version that this is.
+/// The protocol version.
 pub const PROTOCOL: u32 = 1;
-/// The longest question. Strangers ask, too.
-pub const QUESTION_MAX: usize = 16 << 10;
-/// The longest answer: a configuration and two keys.
-pub const ANSWER_MAX: usize = 1 << 20;
+/// Size limit in bytes. It is small because requests are read before authentication.
+pub const REQUEST_MAX: usize = 16 << 10;
+/// Size limit in bytes, enough for a configuration and two keys.
+pub const REPLY_MAX: usize = 1 << 20;
 
-/// An address of a machine, and its network.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Address {
-    /// The address.
     pub ip: IpAddr,
-    /// Its netmask.
     pub netmask: IpAddr,
 }
 
@@ -34,58 +32,54 @@ impl From<&LocalAddress> for Address {
     }
 }
 
-/// A machine that wants to be a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Joiner {
-    /// [`PROTOCOL`].
+pub struct JoinRequest {
     pub protocol: u32,
-    /// From the code.
     pub secret: Secret,
     /// `uname -n`.
     pub name: String,
-    /// All that it has, those it prefers first.
+    /// All addresses of the host, preferred ones first.
     pub addresses: Vec<Address>,
-    /// One for each link, when its administrator named them.
+    /// One address per link if `--link` was used, otherwise empty.
     pub links: Vec<IpAddr>,
 }
 
-/// What a machine is to the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
-    /// A member, with an engine and a vote.
+    /// A full member, which runs corosync and has a vote.
     Node,
-    /// It runs resources over a connection that a member holds.
+    /// A Pacemaker Remote node, which only runs resources.
     Remote,
 }
 
-/// What the new machine says.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Question {
-    /// First: may I come in?
-    Join(Joiner),
-    /// First: may I be a remote node?
-    JoinRemote(Joiner),
-    /// I can take what you sent; nothing is changed yet.
+pub enum Request {
+    /// The first request of a full node.
+    Join(JoinRequest),
+    /// The first request of a remote node.
+    JoinRemote(JoinRequest),
+    /// The host accepts the offered files. It has not changed anything yet.
     Ready,
-    /// I cannot, for this reason.
-    Cannot(String),
-    /// I am online, and see the others.
+    /// The host cannot use the offered files, for this reason.
+    #[serde(rename = "cannot")]
+    Decline(String),
+    /// The host has started and sees the other nodes.
     Online,
-    /// I did not get there, for this reason, and am as I was before.
+    /// The host failed to start, for this reason, and has rolled back.
     Failed(String),
 }
 
-/// What a node needs to have.
+/// The contents of the files that a node needs.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Files {
     /// `corosync.conf`.
     pub conf: Vec<u8>,
-    /// The ring's key; empty when nothing is encrypted.
+    /// Corosync's key; empty if the ring is not encrypted.
     pub ring_key: Vec<u8>,
     /// The key for remote nodes, if the cluster has one.
     pub remote_key: Option<Vec<u8>>,
-    /// The settings of sbd, if the nodes run it.
+    /// The sbd settings, if the cluster uses sbd.
     #[serde(default)]
     pub sbd: Option<Vec<u8>>,
 }
@@ -98,29 +92,25 @@ impl std::fmt::Debug for Files {
     }
 }
 
-/// What the cluster says.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Answer {
-    /// This would make you a node: can you take it?
-    Take(Files),
-    /// All nodes know you: start.
+pub enum Reply {
+    /// The files for the host to validate.
+    #[serde(rename = "take")]
+    Offer(Files),
+    /// The host was added on all nodes and may start its services.
     Start,
-    /// You are in; this code lets the next machine in.
+    /// The join is complete. `next` admits the next host.
     Welcome {
         /// A [`crate::code::JoinCode`] as text.
         next: String,
     },
-    /// This one is joining: ask again.
+    /// The named host is joining; retry later.
     Wait(String),
-    /// No, for this reason. Nothing was changed, or it was changed back.
+    /// The request was rejected, for this reason. Any changes were rolled back.
     Refused(String),
 }
 
-/// Sends a message.
-///
-/// # Errors
-/// The connection's.
 pub fn send(to: &mut impl Write, message: &impl Serialize) -> io::Result<()> {
     let bytes = serde_json::to_vec(message)?;
     let length = u32::try_from(bytes.len()).map_err(|_| io::ErrorKind::InvalidInput)?;
@@ -128,19 +118,16 @@ pub fn send(to: &mut impl Write, message: &impl Serialize) -> io::Result<()> {
     to.flush()
 }
 
-/// Receives one of at most `most` bytes.
-///
-/// # Errors
-/// The connection's, or `InvalidData` for what is no message.
-pub fn receive<T: DeserializeOwned>(from: &mut impl Read, most: usize) -> io::Result<T> {
+/// Receives one message. Fails with `InvalidData` if it is malformed or exceeds `limit` bytes.
+pub fn receive<T: DeserializeOwned>(from: &mut impl Read, limit: usize) -> io::Result<T> {
     let mut length = [0; 4];
     from.read_exact(&mut length)?;
     let length = u32::from_be_bytes(length) as usize;
-    if length > most {
-        let text = format!("a message of {length} bytes, where {most} are the most");
+    if length > limit {
+        let text = format!("message of {length} bytes exceeds the limit of {limit}");
         return Err(io::Error::new(io::ErrorKind::InvalidData, text));
     }
-    // Only what really comes takes memory.
+    // Allocate as data arrives instead of trusting the declared length.
     let mut bytes = Vec::new();
     from.take(length as u64).read_to_end(&mut bytes)?;
     if bytes.len() < length {
@@ -154,20 +141,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_sent_is_received() {
+    fn messages_round_trip() {
         let mut wire = Vec::new();
-        send(&mut wire, &Answer::Wait("m2".into())).unwrap();
-        send(&mut wire, &Question::Ready).unwrap();
+        send(&mut wire, &Reply::Wait("m2".into())).unwrap();
+        send(&mut wire, &Request::Ready).unwrap();
         let mut wire = &wire[..];
-        assert_eq!(receive::<Answer>(&mut wire, 100).unwrap(), Answer::Wait("m2".into()));
-        assert!(matches!(receive(&mut wire, 100).unwrap(), Question::Ready));
+        assert_eq!(receive::<Reply>(&mut wire, 100).unwrap(), Reply::Wait("m2".into()));
+        assert!(matches!(receive(&mut wire, 100).unwrap(), Request::Ready));
         assert!(wire.is_empty());
     }
 
     #[test]
-    fn what_is_no_message_is_an_error_and_takes_no_memory() {
+    fn invalid_messages_are_rejected() {
         let kind =
-            |bytes: &[u8]| receive::<Question>(&mut &bytes[..], QUESTION_MAX).unwrap_err().kind();
+            |bytes: &[u8]| receive::<Request>(&mut &bytes[..], REQUEST_MAX).unwrap_err().kind();
         assert_eq!(kind(&[0xff; 200]), io::ErrorKind::InvalidData);
         assert_eq!(kind(&[0, 0, 0, 9, b'{']), io::ErrorKind::UnexpectedEof);
         assert_eq!(kind(b"GET"), io::ErrorKind::UnexpectedEof);
@@ -181,7 +168,7 @@ mod tests {
                 seed = seed.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
                 br#"{}[]":,join\u12"#[(seed >> 33) as usize % 15]
             }));
-            assert!(receive::<Question>(&mut &bytes[..], QUESTION_MAX).is_err());
+            assert!(receive::<Request>(&mut &bytes[..], REQUEST_MAX).is_err());
         }
     }
 }

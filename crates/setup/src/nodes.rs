@@ -1,4 +1,4 @@
-//! Who is a node, by `corosync.conf`.
+//! Reads the nodelist of `corosync.conf`.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +6,11 @@ use base::NodeId;
 use corosync_conf::file;
 use corosync_conf::text::Conf;
 
-/// The nodes of a file by their ids, with their names.
-pub(crate) fn of(conf: &[u8], but: Option<NodeId>) -> Result<BTreeMap<NodeId, String>, String> {
+/// Maps node ids to names, omitting the node `leaving`.
+pub(crate) fn from_conf(
+    conf: &[u8],
+    leaving: Option<NodeId>,
+) -> Result<BTreeMap<NodeId, String>, String> {
     let conf = Conf::parse(conf).map_err(|error| format!("{}: {error}", file::PATH))?;
     let mut nodes = BTreeMap::new();
     for node in conf.nodes() {
@@ -15,8 +18,8 @@ pub(crate) fn of(conf: &[u8], but: Option<NodeId>) -> Result<BTreeMap<NodeId, St
         let first = node.addresses.first().map(|(_, address)| address.clone());
         let name = node.name.or(first).unwrap_or_default();
         let id =
-            id.ok_or_else(|| format!("{}: node {name} has no `nodeid`: give it one", file::PATH))?;
-        if but != Some(id) {
+            id.ok_or_else(|| format!("{}: node {name} has no `nodeid`; add one", file::PATH))?;
+        if leaving != Some(id) {
             nodes.insert(id, name);
         }
     }

@@ -1,65 +1,60 @@
-//! Remote nodes: machines that run resources and are no members.
+//! Sets up Pacemaker Remote nodes, which run resources without being ring members.
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use admin::change;
-use admin::source::{Source, Wish};
+use admin::source::{CibLocation, OpenMode};
 use cib::presence::Place;
 use pacemaker_client::remote::gnutls;
 use xml::Element;
 
-use crate::files::Change;
+use crate::files::FileTransaction;
 use crate::machine::{self, TOOL};
 use crate::units;
 
-/// The remote daemon.
 pub(crate) const UNIT: &str = "pacemaker_remote.service";
-/// Where it listens.
 const PORT: u16 = base::REMOTE_PORT;
-/// How long the cluster may take to connect.
-const CONNECTING: Duration = Duration::from_secs(60);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Has the cluster connect to a remote node, and waits until it is online.
-///
-/// # Errors
-/// Why it is not; the configuration is as it was.
+/// Adds the connection resource for a remote node and waits until the node is online. Removes the
+/// resource again on timeout.
 pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
-    let mut source = Source::open_live(&Wish { tool: TOOL, user: None, writes: true }, None)
-        .map_err(|rc| format!("the cluster does not answer: {rc}"))?;
-    let mut read =
-        || source.document().map_err(|rc| format!("the configuration cannot be read: {rc}"));
+    let mut source = CibLocation::local()
+        .open(TOOL, OpenMode::ReadWrite)
+        .map_err(|rc| format!("cannot connect to the cluster: {rc}"))?;
+    let mut read = || source.document().map_err(|rc| format!("cannot read the CIB: {rc}"));
     let before = read()?;
-    objection(&before, name).map_or(Ok(()), Err)?;
+    conflict(&before, name).map_or(Ok(()), Err)?;
     let mut after = before.clone();
     if let Some(resources) = after.at_mut(&["configuration", "resources"]) {
         resources.push(connection(name, address));
     }
-    let begun = Instant::now();
+    let started = Instant::now();
     change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
     loop {
-        let now = source.document().map_err(|rc| format!("the cluster does not answer: {rc}"))?;
+        let now = source.document().map_err(|rc| format!("cannot connect to the cluster: {rc}"))?;
         if is_online(&now, name) {
             return Ok(());
         }
-        if begun.elapsed() > CONNECTING {
-            let why = format!(
-                "the cluster does not reach {name} at {address} after {} s: is TCP port {PORT} open \
-                 there?",
-                CONNECTING.as_secs()
+        if started.elapsed() > CONNECT_TIMEOUT {
+            let reason = format!(
+                "the cluster could not connect to {name} at {address} within {} s. Check that TCP \
+                 port {PORT} is open there.",
+                CONNECT_TIMEOUT.as_secs()
             );
-            let back = change::commit(&mut source, &after, &before);
-            return Err(match back {
-                Ok(_) => format!("{why} The connection is taken out again"),
-                Err(error) => format!("{why} The resource {name} is still there: {error}"),
+            let reverted = change::commit(&mut source, &after, &before);
+            return Err(match reverted {
+                Ok(_) => format!("{reason} The connection resource was removed"),
+                Err(error) => format!("{reason} Cannot remove the resource {name}: {error}"),
             });
         }
         std::thread::sleep(Duration::from_millis(500));
     }
 }
 
-/// Why a name cannot be that of a new remote node.
-pub(crate) fn objection(cib: &Element, name: &str) -> Option<String> {
+/// Returns an error message if the name is already used in the configuration.
+pub(crate) fn conflict(cib: &Element, name: &str) -> Option<String> {
     let configuration = cib.at(&["configuration"])?;
     let is_taken = |element: &Element| {
         element.id() == Some(name)
@@ -67,13 +62,13 @@ pub(crate) fn objection(cib: &Element, name: &str) -> Option<String> {
     };
     let taken = configuration.descendants().find(|element| is_taken(element))?;
     Some(format!(
-        "the configuration has a {} `{name}` already: give this machine another name, or delete \
-         that (`crm configure delete {name}`)",
+        "the configuration already has a {} `{name}`. Rename this host, or run `crm configure \
+         delete {name}`",
         taken.name()
     ))
 }
 
-/// The resource whose id is the node's name.
+/// Builds the connection resource. Its id is the remote node's name.
 fn connection(name: &str, address: IpAddr) -> Element {
     let pair = |key: &str, value: String| {
         Element::new("nvpair")
@@ -103,33 +98,27 @@ fn is_online(cib: &Element, name: &str) -> bool {
     states.filter(|state| state.get("uname") == Some(name)).any(|state| Place::Ring.has(state))
 }
 
-/// Whether this machine can be a remote node: the connection to it needs a library that is not linked.
-///
-/// # Errors
-/// What is missing, and how to install it.
+/// Checks that GnuTLS is installed. The remote daemon loads it at run time.
 pub(crate) fn check() -> Result<(), String> {
     gnutls::available().map_err(|error| error.to_string())
 }
 
-/// Makes this machine a remote node with the cluster's key. The old key is back when the result is
-/// dropped before the cluster has connected.
-///
-/// # Errors
-/// Why it did not start; the machine is as it was.
-pub(crate) fn become_remote(key: &[u8]) -> Result<Change, String> {
-    let change = machine::stage_remote_key(key)?.take()?;
+/// Installs the cluster's key and starts the remote daemon. Commit the result once the cluster has
+/// connected; dropping it restores the old key.
+pub(crate) fn become_remote(key: &[u8]) -> Result<FileTransaction, String> {
+    let change = machine::stage_remote_key(key)?.apply()?;
     let started = units::systemctl(&["enable", "--quiet", UNIT])
         .and_then(|()| units::systemctl(&["restart", UNIT]));
     match started {
         Ok(()) => Ok(change),
-        Err(why) => {
+        Err(reason) => {
             stop()?;
-            Err(why)
+            Err(reason)
         }
     }
 }
 
-/// Its resources are stopped first, by the cluster.
+/// Stops and disables the remote daemon. The cluster stops the node's resources first.
 pub(crate) fn stop() -> Result<(), String> {
     units::systemctl(&["disable", "--quiet", "--now", UNIT])
 }
@@ -152,9 +141,9 @@ mod tests {
     #[test]
     fn a_name_that_is_taken_is_refused() {
         let cib = cib("<primitive id='web' class='ocf' provider='pacemaker' type='Dummy'/>");
-        assert!(objection(&cib, "web").unwrap().contains("a primitive `web`"));
-        assert!(objection(&cib, "m1").unwrap().contains("a node `m1`"));
-        assert_eq!(objection(&cib, "far"), None);
+        assert!(conflict(&cib, "web").unwrap().contains("a primitive `web`"));
+        assert!(conflict(&cib, "m1").unwrap().contains("a node `m1`"));
+        assert_eq!(conflict(&cib, "far"), None);
     }
 
     #[test]
@@ -166,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn online_is_what_the_status_says() {
+    fn online_state_is_read_from_the_status_section() {
         let cib = cib("");
         assert_eq!(["far", "off", "none"].map(|name| is_online(&cib, name)), [true, false, false]);
     }

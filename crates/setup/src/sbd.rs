@@ -1,5 +1,5 @@
-//! sbd: nodes that reset themselves by a watchdog when they are cut off, or when their mailbox on a
-//! shared disk says so.
+//! Configures sbd, which resets a node through its watchdog when the node loses quorum or finds a
+//! fencing request on a shared disk.
 
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::Path;
@@ -7,67 +7,63 @@ use std::process::{Command, Stdio};
 
 use base::paths::{self, Place};
 
-use crate::fence::host::{Host, Watchdog, has_mailboxes};
+use crate::fence::host::{Host, Watchdog, has_sbd_header};
 
-/// The daemon, which is a package of its own.
+/// The sbd daemon, which is packaged separately.
 const PROGRAM: &str = "/usr/sbin/sbd";
-/// Its unit.
 pub(crate) const UNIT: &str = "sbd.service";
-/// Where distributions keep its settings.
+/// The settings file's location depends on the distribution.
 static SETTINGS: [&Place; 2] = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG];
-/// More mailboxes than it can have.
+/// sbd's limit.
 const DEVICES_MAX: usize = 3;
-/// Seconds until a watchdog that nobody feeds resets the machine.
+/// In seconds.
 const WATCHDOG_TIMEOUT: u32 = 15;
 
-/// What somebody wants to have.
 #[derive(Clone, Debug, Default)]
 pub struct Wish {
-    /// Disks that all nodes see; none for the watchdog alone.
+    /// Shared disks; empty for watchdog-only fencing.
     pub devices: Vec<String>,
-    /// A watchdog device, or the driver of one.
+    /// A device path or a kernel module name.
     pub watchdog: Option<String>,
 }
 
-/// Where this system has its settings.
+/// The path of the settings file on this host.
 pub(crate) fn settings() -> &'static str {
-    let there = SETTINGS.into_iter().find(|place| place.path().exists());
+    let existing = SETTINGS.into_iter().find(|place| place.path().exists());
     let has_default = SETTINGS[0].path().parent().is_some_and(Path::exists);
-    there.unwrap_or(SETTINGS[usize::from(!has_default)])
+    existing.unwrap_or(SETTINGS[usize::from(!has_default)])
 }
 
-/// Whether this machine can run it.
 pub(crate) fn is_installed() -> bool {
     Path::new(PROGRAM).exists()
 }
 
-/// The settings as they are wanted. Makes mailboxes on disks that have none, if `consents` to what
-/// that destroys.
-///
-/// # Errors
-/// What is missing; the file is as it was.
-pub fn prepare(wish: &Wish, consents: &dyn Fn(&str) -> bool) -> Result<Vec<u8>, String> {
+/// Returns the new contents of the settings file without writing it. Initializes disks that have no
+/// sbd header; this destroys their data, so `confirm` is called for each first.
+pub fn prepare(request: &Wish, confirm: &dyn Fn(&str) -> bool) -> Result<Vec<u8>, String> {
     if !is_installed() {
-        return Err("there is no sbd here: install the package sbd on all nodes".into());
+        return Err("sbd is not installed: install the package sbd on all nodes".into());
     }
-    if wish.devices.len() > DEVICES_MAX {
+    if request.devices.len() > DEVICES_MAX {
         return Err(format!(
-            "sbd takes {DEVICES_MAX} disks, and {} were named",
-            wish.devices.len()
+            "sbd supports at most {DEVICES_MAX} disks, but {} were given",
+            request.devices.len()
         ));
     }
-    for device in &wish.devices {
+    for device in &request.devices {
         let meta = std::fs::metadata(device).map_err(|error| format!("{device}: {error}"))?;
         if !meta.file_type().is_block_device() {
-            return Err(format!("{device} is no block device"));
+            return Err(format!("{device} is not a block device"));
         }
     }
-    let watchdog = watchdog(wish.watchdog.as_deref())?;
-    for device in wish.devices.iter().filter(|device| !has_mailboxes(Path::new(device))) {
-        if !consents(device) {
-            return Err(format!("{device} was left as it is"));
+    let watchdog = watchdog(request.watchdog.as_deref())?;
+    for device in request.devices.iter().filter(|device| !has_sbd_header(Path::new(device))) {
+        if !confirm(device) {
+            return Err(format!(
+                "{device} was not initialized for sbd: overwriting it was not confirmed"
+            ));
         }
-        // The message must be read before the target counts as dead: twice the watchdog's time.
+        // The target counts as fenced after msgwait (-4), so allow twice the watchdog timeout (-1).
         let (wait, timeout) = ((2 * WATCHDOG_TIMEOUT).to_string(), WATCHDOG_TIMEOUT.to_string());
         run(PROGRAM, &["-4", &wait, "-1", &timeout, "-d", device, "create"])?;
     }
@@ -78,46 +74,46 @@ pub fn prepare(wish: &Wish, consents: &dyn Fn(&str) -> bool) -> Result<Vec<u8>, 
         &[
             ("SBD_WATCHDOG_DEV", &watchdog),
             ("SBD_WATCHDOG_TIMEOUT", &timeout),
-            ("SBD_DEVICE", &wish.devices.join(";")),
+            ("SBD_DEVICE", &request.devices.join(";")),
         ],
     ))
 }
 
-fn run(program: &str, words: &[&str]) -> Result<(), String> {
-    let line = format!("{program} {}", words.join(" "));
-    let output = Command::new(program).args(words).stdin(Stdio::null()).output();
+fn run(program: &str, args: &[&str]) -> Result<(), String> {
+    let line = format!("{program} {}", args.join(" "));
+    let output = Command::new(program).args(args).stdin(Stdio::null()).output();
     let output = output.map_err(|error| format!("`{line}`: {error}"))?;
     if output.status.success() {
         return Ok(());
     }
-    let said = String::from_utf8_lossy(&output.stderr);
-    Err(format!("`{line}`: {}", said.lines().next_back().unwrap_or("it failed")))
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    Err(format!("`{line}`: {}", stderr.lines().next_back().unwrap_or("failed without a message")))
 }
 
-/// The watchdog that was named, or the best one; the kernel's timer when there is none.
+/// Returns the named watchdog or the best available one, loading `softdog` as a last resort.
 fn watchdog(named: Option<&str>) -> Result<String, String> {
-    let look = || Host::look(Path::new("/")).watchdogs;
+    let detect = || Host::detect(Path::new("/")).watchdogs;
     match named {
         Some(device) if device.starts_with('/') => return Ok(device.to_owned()),
         Some(driver) => run("modprobe", &["--", driver])?,
         None => {}
     }
-    if let Some(found) = best(&look()) {
+    if let Some(found) = best(&detect()) {
         return Ok(found.device.clone());
     }
-    // What is said of a missing module says less than the sentence below.
+    // If this fails, the error below is more useful than modprobe's.
     let _ = run("modprobe", &["softdog"]);
-    best(&look()).map(|found| found.device.clone()).ok_or_else(|| {
-        "sbd needs a watchdog, and this machine has none: name a device or a driver with -w".into()
+    best(&detect()).map(|found| found.device.clone()).ok_or_else(|| {
+        "sbd needs a watchdog, but none was found; specify a device or a driver with -w".into()
     })
 }
 
-/// Free before taken, hardware before software.
+/// Prefers unused watchdogs, then hardware ones.
 fn best(watchdogs: &[Watchdog]) -> Option<&Watchdog> {
-    watchdogs.iter().min_by_key(|watchdog| (watchdog.is_taken, watchdog.is_software))
+    watchdogs.iter().min_by_key(|watchdog| (watchdog.is_in_use, watchdog.is_software))
 }
 
-/// A file of `NAME=VALUE` with these values; the rest stays as people wrote it.
+/// Sets these values in a file of `NAME=VALUE` lines, preserving all other lines.
 fn with_values(text: &[u8], values: &[(&str, &str)]) -> Vec<u8> {
     let mut lines: Vec<Vec<u8>> =
         text.split_inclusive(|c| *c == b'\n').map(<[u8]>::to_vec).collect();
@@ -126,12 +122,12 @@ fn with_values(text: &[u8], values: &[(&str, &str)]) -> Vec<u8> {
     }
     for (name, value) in values {
         let new = format!("{name}=\"{value}\"\n").into_bytes();
-        let is_it = |line: &Vec<u8>| {
+        let sets_name = |line: &Vec<u8>| {
             let line = line.trim_ascii_start();
             line.strip_prefix(name.as_bytes()).is_some_and(|rest| rest.starts_with(b"="))
         };
-        // The shell that reads it takes the last one.
-        match lines.iter().rposition(is_it) {
+        // The last assignment wins when the file is read.
+        match lines.iter().rposition(sets_name) {
             Some(at) => lines[at] = new,
             None => lines.push(new),
         }
@@ -153,14 +149,18 @@ mod tests {
     }
 
     #[test]
-    fn the_best_watchdog_is_a_free_one_of_hardware() {
-        let dog = |device: &str, is_software, is_taken| Watchdog {
+    fn an_unused_hardware_watchdog_is_preferred() {
+        let watchdog = |device: &str, is_software, is_in_use| Watchdog {
             device: device.into(),
             identity: String::new(),
             is_software,
-            is_taken,
+            is_in_use,
         };
-        let all = [dog("taken", false, true), dog("soft", true, false), dog("hard", false, false)];
+        let all = [
+            watchdog("taken", false, true),
+            watchdog("soft", true, false),
+            watchdog("hard", false, false),
+        ];
         assert_eq!(best(&all).unwrap().device, "hard");
         assert_eq!(best(&all[..2]).unwrap().device, "soft");
         assert!(best(&[]).is_none());

@@ -1,5 +1,5 @@
-//! TLS 1.3 between a machine that joins and one that lets it in. The certificate is made for the
-//! occasion; the join code tells which one is meant, so no authority is needed.
+//! TLS 1.3 for the join protocol. The server generates a self-signed certificate and the client
+//! pins the fingerprint from the join code, so no certificate authority is needed.
 
 use std::sync::Arc;
 
@@ -13,42 +13,33 @@ use rustls::{
 
 use crate::code::Fingerprint;
 
-/// What stands in the certificate; nobody looks at it.
+/// The certificate's subject name. It is not verified.
 const NAME: &str = "quorate";
 
-#[expect(
-    deprecated,
-    reason = "what it lacks are key exchanges for a future with quantum computers"
-)]
+#[expect(deprecated, reason = "this provider only lacks post-quantum key exchange")]
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
-/// A new certificate for who lets others in.
-///
-/// # Errors
-/// The library's words.
+/// Creates a server configuration with a new certificate.
 pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), String> {
-    let made = rcgen::generate_simple_self_signed([NAME.to_owned()])
-        .map_err(|error| format!("no certificate could be made: {error}"))?;
-    let certificate = made.cert.der().clone();
+    let generated = rcgen::generate_simple_self_signed([NAME.to_owned()])
+        .map_err(|error| format!("cannot generate a TLS certificate: {error}"))?;
+    let certificate = generated.cert.der().clone();
     let fingerprint = Fingerprint::of(&certificate);
-    let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
+    let key = PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der());
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
         .and_then(|builder| {
             builder.with_no_client_auth().with_single_cert(vec![certificate], key.into())
         })
         .map_err(|error| error.to_string())?;
-    // Nobody comes back with a session.
+    // Clients never resume sessions.
     config.send_tls13_tickets = 0;
     Ok((Arc::new(config), fingerprint))
 }
 
-/// For who joins: only the certificate with this fingerprint is right.
-///
-/// # Errors
-/// The library's words.
+/// Creates a client configuration that accepts only the certificate with this fingerprint.
 pub fn client(fingerprint: Fingerprint) -> Result<Arc<ClientConfig>, String> {
     let provider = provider();
     let pinned = Pinned { fingerprint, provider: Arc::clone(&provider) };
@@ -61,7 +52,6 @@ pub fn client(fingerprint: Fingerprint) -> Result<Arc<ClientConfig>, String> {
     Ok(Arc::new(config))
 }
 
-/// The name that a client asks for.
 pub fn name() -> ServerName<'static> {
     ServerName::try_from(NAME)
         .unwrap_or(ServerName::IpAddress(std::net::IpAddr::from([127, 0, 0, 1]).into()))
@@ -95,7 +85,7 @@ impl ServerCertVerifier for Pinned {
         _: &CertificateDer<'_>,
         _: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        Err(Error::General("TLS 1.2 is not spoken here".into()))
+        Err(Error::General("TLS 1.2 is not supported".into()))
     }
 
     fn verify_tls13_signature(
@@ -116,36 +106,37 @@ impl ServerCertVerifier for Pinned {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::{self, Question};
+    use crate::message::{self, Request};
     use rustls::{ClientConnection, ServerConnection, StreamOwned};
     use std::os::unix::net::UnixStream;
 
-    /// What a server hears of a client that expects this fingerprint.
-    fn meet(
+    /// Returns whether the client could send a request, and what the server received.
+    fn connect_and_send(
         server: &Arc<ServerConfig>,
         expected: Fingerprint,
-    ) -> (bool, std::io::Result<Question>) {
-        let (near, far) = UnixStream::pair().unwrap();
+    ) -> (bool, std::io::Result<Request>) {
+        let (client_end, server_end) = UnixStream::pair().unwrap();
         let server = ServerConnection::new(Arc::clone(server)).unwrap();
         let listening = std::thread::spawn(move || {
-            message::receive::<Question>(&mut StreamOwned::new(server, far), 100)
+            message::receive::<Request>(&mut StreamOwned::new(server, server_end), 100)
         });
         let client = ClientConnection::new(client(expected).unwrap(), name()).unwrap();
-        let mut near = StreamOwned::new(client, near);
-        let sent = message::send(&mut near, &Question::Ready);
-        // It must be there until the other side has read; without a word it must not.
-        let kept = sent.is_ok().then_some(near);
-        let heard = listening.join().unwrap();
-        (kept.is_some(), heard)
+        let mut client_end = StreamOwned::new(client, client_end);
+        let sent = message::send(&mut client_end, &Request::Ready);
+        // Keep the socket open until the server has read. After a failure, close it to unblock the
+        // server.
+        let kept = sent.is_ok().then_some(client_end);
+        let received = listening.join().unwrap();
+        (kept.is_some(), received)
     }
 
     #[test]
-    fn only_the_machine_that_made_the_code_is_spoken_to() {
+    fn the_client_accepts_only_the_pinned_certificate() {
         let (config, fingerprint) = server().unwrap();
-        let (sent, heard) = meet(&config, fingerprint);
-        assert!(sent && matches!(heard, Ok(Question::Ready)), "{heard:?}");
+        let (sent, received) = connect_and_send(&config, fingerprint);
+        assert!(sent && matches!(received, Ok(Request::Ready)), "{received:?}");
         let (_, other) = server().unwrap();
-        let (sent, heard) = meet(&config, other);
-        assert!(!sent && heard.is_err(), "{heard:?}");
+        let (sent, received) = connect_and_send(&config, other);
+        assert!(!sent && received.is_err(), "{received:?}");
     }
 }

@@ -1,18 +1,18 @@
 //! `attrd_updater`: transient node attributes, in the attribute manager.
 //! Source: `spec/cli-pacemaker.md` §8.3.
 
+use admin::attributes;
+use admin::nvpairs::AttributeError;
+use admin::source::{CibLocation, PATIENCE, result_code};
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, old, value};
 use base::text::shown;
+use cib::Rc;
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use regex_lite::Regex;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::attributes;
-use admin::nvpairs::Trouble;
-use admin::rc::Rc;
-use admin::source::PATIENCE;
-use base::options::{Arg, Parsed, Table, flag, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -97,11 +97,11 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let command = parsed.items.iter().rev().map(|item| item.name).find(|name| {
         matches!(*name, "update" | "update-both" | "update-delay" | "query" | "delete" | "refresh")
     });
@@ -122,7 +122,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let node = parsed.value("node").filter(|node| !node.is_empty());
     if command == "refresh" {
         open()
-            .and_then(|mut attrd| Ok(attrd.refresh()?))
+            .and_then(|mut attrd| attrd.refresh().map_err(result_code))
             .map_err(|rc| could_not("update", "all attributes", None, rc))?;
         return Ok(CrmExit::Ok);
     }
@@ -152,29 +152,33 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         ..Update::default()
     };
     if command == "delete" {
-        delete_forgotten(&which, change.node)?;
+        delete_forgotten(location, &which, change.node)?;
     }
     open()
         .and_then(|mut attrd| {
             match command {
-                "update-both" => attrd.update_both(which, &change)?,
-                "update-delay" => attrd.update_delay(which, &change)?,
-                _ => attrd.update(which, &change)?,
+                "update-both" => attrd.update_both(which, &change),
+                "update-delay" => attrd.update_delay(which, &change),
+                _ => attrd.update(which, &change),
             }
-            Ok(())
+            .map_err(result_code)
         })
         .map_err(|rc| could_not("update", name.or(pattern).unwrap_or(""), value, rc))?;
     Ok(CrmExit::Ok)
 }
 
 /// What the managers do not know they cannot delete; the document may have it all the same.
-fn delete_forgotten(which: &Which<'_>, node: Option<&str>) -> Result<(), Fail> {
+fn delete_forgotten(
+    location: &CibLocation,
+    which: &Which<'_>,
+    node: Option<&str>,
+) -> Result<(), Fail> {
     let (name, pattern) = match which {
         Which::Name(name) => (*name, None),
         Which::Regex(pattern) => (*pattern, Some(Regex::new(pattern))),
     };
     let is_known = |mut attrd: Attrd| {
-        let values = attrd.query(name, Some(node.unwrap_or("localhost")))?;
+        let values = attrd.query(name, Some(node.unwrap_or("localhost"))).map_err(result_code)?;
         Ok(values.is_some_and(|values| values.iter().any(|(_, value)| value.is_some())))
     };
     // Agents do this often: the document is only asked when there is a reason.
@@ -186,20 +190,23 @@ fn delete_forgotten(which: &Which<'_>, node: Option<&str>) -> Result<(), Fail> {
         Some(Err(_)) => false,
         None => found == name,
     };
-    match attributes::delete_forgotten("attrd_updater", node, &is_meant) {
+    match attributes::delete_forgotten(location, "attrd_updater", node, &is_meant) {
         // A node without an entry has no attributes, and without a CIB there is nothing to delete.
-        Ok(()) | Err(Trouble::NoNode(_) | Trouble::NoCib(_) | Trouble::NoLocalName(_)) => Ok(()),
+        Ok(())
+        | Err(
+            AttributeError::NoNode(_) | AttributeError::NoCib(_) | AttributeError::NoLocalName(_),
+        ) => Ok(()),
         Err(trouble) => Err(Fail::new(trouble.exit(), trouble.to_string())),
     }
 }
 
 fn open() -> Result<Attrd, Rc> {
-    Ok(Attrd::connect_patiently("attrd_updater", PATIENCE)?)
+    Attrd::connect_patiently("attrd_updater", PATIENCE).map_err(result_code)
 }
 
 fn could_not(what: &str, name: &str, value: Option<&str>, rc: Rc) -> Fail {
     let shown = value.map(|value| format!("={value}")).unwrap_or_default();
-    Fail::new(rc.exit(), format!("Could not {what} {name}{shown}: {rc} ({})", rc.0))
+    Fail::new(rc.exit(), format!("Could not {what} {name}{shown}: {rc} ({})", rc.standard()))
 }
 
 /// What this machine calls itself: mostly its name in the cluster, too, which takes longer to ask for.
@@ -210,7 +217,7 @@ fn own_host() -> Option<String> {
 fn query(name: &str, node: Option<&str>, all: bool, out: &mut Out) -> Result<CrmExit, Fail> {
     // A query that names no node is about the local one, unless --all widens it.
     let host = if all { None } else { Some(node.unwrap_or("localhost")) };
-    let mut answer = open().and_then(|mut attrd| Ok(attrd.query(name, host)?));
+    let mut answer = open().and_then(|mut attrd| attrd.query(name, host).map_err(result_code));
     if host == Some("localhost")
         && let Ok(Some(values)) = &answer
         && values.iter().any(|(host, _)| Some(host) != own_host().as_ref())
@@ -218,10 +225,10 @@ fn query(name: &str, node: Option<&str>, all: bool, out: &mut Out) -> Result<Crm
         && values.iter().any(|(host, _)| *host != own)
     {
         // On a remote node a manager of the cluster answered, for its own node.
-        answer = open().and_then(|mut attrd| Ok(attrd.query(name, Some(&own))?));
+        answer = open().and_then(|mut attrd| attrd.query(name, Some(&own)).map_err(result_code));
     }
     let answer = answer.map_err(|rc| {
-        Fail::new(rc.exit(), format!("Could not query value of {name}: {rc} ({})", rc.0))
+        Fail::new(rc.exit(), format!("Could not query value of {name}: {rc} ({})", rc.standard()))
     })?;
     let Some(values) = answer else {
         return Err(Fail::new(

@@ -4,16 +4,16 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use admin::change::CommitError;
-use admin::past::{UndoError, described, last_by_hand, number, told, undo, version_of};
 use admin::plan;
-use admin::source::{Source, Wish};
+use admin::source::{CibLocation, OpenMode, Source};
+use admin::undo::{UndoError, describe, last_by_hand, number, summarize, undo, version_of};
+use base::options::{Parsed, Table, flag, value};
 use base::{CrmExit, Json};
 use cib::journal::{Journal, Walk};
 use cib::store::{DIRECTORY, Store};
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use base::options::{Parsed, Table, flag, value};
 
 /// The journal is written up to three seconds after the change.
 const TRIES: u32 = 25;
@@ -45,21 +45,20 @@ const UNDO: Table = Table {
 };
 
 /// The applet `changes`.
-pub fn changes(args: &[String]) -> i32 {
-    output::run(&CHANGES, args, list)
+pub fn changes(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&CHANGES, args, |parsed, out| list(location, parsed, out))
 }
 
 /// The applet `undo`.
-pub fn undo_one(args: &[String]) -> i32 {
-    output::run(&UNDO, args, take_back)
+pub fn undo_one(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&UNDO, args, |parsed, out| take_back(location, parsed, out))
 }
 
-fn open(writes: bool) -> Result<Source, Fail> {
-    let wish = Wish { tool: "quorate", user: None, writes };
+fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
     let unreadable =
-        |rc: admin::rc::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
-    let source = Source::open(&wish).map_err(unreadable)?;
-    if !source.is_local() && !plan::is_on() {
+        |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
+    let source = location.open("quorate", mode).map_err(unreadable)?;
+    if !source.is_local() && !plan::is_dry_run(location) {
         let message = "changes are kept by the nodes of a cluster: run this on one of them, \
                        without CIB_file, CIB_shadow and CIB_server";
         return Err(Fail::new(CrmExit::Usage, message));
@@ -71,9 +70,8 @@ fn open(writes: bool) -> Result<Source, Fail> {
 fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
     let store = Store::new(DIRECTORY.path(), None);
     for left in (0..TRIES).rev() {
-        let unreadable = |rc: admin::rc::Rc| {
-            Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"))
-        };
+        let unreadable =
+            |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
         let now = source.document().map_err(unreadable)?;
         match store.journal() {
             // Not all that changes is kept: in the end the right epoch has to do.
@@ -106,19 +104,19 @@ fn steps<'a>(journal: &'a Journal, now: &Element) -> Result<Walk<'a>, Fail> {
     journal.walk(now).map_err(behind)
 }
 
-fn list(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let most = match parsed.value("number") {
         None => 20,
         Some(word) => word
             .parse()
             .map_err(|_| Fail::usage(format!("`{word}` is no number of changes (--number)")))?,
     };
-    let (journal, now) = journal(&mut open(false)?)?;
+    let (journal, now) = journal(&mut open(location, OpenMode::ReadOnly)?)?;
     let mut all = Vec::new();
     for step in steps(&journal, &now)?.take(most) {
         let change = step.change;
         if parsed.has("json") {
-            let what = described(&step.before, &step.after);
+            let what = describe(&step.before, &step.after);
             all.push(Json::Object(vec![
                 ("change", number(change.version).into()),
                 ("written", change.written.as_str().into()),
@@ -137,7 +135,7 @@ fn list(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             change.user,
             change.origin
         ));
-        let what = told(&step.before, &step.after);
+        let what = summarize(&step.before, &step.after);
         what.iter().for_each(|line| out.line(&format!("    {line}")));
     }
     if parsed.has("json") {
@@ -146,8 +144,8 @@ fn list(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
-fn take_back(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    let mut source = open(true)?;
+fn take_back(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+    let mut source = open(location, OpenMode::ReadWrite)?;
     let (journal, now) = journal(&mut source)?;
     let version = match parsed.rest.as_slice() {
         [] => last_by_hand(&journal).ok_or_else(|| {
@@ -175,7 +173,7 @@ fn take_back(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         Fail::new(exit, message)
     })?;
     out.line(&format!("Change {} is taken back:", number(version)));
-    let lines = step.map(|step| told(&step.after, &step.before)).unwrap_or_default();
+    let lines = step.map(|step| summarize(&step.after, &step.before)).unwrap_or_default();
     lines.iter().chain(&left).for_each(|line| out.line(&format!("    {line}")));
     Ok(CrmExit::Ok)
 }

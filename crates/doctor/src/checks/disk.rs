@@ -1,36 +1,36 @@
-//! Room for what the cluster writes.
+//! Checks the free space in the folders that the cluster writes to.
 
 use crate::facts::Facts;
 use crate::finding::Finding;
 
 const CHECK: &str = "disk";
-/// A document of a large cluster, twice: it is written anew beside the old one.
-const NEEDED: u64 = 16 << 20;
-/// Less than this is used up by a busy log in a day.
-const COMFORTABLE: u64 = 128 << 20;
+/// Two copies of a large CIB, in bytes: the new one is written before the old one is removed.
+const FAIL_BELOW: u64 = 16 << 20;
+/// A busy log can grow by this many bytes in a day.
+const WARN_BELOW: u64 = 128 << 20;
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
-    let low = facts.disks.iter().filter(|disk| disk.free < COMFORTABLE);
+    let low = facts.disks.iter().filter(|disk| disk.free < WARN_BELOW);
     let found: Vec<Finding> = low
         .map(|disk| {
             let what = format!(
-                "{} has {} MB free, and the cluster keeps {} there",
+                "{} has only {} MB free; the cluster stores {} there",
                 disk.path,
                 disk.free >> 20,
                 disk.purpose
             );
             let advice = format!(
-                "make room: `df -h {0}` and `du -xh {0} | sort -h` show what is there",
+                "free some space; `df -h {0}` and `du -xh {0} | sort -h` show the usage",
                 disk.path
             );
-            match disk.free < NEEDED {
+            match disk.free < FAIL_BELOW {
                 true => Finding::problem(CHECK, what, advice),
                 false => Finding::warning(CHECK, what, advice),
             }
         })
         .collect();
     if found.is_empty() && !facts.disks.is_empty() {
-        return vec![Finding::good(CHECK, "there is room for the configuration and the logs")];
+        return vec![Finding::good(CHECK, "enough free space for the configuration and the logs")];
     }
     found
 }

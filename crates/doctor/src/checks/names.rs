@@ -1,6 +1,6 @@
-//! Names and addresses of the nodelist: every node must know itself and find the others.
+//! Checks the nodelist: names resolve, addresses and ids are unique, and the local host is listed.
 
-use crate::facts::{Facts, Listed};
+use crate::facts::{Facts, ListedNode};
 use crate::finding::Finding;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -23,13 +23,16 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                 None => found.push(Finding::problem(
                     CHECK,
                     format!("`{address}` (link {link} of node {}) cannot be resolved", node.name),
-                    "add it to /etc/hosts on every node, or write the address itself",
+                    "add it to /etc/hosts on every node, or use the IP address in corosync.conf",
                 )),
-                Some(ip) if facts.is_closed(*ip) => found.push(Finding::problem(
+                Some(ip) if facts.is_unreachable(*ip) => found.push(Finding::problem(
                     CHECK,
-                    format!("`{address}` of node {} stands for {ip}, the loopback", node.name),
-                    "take the name off the 127.* line of /etc/hosts: the other nodes cannot reach \
-                     this one there",
+                    format!(
+                        "`{address}` of node {} resolves to the loopback address {ip}",
+                        node.name
+                    ),
+                    "remove the name from the 127.* line of /etc/hosts: other nodes cannot reach \
+                     that address",
                 )),
                 Some(ip) => {
                     if let Some(other) = seen.insert(*ip, node.name.clone())
@@ -52,8 +55,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                 found.push(Finding::note(
                     CHECK,
                     format!(
-                        "`{address}` stands for IPv4 and IPv6 addresses; totem.ip_version decides \
-                         which is used"
+                        "`{address}` resolves to both IPv4 and IPv6 addresses; totem.ip_version \
+                         decides which is used"
                     ),
                 ));
             }
@@ -64,15 +67,15 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     match local {
         None => found.push(Finding::problem(
             CHECK,
-            format!("none of the listed addresses is one of this host, {}", facts.node),
-            "this node is not in the nodelist, or its interface is down or has another address",
+            format!("no address in the nodelist belongs to this host, {}", facts.node),
+            "check that this node is in the nodelist, and that its interface is up and has the \
+             listed address",
         )),
         Some(name) if name != facts.node && listed.iter().any(|n| n.named && n.name == name) => {
             found.push(Finding::note(
                 CHECK,
                 format!(
-                    "this host calls itself {}, the nodelist calls it {name}; the cluster uses \
-                     the nodelist's name",
+                    "the host name is {}, but the cluster uses the name {name} from the nodelist",
                     facts.node
                 ),
             ));
@@ -94,22 +97,24 @@ fn own_name(facts: &Facts, found: &mut Vec<Finding>) {
         None | Some([]) => found.push(Finding::warning(
             CHECK,
             format!("this host's own name, {}, cannot be resolved", facts.node),
-            "add it to /etc/hosts on every node; agents and crm_node go by it",
+            "add it to /etc/hosts on every node; agents and crm_node depend on it",
         )),
-        Some(ips) if ips.iter().all(|ip| facts.is_closed(*ip)) => found.push(Finding::warning(
-            CHECK,
-            format!("this host's own name, {}, stands for the loopback only", facts.node),
-            "give the name its real address in /etc/hosts (installers write 127.0.1.1)",
-        )),
+        Some(ips) if ips.iter().all(|ip| facts.is_unreachable(*ip)) => {
+            found.push(Finding::warning(
+                CHECK,
+                format!("this host's own name, {}, resolves only to loopback", facts.node),
+                "map the name to its real address in /etc/hosts (installers often use 127.0.1.1)",
+            ))
+        }
         Some(_) => found.push(Finding::good(CHECK, format!("{} resolves", facts.node))),
     }
 }
 
-fn ids(listed: &[Listed], found: &mut Vec<Finding>) {
+fn ids(listed: &[ListedNode], found: &mut Vec<Finding>) {
     let mut seen = BTreeMap::new();
     for node in listed {
         if node.id.0 == 0 {
-            continue; // the engine's own refusal names it
+            continue; // reported by the configuration check
         }
         if let Some(other) = seen.insert(node.id, &node.name) {
             found.push(Finding::problem(
@@ -124,16 +129,16 @@ fn ids(listed: &[Listed], found: &mut Vec<Finding>) {
         found.push(Finding::note(
             CHECK,
             format!(
-                "{unnamed} of {} listed nodes have no `name`; pacemaker then goes by each host's \
-                 own name",
+                "{unnamed} of {} listed nodes have no `name`; Pacemaker uses their host names \
+                 instead",
                 listed.len()
             ),
         ));
     }
 }
 
-fn links(listed: &[Listed], found: &mut Vec<Finding>) {
-    let numbers = |node: &Listed| node.addresses.iter().map(|(n, _)| *n).collect::<Vec<_>>();
+fn links(listed: &[ListedNode], found: &mut Vec<Finding>) {
+    let numbers = |node: &ListedNode| node.addresses.iter().map(|(n, _)| *n).collect::<Vec<_>>();
     let Some(first) = listed.first() else { return };
     for node in listed.iter().filter(|node| numbers(node) != numbers(first)) {
         found.push(Finding::problem(
@@ -150,34 +155,33 @@ fn links(listed: &[Listed], found: &mut Vec<Finding>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
 
     #[test]
-    fn names_that_lead_nowhere() {
+    fn unresolvable_and_duplicate_addresses() {
         let text = conf(3, "").replace("10.0.0.2", "two").replace("10.0.0.3", "10.0.0.1");
         let mut facts = facts(&text);
         facts.names.insert("n1".into(), vec![[127, 0, 1, 1].into()]);
         assert_eq!(
-            said(&check(&facts)),
+            messages(&check(&facts)),
             [
-                "warning: this host's own name, n1, stands for the loopback only",
+                "warning: this host's own name, n1, resolves only to loopback",
                 "PROBLEM: `two` (link 0 of node n2) cannot be resolved",
                 "PROBLEM: nodes n1 and n3 both have the address 10.0.0.1",
-                "note: this host calls itself n1, the nodelist calls it n3; the cluster uses the \
-                 nodelist's name",
+                "note: the host name is n1, but the cluster uses the name n3 from the nodelist",
             ]
         );
     }
 
     #[test]
-    fn a_stranger_and_doubled_ids() {
+    fn unlisted_host_and_duplicate_ids() {
         let mut facts = facts(&conf(2, "").replace("nodeid: 2", "nodeid: 1"));
         facts.addresses.clear();
         assert_eq!(
-            said(&check(&facts)),
+            messages(&check(&facts)),
             [
                 "PROBLEM: nodes n1 and n2 both have nodeid 1",
-                "PROBLEM: none of the listed addresses is one of this host, n1",
+                "PROBLEM: no address in the nodelist belongs to this host, n1",
             ]
         );
     }

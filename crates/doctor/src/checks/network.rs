@@ -1,4 +1,4 @@
-//! Interfaces and firewall of this host.
+//! Checks the local interfaces and firewall.
 
 use crate::facts::Facts;
 use crate::finding::Finding;
@@ -6,8 +6,8 @@ use corosync_conf::host::{LocalAddress, same_network};
 use std::net::IpAddr;
 
 const CHECK: &str = "network";
-/// What an Ethernet carries; totem's default assumes it.
-const USUAL_MTU: u32 = 1500;
+/// Ethernet's MTU, which totem assumes by default.
+const DEFAULT_MTU: u32 = 1500;
 
 /// The local addresses that the ring uses.
 pub(crate) fn used(facts: &Facts) -> Vec<&LocalAddress> {
@@ -47,7 +47,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::problem(
             CHECK,
             "no interface has an address in a totem.interface.bindnetaddr network",
-            "write the network's (or the interface's) address; `ip address` shows them",
+            "set bindnetaddr to the address of the network or interface; see `ip address`",
         ));
     }
     for own in used {
@@ -60,23 +60,23 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             ));
             continue;
         }
-        if facts.is_closed(ip) && facts.listed().len() != 1 {
+        if facts.is_unreachable(ip) && facts.listed().len() != 1 {
             found.push(Finding::problem(
                 CHECK,
-                format!("the ring would use the loopback, {ip}"),
+                format!("the ring would use the loopback address {ip}"),
                 "use an address that the other nodes can reach",
             ));
         }
         match facts.mtus.get(name) {
-            // knet finds the size of every path itself.
+            // knet does its own path MTU discovery.
             Some(mtu)
-                if *mtu < USUAL_MTU
+                if *mtu < DEFAULT_MTU
                     && facts.transport() != "knet"
                     && facts.text("totem.netmtu").is_none() =>
             {
                 found.push(Finding::problem(
                     CHECK,
-                    format!("{name} carries {mtu} bytes; totem sends up to {USUAL_MTU}"),
+                    format!("{name} has MTU {mtu}, but totem sends up to {DEFAULT_MTU} bytes"),
                     format!("set totem.netmtu: {mtu} on all nodes, or raise the interface's MTU"),
                 ));
             }
@@ -87,8 +87,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::note(
             CHECK,
             format!(
-                "this host's firewall drops packets by rule: {}; the ring needs {} port {} \
-                 between all nodes",
+                "this host's firewall has rules that drop packets: {}; the ring needs {} port {} \
+                 open between all nodes",
                 facts.firewall.join("; "),
                 if is_sctp(facts) { "SCTP" } else { "UDP" },
                 port(facts)
@@ -104,7 +104,7 @@ pub(crate) fn port(facts: &Facts) -> u16 {
     facts.text(key).and_then(|text| text.parse().ok()).unwrap_or(5405)
 }
 
-/// Whether link 0 goes over SCTP. The doctor always asks by UDP.
+/// Whether link 0 uses SCTP. The doctor can only test UDP.
 pub(crate) fn is_sctp(facts: &Facts) -> bool {
     facts.text("totem.interface.0.knet_transport").is_some_and(|carrier| carrier == "sctp")
 }
@@ -112,21 +112,21 @@ pub(crate) fn is_sctp(facts: &Facts) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
 
     #[test]
     fn interfaces() {
         let mut facts = facts(&conf(3, ""));
         facts.mtus.insert("eth0".into(), 1400);
         assert_eq!(
-            said(&check(&facts)),
-            ["PROBLEM: eth0 carries 1400 bytes; totem sends up to 1500"]
+            messages(&check(&facts)),
+            ["PROBLEM: eth0 has MTU 1400, but totem sends up to 1500 bytes"]
         );
         let mut knet = crate::checks::tests::facts(&conf(3, "").replace("udpu", "knet"));
         knet.mtus.insert("eth0".into(), 1400);
-        assert_eq!(said(&check(&knet)), [""; 0]);
+        assert_eq!(messages(&check(&knet)), [""; 0]);
         facts.addresses[0].is_up = false;
-        assert_eq!(said(&check(&facts)), ["PROBLEM: the interface eth0 (10.0.0.1) is down"]);
+        assert_eq!(messages(&check(&facts)), ["PROBLEM: the interface eth0 (10.0.0.1) is down"]);
     }
 
     #[test]
@@ -136,6 +136,6 @@ mod tests {
         let mut facts = facts(conf);
         assert_eq!((used(&facts).len(), port(&facts)), (1, 5409));
         facts.addresses[0].ip = [10, 0, 1, 1].into();
-        assert!(said(&check(&facts))[0].starts_with("PROBLEM: no interface has an address"));
+        assert!(messages(&check(&facts))[0].starts_with("PROBLEM: no interface has an address"));
     }
 }

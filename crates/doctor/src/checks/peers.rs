@@ -1,80 +1,82 @@
-//! What the conversation with the other nodes' doctors showed.
+//! Evaluates the results of probing the other nodes (`--peers`).
 
 use super::key::is_secure;
 use super::network::{is_sctp, port};
 use crate::facts::Facts;
 use crate::finding::Finding;
-use crate::packet::Proof;
-use crate::session::PeerFact;
+use crate::packet::Signature;
+use crate::session::PeerResult;
 
 const CHECK: &str = "peers";
-/// Clocks further apart than this are worth a word, microseconds: about what NTP never shows.
-const CLOCK: u64 = 1_000_000;
+/// In microseconds. Clocks synchronised by NTP practically never differ this much.
+const MAX_CLOCK_SKEW: u64 = 1_000_000;
 /// IPv4 and UDP headers.
 pub(crate) const HEADERS_V4: usize = 28;
 /// IPv6 and UDP headers.
 pub(crate) const HEADERS_V6: usize = 48;
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
-    if !facts.asked {
+    if !facts.peers_probed {
         return vec![Finding::note(
             CHECK,
-            "the other nodes were not asked; run `quorate doctor --answer` on them first, then \
+            "the other nodes were not checked; run `quorate doctor --answer` on them first, then \
              `quorate doctor --peers` here",
         )];
     }
-    facts.peers.iter().flat_map(|peer| one(facts, peer)).collect()
+    facts.peers.iter().flat_map(|peer| check_peer(facts, peer)).collect()
 }
 
-fn one(facts: &Facts, peer: &PeerFact) -> Vec<Finding> {
+fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
     let (name, address, port) = (&peer.name, peer.address, port(facts));
     let headers = if address.is_ipv6() { HEADERS_V6 } else { HEADERS_V4 };
     let mut found = Vec::new();
     let in_ring = facts.engine.as_ref().is_some_and(|engine| engine.members.contains(&peer.node));
-    if peer.answers == 0 {
-        found.push(if in_ring && peer.questions == 0 {
+    if peer.replies == 0 {
+        found.push(if in_ring && peer.requests == 0 {
             Finding::note(
                 CHECK,
                 format!(
-                    "{name} is in the ring, but no doctor answers there: its configuration, clock \
-                     and MTU were not compared (run `quorate doctor --answer` there)"
+                    "{name} is in the ring, but did not reply: its configuration, clock and MTU \
+                     were not compared (run `quorate doctor --answer` there)"
                 ),
             )
         } else if is_sctp(facts) {
-            // A firewall may well let SCTP through and nothing else.
+            // The firewall may allow SCTP and block UDP.
             Finding::note(
                 CHECK,
                 format!(
-                    "no doctor answers from {name} ({address}) on UDP port {port}; that says \
-                     nothing of link 0, which uses SCTP (corosync-cfgtool -n tells its state)"
+                    "no reply from {name} ({address}) on UDP port {port}; link 0 uses SCTP and \
+                     may still work (check with corosync-cfgtool -n)"
                 ),
             )
-        } else if peer.questions > 0 {
+        } else if peer.requests > 0 {
             Finding::problem(
                 CHECK,
-                format!("{name}'s packets arrive here, but nothing gets from here to {name}"),
                 format!(
-                    "a one-way link: open UDP port {port} in {name}'s firewall for this host, and \
-                     in this host's for outgoing packets"
+                    "{name}'s packets arrive here, but packets from this node do not reach {name}"
+                ),
+                format!(
+                    "one-way link: allow UDP port {port} inbound on {name} and outbound on this \
+                     host"
                 ),
             )
         } else {
             Finding::problem(
                 CHECK,
-                format!("nothing comes back from {name} ({address}, UDP port {port})"),
+                format!("no reply from {name} ({address}, UDP port {port})"),
                 format!(
-                    "is `quorate doctor --answer` running there? If so, the network or a firewall \
-                     stops UDP port {port}: try `ping {address}`, then look at nft/iptables on \
-                     both"
+                    "check that `quorate doctor --answer` is running there. If it is, the network \
+                     or a firewall blocks UDP port {port}: try `ping {address}`, then check \
+                     nft/iptables on both hosts"
                 ),
             )
         });
         return found;
     }
-    if peer.questions > 2 && peer.satisfied == 0 {
+    if peer.requests > 2 && peer.acknowledged == 0 {
         found.push(Finding::problem(
             CHECK,
-            format!("{name} does not get our answers to its questions"),
+            format!("{name} does not receive this node's replies"),
             format!("open UDP port {port} in {name}'s firewall for this host"),
         ));
     }
@@ -86,63 +88,64 @@ fn one(facts: &Facts, peer: &PeerFact) -> Vec<Finding> {
             too_long + headers
         );
         found.push(if facts.transport() == "knet" {
-            Finding::note(CHECK, format!("{what}; knet finds that out and sends shorter ones"))
+            Finding::note(CHECK, format!("{what}; knet detects this and sends smaller packets"))
         } else {
             Finding::problem(
                 CHECK,
                 what,
                 format!(
-                    "a smaller MTU on the way: mend that, or set totem.netmtu: {fits} everywhere"
+                    "the path has a smaller MTU: fix the network, or set totem.netmtu: {fits} on \
+                     all nodes"
                 ),
             )
         });
     }
-    match peer.proof {
-        Proof::Ours => found.push(Finding::good(CHECK, format!("{name} has the same key"))),
-        Proof::Other if is_secure(facts) => found.push(Finding::problem(
+    match peer.signature {
+        Signature::SameKey => found.push(Finding::good(CHECK, format!("{name} has the same key"))),
+        Signature::DifferentKey if is_secure(facts) => found.push(Finding::problem(
             CHECK,
-            format!("{name} has another key"),
+            format!("{name} has a different key"),
             "copy the key file from one node to all others (mode 0400)",
         )),
-        Proof::Other => found.push(Finding::problem(
+        Signature::DifferentKey => found.push(Finding::problem(
             CHECK,
             format!("{name} authenticates its packets, this node does not"),
             "make secauth/crypto_cipher/crypto_hash the same on all nodes",
         )),
-        Proof::None if is_secure(facts) => found.push(Finding::problem(
+        Signature::None if is_secure(facts) => found.push(Finding::problem(
             CHECK,
             format!("this node authenticates its packets, {name} does not, or has no key"),
             "make secauth/crypto_cipher/crypto_hash the same on all nodes, and copy the key",
         )),
-        Proof::None => {}
+        Signature::None => {}
     }
-    let mut ways = Vec::new();
+    let mut differences = Vec::new();
     for (settings, how) in [
         (&peer.differing, "differ"),
-        (&peer.only_there, "set only there"),
-        (&peer.only_here, "set only here"),
+        (&peer.only_on_peer, "set only there"),
+        (&peer.only_local, "set only here"),
     ] {
         if !settings.is_empty() {
-            ways.push(format!("{} {how}", settings.join(", ")));
+            differences.push(format!("{} {how}", settings.join(", ")));
         }
     }
     if peer.unnamed > 0 {
-        ways.push(format!("{} more set only there", peer.unnamed));
+        differences.push(format!("{} more set only there", peer.unnamed));
     }
-    if !ways.is_empty() {
-        let what = format!("{name} has another configuration: {}", ways.join("; "));
+    if !differences.is_empty() {
+        let what = format!("{name} has a different configuration: {}", differences.join("; "));
         found.push(Finding::problem(
             CHECK,
             what,
-            "copy the file of the right node to all others, then corosync-cfgtool -R",
+            "copy the correct corosync.conf to all nodes, then run corosync-cfgtool -R",
         ));
     }
-    let apart = peer.clock.unsigned_abs();
-    if apart > CLOCK + peer.round_trip {
-        let direction = if peer.clock > 0 { "ahead of" } else { "behind" };
+    let skew = peer.clock_offset.unsigned_abs();
+    if skew > MAX_CLOCK_SKEW + peer.round_trip {
+        let direction = if peer.clock_offset > 0 { "ahead of" } else { "behind" };
         found.push(Finding::warning(
             CHECK,
-            format!("{name}'s clock is {} s {direction} ours", apart / 1_000_000),
+            format!("{name}'s clock is {} s {direction} ours", skew / 1_000_000),
             "run chrony or systemd-timesyncd on all nodes",
         ));
     }
@@ -150,7 +153,7 @@ fn one(facts: &Facts, peer: &PeerFact) -> Vec<Finding> {
     if wants_multicast && !peer.engine && !peer.multicast {
         found.push(Finding::problem(
             CHECK,
-            format!("multicasts do not reach {name}, plain packets do"),
+            format!("multicasts do not reach {name}, but unicast packets do"),
             "enable the IGMP querier of the switch or turn its snooping off, or use transport \
              knet or udpu",
         ));
@@ -172,80 +175,88 @@ fn one(facts: &Facts, peer: &PeerFact) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
     use base::NodeId;
 
     #[test]
-    fn each_trouble_has_its_words() {
-        let good = PeerFact {
+    fn each_fault_has_its_own_message() {
+        let good = PeerResult {
             node: NodeId(2),
             name: "n2".into(),
             address: [10, 0, 0, 2].into(),
-            answers: 9,
-            questions: 9,
-            satisfied: 8,
+            replies: 9,
+            requests: 9,
+            acknowledged: 8,
             largest: 1472,
             too_long: None,
             multicast: true,
-            proof: Proof::None,
-            clock: 20,
+            signature: Signature::None,
+            clock_offset: 20,
             round_trip: 200,
             differing: vec![],
-            only_here: vec![],
-            only_there: vec![],
+            only_local: vec![],
+            only_on_peer: vec![],
             unnamed: 0,
             engine: false,
         };
         let mut facts = facts(&conf(2, ""));
-        assert!(said(&check(&facts))[0].starts_with("note: the other nodes were not asked"));
-        facts.asked = true;
+        assert!(messages(&check(&facts))[0].starts_with("note: the other nodes were not checked"));
+        facts.peers_probed = true;
         for (peer, expected) in [
             (good.clone(), ""),
-            (PeerFact { answers: 0, ..good.clone() }, "PROBLEM: n2's packets arrive here, but"),
-            (PeerFact { answers: 0, questions: 0, ..good.clone() }, "PROBLEM: nothing comes back"),
-            (PeerFact { satisfied: 0, ..good.clone() }, "PROBLEM: n2 does not get our answers"),
+            (PeerResult { replies: 0, ..good.clone() }, "PROBLEM: n2's packets arrive here, but"),
+            (PeerResult { replies: 0, requests: 0, ..good.clone() }, "PROBLEM: no reply from n2"),
+            (PeerResult { acknowledged: 0, ..good.clone() }, "PROBLEM: n2 does not receive"),
             (
-                PeerFact { largest: 1300, too_long: Some(1308), ..good.clone() },
+                PeerResult { largest: 1300, too_long: Some(1308), ..good.clone() },
                 "PROBLEM: packets of 1328 bytes get to n2 and back, those of 1336 do not",
             ),
-            (PeerFact { proof: Proof::Other, ..good.clone() }, "PROBLEM: n2 authenticates its"),
             (
-                PeerFact {
+                PeerResult { signature: Signature::DifferentKey, ..good.clone() },
+                "PROBLEM: n2 authenticates its",
+            ),
+            (
+                PeerResult {
                     differing: vec!["totem.token".into()],
-                    only_there: vec!["totem.join".into()],
+                    only_on_peer: vec!["totem.join".into()],
                     unnamed: 2,
                     ..good.clone()
                 },
-                "PROBLEM: n2 has another configuration: totem.token differ; totem.join set only \
+                "PROBLEM: n2 has a different configuration: totem.token differ; totem.join set only \
                  there; 2 more set only there",
             ),
-            (PeerFact { clock: -9_000_000, ..good.clone() }, "warning: n2's clock is 9 s behind"),
+            (
+                PeerResult { clock_offset: -9_000_000, ..good.clone() },
+                "warning: n2's clock is 9 s behind",
+            ),
         ] {
             facts.peers = vec![peer];
-            let said = said(&check(&facts));
-            let text = said.first().map_or("", String::as_str);
+            let reported = messages(&check(&facts));
+            let text = reported.first().map_or("", String::as_str);
             assert!(
                 text.starts_with(expected) && text.is_empty() == expected.is_empty(),
-                "{said:?}"
+                "{reported:?}"
             );
         }
-        // A node that is in the ring is well, whether its doctor answers or not.
-        facts.peers = vec![PeerFact { answers: 0, questions: 0, ..good.clone() }];
+        // A ring member that does not reply is not a problem.
+        facts.peers = vec![PeerResult { replies: 0, requests: 0, ..good.clone() }];
         let members = vec![NodeId(1), NodeId(2)];
         facts.engine = Some(crate::facts::Engine { members, ..Default::default() });
-        assert!(said(&check(&facts))[0].starts_with("note: n2 is in the ring, but no doctor"));
-        // The doctor does not speak SCTP.
+        assert!(
+            messages(&check(&facts))[0].starts_with("note: n2 is in the ring, but did not reply")
+        );
+        // The doctor cannot test SCTP.
         let sctp = "interface {\nlinknumber: 0\nknet_transport: sctp\n}\n";
         let text =
             conf(2, "").replace("udpu", "knet").replace("totem {\n", &format!("totem {{\n{sctp}"));
         let mut silent = crate::checks::tests::facts(&text);
-        silent.asked = true;
-        silent.peers = vec![PeerFact { answers: 0, questions: 0, ..good.clone() }];
-        assert!(said(&check(&silent))[0].starts_with("note: no doctor answers from n2"));
-        // knet finds the size of a path itself.
+        silent.peers_probed = true;
+        silent.peers = vec![PeerResult { replies: 0, requests: 0, ..good.clone() }];
+        assert!(messages(&check(&silent))[0].starts_with("note: no reply from n2"));
+        // knet does its own path MTU discovery.
         let mut knet = crate::checks::tests::facts(&conf(2, "").replace("udpu", "knet"));
-        knet.asked = true;
-        knet.peers = vec![PeerFact { largest: 1300, too_long: Some(1308), ..good }];
-        assert!(said(&check(&knet))[0].starts_with("note: packets of 1328 bytes get to n2"));
+        knet.peers_probed = true;
+        knet.peers = vec![PeerResult { largest: 1300, too_long: Some(1308), ..good }];
+        assert!(messages(&check(&knet))[0].starts_with("note: packets of 1328 bytes get to n2"));
     }
 }

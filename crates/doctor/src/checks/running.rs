@@ -1,4 +1,4 @@
-//! What the running engine says of the ring.
+//! Checks the membership, links and quorum that the running corosync reports.
 
 use crate::facts::{Engine, Facts};
 use crate::finding::Finding;
@@ -6,15 +6,14 @@ use crate::finding::Finding;
 const CHECK: &str = "ring";
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
-    if facts.engine_is_closed {
+    if facts.engine_access_denied {
         return vec![Finding::note(
             CHECK,
-            "this user may not ask the engine (permission denied), so the ring was not looked at: \
-             run this as root",
+            "the ring was not checked: permission denied by corosync; run this as root",
         )];
     }
     let Some(engine) = &facts.engine else {
-        return vec![Finding::note(CHECK, "no engine runs here, so the ring was not looked at")];
+        return vec![Finding::note(CHECK, "the ring was not checked: corosync is not running")];
     };
     let mut found = Vec::new();
     let listed = facts.listed();
@@ -25,32 +24,32 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         .collect();
     if missing.is_empty() {
         let count = engine.members.len();
-        found.push(Finding::good(CHECK, format!("{count} members, nobody listed is missing")));
+        found.push(Finding::good(CHECK, format!("{count} members, all listed nodes are present")));
     } else {
         found.push(Finding::problem(
             CHECK,
             format!("listed, but not in the ring: {}", missing.join(", ")),
-            "is it switched on, and does corosync run there (systemctl status corosync)? If so, run \
-             `quorate doctor --answer` there and `quorate doctor --peers` here: that tells what \
-             does not get through",
+            "check that the host is up and runs corosync (systemctl status corosync). If so, run \
+             `quorate doctor --answer` there and `quorate doctor --peers` here to find out which \
+             packets are lost",
         ));
     }
-    let strangers: Vec<String> = engine
+    let unlisted: Vec<String> = engine
         .members
         .iter()
         .filter(|id| !listed.is_empty() && !listed.iter().any(|node| node.id == **id))
         .map(ToString::to_string)
         .collect();
-    if !strangers.is_empty() {
+    if !unlisted.is_empty() {
         found.push(Finding::problem(
             CHECK,
-            format!("in the ring, but not in this node's nodelist: {}", strangers.join(", ")),
-            "the nodes have different configuration files: make them equal, then \
+            format!("in the ring, but not in this node's nodelist: {}", unlisted.join(", ")),
+            "corosync.conf differs between the nodes: copy the correct one to all, then run \
              corosync-cfgtool -R",
         ));
     }
     for (name, status) in &engine.links {
-        let Some(what) = trouble(facts, engine, status) else { continue };
+        let Some(what) = link_fault(facts, engine, status) else { continue };
         found.push(Finding::problem(
             CHECK,
             format!("link {name}: {what}"),
@@ -61,16 +60,16 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::problem(
             CHECK,
             "this partition has no quorum",
-            "bring the missing nodes back; only when they are surely dead: \
-             corosync-quorumtool -e",
+            "start the missing nodes; only if you are sure that they are powered off, lower the \
+             expected votes with corosync-quorumtool -e",
         ));
     }
     found
 }
 
-/// What is wrong with a link. With knet its status is a character for each node, ascending by id:
-/// `n` oneself, 3 connected. Nodes that are not in the ring are told of elsewhere.
-fn trouble(facts: &Facts, engine: &Engine, status: &str) -> Option<String> {
+/// Describes a link's fault, if any. With knet, the status has one character per node in id order:
+/// `n` is the local node and `3` means connected. Nodes outside the ring are reported separately.
+fn link_fault(facts: &Facts, engine: &Engine, status: &str) -> Option<String> {
     if !status.is_empty() && status.chars().all(|c| "nd?0123".contains(c)) {
         let mut listed = facts.listed();
         listed.sort_by_key(|node| node.id);
@@ -87,7 +86,7 @@ fn trouble(facts: &Facts, engine: &Engine, status: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
     use base::NodeId;
 
     #[test]
@@ -104,7 +103,7 @@ mod tests {
             ],
         });
         assert_eq!(
-            said(&check(&facts)),
+            messages(&check(&facts)),
             [
                 "PROBLEM: listed, but not in the ring: n2, n3",
                 "PROBLEM: in the ring, but not in this node's nodelist: 9",
@@ -120,7 +119,7 @@ mod tests {
             (vec![1, 2, 3], "n33", None),
             (vec![1, 2, 3], "n31", Some("PROBLEM: link 0 10.0.0.1: no connection to n3")),
             (vec![1, 2, 3], "n11", Some("PROBLEM: link 0 10.0.0.1: no connection to n2, n3")),
-            // That it is missing is said already.
+            // A missing node is not also reported as a link fault.
             (vec![1, 2], "n31", Some("PROBLEM: listed, but not in the ring: n3")),
         ] {
             facts.engine = Some(Engine {
@@ -128,8 +127,8 @@ mod tests {
                 links: vec![("0 10.0.0.1".into(), status.into())],
                 ..Engine::default()
             });
-            let said = said(&check(&facts));
-            assert_eq!(said, expected.into_iter().collect::<Vec<_>>(), "{status}");
+            let reported = messages(&check(&facts));
+            assert_eq!(reported, expected.into_iter().collect::<Vec<_>>(), "{status}");
         }
     }
 }

@@ -5,13 +5,12 @@
 
 use std::os::fd::BorrowedFd;
 
+use admin::source::{CibLocation, OpenMode, Source, result_code};
+use cib::Rc;
 use pacemaker_client::cib::Event;
 use pacemaker_client::fenced::Fenced;
-use xml::Element;
-
-use admin::rc::Rc;
-use admin::source::{Source, Wish};
 use status::View;
+use xml::Element;
 
 /// The state, and the connections that tell when it is old.
 pub(super) struct Watch {
@@ -26,15 +25,18 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    pub(super) fn open() -> Result<Watch, Rc> {
-        let mut source = Source::open(&Wish { tool: "crm_mon", user: None, writes: false })?;
+    pub(super) fn open(location: &CibLocation) -> Result<Watch, Rc> {
+        let mut source = location.open("crm_mon", OpenMode::ReadOnly)?;
         let fencer = if source.is_local() { listen() } else { None };
-        let live =
-            if source.is_local() { Some(admin::look::ask_daemons("crm_mon", None)?) } else { None };
+        let live = if source.is_local() {
+            Some(admin::query::ask_daemons("crm_mon", None)?)
+        } else {
+            None
+        };
         if !source.is_local() && source.is_live() {
             source.subscribe()?;
         } else if let Some(connection) = source.connection() {
-            connection.keep_copy().map_err(Rc::from)?;
+            connection.keep_copy().map_err(result_code)?;
         }
         let document = document(&mut source)?;
         let view = View::new(document, status::clock::now(), live);
@@ -51,7 +53,7 @@ impl Watch {
     /// is a lost cluster.
     pub(super) fn hear(&mut self, mut tell: impl FnMut(&View, &Event)) -> Result<(), Rc> {
         if let Some(connection) = self.source.connection() {
-            while let Some(event) = connection.try_event()? {
+            while let Some(event) = connection.try_event().map_err(result_code)? {
                 self.has_new_document = true;
                 self.has_old_answers = true;
                 tell(&self.view, &event);
@@ -82,7 +84,7 @@ impl Watch {
                 self.has_old_answers = true;
             }
             if self.has_old_answers {
-                live = Some(admin::look::ask_daemons("crm_mon", live.and_then(|live| live.node))?);
+                live = Some(admin::query::ask_daemons("crm_mon", live.and_then(|live| live.node))?);
                 self.has_old_answers = false;
             }
         }
@@ -104,8 +106,7 @@ fn document(source: &mut Source) -> Result<Element, Rc> {
     if source.is_local()
         && let Some(connection) = source.connection()
     {
-        let document =
-            connection.document().map_err(|failure| Rc::from_legacy(failure.rc.wire()))?;
+        let document = connection.document().map_err(|failure| failure.rc)?;
         return Ok(Element::clone(&document));
     }
     source.document()

@@ -8,13 +8,13 @@ use agents::call::Call;
 use agents::class::{AgentName, Class};
 use agents::find::Places;
 use base::CrmExit;
+use base::options::Parsed;
+use cib::Rc;
+use status::Words;
 use xml::Element;
 
 use super::{Job, failing, performing};
 use crate::output::{Fail, Out, text_element};
-use admin::rc::Rc;
-use base::options::Parsed;
-use status::Words;
 
 fn list(out: &mut Out, tag: &str, item: &str, names: &[String]) -> CrmExit {
     for name in names {
@@ -228,7 +228,7 @@ pub(super) fn by_resource(
     let agent = AgentName::new(class, provider, kind);
     let overrides = overrides(job.parsed)?;
     // The agent is run on this host.
-    let here = admin::nodes::on_this_host(&job.cluster.view);
+    let here = admin::nodes::on_this_host(job.location, &job.cluster.view);
     let mut params: BTreeMap<String, String> =
         job.cluster.view.parameters_on(rsc, here).into_iter().collect();
     for (name, value) in &sched.rscs[rsc].meta {

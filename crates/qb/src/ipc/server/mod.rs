@@ -1,13 +1,14 @@
-//! The server: one descriptor in the daemon's loop, however many clients there are.
+//! The IPC server. It adds a single descriptor to the daemon's event loop, regardless of the number
+//! of clients.
 //!
-//! A [`Server`] has an epoll descriptor of its own in which the listening socket, the clients and
-//! a retry timer live; [`Server::fd`] is that descriptor. When it is readable, call
-//! [`Server::next`] until it gives `None`. It hands out one thing at a time, so the daemon can
-//! answer, send events or disconnect anybody in between, and nothing is copied twice.
+//! [`Server::fd`] is an epoll descriptor that watches the listener, the clients and a retry timer.
+//! When it is readable, call [`Server::next`] until it returns `None`; this is one *pass*. Events
+//! are returned one at a time, so the daemon can respond, send events or disconnect clients in
+//! between, and no request is copied twice.
 //!
-//! Nothing here blocks. Clients are served in turn, a request at a time; one pass takes at most
-//! [`REQUESTS_PER_TURN`] of each, and a daemon that needs long for them ends it early
-//! ([`Server::break_off`]), so that new clients are heard.
+//! Nothing blocks. Clients are served round-robin, with at most [`REQUESTS_PER_TURN`] requests from
+//! each per pass. If handling them takes long, the daemon calls [`Server::end_pass`] so that new
+//! clients are not starved.
 //!
 //! Source: `spec/libqb-ipc.md` §3–§8.
 
@@ -16,7 +17,7 @@ mod types;
 
 pub use types::{ConnId, Credentials, ServerConfig, ServerEvent, Transport};
 
-use pass::Took;
+use pass::ReadResult;
 
 use super::address;
 use super::conn::{Channel, ConnStats, FileOwner, Message, Open};
@@ -33,29 +34,29 @@ use rustix::time::{TimerfdClockId, TimerfdFlags};
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 
-/// As many as a client's socket has room for bytes, about.
+/// Roughly the number of wakeup bytes that a client's socket can buffer.
 const REQUESTS_PER_TURN: usize = 256;
-/// Clients of one user that may be in their handshake; the oldest makes room for one more.
+/// The limit on incomplete handshakes per user. Beyond it, the oldest is dropped.
 const HANDSHAKES_MAX: usize = 128;
-/// Clients looked at in passing.
+/// The number of clients that [`Server::try_next_recent`] checks.
 const RECENT_MAX: usize = 4;
-/// How soon a message that found no room is tried again, while that helps …
+/// The shortest retry delay for queued messages, used while the client reads quickly.
 const RETRY_MIN_NANOS: i64 = 100_000;
-/// … and when the client turns out to be asleep.
+/// The longest retry delay, reached when the client is not reading.
 const RETRY_MAX_NANOS: i64 = 5_000_000;
 
 const LISTENER: u64 = 0;
 const TIMER: u64 = 1;
 const KICK: u64 = 2;
-/// Tokens from here: connection id × 2, +1 for its request socket.
+/// The first connection id. A stream's token is id × 2; its request socket's is id × 2 + 1.
 const FIRST_CONN: u64 = 2;
 
 #[derive(Debug)]
 enum State {
-    /// The 24 bytes of the request, as far as they came.
+    /// The part of the 24-byte handshake received so far.
     Handshake(Vec<u8>),
-    /// Waiting for the daemon's decision, with the message limit asked for.
-    Asking(u32),
+    /// Waiting for the daemon to accept or reject. Holds the requested message size limit.
+    AwaitingAccept(u32),
     Open(Box<Open>),
 }
 
@@ -65,9 +66,9 @@ struct Conn {
     credentials: Credentials,
     state: State,
     interest: Interest,
-    /// Requests it may still bring in this pass.
+    /// How many more requests may be read in this pass.
     turn: usize,
-    /// Its stream ended; requests it left behind are still taken.
+    /// The stream was closed. Requests already sent are still read.
     hung_up: bool,
 }
 
@@ -78,23 +79,23 @@ pub struct Server {
     epoll: Loop,
     listener: OwnedFd,
     timer: OwnedFd,
-    /// The delay the timer is running with; 0 when it is not.
+    /// The timer's current delay; 0 if it is stopped.
     retry_nanos: i64,
     kick: OwnedFd,
-    /// Given up for a moment when there are no more descriptors.
+    /// A spare descriptor, released to accept and close a connection when descriptors run out.
     reserve: Option<OwnedFd>,
     conns: BTreeMap<u64, Conn>,
     next_id: u64,
     ready: VecDeque<u64>,
-    /// Clients that asked lately, see [`next_at_once`](Server::next_at_once).
+    /// Clients that recently sent a request; see [`Server::try_next_recent`].
     recent: VecDeque<u64>,
     outbox: VecDeque<ServerEvent>,
     events: Vec<Event>,
     in_pass: bool,
     closed: u64,
-    /// Wakeups are put off until [`pay_wakeups`](Server::pay_wakeups).
-    puts_off: bool,
-    debtors: Vec<u64>,
+    /// Wakeups are deferred until [`Server::flush_wakeups`].
+    defers_wakeups: bool,
+    to_wake: Vec<u64>,
 }
 
 impl Server {
@@ -109,7 +110,7 @@ impl Server {
             rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None)?;
         let address = address::service_address(&config.name, dir)?;
         if let Some(dir) = dir {
-            // A stale socket of a predecessor; anything else makes bind fail.
+            // Remove a stale socket. If that fails, bind reports the error.
             let _ = std::fs::remove_file(dir.join(&config.name));
         }
         rustix::net::bind(&listener, &address)?;
@@ -144,8 +145,8 @@ impl Server {
             events: Vec::new(),
             in_pass: false,
             closed: 0,
-            puts_off: false,
-            debtors: Vec::new(),
+            defers_wakeups: false,
+            to_wake: Vec::new(),
         })
     }
 
@@ -159,8 +160,8 @@ impl Server {
         &self.config.name
     }
 
-    /// The next thing that happened; `None` ends the pass. A request's bytes replace the content
-    /// of `request`, which is otherwise left alone (pass the same buffer always).
+    /// Returns the next event, or `None` at the end of the pass. For a request, its bytes replace
+    /// the content of `request`. Reuse that buffer across calls.
     #[allow(clippy::should_implement_trait)]
     pub fn next(&mut self, request: &mut Vec<u8>) -> Option<ServerEvent> {
         if !self.in_pass {
@@ -173,20 +174,20 @@ impl Server {
             }
             let Some(id) = self.ready.front().copied() else {
                 self.in_pass = false;
-                self.settle();
+                self.rearm_if_pending();
                 return None;
             };
             match self.take_request(id, request) {
-                Took::Request => {
-                    // The next one is somebody else's.
+                ReadResult::Request => {
+                    // Serve another client next.
                     self.ready.rotate_left(1);
-                    self.remember(id);
+                    self.mark_recent(id);
                     return Some(ServerEvent::Request { conn: ConnId(id) });
                 }
-                Took::Nothing => {
+                ReadResult::Nothing => {
                     self.ready.pop_front();
                 }
-                Took::End => {
+                ReadResult::End => {
                     self.ready.pop_front();
                     self.end(id);
                 }
@@ -194,9 +195,9 @@ impl Server {
         }
     }
 
-    /// A request of a client that has asked lately, if one is there. This looks at no descriptor,
-    /// so it costs no system call, and who is in a hurry can ask again and again; the clients'
-    /// wakeup bytes stay for the next pass.
+    /// Reads a request from a recently active client, if one is pending. This only checks shared
+    /// memory and makes no system call, so it is cheap to call in a loop. The wakeup bytes are left
+    /// for the next pass.
     pub fn next_at_once(&mut self, request: &mut Vec<u8>) -> Option<ConnId> {
         for at in 0..self.recent.len() {
             let id = self.recent[at];
@@ -207,21 +208,21 @@ impl Server {
             }
             conn.turn = 1;
             match self.take_request(id, request) {
-                Took::Request => return Some(ConnId(id)),
-                Took::Nothing => {}
-                Took::End => self.end(id),
+                ReadResult::Request => return Some(ConnId(id)),
+                ReadResult::Nothing => {}
+                ReadResult::End => self.end(id),
             }
         }
         None
     }
 
-    /// Ends the pass early. What is left makes [`fd`](Self::fd) readable again.
+    /// Ends the pass early. Remaining work makes [`fd`](Self::fd) readable again.
     pub fn break_off(&mut self) {
         self.in_pass = false;
-        self.settle();
+        self.rearm_if_pending();
     }
 
-    /// Lets a client in; its files belong to it alone.
+    /// Accepts a client. Only the client's user can access the connection's files.
     pub fn accept(&mut self, conn: ConnId) {
         if let Some(owner) = self.conns.get(&conn.0).map(|conn| FileOwner::client(conn.credentials))
         {
@@ -229,11 +230,11 @@ impl Server {
         }
     }
 
-    /// Lets a client in, with files of another owner or mode. (Pacemaker's daemons give them to
-    /// the cluster's group, mode 0660.)
+    /// Accepts a client, with the given owner and mode for the files. Pacemaker's daemons use the
+    /// cluster's group and mode 0660.
     pub fn accept_as(&mut self, conn: ConnId, owner: FileOwner) {
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
-        let State::Asking(wanted) = client.state else { return };
+        let State::AwaitingAccept(wanted) = client.state else { return };
         let max = wanted.max(self.config.min_msg_size).min(self.config.max_msg_size);
         let made = Open::create(
             self.config.transport,
@@ -259,14 +260,15 @@ impl Server {
             Ok(made) => made,
             Err(error) => {
                 self.reject(conn, error.raw_os_error());
-                // The daemon believes it is in.
+                // The daemon already treats the client as connected.
                 self.outbox.push_back(ServerEvent::Disconnect { conn });
                 return self.kick();
             }
         };
         let description = open.description();
         client.state = State::Open(Box::new(open));
-        // One send: the client reads once. 12 kB always fit into an empty socket buffer.
+        // Use a single send, because the client reads once. 12 kB always fit into an empty socket
+        // buffer.
         let sent = rustix::net::send(&client.stream, &answer, SendFlags::NOSIGNAL);
         if sent != Ok(answer.len()) {
             return self.end(conn.0);
@@ -276,20 +278,21 @@ impl Server {
         self.wake(conn.0);
     }
 
-    /// Gives a client that is to be accepted a larger message limit than it asks for, if it asks for
-    /// at least `from`: it expects long messages.
+    /// Raises a client's message size limit to `max_msg_size` if it requested at least `from`,
+    /// which suggests that it expects large messages. Call this before accepting it.
     pub fn widen(&mut self, conn: ConnId, from: usize, max_msg_size: usize) {
-        if let Some(State::Asking(wanted)) = self.conns.get_mut(&conn.0).map(|conn| &mut conn.state)
+        if let Some(State::AwaitingAccept(wanted)) =
+            self.conns.get_mut(&conn.0).map(|conn| &mut conn.state)
             && *wanted as usize >= from
         {
             *wanted = (*wanted).max(u32::try_from(max_msg_size).unwrap_or(u32::MAX));
         }
     }
 
-    /// Sends a client away with an errno (`libc::EACCES`, `libc::EAGAIN`, …).
+    /// Rejects a client with an errno (`libc::EACCES`, `libc::EAGAIN`, …) and logs that.
     pub fn reject(&mut self, conn: ConnId, errno: i32) {
         let Some(client) = self.conns.get(&conn.0) else { return };
-        if !matches!(client.state, State::Asking(_)) {
+        if !matches!(client.state, State::AwaitingAccept(_)) {
             return;
         }
         let pid = client.credentials.pid;
@@ -308,79 +311,69 @@ impl Server {
         self.turn_away(conn, errno);
     }
 
-    /// As [`reject`](Self::reject), for a daemon that has logged why.
+    /// Like [`reject`](Self::reject), but leaves logging to the caller.
     pub fn turn_away(&mut self, conn: ConnId, errno: i32) {
         let Some(client) = self.conns.get(&conn.0) else { return };
-        if !matches!(client.state, State::Asking(_)) {
+        if !matches!(client.state, State::AwaitingAccept(_)) {
             return;
         }
         let answer = wire::connect_denial(errno);
-        // A client that is gone needs no answer.
+        // The client may already have disconnected.
         let _ = rustix::net::send(&client.stream, &answer, SendFlags::NOSIGNAL);
         self.conns.remove(&conn.0);
     }
 
-    /// Answers a request. False: the client is gone or the answer larger than it can take.
+    /// Sends a response. Returns false if the client is gone or the response exceeds its size
+    /// limit.
     pub fn respond(&mut self, conn: ConnId, response: &[u8]) -> bool {
-        self.send(conn, Channel::Response, Message::Parts(&[response]))
+        self.send(conn, Channel::Response, Message::Borrowed(response))
     }
 
-    /// As [`respond`](Self::respond), of several parts that make one message.
-    pub fn respond_parts(&mut self, conn: ConnId, parts: &[&[u8]]) -> bool {
-        self.send(conn, Channel::Response, Message::Parts(parts))
-    }
-
-    /// Sends an event. It waits in a queue when the client is slow; when that is full
-    /// ([`ServerConfig::queued_bytes_max`]) the connection ends. False as for
-    /// [`respond`](Self::respond).
+    /// Sends an event, or queues it if the client is slow. Exceeding
+    /// [`ServerConfig::queued_bytes_max`] disconnects the client. Returns false if the client is
+    /// gone or the event exceeds its size limit.
     pub fn event(&mut self, conn: ConnId, event: &[u8]) -> bool {
-        self.send(conn, Channel::Event, Message::Parts(&[event]))
+        self.send(conn, Channel::Event, Message::Borrowed(event))
     }
 
-    /// As [`event`](Self::event), of several parts that make one message.
-    pub fn event_parts(&mut self, conn: ConnId, parts: &[&[u8]]) -> bool {
-        self.send(conn, Channel::Event, Message::Parts(parts))
-    }
-
-    /// As [`event`](Self::event), for a caller that no longer needs the bytes: a long event that
-    /// must wait is then not copied.
+    /// Like [`event`](Self::event), but avoids a copy if the event has to be queued.
     pub fn event_owned(&mut self, conn: ConnId, event: Vec<u8>) -> bool {
         self.send(conn, Channel::Event, Message::Owned(event))
     }
 
-    /// From now on events wake their clients only at [`pay_wakeups`](Self::pay_wakeups): for
-    /// servers that send many in a row.
+    /// Defers waking clients until [`flush_wakeups`](Self::flush_wakeups). This saves system calls
+    /// when sending many events in a row.
     pub fn put_off_wakeups(&mut self) {
-        self.puts_off = true;
+        self.defers_wakeups = true;
     }
 
-    /// Wakes the clients of all events since [`put_off_wakeups`](Self::put_off_wakeups), which
-    /// ends here.
+    /// Sends the wakeups held back since [`defer_wakeups`](Self::defer_wakeups), and stops
+    /// deferring.
     pub fn pay_wakeups(&mut self) {
-        self.puts_off = false;
-        for id in std::mem::take(&mut self.debtors) {
+        self.defers_wakeups = false;
+        for id in std::mem::take(&mut self.to_wake) {
             let Some(client) = self.conns.get_mut(&id) else { continue };
             let State::Open(open) = &mut client.state else { continue };
-            open.pays_later = false;
-            if open.pay_bytes(&client.stream).is_err() {
+            open.defers_wakeups = false;
+            if open.send_wakeups(&client.stream).is_err() {
                 self.end(id);
-            } else if open.bytes_owed > 0 {
+            } else if open.pending_wakeups > 0 {
                 self.update_interest(id);
             }
         }
     }
 
-    /// Ends a connection. The [`ServerEvent::Disconnect`] comes as for any other end.
+    /// Closes a connection. A [`ServerEvent::Disconnect`] follows as usual.
     pub fn disconnect(&mut self, conn: ConnId) {
         self.end(conn.0);
     }
 
-    /// Sets the flow-control word: 0 lets requests flow, 1 stops them all, 2 stops CPG's
-    /// multicasts. While it is not 0, the client's requests are not taken.
+    /// Sets the flow-control value: 0 allows requests, 1 blocks all, 2 blocks CPG multicasts. While
+    /// it is not 0, the client's requests are not read.
     pub fn set_flow_control(&mut self, conn: ConnId, word: u32) {
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
         let State::Open(open) = &mut client.state else { return };
-        open.is_soft = false;
+        open.is_advisory = false;
         let before = open.set_flow_control(word);
         if before != 0 && word == 0 {
             self.wake(conn.0);
@@ -388,19 +381,19 @@ impl Server {
         self.update_interest(conn.0);
     }
 
-    /// Sets the flow-control word for the client to see; its requests are taken all the same. For
-    /// clients that should send no more but must be able to ask.
+    /// Sets the flow-control value but keeps reading the client's requests. This throttles a client
+    /// that must still be able to make queries.
     pub fn advise_flow_control(&mut self, conn: ConnId, word: u32) {
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
         let State::Open(open) = &mut client.state else { return };
         if open.stats.flow_control_state == 0 {
-            open.is_soft = true;
+            open.is_advisory = true;
             open.set_flow_control(word);
         }
     }
 
-    /// Lets so many bytes more than [`ServerConfig::queued_bytes_max`] wait for this client: for one
-    /// that is kept from reading by what it is asked to do first.
+    /// Lets this client's queue exceed [`ServerConfig::queued_bytes_max`] by `bytes`. Use it while
+    /// the client cannot read events because it must finish other work first.
     pub fn allow_more(&mut self, conn: ConnId, bytes: usize) {
         let max = self.config.queued_bytes_max.saturating_add(bytes);
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
@@ -409,12 +402,12 @@ impl Server {
         }
     }
 
-    /// Events that wait for a slow client.
+    /// The number of events queued for a slow client.
     pub fn queued(&self, conn: ConnId) -> usize {
         self.stats(conn).map_or(0, |stats| stats.queued)
     }
 
-    /// What those events take, in bytes.
+    /// The memory used by a client's queued events, in bytes.
     pub fn queued_bytes(&self, conn: ConnId) -> usize {
         self.stats(conn).map_or(0, |stats| stats.queued_bytes)
     }
@@ -424,12 +417,12 @@ impl Server {
         self.open(conn).map(Open::stats)
     }
 
-    /// Who a client is.
+    /// A client's credentials.
     pub fn credentials(&self, conn: ConnId) -> Option<Credentials> {
         self.conns.get(&conn.0).map(|conn| conn.credentials)
     }
 
-    /// The groups a client has besides its primary one.
+    /// A client's supplementary groups.
     pub fn groups(&self, conn: ConnId) -> Vec<u32> {
         self.conns.get(&conn.0).map(|conn| peer::groups(&conn.stream)).unwrap_or_default()
     }
@@ -437,12 +430,6 @@ impl Server {
     /// The largest message a connection carries.
     pub fn max_msg_size(&self, conn: ConnId) -> Option<u32> {
         self.open(conn).map(|open| open.max_msg_size)
-    }
-
-    /// Whether events wait until their clients have room, so that [`fd`](Self::fd) soon asks for
-    /// another attempt.
-    pub fn has_backlog(&self) -> bool {
-        self.retry_nanos > 0
     }
 
     /// The accepted connections, oldest first.
@@ -453,12 +440,12 @@ impl Server {
             .map(|(id, _)| ConnId(*id))
     }
 
-    /// Accepted connections that ended so far.
+    /// The number of accepted connections that have closed so far.
     pub fn closed_connections(&self) -> u64 {
         self.closed
     }
 
-    fn remember(&mut self, id: u64) {
+    fn mark_recent(&mut self, id: u64) {
         if !self.recent.contains(&id) {
             self.recent.truncate(RECENT_MAX - 1);
             self.recent.push_front(id);
@@ -468,7 +455,7 @@ impl Server {
     fn open(&self, conn: ConnId) -> Option<&Open> {
         match &self.conns.get(&conn.0)?.state {
             State::Open(open) => Some(open),
-            State::Handshake(_) | State::Asking(_) => None,
+            State::Handshake(_) | State::AwaitingAccept(_) => None,
         }
     }
 
@@ -476,12 +463,12 @@ impl Server {
         let size = message.len();
         let Some(client) = self.conns.get_mut(&conn.0) else { return false };
         let State::Open(open) = &mut client.state else { return false };
-        open.pays_later = self.puts_off;
-        let debt = open.bytes_owed;
+        open.defers_wakeups = self.defers_wakeups;
+        let pending_before = open.pending_wakeups;
         match open.send(channel, message, &client.stream) {
-            Ok(()) if self.puts_off && channel == Channel::Event => {
-                if debt == 0 && open.bytes_owed > 0 {
-                    self.debtors.push(conn.0);
+            Ok(()) if self.defers_wakeups && channel == Channel::Event => {
+                if pending_before == 0 && open.pending_wakeups > 0 {
+                    self.to_wake.push(conn.0);
                 }
                 if self.retry_nanos == 0 && open.has_backlog() {
                     self.set_timer(RETRY_MIN_NANOS);
@@ -489,12 +476,12 @@ impl Server {
                 true
             }
             Ok(()) => {
-                // What cannot go now goes by the timer or when the socket has room; both are
-                // rare, so the common case costs one comparison.
+                // Queued messages are retried by the timer, and pending wakeups when the socket
+                // becomes writable. Both are rare, so keep the common case cheap.
                 if self.retry_nanos == 0 && open.has_backlog() {
                     self.set_timer(RETRY_MIN_NANOS);
                 }
-                if self.conns.get(&conn.0).is_some_and(Conn::wants_change) {
+                if self.conns.get(&conn.0).is_some_and(Conn::needs_interest_update) {
                     self.update_interest(conn.0);
                 }
                 true
@@ -511,8 +498,8 @@ impl Server {
                     let stats = open.stats();
                     base::log!(
                         Priority::Error, sub: "QB",
-                        "a client does not read: {} events ({} bytes) wait for it; it is \
-                         disconnected ({})",
+                        "disconnecting a client that is not reading: {} events ({} bytes) are \
+                         queued ({})",
                         stats.queued, stats.queued_bytes, open.description()
                     );
                 }
@@ -524,13 +511,12 @@ impl Server {
 }
 
 impl Conn {
-    /// Whether epoll may have to be told something else.
-    fn wants_change(&self) -> bool {
+    fn needs_interest_update(&self) -> bool {
         self.wants_write() || matches!(&self.state, State::Open(open) if open.is_stopped())
     }
 
     fn wants_write(&self) -> bool {
-        matches!(&self.state, State::Open(open) if open.bytes_owed > 0)
+        matches!(&self.state, State::Open(open) if open.pending_wakeups > 0)
     }
 }
 
