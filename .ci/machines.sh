@@ -71,6 +71,7 @@ machines_begin() {
             -o "lowerdir=$1,upperdir=$MACHINES/$name/upper,workdir=$MACHINES/$name/work" || return
         # A disk that all of them share.
         mkdir -p "$MACHINES/shared" && mount --bind "$MACHINES/shared" "$MACHINES/$name/root/srv" || return
+        echo force-unsafe-io >"$MACHINES/$name/root/etc/dpkg/dpkg.cfg.d/no-fsync"
         echo "$name" >"$MACHINES/$name/root/etc/hostname"
         { echo 127.0.0.1 localhost; seq "$2" | sed 's/.*/10.0.0.& m&/'; } >"$MACHINES/$name/root/etc/hosts"
         printf '[Match]\nName=host0\n[Network]\nAddress=10.0.0.%s/24\n' "$i" \
