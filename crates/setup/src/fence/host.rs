@@ -2,6 +2,7 @@
 //! and shared disks. Reads only `/sys` and `/dev` under a given root and never uses the network.
 
 use std::fs;
+use std::io::Read as _;
 use std::path::Path;
 
 /// The hypervisor or cloud that the host runs on.
@@ -174,14 +175,25 @@ fn disks(root: &Path) -> Vec<Disk> {
             return None;
         }
         let sectors: u64 = text(&dir.join("size")).parse().ok()?;
-        let is_sbd = has_sbd_header(&root.join("dev").join(&name));
+        let device = root.join("dev").join(&name);
+        let is_sbd = has_sbd_header(&device);
+        if !is_sbd && !is_blank(&device) {
+            return None;
+        }
         Some(Disk { device: stable_name(root, &name), bus, size: sectors * 512, is_sbd })
     };
     names(&blocks).into_iter().filter_map(disk).collect()
 }
 
+/// Whether the first megabyte is readable and all zeros. A file system or volume that another node
+/// uses has no partition and no holder on this one, but it has its signature there.
+fn is_blank(device: &Path) -> bool {
+    let mut start = Vec::new();
+    let read = fs::File::open(device).and_then(|file| file.take(1 << 20).read_to_end(&mut start));
+    read.is_ok() && start.iter().all(|byte| *byte == 0)
+}
+
 pub fn has_sbd_header(device: &Path) -> bool {
-    use std::io::Read as _;
     let mut start = [0; 8];
     let read = fs::File::open(device).and_then(|mut file| file.read_exact(&mut start));
     read.is_ok() && &start == b"SBD_SBD_"

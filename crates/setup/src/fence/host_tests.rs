@@ -90,6 +90,13 @@ fn a_server_with_a_controller_watchdogs_and_a_shared_disk() {
             ("dev/disk/by-id/wwn-0x5 -> ../../sdc", ""),
             ("sys/block/dm-0/dm/uuid", "mpath-360"),
             ("sys/block/dm-0/size", "2"),
+            ("dev/dm-0", "\0\0\0\0"),
+            // A file system on a whole disk, and a disk that cannot be read.
+            ("sys/block/dm-1/dm/uuid", "mpath-361"),
+            ("sys/block/dm-1/size", "2"),
+            ("dev/dm-1", "XFSB"),
+            ("sys/block/dm-2/dm/uuid", "mpath-362"),
+            ("sys/block/dm-2/size", "2"),
         ],
     );
     let host = tree.detect();
