@@ -116,6 +116,8 @@ fn trim(mut text: &[u8]) -> &[u8] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
 
     fn pair(key: &str, value: &str) -> Line {
         Line::Pair(key.into(), value.into())
@@ -165,14 +167,10 @@ mod tests {
 
     #[test]
     fn random_bytes_never_panic() {
-        let mut seed = 1u64;
+        let mut rng = StdRng::seed_from_u64(1);
         for len in 0..600 {
-            let line: Vec<u8> = (0..len % 520)
-                .map(|_| {
-                    seed = seed.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-                    b" \t{}:#/a\xff\x00"[(seed >> 33) as usize % 10]
-                })
-                .collect();
+            let line: Vec<u8> =
+                (0..len % 520).map(|_| b" \t{}:#/a\xff\x00"[rng.random_range(0..10)]).collect();
             let _ = lex(&line);
         }
     }

@@ -1,3 +1,6 @@
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
 use super::*;
 
 struct Nobody;
@@ -150,12 +153,11 @@ fn random_text_never_panics() {
         "logging {",
         "logger_subsys {",
     ];
-    let mut seed = 7u64;
+    let mut rng = StdRng::seed_from_u64(7);
     for _ in 0..2000 {
         let mut text = String::new();
         for _ in 0..12 {
-            seed = seed.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-            text.push_str(words[(seed >> 33) as usize % words.len()]);
+            text.push_str(words[rng.random_range(0..words.len())]);
             text.push('\n');
         }
         let _ = read(&text);

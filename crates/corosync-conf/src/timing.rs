@@ -2,6 +2,10 @@
 //!
 //! Source: `spec/totem.md` §12.1, `spec/corosync-conf-and-tools.md` §3.1.
 
+use std::time::Duration;
+
+use totem::Config;
+
 use crate::cmap::{Map, Value};
 
 /// Shortest timer, from the days of a 100 Hz clock.
@@ -48,14 +52,13 @@ impl Timing {
                 Some("no") => false,
                 _ => default,
             };
-        let extra = u32::try_from(nodes.saturating_sub(2)).unwrap_or(u32::MAX);
         // The coefficient 0 is a wish (no growth with the ring), not "the default".
         let coefficient = given("token_coefficient").unwrap_or(650);
-        let token = or("token", 3000).saturating_add(extra.saturating_mul(coefficient));
+        let token = Config::token_ms(or("token", 3000), coefficient, nodes);
         let retransmits = or("token_retransmits_before_loss_const", 4);
-        let derived = (f64::from(token) / (f64::from(retransmits) + 0.2)) as u32;
+        let derived = Config::default_retransmit_ms(token, retransmits);
         let token_retransmit = or("token_retransmit", derived);
-        let hold = or("hold", (f64::from(token_retransmit) * 0.8 - 10.0).max(0.0) as u32);
+        let hold = or("hold", Config::default_hold_ms(token_retransmit));
         Timing {
             token,
             token_warning: given("token_warning").unwrap_or(75),
@@ -64,7 +67,7 @@ impl Timing {
             hold,
             join: or("join", 50),
             send_join: given("send_join").unwrap_or(0),
-            consensus: or("consensus", (f64::from(token) * 1.2) as u32),
+            consensus: or("consensus", Config::default_consensus_ms(token)),
             merge: or("merge", 200),
             downcheck: or("downcheck", 1000),
             fail_recv_const: or("fail_recv_const", 2500),
@@ -77,6 +80,30 @@ impl Timing {
             block_unlisted_ips: switch("block_unlisted_ips", true),
             cancel_token_hold_on_retransmit: switch("cancel_token_hold_on_retransmit", false),
             retransmit_is_derived: given("token_retransmit").is_none_or(|value| value == 0),
+        }
+    }
+
+    /// The ring configuration for these timers and frames of at most `net_mtu` bytes.
+    pub fn ring_config(&self, net_mtu: u32) -> Config {
+        let ms = |millis: u32| Duration::from_millis(millis.into());
+        Config {
+            token: ms(self.token),
+            token_warning: self.token_warning,
+            token_retransmit: ms(self.token_retransmit),
+            hold: ms(self.hold),
+            join: ms(self.join),
+            send_join: ms(self.send_join),
+            consensus: ms(self.consensus),
+            merge: ms(self.merge),
+            fail_recv_const: self.fail_recv_const,
+            seqno_unchanged_const: self.seqno_unchanged_const,
+            heartbeat_failures_allowed: self.heartbeat_failures_allowed,
+            max_network_delay: ms(self.max_network_delay),
+            window_size: self.window_size,
+            max_messages: self.max_messages,
+            miss_count_const: self.miss_count_const,
+            cancel_token_hold_on_retransmit: self.cancel_token_hold_on_retransmit,
+            net_mtu: net_mtu as usize,
         }
     }
 

@@ -4,18 +4,16 @@
 
 use std::time::Duration;
 
-const fn ms(millis: u64) -> Duration {
-    Duration::from_millis(millis)
+fn ms(millis: u32) -> Duration {
+    Duration::from_millis(millis.into())
 }
 
 /// Smallest value upstream accepts for most timeouts, in milliseconds.
-pub const MINIMUM_TIMEOUT_MS: u64 = 30;
+pub const MINIMUM_TIMEOUT_MS: u32 = 30;
 /// What `netmtu` loses to headers before it limits a frame (two multicast headers).
 pub const HEADER_ALLOWANCE: usize = 90;
 /// Default `netmtu` on udp and udpu.
 pub const UDP_NETMTU: usize = 1500;
-/// Default `netmtu` on knet, which fragments by itself.
-pub const KNET_NETMTU: usize = 65536;
 
 /// Everything configurable about the ring, with effective values (nothing means "default" here).
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -58,14 +56,14 @@ pub struct Config {
 
 impl Config {
     /// All defaults for this token timeout in milliseconds.
-    pub fn with_token(token_ms: u64) -> Config {
+    pub fn with_token(token_ms: u32) -> Config {
         let token_ms = token_ms.max(MINIMUM_TIMEOUT_MS);
         let retransmit = Self::default_retransmit_ms(token_ms, 4);
         Config {
             token: ms(token_ms),
             token_warning: 75,
             token_retransmit: ms(retransmit),
-            hold: ms(Self::default_hold_ms(retransmit)),
+            hold: ms(Self::default_hold_ms(retransmit).max(1)),
             join: ms(50),
             send_join: Duration::ZERO,
             consensus: ms(Self::default_consensus_ms(token_ms)),
@@ -83,24 +81,25 @@ impl Config {
     }
 
     /// The token timeout of `nodes` nodes: each beyond the second adds the coefficient.
-    pub fn token_ms(base_ms: u64, coefficient_ms: u64, nodes: usize) -> u64 {
-        base_ms + (nodes as u64).saturating_sub(2) * coefficient_ms
+    pub fn token_ms(base_ms: u32, coefficient_ms: u32, nodes: usize) -> u32 {
+        let extra = u32::try_from(nodes.saturating_sub(2)).unwrap_or(u32::MAX);
+        base_ms.saturating_add(extra.saturating_mul(coefficient_ms))
     }
 
-    /// `token_retransmit` where it is not configured.
-    pub fn default_retransmit_ms(token_ms: u64, retransmits_before_loss: u64) -> u64 {
-        // Integers for token / (n + 0.2).
-        token_ms * 10 / (retransmits_before_loss * 10 + 2)
+    /// The default `token_retransmit`.
+    pub fn default_retransmit_ms(token_ms: u32, retransmits_before_loss: u32) -> u32 {
+        // The result is published in cmap, and integer arithmetic would round differently.
+        (f64::from(token_ms) / (f64::from(retransmits_before_loss) + 0.2)) as u32
     }
 
-    /// `hold` where it is not configured.
-    pub fn default_hold_ms(retransmit_ms: u64) -> u64 {
-        (retransmit_ms * 8 / 10).saturating_sub(10).max(1)
+    /// The default `hold`.
+    pub fn default_hold_ms(retransmit_ms: u32) -> u32 {
+        (f64::from(retransmit_ms) * 0.8 - 10.0).max(0.0) as u32
     }
 
-    /// `consensus` where it is not configured.
-    pub fn default_consensus_ms(token_ms: u64) -> u64 {
-        token_ms * 12 / 10
+    /// The default `consensus`.
+    pub fn default_consensus_ms(token_ms: u32) -> u32 {
+        (f64::from(token_ms) * 1.2) as u32
     }
 
     /// The heartbeat timeout, or `None` where heartbeats are off or would outlast the token.

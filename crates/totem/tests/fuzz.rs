@@ -1,30 +1,25 @@
 //! Random bytes at every decoder and in every state: nothing panics.
 
 use base::{NodeId, Time};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use std::time::Duration;
 use totem::pg::{Assembler, Frame, split_message};
 use totem::wire::{self, Order};
 use totem::{Bytes, Config, Guarantee, Srp};
 
 /// A small generator, so that a failure names its seed.
-struct Random(u64);
+struct Random(StdRng);
 
 impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0
-    }
-
     fn below(&mut self, bound: u64) -> u64 {
-        self.next() % bound
+        self.0.random_range(0..bound)
     }
 
     /// Bytes with many small numbers, as lists and counters have them.
     fn bytes(&mut self, len: usize) -> Vec<u8> {
         let small = self.below(2) == 0;
-        (0..len).map(|_| if small && self.below(3) > 0 { 0 } else { self.next() as u8 }).collect()
+        (0..len).map(|_| if small && self.below(3) > 0 { 0 } else { self.0.random() }).collect()
     }
 
     fn packet(&mut self) -> Vec<u8> {
@@ -41,7 +36,7 @@ impl Random {
 
 #[test]
 fn decoders_take_anything() {
-    let mut random = Random(0x5eed);
+    let mut random = Random(StdRng::seed_from_u64(0x5eed));
     let mut understood = 0;
     for _ in 0..40_000 {
         let packet = random.packet();
@@ -62,7 +57,7 @@ fn decoders_take_anything() {
 
 #[test]
 fn assemblers_take_anything() {
-    let mut random = Random(0xfeed);
+    let mut random = Random(StdRng::seed_from_u64(0xfeed));
     let mut assembler = Assembler::default();
     let mut out = Vec::new();
     for _ in 0..40_000 {
@@ -84,7 +79,7 @@ fn assemblers_take_anything() {
 #[test]
 fn machines_take_anything_in_any_state() {
     for seed in 1..16u64 {
-        let mut random = Random(seed << 17 | 1);
+        let mut random = Random(StdRng::seed_from_u64(seed));
         let mut now = Time::from_millis(1);
         let mut srp = Srp::new(Config::with_token(200), NodeId(1), seed, seed);
         srp.interface_changed(now);

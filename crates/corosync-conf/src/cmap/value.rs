@@ -120,17 +120,6 @@ impl Value {
         }
     }
 
-    /// The number of an unsigned integer type.
-    pub fn as_unsigned(&self) -> Option<u64> {
-        match self {
-            Value::U8(v) => Some(u64::from(*v)),
-            Value::U16(v) => Some(u64::from(*v)),
-            Value::U32(v) => Some(u64::from(*v)),
-            Value::U64(v) => Some(*v),
-            _ => None,
-        }
-    }
-
     /// This integer plus `step`, wrapping around in its own width; `None` for other types.
     pub fn adjusted(&self, step: i32) -> Option<Value> {
         // Truncating casts are the wrap-around wanted here.

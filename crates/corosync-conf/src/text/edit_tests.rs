@@ -1,3 +1,6 @@
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
 use super::*;
 
 const FILE: &str = "\
@@ -130,12 +133,11 @@ fn bytes_of_other_encodings_and_a_missing_last_line_feed_stay() {
 fn half_valid_input_never_panics() {
     let pieces =
         ["a {", "node {", "nodelist {", "}", "a: b", "a:", ": b", "", "#", "\u{a0}", "{", "x"];
-    let mut state = 1_u64;
+    let mut rng = StdRng::seed_from_u64(1);
     for _ in 0..20_000 {
         let mut file = String::new();
         for _ in 0..8 {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            file.push_str(pieces[(state >> 33) as usize % pieces.len()]);
+            file.push_str(pieces[rng.random_range(0..pieces.len())]);
             file.push('\n');
         }
         let Ok(mut conf) = Conf::parse(file.as_bytes()) else { continue };

@@ -10,7 +10,7 @@ use super::files::{self, strerror};
 use super::host::Machine;
 use super::ipc::Flow;
 use super::stats::addresses;
-use super::turns::{Daemon, members, ring_config};
+use super::turns::{Daemon, members};
 use super::{logs, process, status};
 use crate::cmap::Map;
 use crate::config::host::Running;
@@ -106,7 +106,6 @@ impl Daemon {
                     }
                 }
                 totem::Output::Config(change) => self.membership(now, change),
-                totem::Output::TokenSent => {}
                 totem::Output::Quiet => {
                     self.request.shrink_to(REQUEST_KEPT);
                     process::give_back_memory();
@@ -285,7 +284,7 @@ impl Daemon {
             self.config.timing = timing;
             let block = self.config.timing.block_unlisted_ips;
             self.transport.set_members(&members(&self.config), block);
-            self.srp.set_config(ring_config(&self.config));
+            self.srp.set_config(self.config.timing.ring_config(self.config.net_mtu));
             self.tune_links(now);
         }
         if let Some(votes) = self.engine.tracking_barrier()
@@ -337,7 +336,7 @@ impl Daemon {
             self.config.timing = new.timing;
             let block = self.config.timing.block_unlisted_ips;
             self.transport.set_members(&members(&self.config), block);
-            self.srp.set_config(ring_config(&self.config));
+            self.srp.set_config(self.config.timing.ring_config(self.config.net_mtu));
             if let Some(knet) = new.knet {
                 self.change_links(now, knet);
                 self.follow_nozzle();

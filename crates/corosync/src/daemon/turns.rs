@@ -96,7 +96,8 @@ impl Daemon {
             .map_err(|error| fatal("Can't set up signals", error))?;
         lp.add(&signals, SIGNALS, Interest::READ)
             .map_err(|error| fatal("Can't watch signals", error))?;
-        let srp = Srp::new(ring_config(&config), config.node_id, stored_ring_seq, files::seed());
+        let ring_config = config.timing.ring_config(config.net_mtu);
+        let srp = Srp::new(ring_config, config.node_id, stored_ring_seq, files::seed());
         let transport =
             open_when_free(&config).map_err(|error| fatal("Can't open the transport", error))?;
         if transport.link() == Link::Down {
@@ -366,11 +367,10 @@ impl Daemon {
                 && self.complained_at.is_none_or(|at| now.since(at) >= COMPLAINT_EVERY)
             {
                 self.complained_at = Some(now);
-                let text = error.to_string();
-                if text.starts_with("Received ") {
-                    base::warning!(sub: "TOTEM", "{text}");
+                if error.is_complete_line() {
+                    base::warning!(sub: "TOTEM", "{error}");
                 } else {
-                    base::warning!(sub: "TOTEM", "Message received from {from} {text}");
+                    base::warning!(sub: "TOTEM", "Message received from {from} {error}");
                 }
             }
         }
@@ -432,31 +432,6 @@ impl Daemon {
             self.receive();
             self.time_passed();
         }
-    }
-}
-
-/// The ring's numbers.
-pub(super) fn ring_config(config: &TotemConfig) -> totem::Config {
-    let timing = &config.timing;
-    let ms = |millis: u32| Duration::from_millis(millis.into());
-    totem::Config {
-        token: ms(timing.token),
-        token_warning: timing.token_warning,
-        token_retransmit: ms(timing.token_retransmit),
-        hold: ms(timing.hold),
-        join: ms(timing.join),
-        send_join: ms(timing.send_join),
-        consensus: ms(timing.consensus),
-        merge: ms(timing.merge),
-        fail_recv_const: timing.fail_recv_const,
-        seqno_unchanged_const: timing.seqno_unchanged_const,
-        heartbeat_failures_allowed: timing.heartbeat_failures_allowed,
-        max_network_delay: ms(timing.max_network_delay),
-        window_size: timing.window_size,
-        max_messages: timing.max_messages,
-        miss_count_const: timing.miss_count_const,
-        cancel_token_hold_on_retransmit: timing.cancel_token_hold_on_retransmit,
-        net_mtu: config.net_mtu as usize,
     }
 }
 

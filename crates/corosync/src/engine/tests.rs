@@ -1,5 +1,7 @@
 //! Engines on a pretended ring: one queue carries all multicasts to all members in one order.
 
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use std::collections::VecDeque;
 use std::net::IpAddr;
 
@@ -321,11 +323,8 @@ fn random_messages_from_clients_and_peers_never_panic() {
     for (nth, service) in services.iter().enumerate() {
         cluster.connect(1, nth as u64 + 1, *service);
     }
-    let mut seed = 42u64;
-    let mut random = move || {
-        seed = seed.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        (seed >> 33) as u32
-    };
+    let mut rng = StdRng::seed_from_u64(42);
+    let mut random = move || rng.random::<u32>();
     for round in 0..4000u32 {
         let len = 16 + random() as usize % 420;
         let mut bytes: Vec<u8> =

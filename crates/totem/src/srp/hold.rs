@@ -117,7 +117,7 @@ impl Srp {
     }
 
     fn held_until(&self, now: Time) -> Time {
-        let is_wanted = self.backlog() > 0 || self.token_sent_wanted;
+        let is_wanted = self.backlog() > 0;
         let rests_until = if is_wanted { Time::ZERO } else { self.hold.rests_until };
         let gathers =
             self.is_flooded(now) && !self.waiting_trans_ack && !self.has_worthwhile_backlog();

@@ -137,7 +137,6 @@ pub struct Srp {
     waiting_trans_ack: bool,
     /// [`Item::QueueTransitional`] waits to be polled.
     trans_pending: bool,
-    token_sent_wanted: bool,
     reserved: usize,
     level: QueueLevel,
 
@@ -221,7 +220,6 @@ impl Srp {
             trans_queue: SendQueue::new(max_frame),
             waiting_trans_ack: true,
             trans_pending: false,
-            token_sent_wanted: false,
             reserved: 1,
             level: QueueLevel::default(),
             assemblers: BTreeMap::new(),

@@ -29,8 +29,6 @@ pub enum Output {
     Deliver(Delivery),
     /// The membership changed, at this place in the total order.
     Config(ConfigChange),
-    /// The token went on after a [`Srp::request_token_sent`](super::Srp::request_token_sent).
-    TokenSent,
     /// The ring that is being formed has this many members (udp and udpu watch their interface
     /// more closely when alone).
     Processors(usize),

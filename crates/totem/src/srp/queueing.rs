@@ -97,17 +97,6 @@ impl Srp {
         }
     }
 
-    /// Asks for one [`Output::TokenSent`] after the next token was forwarded.
-    pub fn request_token_sent(&mut self, now: Time) {
-        self.token_sent_wanted = true;
-        self.want_token(now);
-    }
-
-    /// Takes such a wish back.
-    pub fn cancel_token_sent(&mut self) {
-        self.token_sent_wanted = false;
-    }
-
     pub(super) fn active_queue(&mut self) -> &mut SendQueue {
         if self.waiting_trans_ack { &mut self.trans_queue } else { &mut self.normal_queue }
     }
@@ -136,12 +125,6 @@ impl Srp {
             let to = self.ring_id.rep;
             let packet = wire::encode(&Header::own(Kind::HoldCancel, self.me, to.0), &message);
             self.outputs.push_back(Output::Unicast { to, packet: packet.into() });
-        }
-    }
-
-    pub(super) fn emit_token_sent(&mut self) {
-        if std::mem::take(&mut self.token_sent_wanted) {
-            self.outputs.push_back(Output::TokenSent);
         }
     }
 }

@@ -336,19 +336,6 @@ fn a_full_queue_refuses_and_drains() {
 }
 
 #[test]
-fn a_token_callback_comes_once() {
-    let mut bench = Bench::new(2);
-    bench.run(2000);
-    bench.log.clear();
-    let now = bench.now;
-    bench.nodes[1].request_token_sent(now);
-    bench.drain();
-    bench.run(5);
-    let count = bench.log.iter().filter(|(_, output)| *output == Output::TokenSent).count();
-    assert_eq!(count, 1, "at once, although the token was held");
-}
-
-#[test]
 fn quiet_is_told_once_after_each_busy_time() {
     let mut bench = Bench::new(3);
     let quiet = |bench: &Bench, id| {

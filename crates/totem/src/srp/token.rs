@@ -72,7 +72,6 @@ impl Srp {
         if self.state == State::Operational {
             self.deliver_contiguous(self.my_high_seq);
         }
-        self.emit_token_sent();
         match self.config.heartbeat() {
             Some(timeout) => self.timers.set(Timer::Heartbeat, now + timeout),
             None => self.timers.cancel(Timer::Heartbeat),

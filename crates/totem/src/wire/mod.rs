@@ -91,6 +91,13 @@ pub enum DecodeError {
     BadList(&'static str),
 }
 
+impl DecodeError {
+    /// Whether the text is a complete log line. Other texts follow "Message received from ADDRESS".
+    pub fn is_complete_line(&self) -> bool {
+        matches!(self, DecodeError::BodyTooShort(_) | DecodeError::BadList(_))
+    }
+}
+
 /// A decoded message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Message {
