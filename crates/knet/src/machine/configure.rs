@@ -1,6 +1,6 @@
 //! Changing the set of links and the settings, at the start and while everything runs.
 
-use super::{Knet, LINKS, Policy, Slot};
+use super::{Knet, LINKS, Slot};
 use crate::compress::Compression;
 use crate::crypto::Crypto;
 use crate::event::Event;
@@ -61,17 +61,6 @@ impl Knet {
         if let Some(link) = link.filter(|link| link.priority != priority) {
             link.priority = priority;
             self.refresh(host);
-        }
-    }
-
-    /// Sets how several links are used.
-    pub fn set_policy(&mut self, policy: Policy) {
-        if self.config.policy != policy {
-            self.config.policy = policy;
-            let hosts: Vec<u16> = self.peers.keys().copied().collect();
-            for host in hosts {
-                self.refresh(host);
-            }
         }
     }
 

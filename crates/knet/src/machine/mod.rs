@@ -4,11 +4,10 @@
 //! it is empty; call [`Knet::handle_timeout`] at [`Knet::next_deadline`].
 
 mod configure;
+mod data;
 mod discovery;
 mod heartbeat;
 mod peer;
-mod receive;
-mod send;
 
 use crate::compress::Compression;
 use crate::crypto::Crypto;
