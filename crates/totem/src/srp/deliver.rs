@@ -5,11 +5,14 @@
 //!
 //! Source: `spec/totem.md` §6.5, §8.4.
 
-use super::{ConfigChange, Delivery, Event, Output, Srp, State};
+use super::hold::Hold;
+use super::send::SendSide;
+use super::{ConfigChange, Delivery, Event, Output, Stats};
 use crate::Bytes;
-use crate::pg::split_message;
-use crate::wire::{Header, MCAST_LEN, McastHeader};
-use base::{NodeId, Time};
+use crate::pg::{Assembler, split_message};
+use crate::wire::{Header, MCAST_LEN};
+use base::NodeId;
+use std::collections::{BTreeMap, VecDeque};
 
 /// What waits to be delivered.
 #[derive(Debug)]
@@ -26,71 +29,55 @@ pub(super) enum Item {
     AssembleTransitional,
 }
 
-impl Srp {
-    pub(super) fn on_mcast(&mut self, now: Time, from: NodeId, mcast: &McastHeader, packet: &[u8]) {
-        if mcast.ring_id != self.ring_id {
-            self.on_foreign_mcast(now, mcast);
-            return;
-        }
-        // For each sender an unfinished message is kept: a stranger must not be as many as it likes.
-        if !self.new_memb.contains(&from) {
-            self.stats.rx_msg_dropped += 1;
-            return;
-        }
-        let queue = match self.state {
-            State::Operational => &mut self.regular,
-            State::Gather if self.ring_id == self.old_ring_id => &mut self.regular,
-            State::Recovery => &mut self.recovery,
-            State::Gather | State::Commit => return,
-        };
-        if !queue.in_range(mcast.seq) || queue.contains(mcast.seq) {
-            return;
-        }
-        queue.insert(mcast.seq, self.pool.copy_of(packet));
-        self.my_high_seq = crate::seq::max(self.my_high_seq, mcast.seq);
-        self.update_aru();
-        if self.state == State::Operational {
-            self.deliver_contiguous(self.my_high_seq);
+#[derive(Debug)]
+pub(super) struct DeliveryQueue {
+    me: NodeId,
+    items: VecDeque<Item>,
+    /// Outputs from the last unpacked item that have not been polled yet.
+    ready: VecDeque<Output>,
+    pub(super) assemblers: BTreeMap<NodeId, Assembler>,
+    trans_assemblers: BTreeMap<NodeId, Assembler>,
+    assembling_trans: bool,
+}
+
+impl DeliveryQueue {
+    pub(super) fn new(me: NodeId) -> DeliveryQueue {
+        DeliveryQueue {
+            me,
+            items: VecDeque::new(),
+            ready: VecDeque::new(),
+            assemblers: BTreeMap::new(),
+            trans_assemblers: BTreeMap::new(),
+            assembling_trans: true,
         }
     }
 
-    /// Advances over what is contiguous.
-    pub(super) fn update_aru(&mut self) {
-        let queue = if self.state == State::Recovery { &self.recovery } else { &self.regular };
-        while queue.contains(self.my_aru.wrapping_add(1)) {
-            self.my_aru = self.my_aru.wrapping_add(1);
-        }
+    pub(super) fn push(&mut self, item: Item) {
+        self.items.push_back(item);
     }
 
-    /// Hands over frames up to `last`, stopping at the first that is missing.
-    pub(super) fn deliver_contiguous(&mut self, last: u32) {
-        while self.my_high_delivered != last {
-            let next = self.my_high_delivered.wrapping_add(1);
-            let Some(packet) = self.regular.get(next) else { break };
-            self.items.push_back(Item::Frame(packet.clone()));
-            self.my_high_delivered = next;
-        }
+    /// Switches back to the normal assemblers. Returns false if they were in use already.
+    pub(super) fn finish_sync(&mut self) -> bool {
+        std::mem::take(&mut self.assembling_trans)
     }
 
-    /// Hands over what is left up to `last`, skipping holes and what non-survivors sent.
-    pub(super) fn deliver_survivors(&mut self, last: u32) {
-        for (_, packet) in self.regular.range(self.my_high_delivered, last) {
-            let survivor = McastHeader::of_packet(packet)
-                .is_some_and(|(_, mcast)| self.trans_memb.contains(&mcast.system_from));
-            if survivor {
-                self.items.push_back(Item::Frame(packet.clone()));
-            }
-        }
-        self.my_high_delivered = last;
+    pub(super) fn shrink(&mut self) {
+        self.items.shrink_to_fit();
+        self.ready.shrink_to_fit();
     }
 
-    pub(super) fn poll_delivery(&mut self) -> Option<Output> {
+    pub(super) fn poll_output(
+        &mut self,
+        send: &mut SendSide,
+        hold: &mut Hold,
+        stats: &mut Stats,
+    ) -> Option<Output> {
         loop {
             if let Some(output) = self.ready.pop_front() {
                 return Some(output);
             }
             match self.items.pop_front()? {
-                Item::Frame(packet) => self.take_frame(&packet),
+                Item::Frame(packet) => self.take_frame(&packet, hold, stats),
                 Item::Config(change) => {
                     for node in &change.left {
                         self.assemblers.remove(node);
@@ -99,10 +86,7 @@ impl Srp {
                     return Some(Output::Config(change));
                 }
                 Item::Event(event) => return Some(Output::Event(event)),
-                Item::QueueTransitional => {
-                    self.waiting_trans_ack = true;
-                    self.trans_pending = false;
-                }
+                Item::QueueTransitional => send.start_sync(),
                 Item::AssembleTransitional => {
                     self.assembling_trans = true;
                     self.ready.push_back(Output::Event(Event::WaitingTransAck(true)));
@@ -111,7 +95,7 @@ impl Srp {
         }
     }
 
-    fn take_frame(&mut self, packet: &Bytes) {
+    fn take_frame(&mut self, packet: &Bytes, hold: &mut Hold, stats: &mut Stats) {
         let Ok(header) = Header::decode(packet) else { return };
         let from = NodeId(header.nodeid);
         let assemblers =
@@ -124,18 +108,18 @@ impl Srp {
                 self.ready.push_back(Output::Event(Event::FragmentMismatch { from }));
             }
             Err(why) => {
-                self.stats.rx_msg_dropped += 1;
+                stats.rx_msg_dropped += 1;
                 self.ready.push_back(Output::Event(Event::BadFrame { from, why }));
             }
         }
         for message in messages {
             let Some((groups, payload)) = split_message(&message, header.order) else {
-                self.stats.rx_msg_dropped += 1;
+                stats.rx_msg_dropped += 1;
                 continue;
             };
             let foreign_order = header.order.is_foreign();
             if from == self.me {
-                self.note_own_delivery();
+                hold.note_own_delivery();
             }
             self.ready.push_back(Output::Deliver(Delivery {
                 from,

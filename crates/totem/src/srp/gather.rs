@@ -4,54 +4,27 @@
 
 use super::{Event, GatherReason, Output, Srp, State, Timer};
 use crate::RingId;
-use crate::wire::{Header, Join, Kind, MAX_PROCESSORS, McastHeader, Message};
+use crate::wire::{Header, Join, Kind, McastHeader, Message};
 use base::{NodeId, Time};
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// After a pause, join messages this young are taken for leftovers in the socket.
 const FLUSH_AFTER_PAUSE: Duration = Duration::from_millis(10);
 
-/// A node that waits for a silent one repeats itself ever more rarely, but so many times at least until
-/// it gives up. Otherwise 32 nodes that miss one send each other half a million messages meanwhile.
-const REPETITIONS: u32 = 8;
-
-/// A billion rings that this node has not heard of.
-const LEAP_MAX: u64 = 1 << 32;
-
-fn add(list: &mut Vec<NodeId>, node: NodeId) {
-    if !list.contains(&node) && list.len() < MAX_PROCESSORS {
-        list.push(node);
-    }
-}
-
-fn same_set(a: &[NodeId], b: &[NodeId]) -> bool {
-    let set = |list: &[NodeId]| list.iter().copied().collect::<BTreeSet<_>>();
-    set(a) == set(b)
-}
-
-fn subset(part: &[NodeId], whole: &[NodeId]) -> bool {
-    part.iter().all(|node| whole.contains(node))
-}
-
 impl Srp {
     pub(super) fn enter_gather(&mut self, now: Time, reason: GatherReason) {
         self.discard_tokens = true;
-        self.initial_token_sent = false;
         self.self_token = None;
-        self.must_call = false;
-        self.forget_token();
-        let me = self.me;
-        add(&mut self.proc_list, me);
+        self.hold.discard_token();
+        self.timers.cancel(Timer::TokenHold);
+        self.gathering.start(&self.config);
         if self.config.send_join.is_zero() {
             self.send_join();
         } else {
-            let limit = u64::try_from(self.config.send_join.as_nanos()).unwrap_or(u64::MAX);
-            let delay = Duration::from_nanos(self.random_below(limit));
+            let delay = self.gathering.join_delay(self.config.send_join);
             self.timers.set(Timer::SendJoin, now + delay);
         }
-        self.join_again = self.config.join;
-        self.timers.set(Timer::Join, now + self.join_again);
+        self.timers.set(Timer::Join, now + self.config.join);
         self.timers.set(Timer::Consensus, now + self.config.consensus);
         for timer in [
             Timer::TokenRetransmit,
@@ -62,7 +35,6 @@ impl Srp {
         ] {
             self.timers.cancel(timer);
         }
-        self.consensus = BTreeSet::from([me]);
         self.event(Event::Gather(reason));
         self.state = State::Gather;
         self.stats.gather_entered += 1;
@@ -74,33 +46,18 @@ impl Srp {
     /// Says once more whom we hear: somebody may have missed it.
     pub(super) fn repeat_join(&mut self, now: Time) {
         self.send_join();
-        let longest = self.config.consensus / REPETITIONS;
-        self.join_again = (self.join_again * 2).min(longest).max(self.config.join);
-        self.timers.set(Timer::Join, now + self.join_again);
+        self.timers.set(Timer::Join, now + self.gathering.next_join_interval(&self.config));
     }
 
     pub(super) fn send_join(&mut self) {
         self.stats.memb_join_tx += 1;
-        let message = Message::Join(Join {
-            system_from: self.me,
-            ring_seq: self.ring_id.seq,
-            proc_list: self.proc_list.clone(),
-            failed_list: self.failed_list.clone(),
-        });
+        let message = Message::Join(self.gathering.join_message(self.ring_id.seq));
         self.multicast_control(&self.own_header(Kind::Join), &message);
     }
 
     pub(super) fn send_leave(&mut self, _now: Time) {
-        let me = self.me;
-        self.failed_list.retain(|id| *id != me);
-        self.failed_list.push(me);
         self.stats.memb_join_tx += 1;
-        let message = Message::Join(Join {
-            system_from: me,
-            ring_seq: self.ring_id.seq,
-            proc_list: self.proc_list.iter().copied().filter(|id| *id != me).collect(),
-            failed_list: self.failed_list.clone(),
-        });
+        let message = Message::Join(self.gathering.leave_message(self.ring_id.seq));
         let header = Header { nodeid: 0, ..self.own_header(Kind::Join) };
         self.multicast_control(&header, &message);
     }
@@ -114,7 +71,7 @@ impl Srp {
             self.stats.rx_msg_dropped += 1;
             return;
         }
-        if !self.is_near(join.ring_seq) {
+        if !self.gathering.is_near(join.ring_seq) {
             self.stats.rx_msg_dropped += 1;
             return;
         }
@@ -123,7 +80,7 @@ impl Srp {
             self.stats.rx_msg_dropped += 1;
             return;
         }
-        self.token_ring_id_seq = self.token_ring_id_seq.max(join.ring_seq);
+        self.gathering.highest_ring_seq = self.gathering.highest_ring_seq.max(join.ring_seq);
         let committed =
             self.new_memb.contains(&join.system_from) && join.ring_seq >= self.ring_id.seq;
         // A partner of the ring being formed that has meanwhile heard of one more node will not
@@ -131,7 +88,7 @@ impl Srp {
         // timeout here, which is why its nodes sometimes need seconds to find each other.)
         let moved_on = header_nodeid != 0
             && self.new_memb.contains(&join.system_from)
-            && !subset(&join.proc_list, &self.proc_list);
+            && self.gathering.lacks_processors_of(&join);
         match self.state {
             State::Operational => {
                 let member = self.memb.contains(&join.system_from);
@@ -141,7 +98,8 @@ impl Srp {
                 // gather for it now would only make us give up on it in turn, and two large
                 // rings would keep that up for ever. (Upstream looks for itself alone.)
                 let grudge = join.failed_list.iter().any(|id| self.memb.contains(id));
-                let stranger = !member && (grudge || !self.settled(now));
+                let stranger =
+                    !member && (grudge || !self.merge_guard.settled(now, self.memb.len()));
                 if !join.failed_list.contains(&self.me) && !stale && !stranger {
                     self.process_join(now, header_nodeid, &join);
                 }
@@ -149,23 +107,17 @@ impl Srp {
             State::Gather => self.process_join(now, header_nodeid, &join),
             State::Commit if committed || moved_on => {
                 self.note_leave(header_nodeid, &join);
-                self.merge_lists(&join);
+                self.gathering.merge_lists(&join, &self.memb);
                 self.enter_gather(now, GatherReason::JoinCommit);
             }
             State::Recovery if committed => {
                 self.note_leave(header_nodeid, &join);
-                self.merge_lists(&join);
+                self.gathering.merge_lists(&join, &self.memb);
                 self.leave_trial_ring();
                 self.enter_gather(now, GatherReason::JoinRecovery);
             }
             State::Commit | State::Recovery => {}
         }
-    }
-
-    /// Whether a ring's number may be true. Numbers only grow, by four for each ring, and are kept on
-    /// disk: were any one believed, a single packet could use them up for ever.
-    pub(super) fn is_near(&self, ring_seq: u64) -> bool {
-        ring_seq.saturating_sub(self.token_ring_id_seq) <= LEAP_MAX
     }
 
     fn note_leave(&mut self, header_nodeid: u32, join: &Join) {
@@ -174,59 +126,23 @@ impl Srp {
         {
             // Who is no member cannot be missed.
             if self.memb.contains(leaver) {
-                self.leavers.insert(*leaver);
+                self.gathering.leavers.insert(*leaver);
             }
             self.event(Event::LeaveReceived(*leaver));
         }
     }
 
-    /// Takes over what the message tells beyond what is known; `false` if that is nothing.
-    ///
-    /// A failed list that may not be believed is no news either: were it answered with a join
-    /// message of our own, two nodes with different lists would answer each other for ever.
-    fn merge_lists(&mut self, join: &Join) -> bool {
-        let news = !subset(&join.proc_list, &self.proc_list)
-            || !subset(&join.failed_list, &self.failed_list);
-        if !news || self.failed_list.contains(&join.system_from) {
-            return false;
-        }
-        let before = (self.proc_list.len(), self.failed_list.len());
-        for node in &join.proc_list {
-            add(&mut self.proc_list, *node);
-        }
-        if join.failed_list.contains(&self.me) {
-            add(&mut self.failed_list, join.system_from);
-        } else if self.memb.contains(&join.system_from) {
-            // Only a member of our ring may tell us who failed in it.
-            for node in &join.failed_list {
-                add(&mut self.failed_list, *node);
-            }
-        }
-        before != (self.proc_list.len(), self.failed_list.len())
-    }
-
     fn process_join(&mut self, now: Time, header_nodeid: u32, join: &Join) {
         self.note_leave(header_nodeid, join);
-        let equal = same_set(&join.proc_list, &self.proc_list)
-            && same_set(&join.failed_list, &self.failed_list);
-        if equal {
-            if header_nodeid != 0 && self.proc_list.contains(&join.system_from) {
-                self.consensus.insert(join.system_from);
+        if self.gathering.has_same_lists(join) {
+            if header_nodeid != 0 {
+                self.gathering.note_agreement(join.system_from);
             }
-            if self.consensus_agreed() {
-                if self.failed_to_recv {
-                    self.failed_to_recv = false;
-                    self.proc_list = vec![self.me];
-                    self.failed_list.clear();
-                    self.create_commit_token(now);
-                    return;
-                }
-                if self.candidates().iter().min() == Some(&self.me) {
-                    self.create_commit_token(now);
-                    return;
-                }
+            if self.gathering.consensus_agreed() && self.gathering.conclude() {
+                self.create_commit_token(now);
+                return;
             }
-        } else if self.merge_lists(join) {
+        } else if self.gathering.merge_lists(join, &self.memb) {
             self.enter_gather(now, GatherReason::MergeJoin);
             return;
         }
@@ -235,27 +151,14 @@ impl Srp {
         }
     }
 
-    /// Those the next ring would have: heard of and not given up on.
-    pub(super) fn candidates(&self) -> Vec<NodeId> {
-        self.proc_list.iter().copied().filter(|id| !self.failed_list.contains(id)).collect()
-    }
-
-    pub(super) fn consensus_agreed(&self) -> bool {
-        self.candidates().iter().all(|id| self.consensus.contains(id))
-    }
-
     /// The consensus timer's action: start over with those who agreed, or wait for the commit
     /// token if all did. Source: §5.7.
     pub(super) fn consensus_expired(&mut self, now: Time) {
-        if self.consensus_agreed() {
-            self.consensus = BTreeSet::from([self.me]);
+        if self.gathering.consensus_agreed() {
+            self.gathering.reset_consensus();
             self.start_token_timers(now);
         } else {
-            for node in self.proc_list.clone() {
-                if !self.consensus.contains(&node) {
-                    add(&mut self.failed_list, node);
-                }
-            }
+            self.gathering.fail_unresponsive();
             self.enter_gather(now, GatherReason::ConsensusTimeout);
         }
     }
@@ -293,13 +196,15 @@ impl Srp {
             return;
         }
         match self.state {
-            State::Operational if !self.memb.contains(&from) && !self.settled(now) => {}
+            State::Operational
+                if !self.memb.contains(&from)
+                    && !self.merge_guard.settled(now, self.memb.len()) => {}
             State::Operational => {
-                add(&mut self.proc_list, from);
+                self.gathering.add_processor(from);
                 self.enter_gather(now, operational);
             }
-            State::Gather if !self.proc_list.contains(&from) => {
-                add(&mut self.proc_list, from);
+            State::Gather if !self.gathering.processors().contains(&from) => {
+                self.gathering.add_processor(from);
                 self.enter_gather(now, gathering);
             }
             State::Gather | State::Commit | State::Recovery => {}
@@ -333,5 +238,37 @@ impl Srp {
         let message = Message::MergeDetect { system_from: self.me, ring_id: self.ring_id };
         let packet = crate::wire::encode(&self.own_header(Kind::MergeDetect), &message);
         self.outputs.push_back(Output::Multicast(packet.into()));
+    }
+
+    pub(super) fn on_token_loss(&mut self, now: Time) {
+        self.timers.cancel(Timer::TokenWarning);
+        match self.state {
+            State::Operational => {
+                self.event(Event::TokenLostOperational);
+                self.event(Event::TokenTimedOut {
+                    token_ms: self.config.token.as_millis() as u64,
+                    consensus_ms: self.config.consensus.as_millis() as u64,
+                });
+                self.outputs.push_back(Output::CheckInterface);
+                self.stats.operational_token_lost += 1;
+                self.enter_gather(now, GatherReason::TokenLostOperational);
+            }
+            State::Gather => {
+                let ms = self.config.consensus.as_millis() as u64;
+                self.event(Event::ConsensusExpired { ms });
+                self.stats.gather_token_lost += 1;
+                self.consensus_expired(now);
+                self.enter_gather(now, GatherReason::ConsensusExpired);
+            }
+            State::Commit => {
+                self.stats.commit_token_lost += 1;
+                self.enter_gather(now, GatherReason::TokenLostCommit);
+            }
+            State::Recovery => {
+                self.leave_trial_ring();
+                self.stats.recovery_token_lost += 1;
+                self.enter_gather(now, GatherReason::TokenLostRecovery);
+            }
+        }
     }
 }

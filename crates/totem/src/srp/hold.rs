@@ -13,7 +13,8 @@
 //! Other members see a holder that is busy for a moment, as any holder may be. What each wait is good
 //! for is shown by the measurement named beside it; what none needs has no place here.
 
-use super::{Srp, State, Timer};
+use super::send::SendSide;
+use crate::Config;
 use crate::wire::Token;
 use base::Time;
 use std::time::Duration;
@@ -31,7 +32,7 @@ const FLOOD: usize = 8;
 /// … and for so long after.
 const MEMORY: Duration = Duration::from_millis(5);
 /// Frames that are worth a visit.
-const WORTHWHILE: usize = 12;
+pub(super) const WORTHWHILE: usize = 12;
 
 /// What a node knows of its reasons to hold the token.
 #[derive(Debug, Default)]
@@ -48,142 +49,117 @@ pub(super) struct Hold {
     /// Own messages queued and not delivered yet.
     under_way: usize,
     flooded_until: Time,
+    /// The representative may be holding the token: request it when a message is queued.
+    pub(super) must_call: bool,
 }
 
-impl Srp {
-    /// Whether this node's messages pile up: it pays to take many requests at once.
-    pub fn is_flooded(&self, now: Time) -> bool {
-        self.state == State::Operational && now < self.hold.flooded_until
+/// The parts of the ring's state that decide how long the token is held.
+pub(super) struct RingView<'a> {
+    pub(super) config: &'a Config,
+    pub(super) send: &'a SendSide,
+    pub(super) members: usize,
+    pub(super) is_rep: bool,
+    pub(super) is_operational: bool,
+    pub(super) idle_rotations: u32,
+}
+
+impl Hold {
+    pub(super) fn is_flooded(&self, now: Time) -> bool {
+        now < self.flooded_until
     }
 
-    /// Whether enough waits for the next visit of the token.
-    pub fn has_worthwhile_backlog(&self) -> bool {
-        self.backlog() >= WORTHWHILE
+    /// Returns whether a held token may now be due earlier.
+    pub(super) fn set_brake(&mut self, brake: Duration) -> bool {
+        std::mem::replace(&mut self.brake, brake) > brake && self.has_token()
     }
 
-    /// From now on the token leaves here at most once in `brake` (0: as fast as it can), but often
-    /// enough that nobody thinks it lost, even if all members brake.
-    pub fn set_brake(&mut self, brake: Duration) {
-        let members = u32::try_from(self.memb.len()).unwrap_or(u32::MAX).max(1);
-        let brake = brake.min(self.config.token / 2 / members);
-        if std::mem::replace(&mut self.hold.brake, brake) > brake && self.has_token() {
-            self.timers.set(Timer::TokenHold, Time::ZERO);
-        }
+    pub(super) fn put_token(&mut self, token: Token, rests_until: Time) {
+        self.token = Some(token);
+        self.rests_until = rests_until;
     }
 
-    /// A token came that is to be used here.
-    pub(super) fn hold(&mut self, now: Time, token: Token) {
-        self.hold.rests_until = now + self.back_off(now, &token);
-        self.hold.token = Some(token);
-        self.start_token_timers(now);
-        self.go_on(now);
+    pub(super) fn take_token(&mut self, now: Time) -> Option<Token> {
+        let token = self.token.take()?;
+        self.sent_at = now;
+        Some(token)
+    }
+
+    pub(super) fn discard_token(&mut self) {
+        self.token = None;
+        self.must_call = false;
+    }
+
+    pub(super) fn cancel_back_off(&mut self, now: Time) {
+        self.rests_until = now;
     }
 
     /// Whether the token is held here.
     pub(super) fn has_token(&self) -> bool {
-        self.hold.token.is_some()
+        self.token.is_some()
     }
 
-    /// Uses the token, if it is here and nothing holds it any longer.
-    pub(super) fn go_on(&mut self, now: Time) {
-        if self.hold.token.is_none() {
-            return;
-        }
-        let until = self.held_until(now);
-        if until > now {
-            self.timers.cancel(Timer::Heartbeat);
-            self.timers.set(Timer::TokenHold, until);
-        } else {
-            self.let_go(now);
-        }
+    pub(super) fn held_until(&self, now: Time, ring: &RingView<'_>) -> Time {
+        let is_wanted = ring.send.backlog() > 0;
+        let rests_until = if is_wanted { Time::ZERO } else { self.rests_until };
+        let gathers = ring.is_operational
+            && self.is_flooded(now)
+            && !ring.send.waiting_trans_ack()
+            && ring.send.backlog() < WORTHWHILE;
+        let rotation = if gathers { Self::gathering_rotation(ring) } else { Duration::ZERO };
+        rests_until.max(self.sent_at + rotation.max(self.brake))
     }
 
-    /// Uses the token, if it is here.
-    pub(super) fn let_go(&mut self, now: Time) -> bool {
-        self.timers.cancel(Timer::TokenHold);
-        let token = self.hold.token.take();
-        let is_here = token.is_some();
-        if let Some(token) = token {
-            self.hold.sent_at = now;
-            self.use_token(now, token);
-        }
-        is_here
-    }
-
-    /// The ring is another one.
-    pub(super) fn forget_token(&mut self) {
-        self.timers.cancel(Timer::TokenHold);
-        self.hold.token = None;
-    }
-
-    fn held_until(&self, now: Time) -> Time {
-        let is_wanted = self.backlog() > 0;
-        let rests_until = if is_wanted { Time::ZERO } else { self.hold.rests_until };
-        let gathers =
-            self.is_flooded(now) && !self.waiting_trans_ack && !self.has_worthwhile_backlog();
-        let rotation = if gathers { self.gathering_rotation() } else { Duration::ZERO };
-        rests_until.max(self.hold.sent_at + rotation.max(self.hold.brake))
-    }
-
-    fn gathering_rotation(&self) -> Duration {
-        let members = u32::try_from(self.memb.len()).unwrap_or(u32::MAX);
+    fn gathering_rotation(ring: &RingView<'_>) -> Duration {
+        let members = u32::try_from(ring.members).unwrap_or(u32::MAX);
         // Nobody may think it lost, however large the ring and short its timeouts.
-        ROTATION.saturating_mul(members).min(self.config.token_retransmit / 2)
+        ROTATION.saturating_mul(members).min(ring.config.token_retransmit / 2)
     }
 
     /// How long the representative holds a token that came just now and brings nothing.
-    fn back_off(&self, now: Time, token: &Token) -> Duration {
-        let idle = self.my_seq_unchanged;
+    pub(super) fn back_off(&self, now: Time, token: &Token, ring: &RingView<'_>) -> Duration {
+        let idle = ring.idle_rotations;
         let has_work = !token.rtr.is_empty() || token.backlog > 0 || token.aru != token.seq;
-        if !self.is_rep() || (self.config.cancel_token_hold_on_retransmit && !token.rtr.is_empty())
-        {
+        if !ring.is_rep || (ring.config.cancel_token_hold_on_retransmit && !token.rtr.is_empty()) {
             Duration::ZERO
-        } else if idle > self.config.seqno_unchanged_const {
-            self.config.hold
-        } else if self.state != State::Operational || has_work {
+        } else if idle > ring.config.seqno_unchanged_const {
+            ring.config.hold
+        } else if !ring.is_operational || has_work {
             Duration::ZERO
-        } else if self.memb.len() == 1 && idle > 0 {
-            self.config.hold
+        } else if ring.members == 1 && idle > 0 {
+            ring.config.hold
         } else if idle > 1 {
             // The first idle round tells everybody that all have everything.
-            self.silence(now).min(BACK_OFF).min(self.config.hold)
+            self.silence(now).min(BACK_OFF).min(ring.config.hold)
         } else {
             Duration::ZERO
         }
-    }
-
-    /// Somebody calls for the token.
-    pub(super) fn on_hold_cancel(&mut self, now: Time) {
-        self.my_seq_unchanged = 0;
-        self.hold.rests_until = now;
-        self.go_on(now);
     }
 
     /// The token tells that somebody spoke.
     pub(super) fn note_word(&mut self, now: Time) {
-        self.hold.silent_since = now;
+        self.silent_since = now;
     }
 
     /// For how long nobody has spoken, as far as the token told.
     pub(super) fn silence(&self, now: Time) -> Duration {
-        now.since(self.hold.silent_since)
+        now.since(self.silent_since)
     }
 
     /// A message was queued.
     pub(super) fn note_queued(&mut self, now: Time) {
-        self.hold.under_way += 1;
-        if self.hold.under_way >= FLOOD {
-            self.hold.flooded_until = now + MEMORY;
+        self.under_way += 1;
+        if self.under_way >= FLOOD {
+            self.flooded_until = now + MEMORY;
         }
     }
 
     /// A message of ours came back.
     pub(super) fn note_own_delivery(&mut self) {
-        self.hold.under_way = self.hold.under_way.saturating_sub(1);
+        self.under_way = self.under_way.saturating_sub(1);
     }
 
     /// Nothing was sent for a rotation: what is under way is what waits here.
-    pub(super) fn recount_under_way(&mut self) {
-        self.hold.under_way = self.normal_queue.len() + self.trans_queue.len();
+    pub(super) fn recount_under_way(&mut self, send: &SendSide) {
+        self.under_way = send.queued_messages();
     }
 }

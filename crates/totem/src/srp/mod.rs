@@ -10,20 +10,25 @@
 //! acting on each output *before* polling the next: what a message does (say, complete the
 //! synchronisation that [`Srp::trans_ack`] reports) decides how the next one is read.
 //!
+//! The protocol steps are methods of [`Srp`] in `gather`, `install`, `token` and `messages`. The
+//! other modules each own one part of the state and have no access to `Srp`.
+//!
 //! Source: `spec/totem.md` §3 to §8.
 
-mod commit;
 mod deliver;
 mod event;
 mod gather;
+mod gathering;
 mod hold;
-mod operational;
+mod install;
+mod merge_guard;
+mod messages;
 mod output;
-mod queueing;
-mod quiet;
 mod recovery;
+mod rotation;
+mod send;
 mod stats;
-mod timeout;
+mod store;
 mod timers;
 mod token;
 
@@ -34,17 +39,19 @@ pub use event::{Event, GatherReason};
 pub use output::{ConfigChange, ConfigKind, Delivery, Guarantee, Output};
 pub use stats::Stats;
 
-use crate::pg::{Assembler, QueueLevel, SendQueue};
-use crate::pool::Pool;
-use crate::sort_queue::SortQueue;
 use crate::wire::{self, DecodeError, Header, Kind, Message};
 use crate::{Bytes, Config, RingId};
 use base::{NodeId, Time};
-use deliver::Item;
+use deliver::DeliveryQueue;
+use gathering::Gathering;
 use hold::Hold;
+use merge_guard::MergeGuard;
+use recovery::Recovery;
+use rotation::Rotation;
+use send::SendSide;
 use stats::TokenTimes;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Duration;
+use std::collections::VecDeque;
+use store::FrameStore;
 use timers::{Timer, Timers};
 
 /// What the node is doing about its ring.
@@ -76,86 +83,42 @@ pub struct Srp {
     config: Config,
     me: NodeId,
     state: State,
-    random: u64,
 
     ring_id: RingId,
-    /// The last operational ring: the one whose messages the regular queue holds.
+    /// The last operational ring, whose frames are in the regular queue.
     old_ring_id: RingId,
-    token_ring_id_seq: u64,
-    proc_list: Vec<NodeId>,
-    failed_list: Vec<NodeId>,
-    consensus: BTreeSet<NodeId>,
-    new_memb: Vec<NodeId>,
-    trans_memb: Vec<NodeId>,
+    /// Members of the last operational ring.
     memb: Vec<NodeId>,
-    leavers: BTreeSet<NodeId>,
+    /// Members of the ring being formed or in use.
+    new_memb: Vec<NodeId>,
+    /// Nodes that move from the old ring to the new one together.
+    trans_memb: Vec<NodeId>,
     saved: Option<SavedRing>,
-    failed_to_recv: bool,
-    /// How long until this node says again whom it hears.
-    join_again: Duration,
 
-    my_aru: u32,
-    my_high_seq: u32,
-    my_high_delivered: u32,
-    my_last_aru: u32,
-    my_last_seq: u32,
-    my_token_seq: u32,
-    my_aru_count: u32,
-    my_seq_unchanged: u32,
-    my_received_flg: bool,
-    my_install_seq: u32,
-    my_rotation_counter: u32,
-    my_retrans_flg_count: u32,
-    my_set_retrans_flg: bool,
-    last_released: u32,
+    gathering: Gathering,
+    merge_guard: MergeGuard,
+    recovery: Recovery,
+    rotation: Rotation,
+    hold: Hold,
+    send: SendSide,
+    store: FrameStore,
+    delivery: DeliveryQueue,
+    timers: Timers,
+
     this_seqno: u32,
     discard_tokens: bool,
-    initial_token_sent: bool,
-    /// Tokens seen since this ring is operational, as far as that matters: see [`Srp::settled`].
-    rounds: u8,
-    /// How long strangers were not listened to the last time, and until when: see
-    /// [`Srp::keep_aloof`].
-    aloof: Duration,
-    aloof_until: Time,
-    /// The representative may hold the token: who wants it must call.
-    must_call: bool,
-    my_trc: u32,
-    my_pbl: u32,
-    my_cbl: u32,
-
-    regular: SortQueue,
-    recovery: SortQueue,
-    recovery_out: VecDeque<Vec<u8>>,
     stored_token: Option<Bytes>,
-
-    timers: Timers,
     pause_stamp: Time,
     flush_until: Time,
-
-    normal_queue: SendQueue,
-    trans_queue: SendQueue,
-    waiting_trans_ack: bool,
-    /// [`Item::QueueTransitional`] waits to be polled.
-    trans_pending: bool,
-    reserved: usize,
-    level: QueueLevel,
-
-    assemblers: BTreeMap<NodeId, Assembler>,
-    trans_assemblers: BTreeMap<NodeId, Assembler>,
-    assembling_trans: bool,
-    items: VecDeque<Item>,
-    ready: VecDeque<Output>,
+    is_quiet: bool,
 
     outputs: VecDeque<Output>,
-    pool: Pool,
-    /// Own multicasts on their way to ourselves.
+    /// Our own control multicasts, waiting to be processed locally.
     loopback: VecDeque<Bytes>,
-    /// A token to ourselves (a ring of one).
+    /// The token in a single-node ring, waiting to be processed locally.
     self_token: Option<Bytes>,
     stats: Stats,
     token_times: TokenTimes,
-    hold: Hold,
-    is_quiet: bool,
 }
 
 impl Srp {
@@ -171,70 +134,32 @@ impl Srp {
             config,
             me,
             state: State::Operational,
-            random: seed | 1,
             ring_id,
             old_ring_id: ring_id,
-            token_ring_id_seq: seq,
-            proc_list: vec![me],
-            failed_list: Vec::new(),
-            consensus: BTreeSet::new(),
+            memb: Vec::new(),
             new_memb: Vec::new(),
             trans_memb: Vec::new(),
-            memb: Vec::new(),
-            leavers: BTreeSet::new(),
             saved: None,
-            failed_to_recv: false,
-            join_again: Duration::ZERO,
-            my_aru: 0,
-            my_high_seq: 0,
-            my_high_delivered: 0,
-            my_last_aru: 0,
-            my_last_seq: 0,
-            my_token_seq: u32::MAX,
-            my_aru_count: 0,
-            my_seq_unchanged: 0,
-            my_received_flg: true,
-            my_install_seq: 0,
-            my_rotation_counter: 0,
-            my_retrans_flg_count: 0,
-            my_set_retrans_flg: false,
-            last_released: 0,
+            gathering: Gathering::new(me, seq, seed),
+            merge_guard: MergeGuard::default(),
+            recovery: Recovery::default(),
+            rotation: Rotation::default(),
+            hold: Hold::default(),
+            send: SendSide::new(max_frame),
+            store: FrameStore::default(),
+            delivery: DeliveryQueue::new(me),
+            timers: Timers::default(),
             this_seqno: 0,
             discard_tokens: true,
-            initial_token_sent: false,
-            rounds: 0,
-            aloof: Duration::ZERO,
-            aloof_until: Time::ZERO,
-            must_call: false,
-            my_trc: 0,
-            my_pbl: 0,
-            my_cbl: 0,
-            regular: SortQueue::default(),
-            recovery: SortQueue::default(),
-            recovery_out: VecDeque::new(),
             stored_token: None,
-            timers: Timers::default(),
             pause_stamp: Time::ZERO,
             flush_until: Time::ZERO,
-            normal_queue: SendQueue::new(max_frame),
-            trans_queue: SendQueue::new(max_frame),
-            waiting_trans_ack: true,
-            trans_pending: false,
-            reserved: 1,
-            level: QueueLevel::default(),
-            assemblers: BTreeMap::new(),
-            trans_assemblers: BTreeMap::new(),
-            assembling_trans: true,
-            items: VecDeque::new(),
-            ready: VecDeque::new(),
+            is_quiet: false,
             outputs: VecDeque::new(),
-            pool: Pool::default(),
             loopback: VecDeque::new(),
             self_token: None,
             stats: Stats::default(),
             token_times: TokenTimes::default(),
-            hold: Hold::default(),
-            is_quiet: false,
         };
         srp.event(Event::LoadedRingId(ring_id));
         srp
@@ -309,6 +234,57 @@ impl Srp {
         Ok(())
     }
 
+    /// Lets time pass. Early, late and repeated calls are harmless.
+    pub fn handle_timeout(&mut self, now: Time) {
+        if let Some(token) = self.self_token.take() {
+            // Our own encoding decodes.
+            let _ = self.dispatch(now, &token, true);
+        }
+        while let Some(timer) = self.timers.pop(now) {
+            self.on_timer(now, timer);
+        }
+        self.drain_loopback(now);
+    }
+
+    fn on_timer(&mut self, now: Time, timer: Timer) {
+        match timer {
+            Timer::TokenLoss | Timer::Heartbeat => self.on_token_loss(now),
+            Timer::TokenWarning => {
+                let span = self.config.token * self.config.token_warning / 100;
+                self.event(Event::TokenWarning { ms: span.as_millis() as u64 });
+                self.timers.set(Timer::TokenWarning, now + span);
+            }
+            Timer::TokenRetransmit => {
+                if self.state != State::Gather && !self.let_go(now) {
+                    self.send_stored_token();
+                    self.timers.set(Timer::TokenRetransmit, now + self.config.token_retransmit);
+                }
+            }
+            Timer::TokenHold => self.go_on(now),
+            Timer::Join => {
+                if matches!(self.state, State::Gather | State::Commit) {
+                    self.repeat_join(now);
+                }
+            }
+            Timer::SendJoin => {
+                if self.state == State::Gather {
+                    self.send_join();
+                }
+            }
+            Timer::Consensus => {
+                if self.state == State::Gather {
+                    self.stats.consensus_timeouts += 1;
+                    self.consensus_expired(now);
+                }
+            }
+            Timer::Merge => self.send_merge_detect(),
+            Timer::Pause => {
+                self.check_pause(now);
+                self.restart_pause(now);
+            }
+        }
+    }
+
     /// When [`handle_timeout`](Self::handle_timeout) is wanted next; a time in the past means at
     /// once.
     pub fn next_deadline(&self) -> Option<Time> {
@@ -317,7 +293,9 @@ impl Srp {
 
     /// The next thing to do; `None` once everything is out.
     pub fn poll_output(&mut self) -> Option<Output> {
-        self.outputs.pop_front().or_else(|| self.poll_delivery())
+        self.outputs
+            .pop_front()
+            .or_else(|| self.delivery.poll_output(&mut self.send, &mut self.hold, &mut self.stats))
     }
 
     /// Leaves the ring in order: the others need not wait for a timeout. Nothing more is sent
@@ -355,7 +333,7 @@ impl Srp {
 
     /// Whether messages of ours still wait for the token.
     pub fn has_unsent(&self) -> bool {
-        !self.normal_queue.is_empty() || !self.trans_queue.is_empty()
+        self.send.has_unsent()
     }
 
     /// The members of the last operational ring.
@@ -365,7 +343,7 @@ impl Srp {
 
     /// The processors heard of, reachable or not (cfg calls a node "reachable" when in here).
     pub fn processors(&self) -> &[NodeId] {
-        &self.proc_list
+        self.gathering.processors()
     }
 
     /// The counters.
@@ -428,12 +406,8 @@ impl Srp {
             self.outputs.push_back(Output::Unicast { to, packet });
         }
     }
-
-    /// A number below `bound` from a small generator (xorshift); only join delays need it.
-    fn random_below(&mut self, bound: u64) -> u64 {
-        self.random ^= self.random << 13;
-        self.random ^= self.random >> 7;
-        self.random ^= self.random << 17;
-        if bound == 0 { 0 } else { self.random % bound }
-    }
 }
+
+// The packets of `loopback` and `self_token` are read by the same decoder as those of the
+// network; this keeps the assumption in the comments above honest.
+const _: () = assert!(wire::MAX_PROCESSORS * 28 + 41 < wire::MAX_PACKET);

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::Config;
-use crate::pg::Admission;
+use crate::pg::{Admission, QueueLevel};
 use std::time::Duration;
 
 mod forged;

@@ -22,7 +22,7 @@ fn a_stranger_of_many_names_costs_no_memory() {
         packet.extend([0, 0, 0, 0, 1, 0, 1, 0, 4, 0, b'l', b'o', b'n', b'g']);
         let mcast = wire::McastHeader {
             system_from: NodeId(name),
-            seq: one.my_high_delivered.wrapping_add(1),
+            seq: one.store.high_delivered().wrapping_add(1),
             this_seqno: 0,
             ring_id: one.ring_id,
             node_id: 0,
@@ -32,7 +32,7 @@ fn a_stranger_of_many_names_costs_no_memory() {
         one.handle_packet(now, &packet).unwrap();
         while one.poll_output().is_some() {}
     }
-    assert!(one.assemblers.len() <= 2, "{} senders", one.assemblers.len());
+    assert!(one.delivery.assemblers.len() <= 2, "{} senders", one.delivery.assemblers.len());
     for name in 1000..3000u32 {
         let leave = Message::Join(wire::Join {
             system_from: NodeId(name),
@@ -42,16 +42,17 @@ fn a_stranger_of_many_names_costs_no_memory() {
         });
         let header = Header { nodeid: 0, ..Header::own(Kind::Join, NodeId(0), 0) };
         one.handle_packet(now, &wire::encode(&header, &leave)).unwrap();
-        let (proc_list, failed_list) = (one.proc_list.clone(), one.failed_list.clone());
+        let (proc_list, failed_list) =
+            (one.gathering.proc_list.clone(), one.gathering.failed_list.clone());
         let system_from = NodeId(name);
         let join = wire::Join { system_from, ring_seq: 1, proc_list, failed_list };
         let header = Header::own(Kind::Join, system_from, 0);
         one.handle_packet(now, &wire::encode(&header, &Message::Join(join))).unwrap();
         while one.poll_output().is_some() {}
     }
-    assert!(one.leavers.len() <= 2, "{} leavers", one.leavers.len());
+    assert!(one.gathering.leavers.len() <= 2, "{} leavers", one.gathering.leavers.len());
     let most = wire::MAX_PROCESSORS;
-    assert!(one.consensus.len() <= most, "{} agree", one.consensus.len());
+    assert!(one.gathering.consensus.len() <= most, "{} agree", one.gathering.consensus.len());
 }
 
 /// Numbers of rings only grow, and are kept on disk: one absurd packet must not use them up.
@@ -85,9 +86,9 @@ fn wrong_sums_in_a_token_are_forgotten() {
         let now = bench.now;
         let one = &mut bench.nodes[0];
         let token = wire::Token {
-            seq: one.my_high_seq,
-            token_seq: one.my_token_seq.wrapping_add(5),
-            aru: one.my_aru,
+            seq: one.store.high_seq,
+            token_seq: one.rotation.token_seq.wrapping_add(5),
+            aru: one.store.aru,
             ring_id: one.ring_id,
             fcc,
             backlog,
@@ -112,7 +113,7 @@ fn a_second_token_that_knows_less_is_no_token() {
     let now = bench.now;
     let one = &mut bench.nodes[0];
     let token = wire::Token {
-        token_seq: one.my_token_seq.wrapping_add(1000),
+        token_seq: one.rotation.token_seq.wrapping_add(1000),
         ring_id: one.ring_id,
         ..wire::Token::default()
     };
@@ -177,8 +178,8 @@ fn a_token_that_no_member_can_have_written_is_no_token() {
         let now = bench.now;
         let one = &mut bench.nodes[0];
         let token = wire::Token {
-            seq: one.my_high_seq.wrapping_add(ahead),
-            token_seq: one.my_token_seq.wrapping_add(5),
+            seq: one.store.high_seq.wrapping_add(ahead),
+            token_seq: one.rotation.token_seq.wrapping_add(5),
             aru: u32::MAX,
             aru_addr,
             ring_id: one.ring_id,
@@ -203,11 +204,11 @@ fn requests_for_messages_that_nobody_sent_are_forgotten() {
     bench.run(1000);
     let now = bench.now;
     let one = &mut bench.nodes[0];
-    let (seq, ring_id) = (one.my_high_seq, one.ring_id);
+    let (seq, ring_id) = (one.store.high_seq, one.ring_id);
     let request = |seq| wire::RtrItem { ring_id, seq };
     let token = wire::Token {
         seq,
-        token_seq: one.my_token_seq.wrapping_add(5),
+        token_seq: one.rotation.token_seq.wrapping_add(5),
         aru: seq,
         ring_id,
         rtr: vec![request(seq.wrapping_add(19)), request(seq.wrapping_sub(19))],

@@ -1,0 +1,202 @@
+//! The state of the membership agreement: known nodes, failed nodes and nodes that agree.
+//!
+//! Source: `spec/totem.md` §5.2 to §5.4.
+
+use crate::Config;
+use crate::wire::{Join, MAX_PROCESSORS};
+use base::NodeId;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// A node that waits for a silent one repeats itself ever more rarely, but so many times at least until
+/// it gives up. Otherwise 32 nodes that miss one send each other half a million messages meanwhile.
+const REPETITIONS: u32 = 8;
+
+/// A billion rings that this node has not heard of.
+const LEAP_MAX: u64 = 1 << 32;
+
+fn add(list: &mut Vec<NodeId>, node: NodeId) {
+    if !list.contains(&node) && list.len() < MAX_PROCESSORS {
+        list.push(node);
+    }
+}
+
+fn same_set(a: &[NodeId], b: &[NodeId]) -> bool {
+    let set = |list: &[NodeId]| list.iter().copied().collect::<BTreeSet<_>>();
+    set(a) == set(b)
+}
+
+fn subset(part: &[NodeId], whole: &[NodeId]) -> bool {
+    part.iter().all(|node| whole.contains(node))
+}
+
+#[derive(Debug)]
+pub(super) struct Gathering {
+    me: NodeId,
+    pub(super) proc_list: Vec<NodeId>,
+    pub(super) failed_list: Vec<NodeId>,
+    /// Nodes whose join message had the same two lists as ours.
+    pub(super) consensus: BTreeSet<NodeId>,
+    failed_to_recv: bool,
+    join_interval: Duration,
+    rng: StdRng,
+    /// Members that sent a leave message.
+    pub(super) leavers: BTreeSet<NodeId>,
+    pub(super) highest_ring_seq: u64,
+}
+
+impl Gathering {
+    pub(super) fn new(me: NodeId, ring_seq: u64, seed: u64) -> Gathering {
+        Gathering {
+            me,
+            proc_list: vec![me],
+            failed_list: Vec::new(),
+            consensus: BTreeSet::new(),
+            failed_to_recv: false,
+            join_interval: Duration::ZERO,
+            rng: StdRng::seed_from_u64(seed),
+            leavers: BTreeSet::new(),
+            highest_ring_seq: ring_seq,
+        }
+    }
+
+    pub(super) fn start(&mut self, config: &Config) {
+        self.add_processor(self.me);
+        self.join_interval = config.join;
+        self.reset_consensus();
+    }
+
+    /// Resets the lists to the members of the ring that has formed.
+    pub(super) fn finish(&mut self, members: &[NodeId]) {
+        self.proc_list = members.to_vec();
+        self.failed_list.clear();
+        self.consensus.clear();
+    }
+
+    pub(super) fn processors(&self) -> &[NodeId] {
+        &self.proc_list
+    }
+
+    pub(super) fn add_processor(&mut self, node: NodeId) {
+        add(&mut self.proc_list, node);
+    }
+
+    pub(super) fn has_failed_nodes(&self) -> bool {
+        !self.failed_list.is_empty()
+    }
+
+    /// A random delay below `limit`, which must not be zero.
+    pub(super) fn join_delay(&mut self, limit: Duration) -> Duration {
+        self.rng.random_range(Duration::ZERO..limit)
+    }
+
+    pub(super) fn next_join_interval(&mut self, config: &Config) -> Duration {
+        let longest = config.consensus / REPETITIONS;
+        self.join_interval = (self.join_interval * 2).min(longest).max(config.join);
+        self.join_interval
+    }
+
+    pub(super) fn join_message(&self, ring_seq: u64) -> Join {
+        Join {
+            system_from: self.me,
+            ring_seq,
+            proc_list: self.proc_list.clone(),
+            failed_list: self.failed_list.clone(),
+        }
+    }
+
+    /// A leave message is a join message whose failed list ends with the sender.
+    pub(super) fn leave_message(&mut self, ring_seq: u64) -> Join {
+        self.failed_list.retain(|id| *id != self.me);
+        self.failed_list.push(self.me);
+        let mut join = self.join_message(ring_seq);
+        join.proc_list.retain(|id| *id != self.me);
+        join
+    }
+
+    pub(super) fn has_same_lists(&self, join: &Join) -> bool {
+        same_set(&join.proc_list, &self.proc_list) && same_set(&join.failed_list, &self.failed_list)
+    }
+
+    pub(super) fn lacks_processors_of(&self, join: &Join) -> bool {
+        !subset(&join.proc_list, &self.proc_list)
+    }
+
+    /// Whether a ring's number may be true. Numbers only grow, by four for each ring, and are kept on
+    /// disk: were any one believed, a single packet could use them up for ever.
+    pub(super) fn is_near(&self, ring_seq: u64) -> bool {
+        ring_seq.saturating_sub(self.highest_ring_seq) <= LEAP_MAX
+    }
+
+    /// Takes over what the message tells beyond what is known; `false` if that is nothing.
+    ///
+    /// A failed list that may not be believed is no news either: were it answered with a join
+    /// message of our own, two nodes with different lists would answer each other for ever.
+    pub(super) fn merge_lists(&mut self, join: &Join, members: &[NodeId]) -> bool {
+        let news = !subset(&join.proc_list, &self.proc_list)
+            || !subset(&join.failed_list, &self.failed_list);
+        if !news || self.failed_list.contains(&join.system_from) {
+            return false;
+        }
+        let before = (self.proc_list.len(), self.failed_list.len());
+        for node in &join.proc_list {
+            add(&mut self.proc_list, *node);
+        }
+        if join.failed_list.contains(&self.me) {
+            add(&mut self.failed_list, join.system_from);
+        } else if members.contains(&join.system_from) {
+            // Only a member of our ring may tell us who failed in it.
+            for node in &join.failed_list {
+                add(&mut self.failed_list, *node);
+            }
+        }
+        before != (self.proc_list.len(), self.failed_list.len())
+    }
+
+    /// Those the next ring would have: heard of and not given up on.
+    pub(super) fn candidates(&self) -> Vec<NodeId> {
+        self.proc_list.iter().copied().filter(|id| !self.failed_list.contains(id)).collect()
+    }
+
+    pub(super) fn consensus_agreed(&self) -> bool {
+        self.candidates().iter().all(|id| self.consensus.contains(id))
+    }
+
+    pub(super) fn note_agreement(&mut self, node: NodeId) {
+        if self.proc_list.contains(&node) {
+            self.consensus.insert(node);
+        }
+    }
+
+    pub(super) fn reset_consensus(&mut self) {
+        self.consensus = BTreeSet::from([self.me]);
+    }
+
+    /// Called on consensus. Returns whether this node creates the commit token. A node that failed
+    /// to receive forms a ring of its own.
+    pub(super) fn conclude(&mut self) -> bool {
+        if std::mem::take(&mut self.failed_to_recv) {
+            self.proc_list = vec![self.me];
+            self.failed_list.clear();
+        }
+        self.candidates().iter().min() == Some(&self.me)
+    }
+
+    /// Marks every node that has not agreed as failed.
+    pub(super) fn fail_unresponsive(&mut self) {
+        for node in &self.proc_list {
+            if !self.consensus.contains(node) {
+                add(&mut self.failed_list, *node);
+            }
+        }
+    }
+
+    pub(super) fn fail_to_receive(&mut self) {
+        self.failed_to_recv = true;
+        if !self.failed_list.contains(&self.me) {
+            self.failed_list.push(self.me);
+        }
+    }
+}

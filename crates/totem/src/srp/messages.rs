@@ -1,0 +1,113 @@
+//! Queues messages for the layer above, and accepts frames from other members.
+//!
+//! Source: `spec/totem.md` §6.4, §6.5, §8.5, §8.6.
+
+use super::{Event, Guarantee, Output, Srp, State};
+use crate::pg::{Admission, QueueLevel, group_header};
+use crate::wire::{self, Header, Kind, McastHeader, Message};
+use base::{NodeId, Time};
+
+impl Srp {
+    /// Queues a message to a group. It comes back as [`Output::Deliver`] on every member, this
+    /// one included. [`Admission::Room`] means it is queued, and `payload` was taken; otherwise
+    /// nothing happened.
+    pub fn multicast(
+        &mut self,
+        now: Time,
+        _guarantee: Guarantee,
+        group: &[u8],
+        payload: &mut Vec<u8>,
+    ) -> Admission {
+        let header = group_header(group);
+        let admission = self.admit(header.len() + payload.len());
+        if let Admission::Room(_) = admission {
+            self.send.active_queue().push(&header, std::mem::take(payload));
+            self.hold.note_queued(now);
+            self.want_token(now);
+        }
+        admission
+    }
+
+    /// Whether a message of `size` bytes would be taken now.
+    pub fn admit(&self, size: usize) -> Admission {
+        self.send.admit(size, &self.config)
+    }
+
+    /// Reserves room for a request that is about to be handled; pair with
+    /// [`release`](Self::release) of the same number of slots.
+    pub fn reserve(&mut self, size: usize) -> Admission {
+        self.send.reserve(size, &self.config)
+    }
+
+    /// Gives reserved slots back.
+    pub fn release(&mut self, slots: usize) {
+        self.send.release(slots);
+    }
+
+    /// Slots reserved (`stats.pg.msg_reserved`).
+    pub fn reserved(&self) -> usize {
+        self.send.reserved()
+    }
+
+    /// Free slots of the queue that is in use (`stats.pg.msg_queue_avail`).
+    pub fn queue_available(&self) -> usize {
+        self.send.queue_available(&self.config)
+    }
+
+    /// How full the queue is, for the clients' flow control. Ask after each call that may have
+    /// changed it: the answer remembers the last one.
+    pub fn queue_level(&mut self) -> QueueLevel {
+        self.send.queue_level(&self.config)
+    }
+
+    /// Whether messages are held back until the synchronisation is complete.
+    pub fn waiting_trans_ack(&self) -> bool {
+        self.send.waiting_trans_ack()
+    }
+
+    /// The synchronisation of the services is complete: application messages flow again.
+    pub fn trans_ack(&mut self, now: Time) {
+        let was_assembling = self.delivery.finish_sync();
+        if !self.send.waiting_trans_ack() && !was_assembling {
+            return;
+        }
+        self.event(Event::WaitingTransAck(false));
+        if self.send.finish_sync() {
+            self.want_token(now);
+        }
+    }
+
+    /// There is something for the token to do: use it if it is here, call for it if it may rest.
+    fn want_token(&mut self, now: Time) {
+        if self.hold.has_token() {
+            self.go_on(now);
+        } else if std::mem::take(&mut self.hold.must_call) {
+            self.stats.token_hold_cancel_tx += 1;
+            let message = Message::HoldCancel { ring_id: self.ring_id };
+            let to = self.ring_id.rep;
+            let packet = wire::encode(&Header::own(Kind::HoldCancel, self.me, to.0), &message);
+            self.outputs.push_back(Output::Unicast { to, packet: packet.into() });
+        }
+    }
+
+    pub(super) fn on_mcast(&mut self, now: Time, from: NodeId, mcast: &McastHeader, packet: &[u8]) {
+        if mcast.ring_id != self.ring_id {
+            self.on_foreign_mcast(now, mcast);
+            return;
+        }
+        // For each sender an unfinished message is kept: a stranger must not be as many as it likes.
+        if !self.new_memb.contains(&from) {
+            self.stats.rx_msg_dropped += 1;
+            return;
+        }
+        let is_expected = match self.state {
+            State::Operational | State::Recovery => true,
+            State::Gather => self.ring_id == self.old_ring_id,
+            State::Commit => false,
+        };
+        let is_stored = is_expected && self.store.receive(self.state, mcast.seq, packet);
+        if is_stored && self.state == State::Operational {
+            self.store.deliver_contiguous(self.store.high_seq, &mut self.delivery);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Counters carried from one token visit to the next, and the flow control based on them.
+//!
+//! Source: `spec/totem.md` §6.
+
+use crate::wire::Token;
+use crate::{Config, seq};
+use base::NodeId;
+
+#[derive(Debug, Default)]
+pub(super) struct Rotation {
+    pub(super) token_seq: u32,
+    pub(super) last_aru: u32,
+    pub(super) last_seq: u32,
+    /// Consecutive rotations without a new message.
+    pub(super) seq_unchanged: u32,
+    /// Consecutive rotations in which a member lagged and the token's `aru` did not advance.
+    aru_count: u32,
+    /// Frames sent at the previous visit (`my_trc` in the specification).
+    last_sent: u32,
+    /// Frames queued at the previous visit (`my_pbl`).
+    last_backlog: u32,
+    /// Frames queued at this visit (`my_cbl`).
+    backlog: u32,
+}
+
+impl Rotation {
+    /// Prepares for the first token of a new ring.
+    pub(super) fn restart(&mut self) {
+        *self = Rotation { token_seq: u32::MAX, ..Rotation::default() };
+    }
+
+    /// Whether for many rounds nobody has sent, and nobody misses anything.
+    pub(super) fn is_silent(&self, token: &Token, config: &Config) -> bool {
+        self.seq_unchanged >= config.seqno_unchanged_const && token.rtr.is_empty()
+    }
+
+    /// Returns how many frames this node may send at this visit.
+    pub(super) fn flow_control(
+        &mut self,
+        token: &mut Token,
+        waiting: usize,
+        config: &Config,
+    ) -> u32 {
+        // Everybody only adds what changed, so a sum that is wrong once stays wrong, and may forbid all
+        // to speak. After such a silence it is known: nobody has sent, and nobody waits.
+        if self.is_silent(token, config) {
+            (token.fcc, token.backlog) = (self.last_sent, self.last_backlog);
+        }
+        let window = config.window_size;
+        let sent = u32::try_from(token.fcc.cast_signed()).unwrap_or(0);
+        let mut allowed = config.max_messages.min(window.saturating_sub(sent));
+        self.backlog = u32::try_from(waiting).unwrap_or(u32::MAX);
+        let total = token.backlog.wrapping_add(self.backlog).wrapping_sub(self.last_backlog);
+        if total != 0 {
+            let share = u64::from(window) * u64::from(self.last_backlog) / u64::from(total);
+            if share > 0 {
+                allowed = allowed.min(u32::try_from(share).unwrap_or(u32::MAX));
+            }
+        }
+        allowed
+    }
+
+    /// Writes our part of the flow control sums into the token.
+    pub(super) fn account(&mut self, token: &mut Token, sent: u32) {
+        token.fcc = token.fcc.wrapping_add(sent).wrapping_sub(self.last_sent);
+        token.backlog = token.backlog.wrapping_add(self.backlog).wrapping_sub(self.last_backlog);
+        self.last_sent = sent;
+        self.last_backlog = self.backlog;
+    }
+
+    /// Lowers or raises the all-received-up-to mark; `true` when this node has been the one that
+    /// lags for too long.
+    pub(super) fn update_token_aru(
+        &mut self,
+        token: &mut Token,
+        last_aru: u32,
+        own_aru: u32,
+        me: NodeId,
+        config: &Config,
+    ) -> bool {
+        let me = me.0;
+        if seq::lt(own_aru, token.aru) || token.aru_addr == me || token.aru_addr == 0 {
+            token.aru = own_aru;
+            token.aru_addr = if token.aru == token.seq { 0 } else { me };
+        }
+        if token.aru == last_aru && token.aru_addr != 0 {
+            self.aru_count = self.aru_count.saturating_add(1);
+        } else {
+            self.aru_count = 0;
+        }
+        self.aru_count > config.fail_recv_const && token.aru_addr == me
+    }
+}
