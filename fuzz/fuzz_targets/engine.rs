@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use base::{NodeId, Time};
 use corosync::cmap::{Map, Value};
-use corosync::engine::{
+use corosync::engine::{Input, 
     Admission, ConnId, Engine, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, LinkStatus, Membership,
     NodeStatus, Output, Sample, ServiceId, Surroundings,
 };
@@ -162,7 +162,8 @@ impl World {
                     before.iter().filter(|old| members.contains(old)).copied().collect();
                 let engine = &mut self.engines[node.0 as usize - 1];
                 for change in Membership::changes(id, &before, &along, &members) {
-                    engine.handle_membership(self.now, &change, &|node| node.to_string());
+let input = Input::Membership {change: &change,ip_text: &|node| node.to_string()};
+                    engine.handle_input(self.now, input);
                 }
             }
             self.parts.push(members);
@@ -174,16 +175,22 @@ impl World {
     fn run(&mut self, most: usize) {
         for _ in 0..most {
             for at in 0..self.engines.len() {
-                for output in self.engines[at].take_outputs() {
+                while let Some(output) = self.engines[at].poll_output() {
                     match output {
-                        Output::Mcast { group, payload } => {
+                        Output::Send { group, payload } => {
                             self.queue.push_back((at as u32 + 1, group, payload));
                         }
-                        Output::Reply { bytes, .. } => {
+                        Output::Respond { bytes, .. } => {
                             self.replies += 1;
                             check(&bytes);
                         }
-                        Output::Event { bytes, .. } => check(&bytes),
+                        Output::Notify { bytes, .. } => check(&bytes),
+Output::ReadStats => self.engines[at].handle_input(self.now, Input::Stats(&Nowhere)),
+Output::ReadLoad => {
+let memory_used = (self.now.since(Time::ZERO).as_millis() % 101) as u32;
+let sample = Sample { memory_used, load_15min: 3.0 };
+self.engines[at].handle_input(self.now, Input::Sample(&sample));
+}
                         _ => {}
                     }
                 }
@@ -199,7 +206,8 @@ impl World {
             let part = self.parts.iter().find(|part| part.contains(&NodeId(from))).cloned();
             for node in part.unwrap_or_default() {
                 let engine = &mut self.engines[node.0 as usize - 1];
-                engine.handle_delivery(self.now, NodeId(from), group, &payload, false);
+let input = Input::Delivery {from: NodeId(from),group,payload: &payload,swapped: false};
+                engine.handle_input(self.now, input);
             }
         }
     }
@@ -210,18 +218,14 @@ impl World {
             if engine.next_deadline().is_some_and(|at| at <= self.now) {
                 engine.handle_timeout(self.now);
             }
-            if engine.sample_deadline().is_some_and(|at| at <= self.now) {
-                let memory_used = (millis % 101) as u32;
-                engine.handle_sample(self.now, &Sample { memory_used, load_15min: 3.0 });
-            }
-            engine.poll_stats(self.now, &Nowhere);
+            
         }
         self.run(usize::MAX);
     }
 
     fn disconnect(&mut self, at: usize, slot: usize) {
         if self.clients[at][slot].take().is_some() {
-            self.engines[at].handle_disconnect(self.now, ConnId(slot as u64));
+            self.engines[at].handle_input(self.now, Input::Disconnect(ConnId(slot as u64)));
         }
     }
 
@@ -236,7 +240,7 @@ impl World {
                     return;
                 }
                 self.clients[at][slot] = Some(service);
-                self.engines[at].handle_connect(conn, service);
+                self.engines[at].handle_input(self.now, Input::Connect {conn,service});
                 service
             }
         };
@@ -248,7 +252,8 @@ impl World {
         };
         self.run(usize::MAX);
         let before = self.replies;
-        self.engines[at].handle_request(self.now, &Nowhere, conn, &request, admission);
+let input = Input::Request {around: &Nowhere,conn,bytes: &request,admission};
+        self.engines[at].handle_input(self.now, input);
         self.run(usize::MAX);
         let answers = self.replies - before;
         match service {
@@ -276,7 +281,7 @@ impl World {
                 let at = script.below(self.engines.len());
                 let (key, value) = (script.pick(&KEYS), value(script));
                 self.engines[at].map_mut().put(key, value);
-                self.engines[at].handle_map_changed(self.now);
+                self.engines[at].handle_input(self.now, Input::MapChanged);
             }
             _ => {
                 self.is_forged = true;
@@ -290,7 +295,8 @@ impl World {
                 let (at, from) = (script.below(self.engines.len()), 1 + script.byte() as u32 % 4);
                 let is_swapped = script.byte() > 200;
                 let engine = &mut self.engines[at];
-                engine.handle_delivery(self.now, NodeId(from), group, &message, is_swapped);
+let input = Input::Delivery {from: NodeId(from),group,payload: &message,swapped: is_swapped};
+                engine.handle_input(self.now, input);
             }
         }
         self.run(usize::MAX);
@@ -315,15 +321,16 @@ impl World {
         let (now, conn) = (self.now, ConnId(99));
         for engine in &mut self.engines {
             assert!(!engine.is_syncing(), "a synchronisation without end");
-            engine.handle_connect(conn, ServiceId::Cpg);
+            engine.handle_input(now, Input::Connect {conn,service: ServiceId::Cpg});
             let mut ask = |id: i32, at: usize, number: u64| {
                 let mut request = Message::request(id, 160);
                 request.put_u64(at, number);
                 let request = request.into_bytes();
-                engine.take_outputs();
-                engine.handle_request(now, &Nowhere, conn, &request, Admission::Room);
-                let answer = engine.take_outputs().into_iter().find_map(|output| match output {
-                    Output::Reply { bytes, .. } => Some(bytes),
+                while engine.poll_output().is_some() {}
+let input = Input::Request {around: &Nowhere,conn,bytes: &request,admission: Admission::Room};
+                engine.handle_input(now, input);
+                let answer = std::iter::from_fn(|| engine.poll_output()).find_map(|output| match output {
+                    Output::Respond { bytes, .. } => Some(bytes),
                     _ => None,
                 });
                 answer.expect("an answer")

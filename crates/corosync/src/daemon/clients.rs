@@ -11,7 +11,7 @@ use super::stats::View;
 use super::turns::Daemon;
 use super::zero_copy;
 use crate::cmap::Value;
-use crate::engine::{Admission, ConnId, Engine, ServiceId};
+use crate::engine::{Admission, ConnId, Engine, Input, ServiceId};
 use crate::wire::{CsError, Fields};
 
 /// CPG's multicast request.
@@ -96,7 +96,7 @@ impl Daemon {
         endpoint.server.accept(own);
         let conn = Ipc::conn(index, own);
         self.ipc.welcome(conn, credentials.pid);
-        self.engine.handle_connect(conn, service);
+        self.engine.handle_input(now(), Input::Connect { conn, service });
         self.tell_stats(conn, true);
     }
 
@@ -106,7 +106,8 @@ impl Daemon {
         let Some(client) = self.ipc.clients.get(&conn) else { return };
         let name = Value::text(client.procname.clone());
         let now = now();
-        self.engine.handle_stats_key(now, &format!("{base}.procname"), &name, is_new);
+        let input = Input::StatsKey { key: &format!("{base}.procname"), value: &name, is_new };
+        self.engine.handle_input(now, input);
         self.drain_engine(now);
     }
 
@@ -116,7 +117,7 @@ impl Daemon {
         self.buffers.disconnect(conn);
         self.tell_stats(conn, false);
         self.ipc.forget(conn);
-        self.engine.handle_disconnect(now, conn);
+        self.engine.handle_input(now, Input::Disconnect(conn));
         self.drain_engine(now);
         if self.ipc.descriptors.is_short() {
             self.ipc.descriptors.admit(std::io::stderr());
@@ -173,13 +174,13 @@ impl Daemon {
             }
         }
         self.with_view(now, |engine, view| {
-            engine.handle_request(now, view, conn, bytes, admission);
+            engine.handle_input(now, Input::Request { around: view, conn, bytes, admission });
         });
     }
 
     /// Looks at the statistics that clients track.
     pub(super) fn poll_stats(&mut self, now: Time) {
-        self.with_view(now, |engine, view| engine.poll_stats(now, view));
+        self.with_view(now, |engine, view| engine.handle_input(now, Input::Stats(view)));
     }
 
     /// Lets the engine do something with the statistics before it; clears what it wants cleared.
@@ -228,7 +229,8 @@ impl Daemon {
             _ => match self.buffers.read(conn, &message) {
                 Some(request) => {
                     let admission = self.admission(request.len());
-                    self.engine.handle_zero_copy(now, conn, &request, admission);
+                    let input = Input::ZeroCopy { conn, bytes: &request, admission };
+                    self.engine.handle_input(now, input);
                     return;
                 }
                 None => Engine::answer(conn, 2, CsError::InvalidParam),

@@ -11,6 +11,7 @@ use base::{NodeId, paths};
 
 use super::host::Machine;
 use super::status;
+use crate::config::host::strerror;
 use crate::config::parse::{self, Parsed};
 
 /// Reads the configuration file and `uidgid.d` beside it.
@@ -37,15 +38,6 @@ pub fn read_config(path: &Path) -> Result<Parsed, String> {
             .map_err(|error| error.to_string())?;
     }
     Ok(parsed)
-}
-
-/// The system's words for an error, without Rust's `(os error N)`.
-pub(super) fn strerror(error: &io::Error) -> String {
-    let text = error.to_string();
-    match text.find(" (os error") {
-        Some(end) => text[..end].to_owned(),
-        None => text,
-    }
 }
 
 /// The stored number of the last ring; 0 the first time.

@@ -16,13 +16,14 @@ use knet::stats::{Count, Effort};
 use knet::{Heartbeat, LinkConfig};
 use qb::mainloop::now;
 
-use super::files::{self, strerror};
+use super::files;
 use super::turns::Daemon;
 use crate::cmap::Value;
+use crate::config::host::strerror;
 use crate::config::knet::{KnetConfig, Link, link_numbers, refuse_change};
 use crate::config::nozzle;
 use crate::config::totem::TotemConfig;
-use crate::engine::{CryptoPhase, LinkStatus, NodeStatus};
+use crate::engine::{CryptoPhase, Input, LinkStatus, NodeStatus};
 use crate::transport::{Knet, KnetLink};
 
 /// A node's number on the links. The configuration refuses larger ones.
@@ -132,10 +133,10 @@ impl Daemon {
         let keys_after = link_stats(knet);
         // Unlike other statistics, links come and go: who watches them is told.
         for (key, value) in keys_before.iter().filter(|(key, _)| !keys_after.contains_key(*key)) {
-            self.engine.handle_stats_key(now, key, value, false);
+            self.engine.handle_input(now, Input::StatsKey { key, value, is_new: false });
         }
         for (key, value) in keys_after.iter().filter(|(key, _)| !keys_before.contains_key(*key)) {
-            self.engine.handle_stats_key(now, key, value, true);
+            self.engine.handle_input(now, Input::StatsKey { key, value, is_new: true });
         }
         let old = self.config.knet.replace(new);
         self.watch(&opened);
@@ -157,7 +158,7 @@ impl Daemon {
                 words.0, words.1, words.2
             );
         }
-        self.engine.handle_crypto_loaded(now);
+        self.engine.handle_input(now, Input::CryptoLoaded);
     }
 
     /// Takes over what may be changed in the map while running.

@@ -15,9 +15,9 @@ use std::process::{Command, Stdio};
 
 use qb::mainloop::{ChildExit, ChildWatch, Interest, Loop, Token};
 
-use super::files::strerror;
 use super::process;
 use super::tap::Tap;
+use crate::config::host::strerror;
 use crate::config::nozzle::NozzleConfig;
 use crate::transport::Knet;
 

@@ -6,19 +6,20 @@ use base::{NodeId, Time};
 use qb::log::blackbox;
 use totem::{ConfigKind, QueueLevel};
 
-use super::files::{self, strerror};
+use super::files;
 use super::host::Machine;
 use super::ipc::Flow;
 use super::stats::addresses;
 use super::turns::{Daemon, members};
-use super::{logs, process, status};
+use super::{logs, process, status, watchdog};
 use crate::cmap::Map;
 use crate::config::host::Running;
+use crate::config::host::strerror;
 use crate::config::logging;
 use crate::config::timing::Timing;
 use crate::config::totem::{self as config, TotemConfig};
 use crate::engine::{
-    Admission, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Membership, Output, ServiceId, info,
+    Admission, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Input, Membership, Output, ServiceId, info,
 };
 
 /// What is kept of the buffer for clients' requests while nothing happens.
@@ -95,13 +96,9 @@ impl Daemon {
                         if delivery.groups.contains(group) {
                             let swapped = delivery.foreign_order;
                             let payload = &delivery.payload;
-                            self.engine.handle_delivery(
-                                now,
-                                delivery.from,
-                                group,
-                                payload,
-                                swapped,
-                            );
+                            let input =
+                                Input::Delivery { from: delivery.from, group, payload, swapped };
+                            self.engine.handle_input(now, input);
                         }
                     }
                 }
@@ -147,33 +144,31 @@ impl Daemon {
             // Counted, whatever the links' numbers: so does upstream.
             all.iter().enumerate().map(|(nth, ip)| format!("r({nth}) ip({ip}) ")).collect()
         };
-        self.engine.handle_membership(now, &change, &ip_text);
+        self.engine.handle_input(now, Input::Membership { change: &change, ip_text: &ip_text });
     }
 
     pub(super) fn drain_engine(&mut self, now: Time) -> bool {
         let mut busy = false;
-        while self.engine.has_outputs() {
+        while let Some(output) = self.engine.poll_output() {
             busy = true;
-            let mut outputs = self.engine.take_outputs();
-            for output in outputs.drain(..) {
-                self.perform(now, output);
-            }
-            self.engine.give_back(outputs);
+            self.perform(now, output);
         }
         busy
     }
 
     pub(super) fn perform(&mut self, now: Time, output: Output) {
         match output {
-            Output::Mcast { group, payload } => self.multicast(now, group, payload),
-            Output::Reply { conn, bytes } => self.ipc.respond(conn, &bytes),
-            Output::Event { conn, bytes } => self.ipc.event(conn, bytes),
+            Output::Send { group, payload } => self.multicast(now, group, payload),
+            Output::Respond { conn, bytes } => self.ipc.respond(conn, &bytes),
+            Output::Notify { conn, bytes } => self.ipc.event(conn, bytes),
             Output::SyncComplete => {
                 self.srp.trans_ack(now);
                 process::notify_ready();
             }
             Output::Loaded { service } => self.open_socket(service),
             Output::Log { priority, subsys, text } => base::log!(priority, sub: subsys, "{text}"),
+            Output::ReadStats => self.poll_stats(now),
+            Output::ReadLoad => self.engine.handle_input(now, Input::Sample(&watchdog::sample())),
             Output::ReadConfig => self.reload(now),
             Output::Crypto(phase) => self.change_crypto(phase),
             Output::LogConfigChanged => self.log_changed = true,
@@ -183,13 +178,22 @@ impl Daemon {
                 for error in &errors {
                     base::error!(sub: "MAIN", "{error}");
                 }
-                self.engine.handle_logs_reopened(now, conn, errors.is_empty());
+                let input = Input::LogsReopened { conn, worked: errors.is_empty() };
+                self.engine.handle_input(now, input);
             }
             Output::ForceGather => self.srp.interface_changed(now),
             Output::DumpBlackbox => self.dump_recorder(),
             Output::DumpState => self.log_state(),
             Output::Watchdog(command) => self.watchdog.perform(now, &command),
-            Output::Shutdown => self.shut_down(),
+            Output::Shutdown => {
+                // Defer the remaining outputs until the node has left the ring. A node that exits
+                // during a synchronisation must not send its next barrier.
+                let rest: Vec<Output> = std::iter::from_fn(|| self.engine.poll_output()).collect();
+                self.shut_down();
+                for output in rest {
+                    self.perform(now, output);
+                }
+            }
             Output::Die { status } => self.exit = Some(status),
         }
     }
@@ -279,7 +283,7 @@ impl Daemon {
                 base::error!(sub: "MAIN", "parse error in config: {text}");
             }
             timing.publish(self.engine.map_mut());
-            self.engine.handle_map_changed(now);
+            self.engine.handle_input(now, Input::MapChanged);
             self.drain_engine(now);
             self.config.timing = timing;
             let block = self.config.timing.block_unlisted_ips;
@@ -330,7 +334,7 @@ impl Daemon {
             *fresh.borrow_mut() = Some(read);
             Ok(())
         };
-        self.engine.handle_reload(now, read, &check);
+        self.engine.handle_input(now, Input::Reload { read, check: &check });
         if let Some(new) = fresh.into_inner() {
             self.config.nodes = new.nodes;
             self.config.timing = new.timing;

@@ -10,8 +10,8 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::Path;
 
 use super::command_line::Scheduling;
-use super::files::strerror;
 use crate::cmap::Map;
+use crate::config::host::strerror;
 
 /// Forks; the parent ends with status 0. The child is its own session without terminal.
 ///

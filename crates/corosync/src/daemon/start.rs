@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 
 use base::paths;
 
-use super::files::{self, PidFile, strerror};
+use super::files::{self, PidFile};
 use super::host::Machine;
 use super::turns::{Daemon, Parts};
 use super::{command_line, crash, logs, process, status};
 use crate::cmap::Map;
+use crate::config::host::strerror;
 use crate::config::logging;
 use crate::config::parse::Parsed;
 use crate::config::totem;

@@ -10,15 +10,16 @@ use qb::log::Logger;
 use qb::mainloop::{Event, Interest, Loop, Signals, Token, now};
 use totem::Srp;
 
-use super::files::{self, strerror};
+use super::files;
 use super::ipc::Ipc;
 use super::nozzle::{self, Nozzle};
 use super::watchdog::Watchdog;
 use super::zero_copy::Buffers;
-use super::{process, status, watchdog};
+use super::{process, status};
 use crate::cmap::Map;
+use crate::config::host::strerror;
 use crate::config::totem::TotemConfig;
-use crate::engine::{ConnId, Engine};
+use crate::engine::{ConnId, Engine, Input};
 use crate::transport::{Link, Member, Transport, Udp, UdpConfig, Udpu, UdpuConfig};
 
 const RING: Token = Token(0);
@@ -207,11 +208,10 @@ impl Daemon {
 
     fn next_deadline(&self) -> Option<Time> {
         let downcheck = self.wants_downcheck().then_some(self.downcheck_at);
-        let (stats, sample) = (self.engine.stats_deadline(), self.engine.sample_deadline());
         let (ring, engine) = (self.srp.next_deadline(), self.engine.next_deadline());
         let links = self.transport.next_deadline();
         let clients = self.ipc.look_again_at;
-        [links, ring, engine, clients, stats, sample, self.watchdog.deadline(), downcheck]
+        [links, ring, engine, clients, self.watchdog.next_deadline(), downcheck]
             .into_iter()
             .flatten()
             .min()
@@ -286,12 +286,6 @@ impl Daemon {
         }
         if self.engine.next_deadline().is_some_and(|at| at <= now) {
             self.engine.handle_timeout(now);
-        }
-        if self.engine.stats_deadline().is_some_and(|at| at <= now) {
-            self.poll_stats(now);
-        }
-        if self.engine.sample_deadline().is_some_and(|at| at <= now) {
-            self.engine.handle_sample(now, &watchdog::sample());
         }
         self.watchdog.handle_timeout(now);
         self.watch_network(now);
@@ -405,7 +399,7 @@ impl Daemon {
         self.is_leaving = true;
         base::notice!(sub: "SERV", "Unloading all Corosync service engines.");
         let now = now();
-        self.engine.handle_exit(now);
+        self.engine.handle_input(now, Input::Exit);
         self.pump(now);
         self.send_the_rest(now);
         for service in self.engine.unload_order() {

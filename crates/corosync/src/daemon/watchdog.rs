@@ -12,7 +12,7 @@ use std::time::Duration;
 use base::Time;
 use rustix::ioctl::opcode;
 
-use super::files::strerror;
+use crate::config::host::strerror;
 use crate::engine::{Sample, Watchdog as Command};
 
 // Not the same on all machines: POWER has other bits for the direction than x86.
@@ -32,7 +32,7 @@ pub(super) struct Watchdog {
 
 impl Watchdog {
     /// When the device wants to be fed.
-    pub(super) fn deadline(&self) -> Option<Time> {
+    pub(super) fn next_deadline(&self) -> Option<Time> {
         self.next
     }
 

@@ -1,5 +1,7 @@
 //! What services get to work with, and what comes out of the engine.
 
+use std::collections::VecDeque;
+
 use base::log::Priority;
 use base::{NodeId, Time};
 
@@ -28,21 +30,21 @@ pub enum CryptoPhase {
 #[derive(Debug, Clone, PartialEq)]
 pub enum Output {
     /// Send to all nodes, in total order.
-    Mcast {
+    Send {
         /// The process group.
         group: &'static [u8],
         /// The message.
         payload: Vec<u8>,
     },
     /// Answer a request.
-    Reply {
+    Respond {
         /// To whom.
         conn: ConnId,
         /// The message.
         bytes: Vec<u8>,
     },
     /// Tell a client something it did not ask for just now.
-    Event {
+    Notify {
         /// To whom.
         conn: ConnId,
         /// The message.
@@ -65,15 +67,19 @@ pub enum Output {
         /// Its text.
         text: String,
     },
-    /// Read the configuration files again and call `Engine::handle_reload`.
+    /// Read the configuration files again and respond with `Input::Reload`.
     ReadConfig,
+    /// Tracked statistics are due to be polled: respond with `Input::Stats`.
+    ReadStats,
+    /// Measure memory use and load, and respond with `Input::Sample`.
+    ReadLoad,
     /// Go on with changing the transport's key.
     Crypto(CryptoPhase),
     /// The keys of `logging.` changed.
     LogConfigChanged,
     /// The keys of `totem.` changed.
     TotemConfigChanged,
-    /// Close and open the log files, then call `Engine::handle_logs_reopened`.
+    /// Close and open the log files, then respond with `Input::LogsReopened`.
     ReopenLogs {
         /// Who asked.
         conn: ConnId,
@@ -136,7 +142,7 @@ pub struct Ctx<'a> {
     /// The map.
     pub map: &'a mut Map,
     /// What to do.
-    pub out: &'a mut Vec<Output>,
+    pub out: &'a mut VecDeque<Output>,
     /// Message counters.
     pub counters: &'a mut Counters,
 }
@@ -147,12 +153,12 @@ impl Ctx<'_> {
         if let Some(count) = self.counters.tx[service as usize].get_mut(usize::from(function)) {
             *count += 1;
         }
-        self.out.push(Output::Mcast { group: GROUP_SERVICES, payload });
+        self.out.push_back(Output::Send { group: GROUP_SERVICES, payload });
     }
 
     /// Answers a request.
     pub fn reply(&mut self, conn: ConnId, message: Message) {
-        self.out.push(Output::Reply { conn, bytes: message.into_bytes() });
+        self.out.push_back(Output::Respond { conn, bytes: message.into_bytes() });
     }
 
     /// Answers a request with nothing but a header.
@@ -162,13 +168,13 @@ impl Ctx<'_> {
 
     /// Sends an event.
     pub fn event(&mut self, conn: ConnId, message: Message) {
-        self.out.push(Output::Event { conn, bytes: message.into_bytes() });
+        self.out.push_back(Output::Notify { conn, bytes: message.into_bytes() });
     }
 
     /// Logs a line. The text is only worded when somebody will read it.
     pub fn log(&mut self, priority: Priority, subsys: &'static str, text: impl FnOnce() -> String) {
         if priority <= Priority::Info || base::log::enabled(priority, subsys) {
-            self.out.push(Output::Log { priority, subsys, text: text() });
+            self.out.push_back(Output::Log { priority, subsys, text: text() });
         }
     }
 

@@ -4,7 +4,7 @@
 use base::Time;
 use base::log::Priority;
 
-use super::{Ctx, Engine, Output, Sample, Surroundings, ctx};
+use super::{Ctx, Engine, Output, Sample, ctx};
 use crate::cmap::Change;
 use crate::services::votequorum::Votequorum;
 
@@ -13,8 +13,17 @@ impl Engine {
 
     /// When to call [`Engine::handle_timeout`].
     pub fn next_deadline(&self) -> Option<Time> {
-        let votes = self.votequorum.as_ref().and_then(Votequorum::deadline);
-        [self.cfg.deadline(), votes, self.wd.deadline()].into_iter().flatten().min()
+        let votes = self.votequorum.as_ref().and_then(Votequorum::next_deadline);
+        [
+            self.cmap.next_deadline(),
+            self.mon.next_deadline(),
+            self.cfg.next_deadline(),
+            votes,
+            self.wd.next_deadline(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     /// Time has passed.
@@ -25,41 +34,25 @@ impl Engine {
             votequorum.handle_timeout(ctx!(self, now));
         }
         self.settle(now);
+        if self.cmap.next_deadline().is_some_and(|at| at <= now) {
+            self.out.push_back(Output::ReadStats);
+        }
+        if self.mon.next_deadline().is_some_and(|at| at <= now) {
+            self.out.push_back(Output::ReadLoad);
+        }
     }
 
-    /// When to call [`Engine::poll_stats`].
-    pub fn stats_deadline(&self) -> Option<Time> {
-        self.cmap.stats_deadline()
-    }
-
-    /// Tells those who track single statistics what changed.
-    pub fn poll_stats(&mut self, now: Time, around: &dyn Surroundings) {
-        self.cmap.poll_stats(ctx!(self, now), around);
-    }
-
-    /// When the machine is to be looked at for `mon`.
-    pub fn sample_deadline(&self) -> Option<Time> {
-        self.mon.deadline()
-    }
-
-    /// The machine was looked at.
-    pub fn handle_sample(&mut self, now: Time, sample: &Sample) {
-        self.mon.take(ctx!(self, now), sample);
+    pub(super) fn on_sample(&mut self, now: Time, sample: &Sample) {
+        self.mon.handle_sample(ctx!(self, now), sample);
         self.settle(now);
     }
 
-    /// The shell changed the map ([`Engine::map_mut`]): those who track it are told.
-    pub fn handle_map_changed(&mut self, now: Time) {
-        self.settle(now);
-    }
-
-    /// The node is about to leave in order.
-    pub fn handle_exit(&mut self, now: Time) {
+    pub(super) fn on_exit(&mut self, now: Time) {
         self.is_ipc_allowed = false;
         if let Some(votequorum) = &mut self.votequorum {
-            votequorum.exit(ctx!(self, now));
+            votequorum.handle_exit(ctx!(self, now));
         }
-        self.cpg.exit(ctx!(self, now));
+        self.cpg.handle_exit(ctx!(self, now));
     }
 
     // --- What follows from every input ---
@@ -86,7 +79,7 @@ impl Engine {
     fn react(&mut self, now: Time, change: &Change) {
         let key = change.key.as_str();
         if key.starts_with("logging.") && !self.is_reloading {
-            self.out.push(Output::LogConfigChanged);
+            self.out.push_back(Output::LogConfigChanged);
         } else if key == "totem.config_version" {
             // The others keep the last one they heard until the next synchronisation.
             if change.new.is_some() {
@@ -94,7 +87,7 @@ impl Engine {
             }
         } else if key.starts_with("totem.") && !key.starts_with("totem.interface.") {
             if !self.is_reloading {
-                self.out.push(Output::TotemConfigChanged);
+                self.out.push_back(Output::TotemConfigChanged);
             }
         } else if key.starts_with("quorum.") || key.starts_with("nodelist.") {
             // A key that goes changes nothing until another one is set, as with upstream.
@@ -108,17 +101,17 @@ impl Engine {
             if change.new.as_ref().is_some_and(|value| *value != "no".into()) {
                 ctx!(self, now).log(Priority::Error, "MAIN", || "Forcing into GATHER state".into());
                 self.map.put("runtime.force_gather", "no".into());
-                self.out.push(Output::ForceGather);
+                self.out.push_back(Output::ForceGather);
             }
         } else if key == "pload.start" {
-            self.pload.asked(ctx!(self, now), change);
+            self.pload.handle_start(ctx!(self, now), change);
         } else if key.starts_with("resources.") {
-            self.mon.changed(ctx!(self, now), change);
-            self.wd.changed(ctx!(self, now), change);
+            self.mon.handle_change(ctx!(self, now), change);
+            self.wd.handle_change(ctx!(self, now), change);
         } else if key == "runtime.blackbox.dump_flight_data" && is_request(change) {
-            self.out.push(Output::DumpBlackbox);
+            self.out.push_back(Output::DumpBlackbox);
         } else if key == "runtime.blackbox.dump_state" && is_request(change) {
-            self.out.push(Output::DumpState);
+            self.out.push_back(Output::DumpState);
         }
     }
 }

@@ -9,6 +9,7 @@
 
 pub mod context;
 mod follow;
+mod input;
 mod old_names;
 mod reload;
 mod requests;
@@ -16,6 +17,7 @@ mod surroundings;
 pub mod sync;
 mod table;
 
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 
 use base::log::Priority;
@@ -25,6 +27,7 @@ pub use crate::services::mon::Sample;
 pub use context::{
     Counters, CryptoPhase, Ctx, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Output, Watchdog, exec_id,
 };
+pub use input::Input;
 pub use requests::Admission;
 pub use surroundings::{LinkStatus, NodeStatus, Surroundings};
 use table::services_prefix;
@@ -115,8 +118,8 @@ pub struct Engine {
     is_syncing: bool,
     is_ipc_allowed: bool,
     counters: Counters,
-    conns: std::collections::BTreeMap<ConnId, ServiceId>,
-    out: Vec<Output>,
+    conns: BTreeMap<ConnId, ServiceId>,
+    out: VecDeque<Output>,
     cmap: Cmap,
     cfg: Cfg,
     cpg: Cpg,
@@ -154,8 +157,8 @@ impl Engine {
             is_syncing: true,
             is_ipc_allowed: false,
             counters: Counters::default(),
-            conns: std::collections::BTreeMap::new(),
-            out: Vec::new(),
+            conns: BTreeMap::new(),
+            out: VecDeque::new(),
             cmap: Cmap::default(),
             cfg: Cfg::default(),
             cpg: Cpg::default(),
@@ -175,27 +178,43 @@ impl Engine {
         &self.map
     }
 
-    /// Changes the map from outside; call [`Engine::handle_map_changed`] afterwards.
+    /// Changes the map from outside; pass [`Input::MapChanged`] afterwards.
     pub fn map_mut(&mut self) -> &mut Map {
         &mut self.map
     }
 
-    /// Whether there is something to do.
-    pub fn has_outputs(&self) -> bool {
-        !self.out.is_empty()
-    }
-
-    /// Takes what there is to do.
-    pub fn take_outputs(&mut self) -> Vec<Output> {
-        std::mem::take(&mut self.out)
-    }
-
-    /// Takes the list of [`take_outputs`](Self::take_outputs) back when all is done: most deliveries
-    /// have one output, which should not need memory of its own.
-    pub fn give_back(&mut self, done: Vec<Output>) {
-        if self.out.capacity() == 0 && done.is_empty() && done.capacity() <= OUTPUTS_KEPT {
-            self.out = done;
+    pub fn handle_input(&mut self, now: Time, input: Input<'_>) {
+        match input {
+            Input::Membership { change, ip_text } => self.on_membership(now, change, ip_text),
+            Input::Delivery { from, group, payload, swapped } => {
+                self.on_delivery(now, from, group, payload, swapped)
+            }
+            Input::Connect { conn, service } => self.on_connect(conn, service),
+            Input::Disconnect(conn) => self.on_disconnect(now, conn),
+            Input::Request { around, conn, bytes, admission } => {
+                self.on_request(now, around, conn, bytes, admission)
+            }
+            Input::ZeroCopy { conn, bytes, admission } => {
+                self.on_zero_copy(now, conn, bytes, admission)
+            }
+            Input::Reload { read, check } => self.on_reload(now, read, check),
+            Input::CryptoLoaded => self.on_crypto_loaded(now),
+            Input::LogsReopened { conn, worked } => self.on_logs_reopened(now, conn, worked),
+            Input::Stats(around) => self.cmap.handle_stats(ctx!(self, now), around),
+            Input::StatsKey { key, value, is_new } => self.on_stats_key(now, key, value, is_new),
+            Input::Sample(sample) => self.on_sample(now, sample),
+            Input::MapChanged => self.settle(now),
+            Input::Exit => self.on_exit(now),
         }
+    }
+
+    /// Call this until it returns `None` after every input and timeout.
+    pub fn poll_output(&mut self) -> Option<Output> {
+        let output = self.out.pop_front();
+        if output.is_none() && self.out.capacity() > OUTPUTS_KEPT {
+            self.out.shrink_to(OUTPUTS_KEPT);
+        }
+        output
     }
 
     /// Whether clients may connect: from the first completed synchronisation on.
@@ -297,7 +316,7 @@ impl Engine {
         }
         let ctx = ctx!(self, now);
         ctx.notice("SERV", format!("Service engine loaded: {} [{number}]", info.title));
-        ctx.out.push(Output::Loaded { service: id });
+        ctx.out.push_back(Output::Loaded { service: id });
     }
 
     /// Whether a service is loaded.
@@ -315,8 +334,7 @@ impl Engine {
 
     // --- From the ring ---
 
-    /// A membership change. `ip_text` gives a member's entry for `runtime.members`.
-    pub fn handle_membership(
+    fn on_membership(
         &mut self,
         now: Time,
         change: &Membership,
@@ -366,10 +384,10 @@ impl Engine {
         if let Some(ykd) = &mut self.ykd {
             let state = ykd.configuration(&change.members);
             self.quorum.set_quorum(ctx!(self, now), &change.members, false, change.ring);
-            self.out.push(Output::Mcast { group: GROUP_YKD, payload: state });
+            self.out.push_back(Output::Send { group: GROUP_YKD, payload: state });
         }
         let build = self.sync.start(&change.members, change.ring, &services);
-        self.out.push(Output::Mcast { group: GROUP_SYNC, payload: build });
+        self.out.push_back(Output::Send { group: GROUP_SYNC, payload: build });
         let trans = self.sync.transitional().to_vec();
         let (members, ring) = (&change.members, change.ring);
         self.cmap.sync_init(&self.map);
@@ -380,8 +398,7 @@ impl Engine {
         }
     }
 
-    /// A message of a process group.
-    pub fn handle_delivery(
+    fn on_delivery(
         &mut self,
         now: Time,
         from: NodeId,
@@ -391,7 +408,7 @@ impl Engine {
     ) {
         let message = Fields::from_peer(payload, swapped);
         if group == GROUP_SYNC {
-            let steps = self.sync.receive(from, &message);
+            let steps = self.sync.handle_delivery(from, &message);
             self.walk(now, steps);
         } else if group == GROUP_SERVICES {
             self.deliver(now, from, &message);
@@ -403,9 +420,9 @@ impl Engine {
 
     fn deliver_ykd(&mut self, now: Time, from: NodeId, message: &Fields<'_>) {
         let Some(ykd) = &mut self.ykd else { return };
-        match ykd.receive(from, message) {
+        match ykd.handle_delivery(from, message) {
             Some(ykd::Verdict::Send(payload)) => {
-                self.out.push(Output::Mcast { group: GROUP_YKD, payload });
+                self.out.push_back(Output::Send { group: GROUP_YKD, payload });
             }
             Some(ykd::Verdict::Primary) => {
                 let ctx = ctx!(self, now);
@@ -437,15 +454,17 @@ impl Engine {
             *count += 1;
         }
         match info.id {
-            ServiceId::Cmap => self.cmap.deliver(ctx!(self, now), from, message),
-            ServiceId::Cfg => self.cfg.deliver(ctx!(self, now), from, function, message),
-            ServiceId::Cpg => self.cpg.deliver(ctx!(self, now), from, function, message),
+            ServiceId::Cmap => self.cmap.handle_delivery(ctx!(self, now), from, message),
+            ServiceId::Cfg => self.cfg.handle_delivery(ctx!(self, now), from, function, message),
+            ServiceId::Cpg => self.cpg.handle_delivery(ctx!(self, now), from, function, message),
             ServiceId::Votequorum => {
                 if let Some(votequorum) = &mut self.votequorum {
-                    votequorum.deliver(ctx!(self, now), from, function, message);
+                    votequorum.handle_delivery(ctx!(self, now), from, function, message);
                 }
             }
-            ServiceId::Pload => self.pload.deliver(ctx!(self, now), from, function, message),
+            ServiceId::Pload => {
+                self.pload.handle_delivery(ctx!(self, now), from, function, message)
+            }
             ServiceId::Quorum | ServiceId::Mon | ServiceId::Wd => {}
         }
     }
@@ -480,7 +499,7 @@ impl Engine {
         };
         if done {
             let barrier = self.sync.processed();
-            self.out.push(Output::Mcast { group: GROUP_SYNC, payload: barrier });
+            self.out.push_back(Output::Send { group: GROUP_SYNC, payload: barrier });
         }
     }
 
@@ -507,12 +526,12 @@ impl Engine {
         self.is_ipc_allowed = true;
         ctx!(self, now)
             .notice("MAIN", "Completed service synchronization, ready to provide service.");
-        self.out.push(Output::SyncComplete);
+        self.out.push_back(Output::SyncComplete);
     }
 
     fn tell_quorum(&mut self, now: Time) {
         let Some(votequorum) = &mut self.votequorum else { return };
-        for verdict in votequorum.take_verdicts() {
+        while let Some(verdict) = votequorum.poll_output() {
             self.quorum.set_quorum(
                 ctx!(self, now),
                 &verdict.members,

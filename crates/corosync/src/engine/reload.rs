@@ -31,22 +31,19 @@ impl Engine {
         "system.state_dir",
     ];
 
-    /// The files were read again (or could not be). `check` reads and validates the new keys as at
-    /// start, writing derived values into them; its error is a line for the log.
-    pub fn handle_reload(
+    pub(super) fn on_reload(
         &mut self,
         now: Time,
         read: Result<Parsed, String>,
         check: &dyn Fn(&mut Map) -> Result<(), String>,
     ) {
         let error = self.try_reload(now, read, check);
-        self.cfg.reloaded(ctx!(self, now), error);
+        self.cfg.handle_reload(ctx!(self, now), error);
         self.settle(now);
     }
 
-    /// The reload brought another key, and it is loaded.
-    pub fn handle_crypto_loaded(&mut self, now: Time) {
-        self.cfg.crypto_loaded(ctx!(self, now));
+    pub(super) fn on_crypto_loaded(&mut self, now: Time) {
+        self.cfg.handle_crypto_loaded(ctx!(self, now));
         self.settle(now);
     }
 
@@ -83,8 +80,8 @@ impl Engine {
         self.map.put("config.totemconfig_reload_in_progress", Value::U8(0));
         self.map.put("config.reload_in_progress", Value::U8(0));
         if result.is_ok() {
-            self.out.push(Output::LogConfigChanged);
-            self.out.push(Output::TotemConfigChanged);
+            self.out.push_back(Output::LogConfigChanged);
+            self.out.push_back(Output::TotemConfigChanged);
             if let Some(votequorum) = &mut self.votequorum {
                 votequorum.config_changed(ctx!(self, now), true);
             }

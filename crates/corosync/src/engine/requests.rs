@@ -65,27 +65,24 @@ impl Engine {
         })
     }
 
-    /// A client connected; the shell has checked [`Engine::is_permitted`] and
-    /// [`Engine::is_ipc_allowed`].
-    pub fn handle_connect(&mut self, conn: ConnId, service: ServiceId) {
+    pub(super) fn on_connect(&mut self, conn: ConnId, service: ServiceId) {
         self.conns.insert(conn, service);
         match service {
-            ServiceId::Cpg => self.cpg.connect(conn),
-            ServiceId::Quorum => self.quorum.connect(conn),
+            ServiceId::Cpg => self.cpg.handle_connect(conn),
+            ServiceId::Quorum => self.quorum.handle_connect(conn),
             _ => {}
         }
     }
 
-    /// A client is gone.
-    pub fn handle_disconnect(&mut self, now: Time, conn: ConnId) {
+    pub(super) fn on_disconnect(&mut self, now: Time, conn: ConnId) {
         match self.conns.remove(&conn) {
-            Some(ServiceId::Cmap) => self.cmap.disconnect(conn),
-            Some(ServiceId::Cfg) => self.cfg.disconnect(ctx!(self, now), conn),
-            Some(ServiceId::Cpg) => self.cpg.disconnect(ctx!(self, now), conn),
-            Some(ServiceId::Quorum) => self.quorum.disconnect(conn),
+            Some(ServiceId::Cmap) => self.cmap.handle_disconnect(conn),
+            Some(ServiceId::Cfg) => self.cfg.handle_disconnect(ctx!(self, now), conn),
+            Some(ServiceId::Cpg) => self.cpg.handle_disconnect(ctx!(self, now), conn),
+            Some(ServiceId::Quorum) => self.quorum.handle_disconnect(conn),
             Some(ServiceId::Votequorum) => {
                 if let Some(votequorum) = &mut self.votequorum {
-                    votequorum.disconnect(conn);
+                    votequorum.handle_disconnect(conn);
                 }
             }
             Some(ServiceId::Pload | ServiceId::Mon | ServiceId::Wd) | None => {}
@@ -93,8 +90,7 @@ impl Engine {
         self.settle(now);
     }
 
-    /// A request. `admission` is the ring's answer for a message of this size.
-    pub fn handle_request(
+    pub(super) fn on_request(
         &mut self,
         now: Time,
         around: &dyn Surroundings,
@@ -112,14 +108,14 @@ impl Engine {
         match service {
             ServiceId::Cmap => {
                 self.bring_up_to_date(now, around);
-                self.cmap.request(ctx!(self, now), around, conn, &message);
+                self.cmap.handle_request(ctx!(self, now), around, conn, &message);
             }
-            ServiceId::Cfg => self.cfg.request(ctx!(self, now), around, conn, &message),
-            ServiceId::Cpg => self.cpg.request(ctx!(self, now), conn, &message),
-            ServiceId::Quorum => self.quorum.request(ctx!(self, now), conn, &message),
+            ServiceId::Cfg => self.cfg.handle_request(ctx!(self, now), around, conn, &message),
+            ServiceId::Cpg => self.cpg.handle_request(ctx!(self, now), conn, &message),
+            ServiceId::Quorum => self.quorum.handle_request(ctx!(self, now), conn, &message),
             ServiceId::Votequorum => {
                 if let Some(votequorum) = &mut self.votequorum {
-                    votequorum.request(ctx!(self, now), conn, &message);
+                    votequorum.handle_request(ctx!(self, now), conn, &message);
                 }
             }
             ServiceId::Pload | ServiceId::Mon | ServiceId::Wd => {}
@@ -133,8 +129,7 @@ impl Engine {
         self.settle(now);
     }
 
-    /// A multicast whose message lies in memory shared with the client.
-    pub fn handle_zero_copy(
+    pub(super) fn on_zero_copy(
         &mut self,
         now: Time,
         conn: ConnId,
@@ -197,8 +192,7 @@ impl Engine {
         }
     }
 
-    /// A key of the statistics map came or went with a client.
-    pub fn handle_stats_key(&mut self, now: Time, key: &str, value: &Value, is_new: bool) {
+    pub(super) fn on_stats_key(&mut self, now: Time, key: &str, value: &Value, is_new: bool) {
         let (old, new) = (Some(value.clone()), Some(value.clone()));
         let change = Change {
             key: key.to_owned(),
@@ -208,10 +202,9 @@ impl Engine {
         self.cmap.notify_stats(ctx!(self, now), &change);
     }
 
-    /// The logs were opened again, or not.
-    pub fn handle_logs_reopened(&mut self, now: Time, conn: ConnId, worked: bool) {
+    pub(super) fn on_logs_reopened(&mut self, now: Time, conn: ConnId, worked: bool) {
         let ctx: &mut Ctx<'_> = ctx!(self, now);
-        self.cfg.logs_reopened(ctx, conn, worked);
+        self.cfg.handle_logs_reopened(ctx, conn, worked);
     }
 
     /// Brings into the map what changes all the time. Its readers are rare: so it is done when one
@@ -250,6 +243,6 @@ impl Engine {
     /// The shell's own answer to a request it handled itself (zero copy buffers).
     pub fn answer(conn: ConnId, id: i32, error: CsError) -> Output {
         let message = crate::wire::Message::response(id, crate::wire::RESPONSE_HEADER, error);
-        Output::Reply { conn, bytes: message.into_bytes() }
+        Output::Respond { conn, bytes: message.into_bytes() }
     }
 }

@@ -133,7 +133,7 @@ impl Sync {
     }
 
     /// A message of the group `sync`. What belongs to another ring is dropped.
-    pub fn receive(&mut self, from: NodeId, message: &Fields<'_>) -> Vec<Step> {
+    pub fn handle_delivery(&mut self, from: NodeId, message: &Fields<'_>) -> Vec<Step> {
         // A peer of the other byte order cannot take part: nothing is converted, ids differ.
         if message.is_swapped() || ring_of(message) != Some(self.ring) {
             return Vec::new();
@@ -232,14 +232,14 @@ mod tests {
         let build_a = a.start(&nodes, RING, &[0, 2]);
         let build_b = b.start(&nodes, RING, &[0, 7]);
         assert_eq!(build_a.len(), 552);
-        assert_eq!(a.receive(NodeId(1), &Fields::new(&build_a)), []);
-        assert_eq!(a.receive(NodeId(2), &Fields::new(&build_b)), [Step::Process(0)]);
+        assert_eq!(a.handle_delivery(NodeId(1), &Fields::new(&build_a)), []);
+        assert_eq!(a.handle_delivery(NodeId(2), &Fields::new(&build_b)), [Step::Process(0)]);
         assert_eq!(a.unfinished(), Some(0));
         for (service, next) in [(0, Step::Process(2)), (2, Step::Process(7)), (7, Step::Complete)] {
             let barrier = a.processed();
             // The other node may be faster or slower than we are.
-            assert_eq!(a.receive(NodeId(2), &Fields::new(&barrier)), []);
-            let steps = a.receive(NodeId(1), &Fields::new(&barrier));
+            assert_eq!(a.handle_delivery(NodeId(2), &Fields::new(&barrier)), []);
+            let steps = a.handle_delivery(NodeId(1), &Fields::new(&barrier));
             assert_eq!(steps, [Step::Activate(service), next]);
         }
         assert_eq!(a.unfinished(), None);
@@ -249,11 +249,11 @@ mod tests {
     fn barriers_of_an_old_ring_do_not_count() {
         let mut sync = Sync::default();
         let build = sync.start(&[NodeId(1)], RING, &[0]);
-        assert_eq!(sync.receive(NodeId(1), &Fields::new(&build)), [Step::Process(0)]);
+        assert_eq!(sync.handle_delivery(NodeId(1), &Fields::new(&build)), [Step::Process(0)]);
         let barrier = sync.processed();
         assert_eq!(sync.interrupt(), Some(0));
         sync.start(&[NodeId(1)], RingId { rep: NodeId(1), seq: 0xc2 }, &[0]);
-        assert_eq!(sync.receive(NodeId(1), &Fields::new(&barrier)), []);
-        assert_eq!(sync.receive(NodeId(1), &Fields::new(&[1, 2, 3])), []);
+        assert_eq!(sync.handle_delivery(NodeId(1), &Fields::new(&barrier)), []);
+        assert_eq!(sync.handle_delivery(NodeId(1), &Fields::new(&[1, 2, 3])), []);
     }
 }

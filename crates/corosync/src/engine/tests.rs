@@ -96,7 +96,8 @@ impl Cluster {
                 let text = |node: NodeId| format!("r(0) ip(10.0.0.{node}) ");
                 let now = self.now;
                 for change in Membership::changes(id, &before, &along, &members) {
-                    self.engine(node.0).handle_membership(now, &change, &text);
+                    let input = Input::Membership { change: &change, ip_text: &text };
+                    self.engine(node.0).handle_input(now, input);
                 }
             }
             self.parts.push(members);
@@ -108,9 +109,9 @@ impl Cluster {
     pub(crate) fn run(&mut self) {
         loop {
             for (nth, engine) in self.engines.iter_mut().enumerate() {
-                for output in engine.take_outputs() {
+                while let Some(output) = engine.poll_output() {
                     match output {
-                        Output::Mcast { group, payload } => {
+                        Output::Send { group, payload } => {
                             self.queue.push_back((engine.me, group, payload));
                         }
                         other => self.seen[nth].push(other),
@@ -121,39 +122,47 @@ impl Cluster {
             let members = self.parts.iter().find(|part| part.contains(&from)).cloned();
             for node in members.unwrap_or_default() {
                 let now = self.now;
-                self.engine(node.0).handle_delivery(now, from, group, &payload, false);
+                let input = Input::Delivery { from, group, payload: &payload, swapped: false };
+                self.engine(node.0).handle_input(now, input);
             }
         }
     }
 
     pub(crate) fn connect(&mut self, node: u32, conn: u64, service: ServiceId) {
-        self.engine(node).handle_connect(ConnId(conn), service);
+        let now = self.now;
+        self.engine(node).handle_input(now, Input::Connect { conn: ConnId(conn), service });
     }
 
     pub(crate) fn disconnect(&mut self, node: u32, conn: u64) {
         let now = self.now;
-        self.engine(node).handle_disconnect(now, ConnId(conn));
+        self.engine(node).handle_input(now, Input::Disconnect(ConnId(conn)));
         self.run();
     }
 
     /// Sends a request and gives what the client got, answers first.
     pub(crate) fn ask(&mut self, node: u32, conn: u64, request: Vec<u8>) -> Vec<Vec<u8>> {
         let now = self.now;
-        self.engine(node).handle_request(now, &Nowhere, ConnId(conn), &request, Admission::Room);
+        let input = Input::Request {
+            around: &Nowhere,
+            conn: ConnId(conn),
+            bytes: &request,
+            admission: Admission::Room,
+        };
+        self.engine(node).handle_input(now, input);
         self.run();
         self.replies(node, conn)
     }
 
     pub(crate) fn replies(&mut self, node: u32, conn: u64) -> Vec<Vec<u8>> {
         self.take(node, |output| match output {
-            Output::Reply { conn: to, bytes } if to.0 == conn => Some(bytes.clone()),
+            Output::Respond { conn: to, bytes } if to.0 == conn => Some(bytes.clone()),
             _ => None,
         })
     }
 
     pub(crate) fn events(&mut self, node: u32, conn: u64) -> Vec<Vec<u8>> {
         self.take(node, |output| match output {
-            Output::Event { conn: to, bytes } if to.0 == conn => Some(bytes.clone()),
+            Output::Notify { conn: to, bytes } if to.0 == conn => Some(bytes.clone()),
             _ => None,
         })
     }
@@ -251,7 +260,8 @@ fn requests_that_cannot_be_carried_are_refused_by_header_alone() {
     let leave = Message::request(1, 160).into_bytes();
     for (admission, wanted) in [(Admission::Full, 6), (Admission::TooBig, 7), (Admission::Room, 12)]
     {
-        cluster.engine(1).handle_request(Time::ZERO, &Nowhere, ConnId(9), &leave, admission);
+        let input = Input::Request { around: &Nowhere, conn: ConnId(9), bytes: &leave, admission };
+        cluster.engine(1).handle_input(Time::ZERO, input);
         cluster.run();
         assert_eq!(error(&cluster.replies(1, 9)), wanted, "{admission:?}");
     }
@@ -259,7 +269,13 @@ fn requests_that_cannot_be_carried_are_refused_by_header_alone() {
     assert_eq!(error(&cluster.ask(1, 9, vec![0; 3])), 7);
     // The one request without answer gets none for being refused either.
     let mcast = Message::request(2, 40).into_bytes();
-    cluster.engine(1).handle_request(Time::ZERO, &Nowhere, ConnId(9), &mcast, Admission::Full);
+    let input = Input::Request {
+        around: &Nowhere,
+        conn: ConnId(9),
+        bytes: &mcast,
+        admission: Admission::Full,
+    };
+    cluster.engine(1).handle_input(Time::ZERO, input);
     cluster.run();
     assert_eq!(cluster.replies(1, 9).len(), 0);
 }
@@ -292,7 +308,8 @@ fn a_reload_replaces_keys_and_reports_what_it_cannot() {
     ] {
         parsed.keys.insert(key.into(), value);
     }
-    cluster.engine(1).handle_reload(Time::ZERO, Ok(parsed), &|_| Ok(()));
+    let input = Input::Reload { read: Ok(parsed), check: &|_| Ok(()) };
+    cluster.engine(1).handle_input(Time::ZERO, input);
     cluster.run();
     assert_eq!(error(&cluster.replies(1, 9)), 1);
     let lines = cluster.lines(1);
@@ -306,7 +323,8 @@ fn a_reload_replaces_keys_and_reports_what_it_cannot() {
     assert!(!cluster.engine(1).is_quorate());
 
     cluster.ask(1, 9, Message::request(7, 16).into_bytes());
-    cluster.engine(1).handle_reload(Time::ZERO, Err("parser error: x:1: y".into()), &|_| Ok(()));
+    let input = Input::Reload { read: Err("parser error: x:1: y".into()), check: &|_| Ok(()) };
+    cluster.engine(1).handle_input(Time::ZERO, input);
     cluster.run();
     assert_eq!(error(&cluster.replies(1, 9)), 7);
     assert!(
@@ -340,7 +358,8 @@ fn random_messages_from_clients_and_peers_never_panic() {
         bytes[..4].copy_from_slice(&exec.to_ne_bytes());
         let swapped = random() % 4 == 0;
         let group = if random() % 4 == 0 { GROUP_SYNC } else { GROUP_SERVICES };
-        cluster.engine(1).handle_delivery(Time::ZERO, NodeId(2), group, &bytes, swapped);
+        let input = Input::Delivery { from: NodeId(2), group, payload: &bytes, swapped };
+        cluster.engine(1).handle_input(Time::ZERO, input);
         cluster.run();
         cluster.seen[0].clear();
     }

@@ -68,7 +68,7 @@ pub struct Cfg {
 
 impl Cfg {
     /// A client is gone.
-    pub fn disconnect(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
+    pub fn handle_disconnect(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
         if self.vote.as_ref().is_some_and(|vote| vote.requester == conn) {
             self.vote = None;
         }
@@ -79,7 +79,7 @@ impl Cfg {
     }
 
     /// When the running vote ends.
-    pub fn deadline(&self) -> Option<Time> {
+    pub fn next_deadline(&self) -> Option<Time> {
         self.vote.as_ref().map(|vote| vote.deadline)
     }
 
@@ -94,7 +94,7 @@ impl Cfg {
     }
 
     /// A request of a client.
-    pub fn request(
+    pub fn handle_request(
         &mut self,
         ctx: &mut Ctx<'_>,
         around: &dyn Surroundings,
@@ -130,7 +130,7 @@ impl Cfg {
                 Some(())
             }
             Some(request::REOPEN_LOG_FILES) => {
-                ctx.out.push(Output::ReopenLogs { conn });
+                ctx.out.push_back(Output::ReopenLogs { conn });
                 Some(())
             }
             Some(request::NODE_STATUS_GET) => self.node_status(ctx, around, conn, message),
@@ -152,18 +152,18 @@ impl Cfg {
     }
 
     /// The log files were opened again, or not.
-    pub fn logs_reopened(&self, ctx: &mut Ctx<'_>, conn: ConnId, worked: bool) {
+    pub fn handle_logs_reopened(&self, ctx: &mut Ctx<'_>, conn: ConnId, worked: bool) {
         let error = if worked { CsError::Ok } else { CsError::FailedOperation };
         ctx.reply_status(conn, 15, error);
     }
 
     /// A new key was loaded: from the place in the order where this comes back, it is used.
-    pub fn crypto_loaded(&self, ctx: &mut Ctx<'_>) {
+    pub fn handle_crypto_loaded(&self, ctx: &mut Ctx<'_>) {
         announce_crypto(ctx, PHASE_ACTIVATE);
     }
 
     /// The reload on this node ended.
-    pub fn reloaded(&mut self, ctx: &mut Ctx<'_>, error: CsError) {
+    pub fn handle_reload(&mut self, ctx: &mut Ctx<'_>, error: CsError) {
         if let Some(conn) = self.reloading.take() {
             ctx.reply_status(conn, 14, error);
         }
@@ -362,7 +362,7 @@ impl Cfg {
     }
 
     /// A cluster message.
-    pub fn deliver(
+    pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,
@@ -382,13 +382,13 @@ impl Cfg {
                     let text = reason.split(|byte| *byte == 0).next().unwrap_or(reason);
                     let reason = String::from_utf8_lossy(text).into_owned();
                     ctx.notice(SUBSYS, format!("Killed by node {from} : {reason}"));
-                    ctx.out.push(Output::Die { status: STATUS_KILLED });
+                    ctx.out.push_back(Output::Die { status: STATUS_KILLED });
                 }
             }
             function::SHUTDOWN => {
                 ctx.notice(SUBSYS, format!("Node {from} was shut down by sysadmin"));
                 if from == ctx.me {
-                    ctx.out.push(Output::Shutdown);
+                    ctx.out.push_back(Output::Shutdown);
                 }
             }
             function::RELOAD_CONFIG => {
@@ -396,7 +396,7 @@ impl Cfg {
                 if message.u32(16) == Some(ctx.me.0) {
                     self.reloading = message.u64(24).map(ConnId);
                 }
-                ctx.out.push(Output::ReadConfig);
+                ctx.out.push_back(Output::ReadConfig);
             }
             // Each node follows its own announcements: they come behind what it sent before.
             function::CRYPTO_RECONFIG if from == ctx.me => {
@@ -409,7 +409,7 @@ impl Cfg {
                     PHASE_CLEANUP => CryptoPhase::CleanUp,
                     _ => return,
                 };
-                ctx.out.push(Output::Crypto(phase));
+                ctx.out.push_back(Output::Crypto(phase));
                 if phase == CryptoPhase::Activate {
                     announce_crypto(ctx, PHASE_CLEANUP);
                 }

@@ -108,7 +108,7 @@ impl Tracker {
 
 impl Cmap {
     /// A client is gone.
-    pub fn disconnect(&mut self, conn: ConnId) {
+    pub fn handle_disconnect(&mut self, conn: ConnId) {
         self.on_stats.retain(|other| *other != conn);
         self.iterators.retain(|_, iterator| iterator.conn != conn);
         self.trackers.retain(|_, tracker| tracker.conn != conn);
@@ -159,7 +159,7 @@ impl Cmap {
     }
 
     /// A request of a client.
-    pub fn request(
+    pub fn handle_request(
         &mut self,
         ctx: &mut Ctx<'_>,
         around: &dyn Surroundings,
@@ -187,15 +187,15 @@ impl Cmap {
         ctx.reply(conn, answer.unwrap_or_else(failed));
     }
 
-    /// When tracked statistics are to be looked at ([`Cmap::poll_stats`]).
-    pub fn stats_deadline(&self) -> Option<Time> {
+    /// When tracked statistics are to be looked at ([`Cmap::handle_stats`]).
+    pub fn next_deadline(&self) -> Option<Time> {
         let polls = self.trackers.values().any(Tracker::is_polled);
         polls.then(|| self.polled_at + STATS_POLL)
     }
 
     /// Looks whether tracked statistics changed. The event has the new value for both: the old
     /// one is not kept by upstream either.
-    pub fn poll_stats(&mut self, ctx: &mut Ctx<'_>, around: &dyn Surroundings) {
+    pub fn handle_stats(&mut self, ctx: &mut Ctx<'_>, around: &dyn Surroundings) {
         self.polled_at = ctx.now;
         self.refresh_stats(ctx.now, around);
         for tracker in self.trackers.values_mut().filter(|tracker| tracker.is_polled()) {
@@ -383,7 +383,7 @@ impl Cmap {
         }
         let handle = self.handle();
         let seen = (map == Which::Stats).then(|| self.stats.get(&key).cloned()).flatten();
-        if self.stats_deadline().is_none() {
+        if self.next_deadline().is_none() {
             self.polled_at = now;
         }
         self.trackers.insert(handle, Tracker { conn, map, key, kind, instance, seen });
@@ -459,7 +459,7 @@ impl Cmap {
     }
 
     /// A node's version arrived.
-    pub fn deliver(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: &Fields<'_>) {
+    pub fn handle_delivery(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: &Fields<'_>) {
         let Some(version) = version_in(message) else { return };
         ctx.map.put(&format!("runtime.members.{from}.config_version"), Value::U64(version));
         if from != ctx.me && version > self.highest_version {
@@ -490,7 +490,7 @@ impl Cmap {
                      ({mine})! Exiting"
                 )
             });
-            ctx.out.push(Output::Shutdown);
+            ctx.out.push_back(Output::Shutdown);
         }
     }
 }

@@ -1,4 +1,5 @@
 use super::*;
+use crate::engine::Input;
 use crate::engine::tests::{Cluster, NOT_ROOT, error};
 
 fn set(key: &str, kind: u8, value: &[u8]) -> Vec<u8> {
@@ -188,8 +189,10 @@ fn keys_of_the_statistics_that_come_and_go_are_told() {
     assert_eq!(error(&cluster.ask(1, 9, track("stats.ipcs.", 8 | 4, 5))), 19);
     assert_eq!(error(&cluster.ask(1, 9, track("stats.ipcs.", 8 | 4 | 1, 5))), 1);
     let key = "stats.ipcs.service2.77.0x5.procname";
-    cluster.engine(1).handle_stats_key(Time::ZERO, key, &"crm_mon".into(), true);
-    cluster.engine(1).handle_stats_key(Time::ZERO, key, &"crm_mon".into(), false);
+    let input = Input::StatsKey { key, value: &"crm_mon".into(), is_new: true };
+    cluster.engine(1).handle_input(Time::ZERO, input);
+    let input = Input::StatsKey { key, value: &"crm_mon".into(), is_new: false };
+    cluster.engine(1).handle_input(Time::ZERO, input);
     cluster.run();
     let events = cluster.events(1, 9);
     let kinds: Vec<_> = events.iter().map(|event| Fields::new(event).u32(296)).collect();

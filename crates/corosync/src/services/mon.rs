@@ -65,12 +65,12 @@ impl Mon {
     }
 
     /// When the machine is to be looked at.
-    pub fn deadline(&self) -> Option<Time> {
+    pub fn next_deadline(&self) -> Option<Time> {
         self.resources.iter().filter_map(|resource| resource.next).min()
     }
 
     /// A key changed.
-    pub fn changed(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
+    pub fn handle_change(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
         let Some((name, field)) =
             change.key.strip_prefix(PREFIX).and_then(|rest| rest.split_once('.'))
         else {
@@ -125,7 +125,7 @@ impl Mon {
     }
 
     /// The machine was looked at.
-    pub fn take(&mut self, ctx: &mut Ctx<'_>, sample: &Sample) {
+    pub fn handle_sample(&mut self, ctx: &mut Ctx<'_>, sample: &Sample) {
         for resource in &mut self.resources {
             if resource.next.is_none_or(|at| at > ctx.now) {
                 continue;

@@ -58,7 +58,7 @@ fn settings(ctx: &mut Ctx<'_>) -> (u32, u32) {
 
 impl Pload {
     /// `pload.start` was written.
-    pub fn asked(&self, ctx: &mut Ctx<'_>, change: &Change) {
+    pub fn handle_start(&self, ctx: &mut Ctx<'_>, change: &Change) {
         if change.new.as_ref().and_then(Value::as_text).as_deref() != Some(PHRASE) {
             return;
         }
@@ -71,7 +71,7 @@ impl Pload {
     }
 
     /// A message of the test.
-    pub fn deliver(
+    pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,
@@ -125,20 +125,21 @@ impl Run {
             ),
         );
         ctx.log(Priority::Warning, "PLOAD", || "Stopping corosync the hard way".into());
-        ctx.out.push(Output::Die { status: STATUS });
+        ctx.out.push_back(Output::Die { status: STATUS });
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::engine::Input;
     use crate::engine::tests::Cluster;
 
     fn begin(cluster: &mut Cluster, node: u32, word: &str) {
         let now = cluster.now;
         let engine = cluster.engine(node);
         engine.map_mut().put("pload.start", word.into());
-        engine.handle_map_changed(now);
+        engine.handle_input(now, Input::MapChanged);
         cluster.run();
     }
 
@@ -170,7 +171,9 @@ mod tests {
         for (function, size) in [(MCAST, 300), (START, 16)] {
             let message = Message::request(exec_id(ServiceId::Pload, function), size).into_bytes();
             let group = crate::engine::GROUP_SERVICES;
-            cluster.engine(1).handle_delivery(now, NodeId(2), group, &message, false);
+            let input =
+                Input::Delivery { from: NodeId(2), group, payload: &message, swapped: false };
+            cluster.engine(1).handle_input(now, input);
         }
         cluster.run();
         assert_eq!(ends(&cluster, 1), 0);

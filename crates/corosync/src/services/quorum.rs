@@ -63,12 +63,12 @@ impl Quorum {
     }
 
     /// A client connected.
-    pub fn connect(&mut self, conn: ConnId) {
+    pub fn handle_connect(&mut self, conn: ConnId) {
         self.clients.push(Client { conn, model: 0, is_tracking: false });
     }
 
     /// A client is gone.
-    pub fn disconnect(&mut self, conn: ConnId) {
+    pub fn handle_disconnect(&mut self, conn: ConnId) {
         self.clients.retain(|client| client.conn != conn);
     }
 
@@ -140,7 +140,7 @@ impl Quorum {
     }
 
     /// A request of a client.
-    pub fn request(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) {
+    pub fn handle_request(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) {
         match message.i32(0) {
             Some(request::GET_QUORATE) => {
                 let mut answer = Message::response(0, 32, CsError::Ok);

@@ -58,7 +58,7 @@ impl Wd {
             Some("" | "off") => warning(ctx, "Watchdog disabled by configuration"),
             Some(device) => {
                 let device = device.to_owned();
-                ctx.out.push(Output::Watchdog(Watchdog::Open { device, timeout }));
+                ctx.out.push_back(Output::Watchdog(Watchdog::Open { device, timeout }));
             }
         }
         let found: Vec<String> = KINDS
@@ -76,12 +76,12 @@ impl Wd {
     }
 
     /// When a resource is to be looked at.
-    pub fn deadline(&self) -> Option<Time> {
+    pub fn next_deadline(&self) -> Option<Time> {
         self.resources.values().filter_map(|resource| resource.next).min()
     }
 
     /// A key changed.
-    pub fn changed(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
+    pub fn handle_change(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
         if !self.is_running {
             return;
         }
@@ -112,7 +112,7 @@ impl Wd {
             None => ctx.map.put(TIMEOUT, Value::U32(self.timeout)),
             Some(timeout) if timeout != self.timeout => {
                 self.timeout = timeout;
-                ctx.out.push(Output::Watchdog(Watchdog::SetTimeout { timeout }));
+                ctx.out.push_back(Output::Watchdog(Watchdog::SetTimeout { timeout }));
             }
             Some(_) => {}
         }
@@ -217,10 +217,10 @@ impl Wd {
         match recovery.as_str() {
             "watchdog" | "quit" => {
                 ctx.log(Priority::Alert, SUBSYS, || "NOT tickling the watchdog!".into());
-                ctx.out.push(Output::Watchdog(Watchdog::Starve));
+                ctx.out.push_back(Output::Watchdog(Watchdog::Starve));
             }
-            "reboot" => ctx.out.push(Output::Watchdog(Watchdog::Reboot)),
-            "shutdown" => ctx.out.push(Output::Watchdog(Watchdog::PowerOff)),
+            "reboot" => ctx.out.push_back(Output::Watchdog(Watchdog::Reboot)),
+            "shutdown" => ctx.out.push_back(Output::Watchdog(Watchdog::PowerOff)),
             _ => {}
         }
     }

@@ -6,14 +6,14 @@ use base::Time;
 
 use crate::cmap::Value;
 use crate::engine::tests::Cluster;
-use crate::engine::{Output, Sample, Watchdog};
+use crate::engine::{Input, Output, Sample, Watchdog};
 
 const BASE: &str = "resources.process.77";
 
 fn set(cluster: &mut Cluster, key: &str, value: Value) {
     let now = cluster.now;
     cluster.engine(1).map_mut().put(key, value);
-    cluster.engine(1).handle_map_changed(now);
+    cluster.engine(1).handle_input(now, Input::MapChanged);
     cluster.run();
 }
 
@@ -132,12 +132,15 @@ fn a_time_that_cannot_be_is_taken_back() {
 #[test]
 fn memory_and_load_are_measured_against_their_maximum() {
     let mut cluster = Cluster::new(1, &[]);
-    assert!(cluster.engine(1).sample_deadline().is_none(), "nothing to measure, nothing to do");
+    assert!(cluster.engine(1).next_deadline().is_none(), "nothing to measure, nothing to do");
     set(&mut cluster, "resources.system.memory_used.max", "50".into());
     let measure = |cluster: &mut Cluster, memory_used: u32| {
-        let at = cluster.engine(1).sample_deadline().unwrap();
+        let at = cluster.engine(1).next_deadline().unwrap();
         cluster.now = at;
-        cluster.engine(1).handle_sample(at, &Sample { memory_used, load_15min: 1.0 });
+        cluster.engine(1).handle_timeout(at);
+        cluster.run();
+        assert_eq!(cluster.seen[0].pop(), Some(Output::ReadLoad));
+        cluster.engine(1).handle_input(at, Input::Sample(&Sample { memory_used, load_15min: 1.0 }));
         let map = cluster.engine(1).map();
         (
             map.get_u32("resources.system.memory_used.current"),
@@ -148,13 +151,13 @@ fn memory_and_load_are_measured_against_their_maximum() {
     assert_eq!(measure(&mut cluster, 50), (Some(50), "running".into()));
     assert_eq!(measure(&mut cluster, 51), (Some(51), "failed".into()));
     assert_eq!(measure(&mut cluster, 10), (Some(10), "running".into()));
-    let period = cluster.engine(1).sample_deadline().unwrap().since(cluster.now);
+    let period = cluster.engine(1).next_deadline().unwrap().since(cluster.now);
     assert_eq!(period.as_millis(), 3000);
     set(&mut cluster, "resources.system.memory_used.poll_period", Value::U64(100));
     let refused = "Could NOT use poll_period:100 ms for resource memory_used".to_owned();
     assert!(cluster.lines(1).contains(&refused));
     assert!(cluster.engine(1).map_mut().delete("resources.system.memory_used.max").is_ok());
     let now = cluster.now;
-    cluster.engine(1).handle_map_changed(now);
-    assert!(cluster.engine(1).sample_deadline().is_none());
+    cluster.engine(1).handle_input(now, Input::MapChanged);
+    assert!(cluster.engine(1).next_deadline().is_none());
 }

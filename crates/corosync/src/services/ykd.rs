@@ -88,7 +88,7 @@ impl Ykd {
     }
 
     /// A message of the group `ykd`.
-    pub fn receive(&mut self, from: NodeId, message: &Fields<'_>) -> Option<Verdict> {
+    pub fn handle_delivery(&mut self, from: NodeId, message: &Fields<'_>) -> Option<Verdict> {
         if !self.view.contains(&from) {
             return None;
         }
@@ -225,7 +225,7 @@ mod tests {
                 at += 1;
                 for id in ids {
                     let fields = Fields::new(&message);
-                    match self.0.get_mut(id).unwrap().receive(from, &fields) {
+                    match self.0.get_mut(id).unwrap().handle_delivery(from, &fields) {
                         Some(Verdict::Send(more)) => queue.push((NodeId(*id), more)),
                         Some(Verdict::Primary) => primary += 1,
                         None => {}
@@ -287,8 +287,8 @@ mod tests {
         let mut ykd = Ykd::new(NodeId(1));
         ykd.configuration(&[NodeId(1)]);
         let wild = vec![0xff; 4 + STATE];
-        assert_eq!(ykd.receive(NodeId(1), &Fields::new(&wild)), None);
-        assert_eq!(ykd.receive(NodeId(9), &Fields::new(&[0; 4])), None);
-        assert_eq!(ykd.receive(NodeId(1), &Fields::new(&[])), None);
+        assert_eq!(ykd.handle_delivery(NodeId(1), &Fields::new(&wild)), None);
+        assert_eq!(ykd.handle_delivery(NodeId(9), &Fields::new(&[0; 4])), None);
+        assert_eq!(ykd.handle_delivery(NodeId(1), &Fields::new(&[])), None);
     }
 }

@@ -4,6 +4,7 @@
 
 use super::cmap_text::{Change, read_line, read_value};
 use super::{complain, getopt, say};
+use crate::config::host::strerror;
 use corosync_client::cmap::{
     Cmap, Map, TRACK_ADD_EVENTS, TRACK_DELETE_EVENTS, TRACK_MODIFY_EVENTS, TRACK_PREFIX, Value,
 };
@@ -256,12 +257,6 @@ fn read_binary(path: &str) -> Result<Vec<u8>, String> {
         std::fs::read(path).map(|content| bytes = content)
     };
     read.map(|()| bytes).map_err(|error| format!("Can't open input file: {}", strerror(&error)))
-}
-
-/// The system's words, without the number Rust adds.
-fn strerror(error: &std::io::Error) -> String {
-    let text = error.to_string();
-    text.split(" (os error").next().unwrap_or_default().to_owned()
 }
 
 fn delete(cmap: &mut Cmap, key: &str) -> Result<(), String> {

@@ -4,6 +4,7 @@
 
 use super::getopt::{self, Opt};
 use super::{complain, say};
+use crate::config::host::strerror;
 use corosync_conf::key::{self, KeyError, KeyFile};
 use std::fs::File;
 use std::io;
@@ -69,12 +70,6 @@ pub(super) fn run(args: &[String]) -> i32 {
     generate(&key_file, &random_file, size)
 }
 
-/// `<text>: <strerror>`, without the number Rust adds.
-fn reason(error: &io::Error) -> String {
-    let text = error.to_string();
-    text.split(" (os error").next().unwrap_or_default().to_owned()
-}
-
 fn generate(key_file: &str, random_file: &str, size: usize) -> i32 {
     say(&format!(
         "Corosync Cluster Engine Authentication key generator.\n\
@@ -86,7 +81,7 @@ fn generate(key_file: &str, random_file: &str, size: usize) -> i32 {
         Err(error) => {
             complain(format_args!(
                 "corosync-keygen: Failed to open random source: {}",
-                reason(&error)
+                strerror(&error)
             ));
             return 1;
         }
@@ -107,7 +102,7 @@ fn generate(key_file: &str, random_file: &str, size: usize) -> i32 {
                 io::ErrorKind::UnexpectedEof => {
                     "corosync-keygen: Could not read from random source: end of file".to_owned()
                 }
-                _ => format!("corosync-keygen: Could not read /dev/random: {}", reason(&error)),
+                _ => format!("corosync-keygen: Could not read /dev/random: {}", strerror(&error)),
             });
             1
         }
@@ -128,7 +123,7 @@ fn write_key(path: &str, key: &[u8]) -> i32 {
         Err(KeyError::Write(error)) => (4, format!("Could not write {path}"), error),
         Err(KeyError::Sync(error)) => (5, format!("Could not close {path}"), error),
     };
-    complain(format_args!("corosync-keygen: {what}: {}", reason(&error)));
+    complain(format_args!("corosync-keygen: {what}: {}", strerror(&error)));
     code
 }
 

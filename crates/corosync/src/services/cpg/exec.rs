@@ -12,7 +12,7 @@ use crate::wire::Fields;
 
 impl Cpg {
     /// A cluster message. Malformed ones are dropped.
-    pub fn deliver(
+    pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,

@@ -99,7 +99,7 @@ pub struct Cpg {
 
 impl Cpg {
     /// A client connected.
-    pub fn connect(&mut self, conn: ConnId) {
+    pub fn handle_connect(&mut self, conn: ConnId) {
         self.clients.push_front(Client {
             conn,
             group: Vec::new(),
@@ -115,7 +115,7 @@ impl Cpg {
 
     /// A client is gone, and so is its membership. (Upstream leaves a ghost in the group until the
     /// node goes down when the client's leave named another group, or its own has no name.)
-    pub fn disconnect(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
+    pub fn handle_disconnect(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
         self.iterations.retain(|_, iteration| iteration.conn != conn);
         let Some(at) = self.clients.iter().position(|client| client.conn == conn) else { return };
         let Some(client) = self.clients.remove(at) else { return };
@@ -126,14 +126,14 @@ impl Cpg {
 
     /// The engine ends in order: the others hear that each process here is gone, the newest first,
     /// before they hear that the node is. The processes themselves only see their connections end.
-    pub fn exit(&mut self, ctx: &mut Ctx<'_>) {
+    pub fn handle_exit(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(conn) = self.clients.front().map(|client| client.conn) {
-            self.disconnect(ctx, conn);
+            self.handle_disconnect(ctx, conn);
         }
     }
 
     /// A request of a client.
-    pub fn request(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) {
+    pub fn handle_request(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) {
         let done = match message.i32(0) {
             Some(request::JOIN) => self.join(ctx, conn, message),
             Some(request::LEAVE) => self.leave(ctx, conn, message),
@@ -387,7 +387,7 @@ impl Cpg {
     /// The client will hear nothing more. Its membership ends when it disconnects.
     fn finalize(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
         ctx.log(Priority::Debug, SUBSYS, || format!("cpg finalize for conn={conn}"));
-        self.disconnect(ctx, conn);
+        self.handle_disconnect(ctx, conn);
         ctx.reply_status(conn, 12, CsError::Ok);
     }
 }

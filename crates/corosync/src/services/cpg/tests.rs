@@ -1,4 +1,5 @@
 use super::*;
+use crate::engine::Input;
 use crate::engine::tests::{Cluster, error, id};
 
 const GROUP: &[u8] = b"crmd";
@@ -168,7 +169,7 @@ fn an_engine_that_ends_in_order_says_that_its_processes_are_gone() {
     cluster.events(1, 9);
     cluster.events(2, 9);
     let now = cluster.now;
-    cluster.engine(2).handle_exit(now);
+    cluster.engine(2).handle_input(now, Input::Exit);
     cluster.run();
     let told: Vec<Confchg> = cluster.events(1, 9).iter().map(|event| confchg(event)).collect();
     assert_eq!(told[0], [vec![(1, 101, 0), (2, 102, 0)], vec![(2, 202, 5)], vec![]]);

@@ -28,8 +28,7 @@ pub mod function {
     pub const JOINLIST: u16 = 2;
     /// A message.
     pub const MCAST: u16 = 3;
-    /// The down list of old versions.
-    pub const DOWNLIST_OLD: u16 = 4;
+    // 4 was the down list of old versions.
     /// The nodes that left, at synchronisation.
     pub const DOWNLIST: u16 = 5;
     /// A piece of a big message.

@@ -139,7 +139,7 @@ impl Votequorum {
 
     /// Tells the quorum service and the trackers.
     pub(super) fn give_verdict(&mut self, ctx: &mut Ctx<'_>) {
-        self.verdicts.push(Verdict {
+        self.verdicts.push_back(Verdict {
             members: self.members.clone(),
             is_quorate: self.is_quorate,
             ring: self.ring,

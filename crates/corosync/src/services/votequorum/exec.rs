@@ -25,7 +25,7 @@ struct NodeInfo {
 
 impl Votequorum {
     /// A cluster message. What is too short for what it claims is dropped.
-    pub fn deliver(
+    pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,

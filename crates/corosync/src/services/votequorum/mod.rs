@@ -15,6 +15,7 @@ pub mod wire;
 
 use base::{NodeId, Time};
 use corosync_client::request::votequorum as request;
+use std::collections::VecDeque;
 
 use crate::cmap::Value;
 use crate::engine::{ConnId, Ctx, ServiceId};
@@ -134,7 +135,7 @@ pub struct Votequorum {
     is_syncing: bool,
     nodeinfo_sent: bool,
     trackers: Vec<Tracker>,
-    verdicts: Vec<Verdict>,
+    verdicts: VecDeque<Verdict>,
 }
 
 impl Votequorum {
@@ -185,7 +186,7 @@ impl Votequorum {
             is_syncing: false,
             nodeinfo_sent: false,
             trackers: Vec::new(),
-            verdicts: Vec::new(),
+            verdicts: VecDeque::new(),
         };
         ctx.map.put("runtime.votequorum.this_node_id", Value::U32(ctx.me.0));
         service.read_config(ctx, When::Start)?;
@@ -198,8 +199,8 @@ impl Votequorum {
     }
 
     /// What the quorum service has to be told.
-    pub fn take_verdicts(&mut self) -> Vec<Verdict> {
-        std::mem::take(&mut self.verdicts)
+    pub fn poll_output(&mut self) -> Option<Verdict> {
+        self.verdicts.pop_front()
     }
 
     /// The value of `expected_votes_tracking` to store, if it is on.
@@ -208,7 +209,7 @@ impl Votequorum {
     }
 
     /// When time alone changes something.
-    pub fn deadline(&self) -> Option<Time> {
+    pub fn next_deadline(&self) -> Option<Time> {
         [self.lms_deadline, self.device_deadline].into_iter().flatten().min()
     }
 
@@ -227,7 +228,7 @@ impl Votequorum {
     }
 
     /// A client is gone.
-    pub fn disconnect(&mut self, conn: ConnId) {
+    pub fn handle_disconnect(&mut self, conn: ConnId) {
         self.trackers.retain(|tracker| tracker.conn != conn);
         if self.registering == Some(conn) {
             self.registering = None;
@@ -262,7 +263,7 @@ impl Votequorum {
     }
 
     /// A request of a client.
-    pub fn request(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) {
+    pub fn handle_request(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) {
         let id = message.i32(0).unwrap_or(-1);
         let answer = match id {
             request::GET_INFO => {
@@ -445,7 +446,7 @@ impl Votequorum {
     }
 
     /// The node leaves in order: the others may count without it.
-    pub fn exit(&mut self, ctx: &mut Ctx<'_>) {
+    pub fn handle_exit(&mut self, ctx: &mut Ctx<'_>) {
         if self.allow_downscale {
             self.set_us_flag(flag::LEAVING, true);
             self.send_nodeinfo_us(ctx);

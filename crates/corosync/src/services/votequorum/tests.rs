@@ -1,4 +1,5 @@
 use super::*;
+use crate::engine::Input;
 use crate::engine::tests::{Cluster, error, id};
 use crate::wire::{Fields, Message};
 
@@ -293,10 +294,14 @@ fn reload(cluster: &mut Cluster, node: u32, listed: u32) {
     let keys = (0..listed).map(|at| (format!("nodelist.node.{at}.nodeid"), Value::U32(at + 1)));
     let parsed = crate::config::parse::Parsed { keys: keys.collect(), warnings: Vec::new() };
     let now = cluster.now;
-    cluster.engine(node).handle_reload(now, Ok(parsed), &|map| {
-        map.put("nodelist.local_node_pos", Value::U32(node - 1));
-        Ok(())
-    });
+    let input = Input::Reload {
+        read: Ok(parsed),
+        check: &|map| {
+            map.put("nodelist.local_node_pos", Value::U32(node - 1));
+            Ok(())
+        },
+    };
+    cluster.engine(node).handle_input(now, input);
 }
 
 /// While it is here it votes, and its votes are expected; once it is gone it is not missed.
@@ -379,7 +384,7 @@ fn who_leaves_in_order_shrinks_the_cluster_and_loses_nothing_itself() {
         cluster.lines(node);
     }
     let now = cluster.now;
-    cluster.engine(1).handle_exit(now);
+    cluster.engine(1).handle_input(now, Input::Exit);
     cluster.run();
     assert_eq!(cluster.lines(1), [""; 0]);
     assert_eq!(info(&mut cluster, 2)[..4], [2, 2, 2, 2]);

@@ -9,7 +9,7 @@ use base::{NodeId, Time};
 
 use crate::cmap::{Map, Value};
 use crate::engine::{
-    Admission, ConnId, Engine, Membership, NodeStatus, Output, ServiceId, Surroundings,
+    Admission, ConnId, Engine, Input, Membership, NodeStatus, Output, ServiceId, Surroundings,
 };
 use crate::ring::RingId;
 use crate::wire::Message;
@@ -115,7 +115,7 @@ impl World {
     pub(super) fn stop(&mut self, id: u32) {
         let now = self.now;
         if let Some(node) = self.nodes.iter_mut().find(|node| node.id.0 == id) {
-            node.engine.handle_exit(now);
+            node.engine.handle_input(now, Input::Exit);
         }
         self.run();
         self.nodes.retain(|node| node.id.0 != id);
@@ -173,7 +173,8 @@ impl World {
         for node in self.nodes.iter_mut().filter(|node| node.id.0 == id) {
             if node.has_device != wanted {
                 node.has_device = wanted;
-                node.engine.handle_connect(DEVICE_CLIENT, ServiceId::Votequorum);
+                let input = Input::Connect { conn: DEVICE_CLIENT, service: ServiceId::Votequorum };
+                node.engine.handle_input(now, input);
                 node.ask(now, if wanted { REGISTER } else { UNREGISTER });
             }
         }
@@ -193,9 +194,9 @@ impl World {
         let mut queue = VecDeque::new();
         loop {
             for node in &mut self.nodes {
-                for output in node.engine.take_outputs() {
+                while let Some(output) = node.engine.poll_output() {
                     match output {
-                        Output::Mcast { group, payload } => {
+                        Output::Send { group, payload } => {
                             queue.push_back((node.id, node.ring, group, payload));
                         }
                         Output::Log { priority: Priority::Crit, text, .. }
@@ -210,7 +211,8 @@ impl World {
             }
             let Some((from, ring, group, payload)) = queue.pop_front() else { return };
             for node in self.nodes.iter_mut().filter(|node| node.ring == ring) {
-                node.engine.handle_delivery(self.now, from, group, &payload, false);
+                let input = Input::Delivery { from, group, payload: &payload, swapped: false };
+                node.engine.handle_input(self.now, input);
             }
         }
     }
@@ -254,7 +256,8 @@ impl Node {
         let along: Vec<NodeId> = members.iter().filter(came_along).copied().collect();
         self.ring = ring;
         for change in Membership::changes(ring, &old, &along, members) {
-            self.engine.handle_membership(now, &change, &|_| String::new());
+            let input = Input::Membership { change: &change, ip_text: &|_| String::new() };
+            self.engine.handle_input(now, input);
         }
     }
 
@@ -268,6 +271,12 @@ impl Node {
             request.put_u64(288, self.ring.seq);
         }
         let bytes = request.into_bytes();
-        self.engine.handle_request(now, &Nowhere, DEVICE_CLIENT, &bytes, Admission::Room);
+        let input = Input::Request {
+            around: &Nowhere,
+            conn: DEVICE_CLIENT,
+            bytes: &bytes,
+            admission: Admission::Room,
+        };
+        self.engine.handle_input(now, input);
     }
 }
