@@ -4,7 +4,7 @@
 use crate::Bytes;
 
 /// Most buffers kept: a few rotations' worth.
-const KEPT: usize = 256;
+const BUFFERS_MAX: usize = 256;
 /// A buffer larger than this is not worth its memory while idle.
 const LARGEST: usize = 4096;
 
@@ -33,8 +33,8 @@ impl Pool {
     }
 
     /// Takes a buffer back, if nobody else looks at it.
-    pub(crate) fn give(&mut self, bytes: Bytes) {
-        if self.free.len() < KEPT
+    pub(crate) fn recycle(&mut self, bytes: Bytes) {
+        if self.free.len() < BUFFERS_MAX
             && let Some(mut buffer) = bytes.reclaim()
             && buffer.capacity() <= LARGEST
         {
@@ -53,13 +53,13 @@ mod tests {
         let mut pool = Pool::default();
         let bytes = pool.copy_of(b"frame");
         let other = bytes.clone();
-        pool.give(bytes);
+        pool.recycle(bytes);
         assert!(pool.free.is_empty());
-        pool.give(other);
+        pool.recycle(other);
         assert_eq!(pool.free.len(), 1);
         assert_eq!(&*pool.copy_of(b"next"), b"next");
         assert!(pool.free.is_empty());
-        pool.give(Bytes::copy_of(&[0; LARGEST + 1]));
+        pool.recycle(Bytes::copy_of(&[0; LARGEST + 1]));
         assert!(pool.free.is_empty());
     }
 }

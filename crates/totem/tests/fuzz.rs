@@ -35,7 +35,7 @@ impl Random {
 }
 
 #[test]
-fn decoders_take_anything() {
+fn decoders_never_panic() {
     let mut random = Random(StdRng::seed_from_u64(0x5eed));
     let mut understood = 0;
     for _ in 0..40_000 {
@@ -56,7 +56,7 @@ fn decoders_take_anything() {
 }
 
 #[test]
-fn assemblers_take_anything() {
+fn assemblers_never_panic() {
     let mut random = Random(StdRng::seed_from_u64(0xfeed));
     let mut assembler = Assembler::default();
     let mut out = Vec::new();
@@ -77,7 +77,7 @@ fn assemblers_take_anything() {
 }
 
 #[test]
-fn machines_take_anything_in_any_state() {
+fn srp_never_panics_in_any_state() {
     for seed in 1..16u64 {
         let mut random = Random(StdRng::seed_from_u64(seed));
         let mut now = Time::from_millis(1);

@@ -20,9 +20,9 @@ pub struct Assembler {
     /// Earlier pieces of the message under way.
     partial: Vec<u8>,
     /// The cut the next frame must continue.
-    last_cut: u8,
+    last_fragment: u8,
     /// How long the last joined message was: the next is often as long.
-    usual: usize,
+    size_hint: usize,
 }
 
 impl Assembler {
@@ -35,11 +35,11 @@ impl Assembler {
         out: &mut Vec<Assembled>,
     ) -> Result<bool, FrameError> {
         let parsed = Frame::parse(frame, order)?;
-        let known = parsed.continuation == self.last_cut;
+        let known = parsed.continuation == self.last_fragment;
         if !known {
             self.partial.clear();
         }
-        self.last_cut = parsed.fragmented;
+        self.last_fragment = parsed.fragmented;
         let last = parsed.count().wrapping_sub(1);
         let mut whole = known || parsed.continuation == 0;
         for (index, piece) in parsed.pieces().enumerate() {
@@ -51,16 +51,16 @@ impl Assembler {
                         self.partial = Vec::new();
                         whole = false;
                     } else if !cut {
-                        self.usual = self.partial.len();
+                        self.size_hint = self.partial.len();
                         out.push(Bytes::from(std::mem::take(&mut self.partial)));
                     }
                 }
                 if cut && !whole {
                     // The end of this message will find no beginning.
-                    self.last_cut = 0;
+                    self.last_fragment = 0;
                 }
             } else if cut {
-                self.partial.reserve(self.usual);
+                self.partial.reserve(self.size_hint);
                 self.partial.extend_from_slice(&frame[piece]);
             } else {
                 out.push(frame.slice(piece));
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_join() {
+    fn fragments_are_reassembled() {
         let got = run(&[
             frame(0, 1, &[b"one", b"tw"]),
             frame(1, 1, &[b"o", b"thr"]),

@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_goes_in_comes_out() {
+    fn messages_round_trip() {
         for max in [64, 100, 1410, 65446] {
             let mut queue = SendQueue::new(max);
             let mut sent = Vec::new();
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn cuts_are_numbered_from_one_for_each_message() {
+    fn fragments_are_numbered_from_one() {
         let mut queue = SendQueue::new(64);
         queue.push(&[], vec![1; 120]);
         queue.push(&[], vec![2; 60]);
@@ -272,23 +272,23 @@ mod tests {
     /// up to one whose number is 0 or 1, and then waits for a frame that begins with a message.
     /// Source: `spec/totem.md` §8.4; what Debian's engine logs.
     fn upstream_delivers(frames: &[Vec<u8>]) -> usize {
-        let (mut is_throwing, mut last, mut delivered) = (false, 0, 0);
+        let (mut is_discarding, mut last, mut delivered) = (false, 0, 0);
         for frame in frames {
             let frame = Frame::parse(frame, Order::NATIVE).unwrap();
-            if is_throwing {
-                is_throwing = frame.fragmented > 1;
+            if is_discarding {
+                is_discarding = frame.fragmented > 1;
             } else if frame.continuation == last {
                 last = frame.fragmented;
                 delivered += frame.count() - usize::from(frame.fragmented != 0);
             } else {
-                is_throwing = true;
+                is_discarding = true;
             }
         }
         delivered
     }
 
     #[test]
-    fn who_joins_in_the_midst_of_a_message_lacks_no_other() {
+    fn joining_mid_message_loses_only_that_message() {
         for sent_before in 1..12 {
             let mut queue = SendQueue::new(200);
             for n in 0..9 {
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_never_numbers_zero() {
+    fn fragment_numbers_skip_zero() {
         let mut queue = SendQueue::new(40);
         queue.push(&[], vec![7; 40 * 300]);
         let all = frames(&mut queue);

@@ -3,13 +3,13 @@
 use std::collections::VecDeque;
 
 /// So much is gathered in one piece, and this is what a message must have to be a piece of its own.
-const PIECE: usize = 32 * 1024;
+const CHUNK: usize = 32 * 1024;
 
 /// A row of bytes that grows at its end and is used up from its front.
 #[derive(Debug, Default)]
 pub(super) struct Rope {
     /// Never empty ones.
-    pieces: VecDeque<Vec<u8>>,
+    chunks: VecDeque<Vec<u8>>,
     /// Used up of the first.
     used: usize,
     len: usize,
@@ -28,53 +28,53 @@ impl Rope {
             return;
         }
         self.len += bytes.len();
-        match self.pieces.back_mut() {
+        match self.chunks.back_mut() {
             Some(last) if last.capacity() - last.len() >= bytes.len() => {
                 last.extend_from_slice(bytes);
             }
             _ => {
-                let mut piece = std::mem::take(&mut self.spare);
-                piece.reserve_exact(PIECE.max(bytes.len()));
-                piece.extend_from_slice(bytes);
-                self.pieces.push_back(piece);
+                let mut chunk = std::mem::take(&mut self.spare);
+                chunk.reserve_exact(CHUNK.max(bytes.len()));
+                chunk.extend_from_slice(bytes);
+                self.chunks.push_back(chunk);
             }
         }
     }
 
     /// Puts bytes at the end, without copying them if they are many.
     pub(super) fn push(&mut self, bytes: Vec<u8>) {
-        if bytes.len() < PIECE {
+        if bytes.len() < CHUNK {
             return self.extend(&bytes);
         }
         self.len += bytes.len();
-        self.pieces.push_back(bytes);
+        self.chunks.push_back(bytes);
     }
 
     /// Moves all of another one to the end.
     pub(super) fn append(&mut self, other: &mut Rope) {
         if other.used > 0
-            && let Some(first) = other.pieces.front_mut()
+            && let Some(first) = other.chunks.front_mut()
         {
             first.drain(..other.used);
         }
         self.len += other.len;
-        self.pieces.append(&mut other.pieces);
+        self.chunks.append(&mut other.chunks);
         (other.used, other.len) = (0, 0);
     }
 
     /// Copies `len` bytes that begin at `from` behind what `out` has.
     pub(super) fn copy(&self, from: usize, len: usize, out: &mut Vec<u8>) {
         let (mut skip, mut left) = (self.used + from, len);
-        for piece in &self.pieces {
+        for chunk in &self.chunks {
             if left == 0 {
                 break;
             }
-            if skip >= piece.len() {
-                skip -= piece.len();
+            if skip >= chunk.len() {
+                skip -= chunk.len();
                 continue;
             }
-            let end = piece.len().min(skip + left);
-            out.extend_from_slice(&piece[skip..end]);
+            let end = chunk.len().min(skip + left);
+            out.extend_from_slice(&chunk[skip..end]);
             left -= end - skip;
             skip = 0;
         }
@@ -84,15 +84,15 @@ impl Rope {
     pub(super) fn advance(&mut self, count: usize) {
         self.len = self.len.saturating_sub(count);
         self.used += count;
-        while let Some(first) = self.pieces.front()
+        while let Some(first) = self.chunks.front()
             && self.used >= first.len()
         {
             self.used -= first.len();
-            if let Some(mut piece) = self.pieces.pop_front()
-                && piece.capacity() <= 2 * PIECE
+            if let Some(mut chunk) = self.chunks.pop_front()
+                && chunk.capacity() <= 2 * CHUNK
             {
-                piece.clear();
-                self.spare = piece;
+                chunk.clear();
+                self.spare = chunk;
             }
         }
     }
@@ -100,7 +100,7 @@ impl Rope {
     /// Lets go of room that is not used.
     pub(super) fn shrink(&mut self) {
         self.spare = Vec::new();
-        self.pieces.shrink_to_fit();
+        self.chunks.shrink_to_fit();
     }
 }
 
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_holds_what_a_plain_row_of_bytes_would() {
+    fn behaves_like_a_byte_vector() {
         let (mut rope, mut plain) = (Rope::default(), Vec::new());
         for n in 0..300usize {
             let size = (n * 7919) % if n % 7 == 0 { 90_000 } else { 900 };
@@ -137,6 +137,6 @@ mod tests {
             assert_eq!(copy[6..], plain[from..from + plain.len() / 2]);
         }
         rope.advance(plain.len());
-        assert!(rope.pieces.is_empty() && rope.used == 0);
+        assert!(rope.chunks.is_empty() && rope.used == 0);
     }
 }

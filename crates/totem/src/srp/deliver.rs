@@ -77,7 +77,7 @@ impl DeliveryQueue {
                 return Some(output);
             }
             match self.items.pop_front()? {
-                Item::Frame(packet) => self.take_frame(&packet, hold, stats),
+                Item::Frame(packet) => self.unpack_frame(&packet, hold, stats),
                 Item::Config(change) => {
                     for node in &change.left {
                         self.assemblers.remove(node);
@@ -95,7 +95,7 @@ impl DeliveryQueue {
         }
     }
 
-    fn take_frame(&mut self, packet: &Bytes, hold: &mut Hold, stats: &mut Stats) {
+    fn unpack_frame(&mut self, packet: &Bytes, hold: &mut Hold, stats: &mut Stats) {
         let Ok(header) = Header::decode(packet) else { return };
         let from = NodeId(header.nodeid);
         let assemblers =

@@ -71,7 +71,7 @@ impl Srp {
             self.stats.rx_msg_dropped += 1;
             return;
         }
-        if !self.gathering.is_near(join.ring_seq) {
+        if !self.gathering.is_plausible_ring_seq(join.ring_seq) {
             self.stats.rx_msg_dropped += 1;
             return;
         }
@@ -86,7 +86,7 @@ impl Srp {
         // A partner of the ring being formed that has meanwhile heard of one more node will not
         // take the commit token: it gathers again, and so must we. (Upstream sits out the token
         // timeout here, which is why its nodes sometimes need seconds to find each other.)
-        let moved_on = header_nodeid != 0
+        let found_more_nodes = header_nodeid != 0
             && self.new_memb.contains(&join.system_from)
             && self.gathering.lacks_processors_of(&join);
         match self.state {
@@ -97,15 +97,15 @@ impl Srp {
                 // until it has had one of its own: then it forgets, and the rings merge. To
                 // gather for it now would only make us give up on it in turn, and two large
                 // rings would keep that up for ever. (Upstream looks for itself alone.)
-                let grudge = join.failed_list.iter().any(|id| self.memb.contains(id));
-                let stranger =
-                    !member && (grudge || !self.merge_guard.settled(now, self.memb.len()));
-                if !join.failed_list.contains(&self.me) && !stale && !stranger {
+                let excludes_member = join.failed_list.iter().any(|id| self.memb.contains(id));
+                let is_ignored = !member
+                    && (excludes_member || !self.merge_guard.allows_merge(now, self.memb.len()));
+                if !join.failed_list.contains(&self.me) && !stale && !is_ignored {
                     self.process_join(now, header_nodeid, &join);
                 }
             }
             State::Gather => self.process_join(now, header_nodeid, &join),
-            State::Commit if committed || moved_on => {
+            State::Commit if committed || found_more_nodes => {
                 self.note_leave(header_nodeid, &join);
                 self.gathering.merge_lists(&join, &self.memb);
                 self.enter_gather(now, GatherReason::JoinCommit);
@@ -113,7 +113,7 @@ impl Srp {
             State::Recovery if committed => {
                 self.note_leave(header_nodeid, &join);
                 self.gathering.merge_lists(&join, &self.memb);
-                self.leave_trial_ring();
+                self.abort_recovery();
                 self.enter_gather(now, GatherReason::JoinRecovery);
             }
             State::Commit | State::Recovery => {}
@@ -171,7 +171,12 @@ impl Srp {
         if self.state == State::Operational && late {
             return;
         }
-        self.hear_of(now, from, GatherReason::ForeignOperational, GatherReason::ForeignGather);
+        self.on_foreign_node(
+            now,
+            from,
+            GatherReason::ForeignOperational,
+            GatherReason::ForeignGather,
+        );
     }
 
     pub(super) fn on_merge_detect(&mut self, now: Time, from: NodeId, ring_id: RingId) {
@@ -182,10 +187,10 @@ impl Srp {
         if self.state == State::Operational && late {
             return;
         }
-        self.hear_of(now, from, GatherReason::MergeOperational, GatherReason::MergeGather);
+        self.on_foreign_node(now, from, GatherReason::MergeOperational, GatherReason::MergeGather);
     }
 
-    fn hear_of(
+    fn on_foreign_node(
         &mut self,
         now: Time,
         from: NodeId,
@@ -198,7 +203,7 @@ impl Srp {
         match self.state {
             State::Operational
                 if !self.memb.contains(&from)
-                    && !self.merge_guard.settled(now, self.memb.len()) => {}
+                    && !self.merge_guard.allows_merge(now, self.memb.len()) => {}
             State::Operational => {
                 self.gathering.add_processor(from);
                 self.enter_gather(now, operational);
@@ -219,7 +224,7 @@ impl Srp {
     /// Notices that this process did not run for a while: join messages that piled up meanwhile
     /// tell of a world long gone.
     pub(super) fn check_pause(&mut self, now: Time) {
-        if !self.timers.runs(Timer::Pause) {
+        if !self.timers.is_running(Timer::Pause) {
             return;
         }
         let gap = now.since(self.pause_stamp);
@@ -265,7 +270,7 @@ impl Srp {
                 self.enter_gather(now, GatherReason::TokenLostCommit);
             }
             State::Recovery => {
-                self.leave_trial_ring();
+                self.abort_recovery();
                 self.stats.recovery_token_lost += 1;
                 self.enter_gather(now, GatherReason::TokenLostRecovery);
             }

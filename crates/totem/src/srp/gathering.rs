@@ -12,10 +12,10 @@ use std::time::Duration;
 
 /// A node that waits for a silent one repeats itself ever more rarely, but so many times at least until
 /// it gives up. Otherwise 32 nodes that miss one send each other half a million messages meanwhile.
-const REPETITIONS: u32 = 8;
+const JOIN_INTERVAL_DIVISOR: u32 = 8;
 
 /// A billion rings that this node has not heard of.
-const LEAP_MAX: u64 = 1 << 32;
+const RING_SEQ_JUMP_MAX: u64 = 1 << 32;
 
 fn add(list: &mut Vec<NodeId>, node: NodeId) {
     if !list.contains(&node) && list.len() < MAX_PROCESSORS {
@@ -93,7 +93,7 @@ impl Gathering {
     }
 
     pub(super) fn next_join_interval(&mut self, config: &Config) -> Duration {
-        let longest = config.consensus / REPETITIONS;
+        let longest = config.consensus / JOIN_INTERVAL_DIVISOR;
         self.join_interval = (self.join_interval * 2).min(longest).max(config.join);
         self.join_interval
     }
@@ -126,8 +126,8 @@ impl Gathering {
 
     /// Whether a ring's number may be true. Numbers only grow, by four for each ring, and are kept on
     /// disk: were any one believed, a single packet could use them up for ever.
-    pub(super) fn is_near(&self, ring_seq: u64) -> bool {
-        ring_seq.saturating_sub(self.highest_ring_seq) <= LEAP_MAX
+    pub(super) fn is_plausible_ring_seq(&self, ring_seq: u64) -> bool {
+        ring_seq.saturating_sub(self.highest_ring_seq) <= RING_SEQ_JUMP_MAX
     }
 
     /// Takes over what the message tells beyond what is known; `false` if that is nothing.
@@ -135,9 +135,9 @@ impl Gathering {
     /// A failed list that may not be believed is no news either: were it answered with a join
     /// message of our own, two nodes with different lists would answer each other for ever.
     pub(super) fn merge_lists(&mut self, join: &Join, members: &[NodeId]) -> bool {
-        let news = !subset(&join.proc_list, &self.proc_list)
+        let has_new_nodes = !subset(&join.proc_list, &self.proc_list)
             || !subset(&join.failed_list, &self.failed_list);
-        if !news || self.failed_list.contains(&join.system_from) {
+        if !has_new_nodes || self.failed_list.contains(&join.system_from) {
             return false;
         }
         let before = (self.proc_list.len(), self.failed_list.len());

@@ -8,7 +8,7 @@
 //!   has lasted; once the ring is idle by the protocol's measure (`seqno_unchanged_const` rounds) for
 //!   `hold`. Who wants it calls (hold cancel).
 //! - *Gathering.* A node whose own messages pour in holds it until enough of them wait.
-//! - *A brake.* Programs cannot take their messages as fast as the ring brings them: [`Srp::set_brake`].
+//! - *A brake.* Programs cannot take their messages as fast as the ring brings them: [`Srp::set_token_delay`].
 //!
 //! Other members see a holder that is busy for a moment, as any holder may be. What each wait is good
 //! for is shown by the measurement named beside it; what none needs has no place here.
@@ -22,17 +22,17 @@ use std::time::Duration;
 /// The longest back-off of a ring that is not yet idle by the protocol's measure. Upstream's members
 /// call for the token only when it is, so they may wait for this. (`quorate bench engine udpu:3`, 20
 /// messages a second from each: half the processor time of a rest of 1 ms.)
-const BACK_OFF: Duration = Duration::from_millis(20);
+const BACK_OFF_MAX: Duration = Duration::from_millis(20);
 
 /// Shortest rotation while messages pour in, for each member: every visit costs each of them some work.
 /// (`quorate bench engine udpu:8 ordinary`, floods of 1 KiB; rings of three do not need it.)
-const ROTATION: Duration = Duration::from_micros(100);
+const BATCH_ROTATION: Duration = Duration::from_micros(100);
 /// So many own messages under way are a flood (which the shell asks for, too: `udpu:3`, 64 B) …
-const FLOOD: usize = 8;
+const FLOOD_THRESHOLD: usize = 8;
 /// … and for so long after.
-const MEMORY: Duration = Duration::from_millis(5);
+const FLOOD_LINGER: Duration = Duration::from_millis(5);
 /// Frames that are worth a visit.
-pub(super) const WORTHWHILE: usize = 12;
+pub(super) const BATCH_FRAMES: usize = 12;
 
 /// What a node knows of its reasons to hold the token.
 #[derive(Debug, Default)]
@@ -44,13 +44,13 @@ pub(super) struct Hold {
     /// Since when nobody has spoken, as far as the token told.
     silent_since: Time,
     /// The end of the back-off.
-    rests_until: Time,
-    brake: Duration,
+    back_off_until: Time,
+    token_delay: Duration,
     /// Own messages queued and not delivered yet.
-    under_way: usize,
+    in_flight: usize,
     flooded_until: Time,
     /// The representative may be holding the token: request it when a message is queued.
-    pub(super) must_call: bool,
+    pub(super) must_request_token: bool,
 }
 
 /// The parts of the ring's state that decide how long the token is held.
@@ -69,13 +69,13 @@ impl Hold {
     }
 
     /// Returns whether a held token may now be due earlier.
-    pub(super) fn set_brake(&mut self, brake: Duration) -> bool {
-        std::mem::replace(&mut self.brake, brake) > brake && self.has_token()
+    pub(super) fn set_token_delay(&mut self, token_delay: Duration) -> bool {
+        std::mem::replace(&mut self.token_delay, token_delay) > token_delay && self.has_token()
     }
 
-    pub(super) fn put_token(&mut self, token: Token, rests_until: Time) {
+    pub(super) fn put_token(&mut self, token: Token, back_off_until: Time) {
         self.token = Some(token);
-        self.rests_until = rests_until;
+        self.back_off_until = back_off_until;
     }
 
     pub(super) fn take_token(&mut self, now: Time) -> Option<Token> {
@@ -86,11 +86,11 @@ impl Hold {
 
     pub(super) fn discard_token(&mut self) {
         self.token = None;
-        self.must_call = false;
+        self.must_request_token = false;
     }
 
     pub(super) fn cancel_back_off(&mut self, now: Time) {
-        self.rests_until = now;
+        self.back_off_until = now;
     }
 
     /// Whether the token is held here.
@@ -100,19 +100,19 @@ impl Hold {
 
     pub(super) fn held_until(&self, now: Time, ring: &RingView<'_>) -> Time {
         let is_wanted = ring.send.backlog() > 0;
-        let rests_until = if is_wanted { Time::ZERO } else { self.rests_until };
-        let gathers = ring.is_operational
+        let back_off_until = if is_wanted { Time::ZERO } else { self.back_off_until };
+        let is_batching = ring.is_operational
             && self.is_flooded(now)
             && !ring.send.waiting_trans_ack()
-            && ring.send.backlog() < WORTHWHILE;
-        let rotation = if gathers { Self::gathering_rotation(ring) } else { Duration::ZERO };
-        rests_until.max(self.sent_at + rotation.max(self.brake))
+            && ring.send.backlog() < BATCH_FRAMES;
+        let rotation = if is_batching { Self::batch_rotation(ring) } else { Duration::ZERO };
+        back_off_until.max(self.sent_at + rotation.max(self.token_delay))
     }
 
-    fn gathering_rotation(ring: &RingView<'_>) -> Duration {
+    fn batch_rotation(ring: &RingView<'_>) -> Duration {
         let members = u32::try_from(ring.members).unwrap_or(u32::MAX);
         // Nobody may think it lost, however large the ring and short its timeouts.
-        ROTATION.saturating_mul(members).min(ring.config.token_retransmit / 2)
+        BATCH_ROTATION.saturating_mul(members).min(ring.config.token_retransmit / 2)
     }
 
     /// How long the representative holds a token that came just now and brings nothing.
@@ -129,14 +129,14 @@ impl Hold {
             ring.config.hold
         } else if idle > 1 {
             // The first idle round tells everybody that all have everything.
-            self.silence(now).min(BACK_OFF).min(ring.config.hold)
+            self.silence(now).min(BACK_OFF_MAX).min(ring.config.hold)
         } else {
             Duration::ZERO
         }
     }
 
     /// The token tells that somebody spoke.
-    pub(super) fn note_word(&mut self, now: Time) {
+    pub(super) fn note_activity(&mut self, now: Time) {
         self.silent_since = now;
     }
 
@@ -147,19 +147,19 @@ impl Hold {
 
     /// A message was queued.
     pub(super) fn note_queued(&mut self, now: Time) {
-        self.under_way += 1;
-        if self.under_way >= FLOOD {
-            self.flooded_until = now + MEMORY;
+        self.in_flight += 1;
+        if self.in_flight >= FLOOD_THRESHOLD {
+            self.flooded_until = now + FLOOD_LINGER;
         }
     }
 
     /// A message of ours came back.
     pub(super) fn note_own_delivery(&mut self) {
-        self.under_way = self.under_way.saturating_sub(1);
+        self.in_flight = self.in_flight.saturating_sub(1);
     }
 
     /// Nothing was sent for a rotation: what is under way is what waits here.
-    pub(super) fn recount_under_way(&mut self, send: &SendSide) {
-        self.under_way = send.queued_messages();
+    pub(super) fn recount_in_flight(&mut self, send: &SendSide) {
+        self.in_flight = send.queued_messages();
     }
 }

@@ -75,7 +75,7 @@ impl Srp {
     }
 
     pub(super) fn on_commit_token(&mut self, now: Time, token: CommitToken) {
-        if !self.gathering.is_near(token.ring_id.seq) {
+        if !self.gathering.is_plausible_ring_seq(token.ring_id.seq) {
             self.stats.rx_msg_dropped += 1;
             return;
         }
@@ -87,10 +87,10 @@ impl Srp {
                 let mut expected = self.gathering.candidates();
                 expected.sort();
                 let mine = token.members.get(token.memb_index as usize) == Some(&self.me);
-                let sound = token.ring_id.rep != NodeId(0)
+                let is_valid = token.ring_id.rep != NodeId(0)
                     && token.members.is_sorted_by(|a, b| a < b)
                     && token.members == expected;
-                if mine && sound && token.ring_id.seq > self.ring_id.seq {
+                if mine && is_valid && token.ring_id.seq > self.ring_id.seq {
                     self.enter_commit(now, token);
                 }
             }
@@ -143,7 +143,7 @@ impl Srp {
         self.outputs.push_back(Output::Processors(token.members.len()));
         self.send_commit_token(token);
 
-        self.hold.must_call = false;
+        self.hold.must_request_token = false;
         self.start_token_timers(now);
         self.event(Event::EnteringRecovery);
         self.state = State::Recovery;
@@ -202,7 +202,7 @@ impl Srp {
 
     /// Gives up a ring that did not become operational: what is known of the old one counts
     /// again.
-    pub(super) fn leave_trial_ring(&mut self) {
+    pub(super) fn abort_recovery(&mut self) {
         if self.state != State::Recovery {
             return;
         }
@@ -252,7 +252,7 @@ impl Srp {
         self.recovery.outgoing.clear();
         self.rotation.last_aru = 0;
         if self.gathering.has_failed_nodes() {
-            self.merge_guard.keep_aloof(now, &self.config);
+            self.merge_guard.start_ignoring(now, &self.config);
         }
         self.gathering.finish(&self.new_memb);
 

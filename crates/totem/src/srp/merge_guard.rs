@@ -5,11 +5,11 @@ use base::Time;
 use std::time::Duration;
 
 /// Members become operational within one round of the token of each other.
-const SETTLED: u8 = 2;
+const SETTLE_ROUNDS: u8 = 2;
 
 #[derive(Debug, Default)]
 pub(super) struct MergeGuard {
-    /// Token rotations since the ring became operational, up to [`SETTLED`].
+    /// Token rotations since the ring became operational, up to [`SETTLE_ROUNDS`].
     rounds: u8,
     ignore_foreign_for: Duration,
     ignore_foreign_until: Time,
@@ -21,7 +21,7 @@ impl MergeGuard {
     }
 
     pub(super) fn count_round(&mut self) {
-        self.rounds = self.rounds.saturating_add(1).min(SETTLED);
+        self.rounds = self.rounds.saturating_add(1).min(SETTLE_ROUNDS);
     }
 
     /// Whether the token has been round since this node became operational, so that every other
@@ -31,8 +31,8 @@ impl MergeGuard {
     /// are still recovering, with their list of failed nodes not yet forgotten, and the stranger
     /// on it. Two large rings that form side by side would do that to each other for ever.
     /// Strangers repeat themselves, so nothing is lost. (Upstream reacts at once.)
-    pub(super) fn settled(&self, now: Time, members: usize) -> bool {
-        now >= self.ignore_foreign_until && (members < 2 || self.rounds >= SETTLED)
+    pub(super) fn allows_merge(&self, now: Time, members: usize) -> bool {
+        now >= self.ignore_foreign_until && (members < 2 || self.rounds >= SETTLE_ROUNDS)
     }
 
     /// A ring that came of giving up on somebody listens to no strangers for a moment.
@@ -43,7 +43,7 @@ impl MergeGuard {
     /// itself. Where packets always take equally long that goes on for ever, and with little jitter for
     /// long. It ends when one side is deaf for as long as the echo takes, there and back. Nobody knows
     /// how long that is: `join` at first, and each time that it was not enough, twice as long.
-    pub(super) fn keep_aloof(&mut self, now: Time, config: &Config) {
+    pub(super) fn start_ignoring(&mut self, now: Time, config: &Config) {
         // Timeouts take longer than this; so soon again, it was a message that made us give up.
         let is_echo = now < self.ignore_foreign_until + config.consensus;
         let longer = if is_echo { self.ignore_foreign_for * 2 } else { Duration::ZERO };

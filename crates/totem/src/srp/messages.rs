@@ -23,7 +23,7 @@ impl Srp {
         if let Admission::Room(_) = admission {
             self.send.active_queue().push(&header, std::mem::take(payload));
             self.hold.note_queued(now);
-            self.want_token(now);
+            self.request_token(now);
         }
         admission
     }
@@ -73,15 +73,15 @@ impl Srp {
         }
         self.event(Event::WaitingTransAck(false));
         if self.send.finish_sync() {
-            self.want_token(now);
+            self.request_token(now);
         }
     }
 
     /// There is something for the token to do: use it if it is here, call for it if it may rest.
-    fn want_token(&mut self, now: Time) {
+    fn request_token(&mut self, now: Time) {
         if self.hold.has_token() {
-            self.go_on(now);
-        } else if std::mem::take(&mut self.hold.must_call) {
+            self.release_token_if_due(now);
+        } else if std::mem::take(&mut self.hold.must_request_token) {
             self.stats.token_hold_cancel_tx += 1;
             let message = Message::HoldCancel { ring_id: self.ring_id };
             let to = self.ring_id.rep;

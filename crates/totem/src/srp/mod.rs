@@ -110,7 +110,7 @@ pub struct Srp {
     stored_token: Option<Bytes>,
     pause_stamp: Time,
     flush_until: Time,
-    is_quiet: bool,
+    is_idle: bool,
 
     outputs: VecDeque<Output>,
     /// Our own control multicasts, waiting to be processed locally.
@@ -154,7 +154,7 @@ impl Srp {
             stored_token: None,
             pause_stamp: Time::ZERO,
             flush_until: Time::ZERO,
-            is_quiet: false,
+            is_idle: false,
             outputs: VecDeque::new(),
             loopback: VecDeque::new(),
             self_token: None,
@@ -168,10 +168,10 @@ impl Srp {
     /// The local interface is there, or came or went: look for members. Call it once the
     /// transport can send (upstream: about 100 ms after start), and at each later change.
     pub fn interface_changed(&mut self, now: Time) {
-        if !self.timers.runs(Timer::Pause) {
+        if !self.timers.is_running(Timer::Pause) {
             self.restart_pause(now);
         }
-        self.leave_trial_ring();
+        self.abort_recovery();
         self.enter_gather(now, GatherReason::InterfaceChange);
         self.drain_loopback(now);
     }
@@ -255,12 +255,12 @@ impl Srp {
                 self.timers.set(Timer::TokenWarning, now + span);
             }
             Timer::TokenRetransmit => {
-                if self.state != State::Gather && !self.let_go(now) {
+                if self.state != State::Gather && !self.release_token(now) {
                     self.send_stored_token();
                     self.timers.set(Timer::TokenRetransmit, now + self.config.token_retransmit);
                 }
             }
-            Timer::TokenHold => self.go_on(now),
+            Timer::TokenHold => self.release_token_if_due(now),
             Timer::Join => {
                 if matches!(self.state, State::Gather | State::Commit) {
                     self.repeat_join(now);

@@ -35,7 +35,7 @@ pub enum Output {
     /// The token was lost: see whether the local interface is still there.
     CheckInterface,
     /// Nobody has said anything for a while: memory kept for busy times may go back.
-    Quiet,
+    Idle,
     /// A notable fact, for logs and statistics.
     Event(Event),
 }

@@ -97,7 +97,7 @@ impl FrameStore {
         let all_have = seq::min(seq::min(token_aru, last_aru), self.high_delivered);
         if seq::lt(self.last_released, all_have) {
             let pool = &mut self.pool;
-            self.regular.release(all_have, |packet| pool.give(packet));
+            self.regular.release(all_have, |packet| pool.recycle(packet));
             self.last_released = self.regular.released();
         }
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 mod forged;
 
 /// Some machines and an ideal network without delay, driven until a point in time.
-struct Bench {
+struct TestRing {
     now: Time,
     nodes: Vec<Srp>,
     up: Vec<bool>,
@@ -23,13 +23,13 @@ struct Bench {
     hop: Duration,
 }
 
-impl Bench {
-    fn new(count: u32) -> Bench {
+impl TestRing {
+    fn new(count: u32) -> TestRing {
         let nodes = (1..=count)
             .map(|id| Srp::new(Config::with_token(1000), NodeId(id), 0, u64::from(id)))
             .collect::<Vec<_>>();
         let up = vec![true; nodes.len()];
-        let mut bench = Bench {
+        let mut bench = TestRing {
             now: Time::from_millis(100),
             nodes,
             up,
@@ -145,7 +145,7 @@ impl Bench {
 
 #[test]
 fn a_lone_node_forms_its_ring() {
-    let mut bench = Bench::new(1);
+    let mut bench = TestRing::new(1);
     bench.run(500);
     assert_eq!(bench.nodes[0].state(), State::Operational);
     assert_eq!(bench.nodes[0].ring_id(), RingId::new(1, 5));
@@ -162,7 +162,7 @@ fn a_lone_node_forms_its_ring() {
 
 #[test]
 fn an_idle_ring_is_quiet() {
-    let mut bench = Bench::new(2);
+    let mut bench = TestRing::new(2);
     bench.run(2000);
     bench.log.clear();
     bench.run(1000);
@@ -174,7 +174,7 @@ fn an_idle_ring_is_quiet() {
 
 #[test]
 fn two_nodes_deliver_in_one_order() {
-    let mut bench = Bench::new(2);
+    let mut bench = TestRing::new(2);
     bench.run(1000);
     assert_eq!(bench.nodes[0].members(), [NodeId(1), NodeId(2)]);
     assert_eq!(bench.nodes[1].ring_id(), bench.nodes[0].ring_id());
@@ -192,7 +192,7 @@ fn two_nodes_deliver_in_one_order() {
 
 #[test]
 fn a_dead_member_is_gone_after_token_and_consensus() {
-    let mut bench = Bench::new(3);
+    let mut bench = TestRing::new(3);
     bench.run(1000);
     assert_eq!(bench.nodes[0].members().len(), 3);
     bench.up[2] = false;
@@ -210,7 +210,7 @@ fn a_dead_member_is_gone_after_token_and_consensus() {
 
 #[test]
 fn a_partner_that_met_a_third_node_does_not_cost_a_token_timeout() {
-    let mut bench = Bench::new(1);
+    let mut bench = TestRing::new(1);
     bench.run(500);
     let join = |proc_list: &[u32]| {
         let ids = |list: &[u32]| list.iter().copied().map(NodeId).collect();
@@ -237,10 +237,10 @@ fn a_partner_that_met_a_third_node_does_not_cost_a_token_timeout() {
 
 /// Two nodes would otherwise answer each other's old messages for ever: see `crates/sim/tests/all/lockstep.rs`.
 #[test]
-fn who_gave_up_on_somebody_keeps_to_itself_for_a_moment() {
-    let mut bench = Bench::new(1);
+fn non_members_are_ignored_after_an_exclusion() {
+    let mut bench = TestRing::new(1);
     bench.run(500);
-    let hear = |bench: &mut Bench, failed: &[NodeId]| {
+    let receive_join = |bench: &mut TestRing, failed: &[NodeId]| {
         let message = Message::Join(wire::Join {
             system_from: NodeId(2),
             ring_seq: 1,
@@ -254,25 +254,25 @@ fn who_gave_up_on_somebody_keeps_to_itself_for_a_moment() {
         bench.nodes[0].state()
     };
     for moment in [50, 100, 200] {
-        assert_eq!(hear(&mut bench, &[]), State::Gather, "invited");
-        hear(&mut bench, &[NodeId(1)]);
+        assert_eq!(receive_join(&mut bench, &[]), State::Gather, "invited");
+        receive_join(&mut bench, &[NodeId(1)]);
         bench.run(1);
         assert_eq!(bench.nodes[0].state(), State::Operational, "rejected, so alone");
         bench.run(moment - 2);
-        assert_eq!(hear(&mut bench, &[]), State::Operational, "after {moment} ms");
+        assert_eq!(receive_join(&mut bench, &[]), State::Operational, "after {moment} ms");
         bench.run(1);
     }
     // After a while without such a thing it begins anew.
     bench.run(2000);
-    hear(&mut bench, &[]);
-    hear(&mut bench, &[NodeId(1)]);
+    receive_join(&mut bench, &[]);
+    receive_join(&mut bench, &[NodeId(1)]);
     bench.run(51);
-    assert_eq!(hear(&mut bench, &[]), State::Gather);
+    assert_eq!(receive_join(&mut bench, &[]), State::Gather);
 }
 
 #[test]
-fn leaving_in_order_needs_no_timeout() {
-    let mut bench = Bench::new(3);
+fn a_clean_leave_needs_no_timeout() {
+    let mut bench = TestRing::new(3);
     bench.run(1000);
     let now = bench.now;
     bench.nodes[2].leave(now);
@@ -284,8 +284,8 @@ fn leaving_in_order_needs_no_timeout() {
 }
 
 #[test]
-fn the_synchronisation_overtakes_and_the_rest_waits() {
-    let mut bench = Bench::new(2);
+fn sync_messages_overtake_application_messages() {
+    let mut bench = TestRing::new(2);
     bench.auto_ack = false;
     bench.run(1000);
     for index in 0..2 {
@@ -317,7 +317,7 @@ fn the_synchronisation_overtakes_and_the_rest_waits() {
 
 #[test]
 fn a_full_queue_refuses_and_drains() {
-    let mut bench = Bench::new(1);
+    let mut bench = TestRing::new(1);
     bench.run(500);
     let now = bench.now;
     let node = &mut bench.nodes[0];
@@ -336,10 +336,10 @@ fn a_full_queue_refuses_and_drains() {
 }
 
 #[test]
-fn quiet_is_told_once_after_each_busy_time() {
-    let mut bench = Bench::new(3);
-    let quiet = |bench: &Bench, id| {
-        bench.log.iter().filter(|(node, output)| *node == id && *output == Output::Quiet).count()
+fn idle_is_reported_once_per_busy_period() {
+    let mut bench = TestRing::new(3);
+    let quiet = |bench: &TestRing, id| {
+        bench.log.iter().filter(|(node, output)| *node == id && *output == Output::Idle).count()
     };
     bench.run(3000);
     assert_eq!([1, 2, 3].map(|id| quiet(&bench, id)), [1, 1, 1]);
@@ -354,8 +354,8 @@ fn quiet_is_told_once_after_each_busy_time() {
 }
 
 #[test]
-fn who_cannot_receive_excludes_itself_and_comes_back() {
-    let mut bench = Bench::new(2);
+fn a_node_that_cannot_receive_leaves_and_rejoins() {
+    let mut bench = TestRing::new(2);
     for node in &mut bench.nodes {
         node.set_config(Config { fail_recv_const: 20, ..Config::with_token(1000) });
     }
@@ -376,7 +376,7 @@ fn who_cannot_receive_excludes_itself_and_comes_back() {
 
 #[test]
 fn heartbeats_find_a_loss_before_the_token_timeout() {
-    let mut bench = Bench::new(2);
+    let mut bench = TestRing::new(2);
     let config = Config { heartbeat_failures_allowed: 2, ..Config::with_token(1000) };
     assert_eq!(config.heartbeat(), Some(Duration::from_millis(2 * 238 + 50)));
     for node in &mut bench.nodes {
@@ -392,12 +392,12 @@ fn heartbeats_find_a_loss_before_the_token_timeout() {
 }
 
 #[test]
-fn a_brake_slows_the_token_and_lets_go() {
-    let mut bench = Bench::new(3);
+fn a_token_delay_slows_the_ring_until_cleared() {
+    let mut bench = TestRing::new(3);
     bench.run(2000);
-    let tokens = |bench: &Bench| bench.nodes[0].stats(bench.now).orf_token_rx;
+    let tokens = |bench: &TestRing| bench.nodes[0].stats(bench.now).orf_token_rx;
     // Busy, so that the token is not held.
-    let spin = |bench: &mut Bench, ms: u64| {
+    let spin = |bench: &mut TestRing, ms: u64| {
         let (end, before) = (bench.now + Duration::from_millis(ms), tokens(bench));
         while bench.now < end {
             bench.send(2, b"x");
@@ -420,8 +420,8 @@ fn a_brake_slows_the_token_and_lets_go() {
 
 /// Messages that pour in are gathered; one after the other is not kept waiting.
 #[test]
-fn only_a_flood_is_gathered() {
-    let mut bench = Bench::new(2);
+fn only_a_flood_is_batched() {
+    let mut bench = TestRing::new(2);
     bench.run(2000);
     for _ in 0..20 {
         bench.send(2, b"one");
@@ -443,8 +443,8 @@ fn only_a_flood_is_gathered() {
 
 /// A node alone lets its token rest after each word, and still calls for others between two of them.
 #[test]
-fn who_is_alone_rests_at_once_and_looks_for_others() {
-    let mut bench = Bench::new(1);
+fn a_single_node_holds_the_token_and_sends_merge_detect() {
+    let mut bench = TestRing::new(1);
     bench.run(3000);
     bench.log.clear();
     let before = bench.nodes[0].stats(bench.now).orf_token_rx;
@@ -460,17 +460,17 @@ fn who_is_alone_rests_at_once_and_looks_for_others() {
 
 /// The representative has the token of an idle ring: its message leaves without a rotation.
 #[test]
-fn a_held_token_takes_the_message_along() {
-    let mut bench = Bench::new(3);
+fn the_token_holder_sends_immediately() {
+    let mut bench = TestRing::new(3);
     bench.run(2000);
     bench.log.clear();
     let now = bench.now;
     bench.nodes[0].multicast(now, Guarantee::Agreed, b"a", &mut b"at once".to_vec());
-    assert_eq!(doings(&mut bench.nodes[0]), [Kind::Mcast as u8, Kind::Token as u8, 99]);
+    assert_eq!(drain_kinds(&mut bench.nodes[0]), [Kind::Mcast as u8, Kind::Token as u8, 99]);
 }
 
 /// What a node does now: kinds of packets it sends, 99 for a delivery.
-fn doings(node: &mut Srp) -> Vec<u8> {
+fn drain_kinds(node: &mut Srp) -> Vec<u8> {
     let mut kinds = Vec::new();
     while let Some(output) = node.poll_output() {
         match output {
@@ -484,11 +484,11 @@ fn doings(node: &mut Srp) -> Vec<u8> {
 
 /// The token of a ring in which nobody speaks turns slower and slower, then rests; who wants it calls.
 #[test]
-fn the_token_backs_off_and_comes_when_it_is_called() {
-    let mut bench = Bench::new(3);
+fn the_token_backs_off_until_requested() {
+    let mut bench = TestRing::new(3);
     bench.run(3000);
     bench.hop = Duration::from_micros(20);
-    let calls = |bench: &Bench| bench.nodes[2].stats(bench.now).token_hold_cancel_tx;
+    let calls = |bench: &TestRing| bench.nodes[2].stats(bench.now).token_hold_cancel_tx;
     for silence in [0, 1, 30, 3000] {
         bench.run(silence);
         let (visits, called, begun) = (bench.visits(1), calls(&bench), bench.now);
@@ -510,8 +510,8 @@ fn the_token_backs_off_and_comes_when_it_is_called() {
 /// A member that does not call, as upstream's while the ring is not idle by its measure, waits for as
 /// long as nobody had spoken, and never for longer than the longest back-off.
 #[test]
-fn who_does_not_call_waits_no_longer_than_the_silence() {
-    let mut bench = Bench::new(3);
+fn back_off_is_bounded_without_hold_cancel() {
+    let mut bench = TestRing::new(3);
     bench.run(3000);
     bench.hop = Duration::from_micros(20);
     bench.mute = Some(3);

@@ -56,7 +56,7 @@ impl Timers {
         self.0[timer as usize] = None;
     }
 
-    pub(super) fn runs(&self, timer: Timer) -> bool {
+    pub(super) fn is_running(&self, timer: Timer) -> bool {
         self.0[timer as usize].is_some()
     }
 

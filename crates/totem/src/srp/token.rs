@@ -2,7 +2,7 @@
 //!
 //! Source: `spec/totem.md` §6.
 
-use super::hold::{RingView, WORTHWHILE};
+use super::hold::{BATCH_FRAMES, RingView};
 use super::{Event, GatherReason, Output, Srp, State, Timer};
 use crate::Bytes;
 use crate::seq;
@@ -27,7 +27,7 @@ impl Srp {
         }
         // Messages are never taken back. A second token that does not know of the last ones would give
         // their numbers to others, and the two would go round for ever.
-        if seq::lt(token.seq, self.rotation.last_seq) || !self.is_possible(&token) {
+        if seq::lt(token.seq, self.rotation.last_seq) || !self.is_plausible(&token) {
             self.stats.rx_msg_dropped += 1;
             return;
         }
@@ -35,12 +35,12 @@ impl Srp {
         if self.state == State::Operational {
             self.merge_guard.count_round();
         }
-        self.note_idleness(now, &token);
+        self.count_idle_rotation(now, &token);
         self.hold(now, token);
     }
 
     /// The token does here what it came for, and goes on.
-    pub(super) fn use_token(&mut self, now: Time, mut token: Token) {
+    pub(super) fn process_token(&mut self, now: Time, mut token: Token) {
         if self.state == State::Operational {
             self.store.free_messages(token.aru, self.rotation.last_aru);
         }
@@ -85,7 +85,8 @@ impl Srp {
             self.enter_operational(now);
         }
         self.send_stored_token();
-        self.hold.must_call = !self.is_rep() && self.rotation.seq_unchanged > 0 && sent == 0;
+        self.hold.must_request_token =
+            !self.is_rep() && self.rotation.seq_unchanged > 0 && sent == 0;
         if self.state == State::Operational {
             self.store.deliver_contiguous(self.store.high_seq, &mut self.delivery);
         }
@@ -98,7 +99,7 @@ impl Srp {
     /// Whether members of this ring could have written the token. Nobody sends what the others have no
     /// room for, and only a member lowers `aru`, and raises it again: what a stranger wrote there would
     /// stay, and no message would ever be complete.
-    fn is_possible(&self, token: &Token) -> bool {
+    fn is_plausible(&self, token: &Token) -> bool {
         // Others may have let go of more than this node.
         token.seq.wrapping_sub(self.store.last_released()) <= SORT_QUEUE_SIZE * 2
             && (token.aru_addr == 0 || self.new_memb.contains(&NodeId(token.aru_addr)))
@@ -106,18 +107,18 @@ impl Srp {
 
     /// An unchanged sequence number means nobody sent: count towards holding the token, and let
     /// other rings know of this one.
-    fn note_idleness(&mut self, now: Time, token: &Token) {
-        self.note_quiet(now, token.seq != self.rotation.last_seq);
+    fn count_idle_rotation(&mut self, now: Time, token: &Token) {
+        self.note_idle(now, token.seq != self.rotation.last_seq);
         if token.seq == self.rotation.last_seq {
             // Other rings will hear of this one, unless somebody speaks before.
-            if !self.timers.runs(Timer::Merge) {
+            if !self.timers.is_running(Timer::Merge) {
                 self.timers.set(Timer::Merge, now + self.config.merge);
             }
             self.rotation.seq_unchanged = self.rotation.seq_unchanged.saturating_add(1);
-            self.hold.recount_under_way(&self.send);
+            self.hold.recount_in_flight(&self.send);
         } else {
             self.timers.cancel(Timer::Merge);
-            self.hold.note_word(now);
+            self.hold.note_activity(now);
             self.rotation.seq_unchanged = 0;
         }
         self.rotation.last_seq = token.seq;
@@ -135,8 +136,8 @@ impl Srp {
         let (ring_id, last) = (self.ring_id, token.seq);
         token.rtr.retain(|item| {
             // What nobody has sent, or everybody has, nobody would ever take off the list.
-            let is_possible = seq::le(item.seq, last) && queue.in_range(item.seq);
-            if item.ring_id != ring_id || !is_possible {
+            let is_plausible = seq::le(item.seq, last) && queue.in_range(item.seq);
+            if item.ring_id != ring_id || !is_plausible {
                 return false;
             }
             let Some(packet) = queue.get(item.seq).filter(|_| sent < *allowed) else {
@@ -193,7 +194,7 @@ impl Srp {
     fn fail_to_receive(&mut self, now: Time) {
         self.event(Event::FailedToReceive);
         self.gathering.fail_to_receive();
-        self.leave_trial_ring();
+        self.abort_recovery();
         self.enter_gather(now, GatherReason::FailedToReceive);
     }
 
@@ -215,16 +216,16 @@ impl Srp {
     }
 
     /// Whether enough waits for the next visit of the token.
-    pub fn has_worthwhile_backlog(&self) -> bool {
-        self.send.backlog() >= WORTHWHILE
+    pub fn has_full_batch(&self) -> bool {
+        self.send.backlog() >= BATCH_FRAMES
     }
 
     /// From now on the token leaves here at most once in `brake` (0: as fast as it can), but often
     /// enough that nobody thinks it lost, even if all members brake.
-    pub fn set_brake(&mut self, brake: Duration) {
+    pub fn set_brake(&mut self, token_delay: Duration) {
         let members = u32::try_from(self.memb.len()).unwrap_or(u32::MAX).max(1);
-        let brake = brake.min(self.config.token / 2 / members);
-        if self.hold.set_brake(brake) {
+        let token_delay = token_delay.min(self.config.token / 2 / members);
+        if self.hold.set_token_delay(token_delay) {
             self.timers.set(Timer::TokenHold, Time::ZERO);
         }
     }
@@ -234,7 +235,7 @@ impl Srp {
         let back_off = self.hold.back_off(now, &token, &self.ring_view());
         self.hold.put_token(token, now + back_off);
         self.start_token_timers(now);
-        self.go_on(now);
+        self.release_token_if_due(now);
     }
 
     fn ring_view(&self) -> RingView<'_> {
@@ -249,7 +250,7 @@ impl Srp {
     }
 
     /// Uses the token, if it is here and nothing holds it any longer.
-    pub(super) fn go_on(&mut self, now: Time) {
+    pub(super) fn release_token_if_due(&mut self, now: Time) {
         if !self.hold.has_token() {
             return;
         }
@@ -258,15 +259,15 @@ impl Srp {
             self.timers.cancel(Timer::Heartbeat);
             self.timers.set(Timer::TokenHold, until);
         } else {
-            self.let_go(now);
+            self.release_token(now);
         }
     }
 
     /// Uses the token, if it is here.
-    pub(super) fn let_go(&mut self, now: Time) -> bool {
+    pub(super) fn release_token(&mut self, now: Time) -> bool {
         self.timers.cancel(Timer::TokenHold);
         let Some(token) = self.hold.take_token(now) else { return false };
-        self.use_token(now, token);
+        self.process_token(now, token);
         true
     }
 
@@ -274,27 +275,27 @@ impl Srp {
     pub(super) fn on_hold_cancel(&mut self, now: Time) {
         self.rotation.seq_unchanged = 0;
         self.hold.cancel_back_off(now);
-        self.go_on(now);
+        self.release_token_if_due(now);
     }
 
     /// The token came, and since its last visit somebody spoke or not.
-    pub(super) fn note_quiet(&mut self, now: Time, is_busy: bool) {
+    pub(super) fn note_idle(&mut self, now: Time, is_busy: bool) {
         if is_busy {
-            self.is_quiet = false;
-        } else if !self.is_quiet && self.hold.silence(now) >= IDLE_AFTER {
-            self.is_quiet = true;
-            self.give_memory_back();
-            self.outputs.push_back(Output::Quiet);
+            self.is_idle = false;
+        } else if !self.is_idle && self.hold.silence(now) >= IDLE_AFTER {
+            self.is_idle = true;
+            self.release_buffers();
+            self.outputs.push_back(Output::Idle);
         }
     }
 
-    /// Whether nobody has spoken for a while, and [`Output::Quiet`] was given. While this is false
+    /// Whether nobody has spoken for a while, and [`Output::Idle`] was given. While this is false
     /// it will still come.
-    pub fn is_quiet(&self) -> bool {
-        self.is_quiet
+    pub fn is_idle(&self) -> bool {
+        self.is_idle
     }
 
-    fn give_memory_back(&mut self) {
+    fn release_buffers(&mut self) {
         self.store.shrink();
         self.send.shrink();
         self.delivery.shrink();

@@ -11,8 +11,8 @@ fn take_token(node: &mut Srp, now: Time, token: wire::Token) {
 
 /// On a network without encryption anybody can send anything. What is kept for it has an end.
 #[test]
-fn a_stranger_of_many_names_costs_no_memory() {
-    let mut bench = Bench::new(2);
+fn forged_sender_ids_use_no_memory() {
+    let mut bench = TestRing::new(2);
     bench.run(1000);
     let now = bench.now;
     let one = &mut bench.nodes[0];
@@ -57,9 +57,9 @@ fn a_stranger_of_many_names_costs_no_memory() {
 
 /// Numbers of rings only grow, and are kept on disk: one absurd packet must not use them up.
 #[test]
-fn an_absurd_ring_number_does_not_end_all_rings() {
+fn an_implausible_ring_seq_is_rejected() {
     for ring_seq in [u64::MAX, u64::MAX - 3, 1 << 63] {
-        let mut bench = Bench::new(2);
+        let mut bench = TestRing::new(2);
         bench.run(1000);
         let (system_from, proc_list) = (NodeId(9), vec![NodeId(9)]);
         let join = wire::Join { system_from, ring_seq, proc_list, failed_list: Vec::new() };
@@ -79,9 +79,9 @@ fn an_absurd_ring_number_does_not_end_all_rings() {
 
 /// The sums of flow control go round with the token. Wrong ones must not silence a ring for good.
 #[test]
-fn wrong_sums_in_a_token_are_forgotten() {
+fn wrong_flow_control_sums_are_reset() {
     for (fcc, backlog) in [(u32::MAX - 2, 4), (1000, 0), (50, 400)] {
-        let mut bench = Bench::new(2);
+        let mut bench = TestRing::new(2);
         bench.run(1000);
         let now = bench.now;
         let one = &mut bench.nodes[0];
@@ -105,8 +105,8 @@ fn wrong_sums_in_a_token_are_forgotten() {
 }
 
 #[test]
-fn a_second_token_that_knows_less_is_no_token() {
-    let mut bench = Bench::new(2);
+fn a_token_with_a_lower_seq_is_dropped() {
+    let mut bench = TestRing::new(2);
     bench.run(1000);
     bench.send(1, b"before");
     bench.run(1000);
@@ -132,7 +132,7 @@ fn a_second_token_that_knows_less_is_no_token() {
 fn a_damaged_flag_does_not_keep_a_ring_from_becoming_operational() {
     const FLAG: std::ops::Range<usize> = wire::HEADER_LEN + 36..wire::HEADER_LEN + 40;
     for flag in [1u32, 18] {
-        let mut bench = Bench::new(2);
+        let mut bench = TestRing::new(2);
         let mut flying: VecDeque<(usize, Vec<u8>)> = VecDeque::new();
         let mut is_damaged = false;
         for _ in 0..2000 {
@@ -171,9 +171,9 @@ fn a_damaged_flag_does_not_keep_a_ring_from_becoming_operational() {
 
 /// One packet of a stranger on a network without encryption, and nobody could say anything any more.
 #[test]
-fn a_token_that_no_member_can_have_written_is_no_token() {
+fn an_implausible_token_is_dropped() {
     for (ahead, aru_addr) in [(1 << 31, 0), (1 << 20, 1), (3, 77), (1 << 31, u32::MAX)] {
-        let mut bench = Bench::new(2);
+        let mut bench = TestRing::new(2);
         bench.run(1000);
         let now = bench.now;
         let one = &mut bench.nodes[0];
@@ -197,8 +197,8 @@ fn a_token_that_no_member_can_have_written_is_no_token() {
 
 /// A request is taken off the list by who has the message: of one that there is not, by nobody.
 #[test]
-fn requests_for_messages_that_nobody_sent_are_forgotten() {
-    let mut bench = Bench::new(2);
+fn requests_for_unsent_messages_are_dropped() {
+    let mut bench = TestRing::new(2);
     bench.run(1000);
     bench.send(1, b"the only one");
     bench.run(1000);
