@@ -93,14 +93,14 @@ impl Compression {
     }
 
     fn run(&self, message: &[u8]) -> Option<Vec<u8>> {
-        let effort = |default: u32, max: u32| {
+        let time_stats = |default: u32, max: u32| {
             u32::try_from(self.level).ok().filter(|n| (1..=max).contains(n)).unwrap_or(default)
         };
         match self.model {
             Model::None => None,
             Model::Lzo2 => Some(crate::lzo::compress(message)),
             Model::Zlib => {
-                let level = flate2::Compression::new(effort(6, 9));
+                let level = flate2::Compression::new(time_stats(6, 9));
                 let mut encoder = flate2::write::ZlibEncoder::new(Vec::new(), level);
                 encoder.write_all(message).ok()?;
                 encoder.finish().ok()
@@ -108,7 +108,7 @@ impl Compression {
             // One format: the peer cannot tell them apart.
             Model::Lz4 | Model::Lz4hc => Some(lz4_flex::block::compress(message)),
             Model::Lzma => {
-                let mut options = lzma_rust2::XzOptions::with_preset(effort(6, 9));
+                let mut options = lzma_rust2::XzOptions::with_preset(time_stats(6, 9));
                 // A dictionary larger than the message only costs memory on both sides.
                 options.lzma_options.dict_size = MESSAGE_MAX as u32;
                 options.set_check_sum_type(lzma_rust2::CheckType::None);
@@ -117,13 +117,13 @@ impl Compression {
                 encoder.finish().ok()
             }
             Model::Bzip2 => {
-                let level = bzip2::Compression::new(effort(9, 9));
+                let level = bzip2::Compression::new(time_stats(9, 9));
                 let mut encoder = bzip2::write::BzEncoder::new(Vec::new(), level);
                 encoder.write_all(message).ok()?;
                 encoder.finish().ok()
             }
             Model::Zstd => {
-                let level = i32::try_from(effort(3, 22)).unwrap_or(3);
+                let level = i32::try_from(time_stats(3, 22)).unwrap_or(3);
                 zstd::bulk::compress(message, level).ok()
             }
         }
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn every_model_returns_the_message() {
+    fn every_model_round_trips() {
         for model in ALL {
             for len in [101, 5_000, MESSAGE_MAX] {
                 for level in [0, 1, 9, -7, 1000] {
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_behind_a_stream_do_not_matter() {
+    fn trailing_bytes_are_ignored() {
         for model in ALL.into_iter().filter(|m| matches!(m, Model::Zlib | Model::Bzip2)) {
             let mut small =
                 Compression { model, threshold: 0, level: 0 }.compress(&text(3000)).unwrap();
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn short_and_incompressible_messages_go_as_they_are() {
+    fn short_and_incompressible_messages_are_not_compressed() {
         let how = Compression { model: Model::Zlib, threshold: 2000, level: 0 };
         assert_eq!(how.compress(&text(2000)), None);
         let noise: Vec<u8> =
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn bombs_and_rubbish_are_dropped() {
+    fn oversized_and_invalid_streams_are_dropped() {
         for model in ALL {
             let how = Compression { model, threshold: 1, level: 9 };
             let bomb = how.run(&vec![0; 4 << 20]).unwrap();

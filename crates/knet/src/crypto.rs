@@ -132,35 +132,35 @@ enum Schedule {
 
 /// What makes and checks the authentication code.
 #[derive(Clone)]
-enum Code {
+enum Authenticator {
     Md5(Hmac<Md5>),
     Sha(ring::hmac::Key),
 }
 
-impl Code {
-    fn new(hash: Hash, key: &[u8]) -> Result<Code, CryptoError> {
+impl Authenticator {
+    fn new(hash: Hash, key: &[u8]) -> Result<Authenticator, CryptoError> {
         let algorithm = match hash {
             Hash::None => return Err(CryptoError::NoHash),
             Hash::Md5 => {
                 let mac = Hmac::new_from_slice(key);
-                return mac.map(Code::Md5).map_err(|_| CryptoError::KeySize(key.len()));
+                return mac.map(Authenticator::Md5).map_err(|_| CryptoError::KeySize(key.len()));
             }
             Hash::Sha1 => HMAC_SHA1_FOR_LEGACY_USE_ONLY,
             Hash::Sha256 => HMAC_SHA256,
             Hash::Sha384 => HMAC_SHA384,
             Hash::Sha512 => HMAC_SHA512,
         };
-        Ok(Code::Sha(ring::hmac::Key::new(algorithm, key)))
+        Ok(Authenticator::Sha(ring::hmac::Key::new(algorithm, key)))
     }
 
     /// Puts the code of a packet behind it.
     fn sign(&self, packet: &mut Vec<u8>) {
         match self {
-            Code::Md5(mac) => {
+            Authenticator::Md5(mac) => {
                 let code = mac.clone().chain_update(&packet).finalize();
                 packet.extend_from_slice(&code.into_bytes());
             }
-            Code::Sha(key) => {
+            Authenticator::Sha(key) => {
                 let code = ring::hmac::sign(key, packet);
                 packet.extend_from_slice(code.as_ref());
             }
@@ -170,8 +170,10 @@ impl Code {
     /// Compares in constant time.
     fn verify(&self, packet: &[u8], claimed: &[u8]) -> bool {
         match self {
-            Code::Md5(mac) => mac.clone().chain_update(packet).verify_slice(claimed).is_ok(),
-            Code::Sha(key) => ring::hmac::verify(key, packet, claimed).is_ok(),
+            Authenticator::Md5(mac) => {
+                mac.clone().chain_update(packet).verify_slice(claimed).is_ok()
+            }
+            Authenticator::Sha(key) => ring::hmac::verify(key, packet, claimed).is_ok(),
         }
     }
 }
@@ -180,7 +182,7 @@ impl Code {
 #[derive(Clone)]
 pub struct Crypto {
     schedule: Schedule,
-    code: Code,
+    code: Authenticator,
     cipher: Cipher,
     hash: Hash,
 }
@@ -204,7 +206,7 @@ impl Crypto {
         if !(KEY_MIN..=KEY_MAX).contains(&key.len()) {
             return Err(size);
         }
-        let code = Code::new(hash, key)?;
+        let code = Authenticator::new(hash, key)?;
         let schedule = match cipher {
             Cipher::None => Schedule::None,
             Cipher::Aes128 => {
@@ -355,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_changed_or_cut_or_of_another_key_gets_in() {
+    fn tampered_truncated_and_wrong_key_packets_are_rejected() {
         for hash in [Hash::Md5, Hash::Sha1, Hash::Sha256, Hash::Sha384, Hash::Sha512] {
             for cipher in [Cipher::None, Cipher::Aes128, Cipher::Aes192, Cipher::Aes256] {
                 let crypto = Crypto::new(cipher, hash, &key()).unwrap().unwrap();

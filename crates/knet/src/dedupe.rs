@@ -9,11 +9,11 @@ const WORDS: usize = SLOTS as usize / 64;
 
 /// Which of the two rings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Ring {
+pub enum Bitmap {
     /// Messages handed to the user.
     Delivered,
     /// Messages of which a fragment was taken.
-    Begun,
+    Started,
 }
 
 /// What is remembered of one peer's numbers.
@@ -31,7 +31,7 @@ impl Default for Window {
 
 impl Window {
     /// Forgets everything; `seq` is where the peer is (0: at its beginning).
-    pub fn wipe(&mut self, seq: u16) {
+    pub fn reset(&mut self, seq: u16) {
         *self = Window { newest: seq, ..Window::default() };
     }
 
@@ -41,7 +41,7 @@ impl Window {
     }
 
     /// Whether a number is new to a ring. The window moves on to it if it is ahead.
-    pub fn is_new(&mut self, seq: u16, ring: Ring) -> bool {
+    pub fn is_new(&mut self, seq: u16, bitmap: Bitmap) -> bool {
         if self.newest == 0 {
             self.newest = seq;
         }
@@ -52,10 +52,10 @@ impl Window {
             self.newest.wrapping_sub(seq)
         };
         if behind < SLOTS {
-            return !self.get(seq, ring);
+            return !self.get(seq, bitmap);
         }
         if behind <= u16::MAX - SLOTS {
-            self.wipe(seq);
+            self.reset(seq);
         }
         let mut at = self.newest;
         while at != seq {
@@ -67,9 +67,9 @@ impl Window {
     }
 
     /// Remembers a number.
-    pub fn mark(&mut self, seq: u16, ring: Ring) {
+    pub fn mark(&mut self, seq: u16, bitmap: Bitmap) {
         let (word, bit) = place(seq);
-        self.rings[ring as usize][word] |= bit;
+        self.rings[bitmap as usize][word] |= bit;
     }
 
     /// Whether a number lies among the newest `count` + 1.
@@ -77,15 +77,15 @@ impl Window {
         self.newest.wrapping_sub(seq) < count
     }
 
-    fn get(&self, seq: u16, ring: Ring) -> bool {
+    fn get(&self, seq: u16, bitmap: Bitmap) -> bool {
         let (word, bit) = place(seq);
-        self.rings[ring as usize][word] & bit != 0
+        self.rings[bitmap as usize][word] & bit != 0
     }
 
     fn clear(&mut self, seq: u16) {
         let (word, bit) = place(seq);
-        for ring in &mut self.rings {
-            ring[word] &= !bit;
+        for bitmap in &mut self.rings {
+            bitmap[word] &= !bit;
         }
     }
 }
@@ -100,9 +100,9 @@ mod tests {
     use super::*;
 
     fn see(window: &mut Window, seq: u16) -> bool {
-        let new = window.is_new(seq, Ring::Delivered);
+        let new = window.is_new(seq, Bitmap::Delivered);
         if new {
-            window.mark(seq, Ring::Delivered);
+            window.mark(seq, Bitmap::Delivered);
         }
         new
     }
@@ -115,7 +115,7 @@ mod tests {
             assert!(!see(&mut window, seq), "{seq} again");
         }
         assert!(see(&mut window, 6), "skipped before");
-        assert!(window.is_new(6, Ring::Begun), "the rings are apart");
+        assert!(window.is_new(6, Bitmap::Started), "the rings are apart");
     }
 
     #[test]
@@ -130,20 +130,20 @@ mod tests {
     }
 
     #[test]
-    fn a_jump_starts_anew() {
+    fn a_jump_resets_the_window() {
         let mut window = Window::default();
         assert!(see(&mut window, 100));
         assert!(see(&mut window, 30_000));
         assert!(see(&mut window, 100), "far behind: the sender started again");
         assert!(!see(&mut window, 100));
-        window.wipe(0);
+        window.reset(0);
         assert!(see(&mut window, 100));
     }
 
     #[test]
     fn recent_means_the_last_few() {
         let mut window = Window::default();
-        window.wipe(10);
+        window.reset(10);
         assert!(window.is_recent(10, 33) && window.is_recent(65_535, 33));
         assert!(!window.is_recent(11, 33) && !window.is_recent(65_500, 33));
     }

@@ -3,7 +3,7 @@
 //!
 //! Source: `spec/knet.md` §4.4.
 
-use crate::dedupe::{Ring, Window};
+use crate::dedupe::{Bitmap, Window};
 use crate::wire::{DataHeader, MESSAGE_MAX};
 use base::Time;
 
@@ -66,11 +66,11 @@ impl Defrag {
         let at = match self.buffers.iter().position(|buffer| buffer.seq == header.seq) {
             Some(at) => at,
             None => {
-                if !window.is_new(header.seq, Ring::Begun) {
+                if !window.is_new(header.seq, Bitmap::Started) {
                     // Its buffer had to give way: it can no longer become whole.
                     return None;
                 }
-                window.mark(header.seq, Ring::Begun);
+                window.mark(header.seq, Bitmap::Started);
                 self.begin(now, header)
             }
         };
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn any_order_and_doubles_make_the_same_message() {
+    fn reordered_and_duplicate_fragments_reassemble() {
         let message: Vec<u8> = (0..250u8).collect();
         let parts: Vec<&[u8]> = message.chunks(100).collect();
         for order in [[1, 2, 3], [3, 2, 1], [2, 3, 1], [3, 1, 2]] {
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_bounded_and_what_gave_way_does_not_come_back() {
+    fn memory_is_bounded_and_evicted_messages_stay_dropped() {
         let (mut defrag, mut window) = (Defrag::default(), Window::default());
         for seq in 1..=100u16 {
             let none = defrag.take(at(seq.into()), &mut window, &header(seq, 2, 1), b"ab");

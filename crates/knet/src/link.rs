@@ -128,7 +128,7 @@ impl Link {
         }
     }
 
-    pub(crate) fn to_oneself(now: Time) -> Link {
+    pub(crate) fn loopback(now: Time) -> Link {
         Link {
             remote: None,
             carrier: Carrier::default(),
@@ -172,8 +172,8 @@ impl Link {
     }
 
     /// How long a silence is borne at the moment.
-    pub(crate) fn patience(&self, now: Time) -> Duration {
-        self.patience_at(self.backoff(now))
+    pub(crate) fn pong_timeout(&self, now: Time) -> Duration {
+        self.pong_timeout_with(self.backoff(now))
     }
 
     fn backoff(&self, now: Time) -> u32 {
@@ -181,34 +181,34 @@ impl Link {
         BACKOFF.saturating_sub(u32::try_from(steps).unwrap_or(u32::MAX)).max(1)
     }
 
-    fn patience_at(&self, backoff: u32) -> Duration {
+    fn pong_timeout_with(&self, backoff: u32) -> Duration {
         self.heartbeat.timeout.saturating_mul(backoff) + Duration::from_micros(self.latency * 2)
     }
 
     /// When the present silence becomes too long. Patience shrinks step by step, so the end is
     /// either reached within a step or at the beginning of a later one.
-    pub(crate) fn silence_deadline(&self) -> Option<Time> {
+    pub(crate) fn pong_deadline(&self) -> Option<Time> {
         let since = self.ponged_at?;
         // Nearly always patience is at its least by then: this is asked for every packet.
-        let least = since + self.patience_at(1);
+        let least = since + self.pong_timeout_with(1);
         if self.backoff_since + BACKOFF_STEP * (BACKOFF - 1) <= least {
             return Some(least);
         }
         (1..=BACKOFF)
             .map(|backoff| {
                 let begins = self.backoff_since + BACKOFF_STEP * (BACKOFF - backoff);
-                (since + self.patience_at(backoff)).max(begins)
+                (since + self.pong_timeout_with(backoff)).max(begins)
             })
             .min()
     }
 
-    pub(crate) fn is_silent(&self, now: Time) -> bool {
-        self.ponged_at.is_some_and(|at| now.since(at) >= self.patience(now))
+    pub(crate) fn has_timed_out(&self, now: Time) -> bool {
+        self.ponged_at.is_some_and(|at| now.since(at) >= self.pong_timeout(now))
     }
 
     /// Takes a pong whose ping was sent at `sent`.
     pub(crate) fn pong(&mut self, now: Time, sent: Option<Time>) -> Pong {
-        let patience = self.patience(now);
+        let pong_timeout = self.pong_timeout(now);
         self.ponged_at = Some(now);
         let Some(trip) = sent.filter(|at| *at <= now).map(|at| now.since(at)) else {
             return Pong::Late;
@@ -219,7 +219,7 @@ impl Link {
         self.measure(trip);
         if self.connected {
             Pong::Refreshed
-        } else if trip >= patience {
+        } else if trip >= pong_timeout {
             Pong::Late
         } else if self.pongs >= self.heartbeat.pong_count {
             self.connected = true;
@@ -291,26 +291,26 @@ mod tests {
         assert_eq!(link.pong(ms(12_000), Some(ms(11_999))), Pong::Refreshed);
         assert_eq!((link.stats.latency_ave, link.stats.latency_samples), (1000, 4));
         // Twice the mean latency is borne on top.
-        assert_eq!(link.silence_deadline(), Some(ms(13_502)));
-        assert!(!link.is_silent(ms(13_501)) && link.is_silent(ms(13_502)));
+        assert_eq!(link.pong_deadline(), Some(ms(13_502)));
+        assert!(!link.has_timed_out(ms(13_501)) && link.has_timed_out(ms(13_502)));
         assert!(link.down(ms(13_502)));
         assert_eq!((link.stats.up_count, link.stats.down_count), (1, 1));
-        assert_eq!(link.silence_deadline(), None);
+        assert_eq!(link.pong_deadline(), None);
     }
 
     #[test]
     fn a_new_link_is_given_more_time() {
         let mut link = link();
         link.pong(ms(0), Some(ms(0)));
-        assert_eq!(link.patience(ms(0)), Duration::from_millis(15_000));
-        assert_eq!(link.patience(ms(3_000)), Duration::from_millis(10_500));
+        assert_eq!(link.pong_timeout(ms(0)), Duration::from_millis(15_000));
+        assert_eq!(link.pong_timeout(ms(3_000)), Duration::from_millis(10_500));
         // Whenever the last pong came: silent at the deadline, and not a moment before.
         for heard in (0..20_000).step_by(137).map(ms) {
             link.pong(heard, Some(heard));
-            let deadline = link.silence_deadline().unwrap();
-            assert!(link.is_silent(deadline), "{deadline:?}");
+            let deadline = link.pong_deadline().unwrap();
+            assert!(link.has_timed_out(deadline), "{deadline:?}");
             let before = Time::from_nanos(deadline.as_nanos() - 1);
-            assert!(!link.is_silent(before), "{deadline:?}");
+            assert!(!link.has_timed_out(before), "{deadline:?}");
         }
     }
 

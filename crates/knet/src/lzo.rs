@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_packed_is_read_again() {
+    fn compression_round_trips() {
         let mut rng = StdRng::seed_from_u64(1);
         for round in 0..600 {
             let len = rng.random_range(1..if round % 20 == 0 { 66_000 } else { 2000 });
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn rubbish_is_refused_within_bounds() {
+    fn invalid_streams_are_rejected() {
         let mut rng = StdRng::seed_from_u64(2);
         for _ in 0..100_000 {
             let mut data = vec![0; rng.random_range(0..60)];

@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_those_on_captured_wires() {
+    fn sizes_match_captured_packets() {
         let v4: IpAddr = "10.0.0.1".parse().unwrap();
         for (cipher, hash, minimum, initial, at_1500) in [
             (false, 0, 482, 522, 1446),

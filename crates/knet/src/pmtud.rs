@@ -40,7 +40,7 @@ pub(crate) enum Step {
 
 /// An exploration that is under way.
 #[derive(Debug)]
-pub(crate) struct Run {
+pub(crate) struct Discovery {
     pub(crate) host: u16,
     pub(crate) link: u8,
     pub(crate) deadline: Time,
@@ -53,22 +53,22 @@ pub(crate) struct Run {
     rounds: u32,
     attempt: u32,
     /// What the kernel said the interface carries.
-    promised: Option<usize>,
+    kernel_mtu: Option<usize>,
     /// Size of the last probe's datagram.
     pub(crate) probe_bytes: usize,
     /// The path did not keep that promise; said once.
     pub(crate) is_misconfigured: Option<usize>,
 }
 
-impl Run {
+impl Discovery {
     pub(crate) fn new(
         host: u16,
         link: u8,
         envelope: Envelope,
         overhead: usize,
         wait: Duration,
-    ) -> Run {
-        Run {
+    ) -> Discovery {
+        Discovery {
             host,
             link,
             deadline: Time::ZERO,
@@ -80,7 +80,7 @@ impl Run {
             onwire: LARGEST,
             rounds: 0,
             attempt: 0,
-            promised: None,
+            kernel_mtu: None,
             probe_bytes: 0,
             is_misconfigured: None,
         }
@@ -107,7 +107,7 @@ impl Run {
     pub(crate) fn refused(&mut self, now: Time, mtu: Option<usize>) -> Step {
         let mtu = mtu.filter(|mtu| (1..self.onwire).contains(mtu));
         self.bad = mtu.map_or(self.onwire, |mtu| mtu + 1);
-        self.promised = mtu.or(self.promised);
+        self.kernel_mtu = mtu.or(self.kernel_mtu);
         let next = mtu.unwrap_or((self.good + self.bad) / 2);
         self.next(now, next)
     }
@@ -117,7 +117,7 @@ impl Run {
         if self.attempt < ATTEMPTS {
             return self.probe(now);
         }
-        if let Some(mtu) = self.promised.take() {
+        if let Some(mtu) = self.kernel_mtu.take() {
             self.is_misconfigured = Some(mtu);
         }
         self.bad = self.onwire;
@@ -163,15 +163,15 @@ mod tests {
     use super::*;
 
     /// Explores a path: `kernel` is refused above (and says so if `talks`), `path` is lost above.
-    fn explore(envelope: Envelope, kernel: usize, talks: bool, path: usize) -> (Step, u32) {
-        let mut run = Run::new(2, 0, envelope, 28, Duration::from_millis(100));
+    fn run_pmtud(envelope: Envelope, kernel: usize, reports_mtu: bool, path: usize) -> (Step, u32) {
+        let mut run = Discovery::new(2, 0, envelope, 28, Duration::from_millis(100));
         let mut now = Time::ZERO;
         let mut step = run.probe(now);
         while let Step::Send(probe) = step {
             let size = usize::from(u16::from_ne_bytes(probe.size));
             assert_eq!(size, envelope.out_len(probe.clear) + 28);
             step = if size > kernel {
-                run.refused(now, talks.then_some(kernel))
+                run.refused(now, reports_mtu.then_some(kernel))
             } else if size > path {
                 now = run.deadline;
                 run.timeout(now)
@@ -186,7 +186,7 @@ mod tests {
     fn the_size_is_found() {
         let clear = Envelope::default();
         let full = Envelope { cipher: true, hash: 32 };
-        for (envelope, kernel, talks, path, wanted) in [
+        for (envelope, kernel, reports_mtu, path, wanted) in [
             (clear, 1500, true, 65_535, Step::Done(1446)),
             (full, 1500, true, 65_535, Step::Done(1397)),
             (clear, 9000, true, 1500, Step::Done(1446)),
@@ -197,16 +197,16 @@ mod tests {
             (clear, 1500, true, 300, Step::Failed),
             (full, 1500, true, 0, Step::Failed),
         ] {
-            let (step, rounds) = explore(envelope, kernel, talks, path);
-            assert_eq!(step, wanted, "{envelope:?} {kernel} {talks} {path}");
+            let (step, rounds) = run_pmtud(envelope, kernel, reports_mtu, path);
+            assert_eq!(step, wanted, "{envelope:?} {kernel} {reports_mtu} {path}");
             assert!(rounds <= ROUNDS + 1, "{rounds}");
         }
-        assert_eq!(explore(clear, 1500, true, 65_535).1, 2);
+        assert_eq!(run_pmtud(clear, 1500, true, 65_535).1, 2);
     }
 
     #[test]
     fn a_lost_probe_is_not_a_small_path() {
-        let mut run = Run::new(2, 0, Envelope::default(), 28, Duration::from_millis(100));
+        let mut run = Discovery::new(2, 0, Envelope::default(), 28, Duration::from_millis(100));
         let first = run.probe(Time::ZERO);
         assert!(matches!(first, Step::Send(_)));
         let Step::Send(probe) = run.timeout(run.deadline) else { panic!("gave up") };

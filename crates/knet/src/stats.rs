@@ -20,7 +20,7 @@ impl Count {
     }
 
     /// One of them was not sent after all.
-    pub(crate) fn take_back(&mut self, bytes: usize) {
+    pub(crate) fn undo(&mut self, bytes: usize) {
         self.packets = self.packets.saturating_sub(1);
         self.bytes = self.bytes.saturating_sub(bytes as u64);
     }
@@ -52,7 +52,7 @@ impl Traffic {
 
 /// Packets that the kernel refused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Refused {
+pub struct SendErrors {
     /// The user's messages.
     pub data: u32,
     /// Pings.
@@ -71,7 +71,7 @@ pub struct LinkStats {
     /// Received.
     pub rx: Traffic,
     /// Refused by the kernel.
-    pub tx_errors: Refused,
+    pub tx_errors: SendErrors,
     /// Shortest round trip in microseconds.
     pub latency_min: u32,
     /// Longest.
@@ -88,7 +88,7 @@ pub struct LinkStats {
 
 /// Time taken by an operation on each packet, in nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Effort {
+pub struct TimeStats {
     /// Shortest.
     pub min: u64,
     /// Longest.
@@ -98,7 +98,7 @@ pub struct Effort {
     count: u64,
 }
 
-impl Effort {
+impl TimeStats {
     pub(crate) fn add(&mut self, took: Duration) {
         let nanos = u64::try_from(took.as_nanos()).unwrap_or(u64::MAX);
         self.min = if self.count == 0 { nanos } else { self.min.min(nanos) };
@@ -121,7 +121,7 @@ pub struct HandleStats {
     /// and after.
     pub tx_compressed_size_bytes: u64,
     /// Time it took.
-    pub tx_compress: Effort,
+    pub tx_compress: TimeStats,
     /// Compressed messages received.
     pub rx_compressed_packets: u64,
     /// Their size unpacked,
@@ -129,17 +129,17 @@ pub struct HandleStats {
     /// and packed.
     pub rx_compressed_size_bytes: u64,
     /// Time it took.
-    pub rx_compress: Effort,
+    pub rx_compress: TimeStats,
     /// Packets encrypted.
     pub tx_crypt_packets: u64,
     /// Bytes that encryption added.
     pub tx_crypt_byte_overhead: u64,
     /// Time it took.
-    pub tx_crypt: Effort,
+    pub tx_crypt: TimeStats,
     /// Packets decrypted.
     pub rx_crypt_packets: u64,
     /// Time it took.
-    pub rx_crypt: Effort,
+    pub rx_crypt: TimeStats,
     /// Packets that no key of ours made (not counted by upstream).
     pub rx_crypt_failures: u64,
     /// Packets that made no sense or came from nobody we know (not counted by upstream).

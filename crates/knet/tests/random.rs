@@ -119,7 +119,7 @@ fn replayed_packets_are_dropped() {
 }
 
 #[test]
-fn strangers_are_not_heard() {
+fn unlisted_addresses_are_rejected() {
     let mut world = World::new(2, 1, 24, |_| {});
     world.run(ms(3000));
     let now: Time = world.now;

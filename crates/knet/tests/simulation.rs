@@ -10,7 +10,7 @@ use std::time::Duration;
 use world::*;
 
 #[test]
-fn links_come_up_paths_are_explored_and_messages_arrive() {
+fn links_come_up_discover_the_mtu_and_deliver() {
     let mut world = World::new(3, 2, 1, |_| {});
     assert!(!world.send(1, To::All, b"nobody there yet"));
     world.run(ms(3000));
@@ -20,11 +20,11 @@ fn links_come_up_paths_are_explored_and_messages_arrive() {
     assert!(world.send(1, To::All, &large));
     assert!(world.send(1, To::Host(3), b"for three"));
     world.run(ms(10));
-    assert_eq!(world.take_got(2), [(1, large.clone())]);
-    let mut third = world.take_got(3);
+    assert_eq!(world.take_received(2), [(1, large.clone())]);
+    let mut third = world.take_received(3);
     third.sort_by_key(|(_, data)| data.len());
     assert_eq!(third, [(1, b"for three".to_vec()), (1, large)]);
-    assert!(world.take_got(1).is_empty());
+    assert!(world.take_received(1).is_empty());
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn every_message_arrives_at_most_once_and_whole() {
         world.run(ms(50));
         let mut total = 0;
         for host in 1..=4 {
-            let got = world.take_got(host);
+            let got = world.take_received(host);
             total += got.len();
             let mut numbers: Vec<Vec<u8>> = got.iter().map(|(_, d)| d[..4].to_vec()).collect();
             numbers.sort();
@@ -80,7 +80,7 @@ fn every_message_arrives_at_most_once_and_whole() {
 }
 
 #[test]
-fn a_broken_link_is_left_and_taken_again() {
+fn traffic_fails_over_and_back() {
     let mut world = World::new(3, 2, 3, |_| {});
     world.run(ms(12_000));
     world.cut = vec![0];
@@ -88,7 +88,7 @@ fn a_broken_link_is_left_and_taken_again() {
     assert!(world.all_reach_all(), "the other link carries on");
     assert!(world.send(2, To::All, b"round the hole"));
     world.run(ms(5));
-    assert_eq!(world.take_got(1), [(2, b"round the hole".to_vec())]);
+    assert_eq!(world.take_received(1), [(2, b"round the hole".to_vec())]);
     assert_eq!(world.downs(), 6, "three hosts, two links each");
     world.cut.clear();
     world.run(ms(2000));
@@ -100,7 +100,7 @@ fn a_broken_link_is_left_and_taken_again() {
 }
 
 #[test]
-fn unreachable_is_believed_at_once() {
+fn icmp_unreachable_takes_the_link_down() {
     let mut world = World::new(2, 1, 4, |_| {});
     world.run(ms(3000));
     let now = world.now;
@@ -109,14 +109,14 @@ fn unreachable_is_believed_at_once() {
 }
 
 #[test]
-fn a_restarted_host_is_heard_again() {
+fn messages_of_a_restarted_host_are_accepted() {
     let mut world = World::new(2, 1, 5, |_| {});
     world.run(ms(3000));
     for n in 0..100u8 {
         assert!(world.send(1, To::All, &[n; 10]));
         world.run(ms(1));
     }
-    assert_eq!(world.take_got(2).len(), 100);
+    assert_eq!(world.take_received(2).len(), 100);
     // A ping must have told the number: one that dies before that is not noticed to be new.
     world.run(ms(300));
     world.start(config(1), 2, 1);
@@ -125,11 +125,11 @@ fn a_restarted_host_is_heard_again() {
         assert!(world.send(1, To::All, &[n; 10]));
         world.run(ms(1));
     }
-    assert_eq!(world.take_got(2).len(), 10, "its numbers began at one again");
+    assert_eq!(world.take_received(2).len(), 10, "its numbers began at one again");
 }
 
 #[test]
-fn numbers_wrap_although_one_peer_hears_none_of_them() {
+fn seq_wraps_while_one_peer_receives_nothing() {
     let mut world = World::new(3, 1, 6, |_| {});
     world.run(ms(3000));
     for n in 0..70_000u32 {
@@ -139,14 +139,14 @@ fn numbers_wrap_although_one_peer_hears_none_of_them() {
         }
     }
     world.run(ms(5));
-    assert_eq!(world.take_got(2).len(), 70_000);
+    assert_eq!(world.take_received(2).len(), 70_000);
     assert!(world.send(1, To::All, b"at last"));
     world.run(ms(5));
-    assert_eq!(world.take_got(3).len(), 1);
+    assert_eq!(world.take_received(3).len(), 1);
 }
 
 #[test]
-fn another_key_does_not_get_in_and_is_counted() {
+fn a_wrong_key_is_rejected_and_counted() {
     let mut world = World::new(3, 1, 7, |_| {});
     for (host, variant) in [(1, 1), (2, 1), (3, 2)] {
         world.encrypt(host, Cipher::Aes128, Hash::Sha1, variant);
@@ -155,9 +155,9 @@ fn another_key_does_not_get_in_and_is_counted() {
     assert!(world.nodes[&1].is_reachable(2) && !world.nodes[&1].is_reachable(3));
     assert!(world.nodes[&1].stats().rx_crypt_failures > 5);
     assert_eq!(world.nodes[&1].link(3, 0).unwrap().stats.rx.total().packets, 0);
-    let told = world.events.iter().filter(|(_, e)| matches!(e, Event::Undecryptable { .. }));
-    let told = told.count();
-    assert!(told > 0 && told <= 3 * 5, "{told} complaints");
+    let logged = world.events.iter().filter(|(_, e)| matches!(e, Event::Undecryptable { .. }));
+    let logged = logged.count();
+    assert!(logged > 0 && logged <= 3 * 5, "{logged} complaints");
 }
 
 #[test]
@@ -192,8 +192,8 @@ fn the_key_is_changed_while_messages_flow() {
             flow(&mut world);
         }
     }
-    assert_eq!(world.take_got(2).len(), sent);
-    assert_eq!(world.take_got(3).len(), sent);
+    assert_eq!(world.take_received(2).len(), sent);
+    assert_eq!(world.take_received(3).len(), sent);
     assert_eq!(world.downs(), 0);
     assert!(world.nodes.values().all(|knet| knet.stats().rx_crypt_failures == 0));
     world.run(ms(2000));
@@ -205,7 +205,7 @@ fn knet_mtu(cipher: bool, hash: usize) -> usize {
 }
 
 #[test]
-fn a_path_that_shrinks_is_found_out() {
+fn a_smaller_path_mtu_is_detected() {
     let mut world = World::new(2, 1, 9, |config| config.pmtud_interval = Duration::from_secs(5));
     world.network.interface = 9000;
     world.network.path = 9000;
@@ -225,7 +225,7 @@ fn a_path_that_shrinks_is_found_out() {
 }
 
 #[test]
-fn a_manual_size_is_taken() {
+fn a_manual_mtu_is_used() {
     let mut world = World::new(2, 1, 10, |config| config.manual_mtu = 1000);
     world.run(ms(3000));
     assert_eq!(world.nodes[&1].data_mtu(), 1000 - 28 - 26);
@@ -256,7 +256,7 @@ fn links_are_added_and_removed_while_running() {
     world.drain(1);
     assert!(world.send(1, To::All, b"over the new one"));
     world.run(ms(5));
-    assert_eq!(world.take_got(2).len(), 1);
+    assert_eq!(world.take_received(2).len(), 1);
     world.nodes.get_mut(&1).unwrap().remove_link(now, 2, 1);
     assert!(!world.nodes[&1].is_reachable(2));
     assert_eq!(world.nodes[&1].links().count(), 1, "the one to oneself");
@@ -275,12 +275,12 @@ fn round_robin_alternates() {
 }
 
 #[test]
-fn own_messages_come_back_when_wanted() {
+fn own_messages_loop_back_if_enabled() {
     let mut world = World::new(1, 1, 13, |config| config.deliver_own = true);
     world.run(ms(10));
     assert!(!world.send(1, To::All, b"hello me"));
     assert!(world.send(1, To::Host(1), b"hello"));
-    assert_eq!(world.take_got(1).len(), 2);
+    assert_eq!(world.take_received(1).len(), 2);
 }
 
 #[test]

@@ -25,7 +25,7 @@ impl Knet {
     pub fn add_loopback(&mut self, now: Time) {
         let me = self.config.me;
         let peer = self.peers.entry(me).or_default();
-        peer.links[0] = Some(Link::to_oneself(now));
+        peer.links[0] = Some(Link::loopback(now));
         peer.is_reachable = true;
     }
 
@@ -68,11 +68,11 @@ impl Knet {
     pub fn set_compression(&mut self, compression: Compression) {
         if self.config.compression != compression {
             self.config.compression = compression;
-            self.tell_compression();
+            self.log_compression();
         }
     }
 
-    pub(super) fn tell_compression(&mut self) {
+    pub(super) fn log_compression(&mut self) {
         let Compression { model, threshold, level } = self.config.compression;
         self.event(Event::Compression { model: model.as_str(), level, threshold });
     }
@@ -92,7 +92,7 @@ impl Knet {
         if self.config.manual_mtu != mtu {
             self.config.manual_mtu = mtu;
             self.event(Event::ManualMtu { mtu });
-            self.explore_all(now);
+            self.schedule_pmtud_on_all_links(now);
         }
     }
 
@@ -126,6 +126,6 @@ impl Knet {
     fn reset_mtu(&mut self, now: Time) {
         self.data_mtu = self.envelope().minimum();
         self.event(Event::PmtudReset);
-        self.explore_all(now);
+        self.schedule_pmtud_on_all_links(now);
     }
 }

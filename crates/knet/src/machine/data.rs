@@ -4,7 +4,7 @@
 
 use super::{Knet, LINKS, Message, Output, Policy, To};
 use crate::compress;
-use crate::dedupe::Ring;
+use crate::dedupe::Bitmap;
 use crate::event::Event;
 use crate::wire::{self, Body, DataHeader, MESSAGE_MAX, Malformed};
 use base::Time;
@@ -13,10 +13,10 @@ use std::ops::Range;
 
 /// At every so many messages, peers are told the number: those that got none of them must not
 /// take it for a restart when it wraps.
-const TELL_EVERY: u16 = 8191;
+const ANNOUNCE_SEQ_EVERY: u16 = 8191;
 
 /// Where a message lies once it is whole.
-enum Place {
+enum MessageBuffer {
     /// In the packet.
     Packet(Range<usize>),
     /// In the buffer for assembled ones.
@@ -61,8 +61,8 @@ impl Knet {
         let fragments = data.len().div_ceil(size) as u8;
         self.seq = self.seq.checked_add(1).unwrap_or(1);
         let seq = self.seq;
-        if seq.is_multiple_of(TELL_EVERY) {
-            self.tell_seq(now);
+        if seq.is_multiple_of(ANNOUNCE_SEQ_EVERY) {
+            self.announce_seq(now);
         }
         for (index, part) in data.chunks(size).enumerate() {
             let nth = if fragments == 1 { 0 } else { index as u8 + 1 };
@@ -116,7 +116,7 @@ impl Knet {
         packed
     }
 
-    fn tell_seq(&mut self, now: Time) {
+    fn announce_seq(&mut self, now: Time) {
         let hosts: Vec<u16> = self.peers.keys().copied().collect();
         for host in hosts {
             for number in 0..LINKS {
@@ -152,9 +152,9 @@ impl Knet {
         self.clear = clear;
         let (host, channel, place) = found?;
         let data = match (place, source) {
-            (Place::Packet(range), Source::Raw) => datagram.get(range)?,
-            (Place::Packet(range), _) => self.clear.get(range)?,
-            (Place::Assembled, _) => &self.assembled,
+            (MessageBuffer::Packet(range), Source::Raw) => datagram.get(range)?,
+            (MessageBuffer::Packet(range), _) => self.clear.get(range)?,
+            (MessageBuffer::Assembled, _) => &self.assembled,
         };
         Some(Message { from: host, channel, data })
     }
@@ -165,7 +165,7 @@ impl Knet {
         let is_admitted = !self.config.access_lists || self.is_listed(link, from);
         if !is_admitted {
             self.stats.rx_dropped += 1;
-            self.complain(now, Event::Rejected { from });
+            self.log_bad_packet(now, Event::Rejected { from });
         }
         is_admitted
     }
@@ -187,7 +187,7 @@ impl Knet {
             if !self.is_clear_allowed {
                 self.stats.rx_crypt_failures += 1;
                 let (size, count) = (datagram.len(), self.stats.rx_crypt_failures);
-                self.complain(now, Event::Undecryptable { from, size, count });
+                self.log_bad_packet(now, Event::Undecryptable { from, size, count });
                 return Source::Dropped;
             }
         } else if !self.is_clear_allowed {
@@ -199,7 +199,7 @@ impl Knet {
 
     fn drop_packet(&mut self, now: Time, from: IpAddr, reason: &'static str) {
         self.stats.rx_dropped += 1;
-        self.complain(now, Event::Malformed { from, reason });
+        self.log_bad_packet(now, Event::Malformed { from, reason });
     }
 
     /// Takes a clear packet that was `bytes` long on the wire.
@@ -209,7 +209,7 @@ impl Knet {
         from: IpAddr,
         packet: &[u8],
         bytes: usize,
-    ) -> Option<(u16, i8, Place)> {
+    ) -> Option<(u16, i8, MessageBuffer)> {
         let (host, body) = match wire::decode(packet) {
             Ok(found) => found,
             Err(error) => {
@@ -244,11 +244,11 @@ impl Knet {
             return None;
         }
         match body {
-            Body::Ping(beat) => self.handle_ping(host, &beat, bytes),
-            Body::Pong(beat) => self.handle_pong(now, host, &beat, bytes),
-            Body::Probe { link, size } => self.handle_probe(host, link, size, bytes),
+            Body::Ping(beat) => self.on_ping(host, &beat, bytes),
+            Body::Pong(beat) => self.on_pong(now, host, &beat, bytes),
+            Body::Probe { link, size } => self.on_probe(host, link, size, bytes),
             Body::ProbeReply { link, size } => {
-                self.handle_probe_reply(now, host, link, size, bytes);
+                self.on_probe_reply(now, host, link, size, bytes);
             }
             Body::Data(header, data) => {
                 let link = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number));
@@ -256,28 +256,28 @@ impl Knet {
                     link.stats.rx.data.add(bytes);
                 }
                 let start = packet.len() - data.len();
-                let place = self.take_data(now, host, &header, data, start)?;
+                let place = self.on_data(now, host, &header, data, start)?;
                 return Some((host, header.channel, place));
             }
         }
         None
     }
 
-    fn take_data(
+    fn on_data(
         &mut self,
         now: Time,
         host: u16,
         header: &DataHeader,
         data: &[u8],
         start: usize,
-    ) -> Option<Place> {
+    ) -> Option<MessageBuffer> {
         let peer = self.peers.get_mut(&host)?;
         if !peer.is_reachable {
             self.stats.rx_dropped += 1;
             return None;
         }
         peer.got_data = true;
-        let is_new = peer.window.is_new(header.seq, Ring::Delivered);
+        let is_new = peer.window.is_new(header.seq, Bitmap::Delivered);
         if !is_new {
             self.stats.rx_duplicates += 1;
             return None;
@@ -295,7 +295,7 @@ impl Knet {
             let Some(unpacked) = compress::decompress(header.compress, packed) else {
                 self.stats.rx_dropped += 1;
                 let event = Event::Undecompressable { host, model: header.compress };
-                self.complain(now, event);
+                self.log_bad_packet(now, event);
                 return None;
             };
             if let (Some(clock), Some(started)) = (self.config.stopwatch, started) {
@@ -307,8 +307,12 @@ impl Knet {
             self.assembled = unpacked;
         }
         let peer = self.peers.get_mut(&host)?;
-        peer.window.mark(header.seq, Ring::Delivered);
+        peer.window.mark(header.seq, Bitmap::Delivered);
         let is_in_packet = whole.is_some() && header.compress == 0;
-        Some(if is_in_packet { Place::Packet(start..start + data.len()) } else { Place::Assembled })
+        Some(if is_in_packet {
+            MessageBuffer::Packet(start..start + data.len())
+        } else {
+            MessageBuffer::Assembled
+        })
     }
 }

@@ -5,7 +5,7 @@
 use super::{Knet, LINKS, Output};
 use crate::event::Event;
 use crate::mtu::overhead;
-use crate::pmtud::{Run, Step};
+use crate::pmtud::{Discovery, Step};
 use crate::wire;
 use base::Time;
 use std::time::Duration;
@@ -24,7 +24,7 @@ impl Knet {
             return;
         }
         if let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(link)) {
-            link.stats.tx.pmtu.take_back(run.probe_bytes);
+            link.stats.tx.pmtu.undo(run.probe_bytes);
         }
         let step = run.refused(now, mtu);
         self.step(now, run, step);
@@ -34,12 +34,12 @@ impl Knet {
     pub fn handle_too_big(&mut self, now: Time, host: u16, link: u8) {
         let is_running = self.run.as_ref().is_some_and(|run| (run.host, run.link) == (host, link));
         if !is_running {
-            self.explore_link(now, host, link);
+            self.schedule_pmtud(now, host, link);
         }
     }
 
     /// A probe's answer.
-    pub(super) fn handle_probe_reply(
+    pub(super) fn on_probe_reply(
         &mut self,
         now: Time,
         host: u16,
@@ -60,7 +60,7 @@ impl Knet {
     }
 
     /// Answers a probe.
-    pub(super) fn handle_probe(&mut self, host: u16, link: u8, size: [u8; 2], bytes: usize) {
+    pub(super) fn on_probe(&mut self, host: u16, link: u8, size: [u8; 2], bytes: usize) {
         let number = link % LINKS;
         let Some(to) = self.remote(host, number) else { return };
         let mut packet = Vec::with_capacity(96);
@@ -74,7 +74,7 @@ impl Knet {
     }
 
     /// Explores a link as soon as possible.
-    pub(super) fn explore_link(&mut self, now: Time, host: u16, number: u8) {
+    pub(super) fn schedule_pmtud(&mut self, now: Time, host: u16, number: u8) {
         let peer = self.peers.get_mut(&host);
         if let Some(link) = peer.and_then(|peer| peer.link_mut(number))
             && link.connected
@@ -84,16 +84,16 @@ impl Knet {
         }
     }
 
-    pub(super) fn explore_all(&mut self, now: Time) {
+    pub(super) fn schedule_pmtud_on_all_links(&mut self, now: Time) {
         self.run = None;
         let all: Vec<(u16, u8)> = self.links().map(|(host, link, _)| (host, link)).collect();
         for (host, link) in all {
-            self.explore_link(now, host, link);
+            self.schedule_pmtud(now, host, link);
         }
     }
 
     /// Goes on with the exploration that runs, or begins the next.
-    pub(super) fn explore(&mut self, now: Time) {
+    pub(super) fn run_pmtud(&mut self, now: Time) {
         if let Some(mut run) = self.run.take_if(|run| run.deadline <= now) {
             let step = run.timeout(now);
             if let Some(mtu) = run.is_misconfigured.take() {
@@ -107,27 +107,27 @@ impl Knet {
                 let is_due = |at: Option<Time>| at.is_some_and(|at| at <= now);
                 let (number, link) = peer.each_link().find(|(_, link)| is_due(link.pmtud_at))?;
                 let overhead = overhead(link.remote?.ip(), link.carrier);
-                Some((*host, number, overhead, link.patience(now), link.latency()))
+                Some((*host, number, overhead, link.pong_timeout(now), link.latency()))
             });
-            let Some((host, number, overhead, patience, latency)) = due else { return };
+            let Some((host, number, overhead, pong_timeout, latency)) = due else { return };
             self.event(Event::PmtudStarted { host, link: number });
             if self.config.manual_mtu != 0 {
                 let payload = (self.config.manual_mtu as usize).saturating_sub(overhead);
-                self.explored(now, host, number, Some(self.envelope().max_data(payload)));
+                self.finish_pmtud(now, host, number, Some(self.envelope().max_data(payload)));
                 continue;
             }
-            let wait = patience.min(ANSWER_WAIT + latency * 4);
-            let mut run = Run::new(host, number, self.envelope(), overhead, wait);
+            let wait = pong_timeout.min(ANSWER_WAIT + latency * 4);
+            let mut run = Discovery::new(host, number, self.envelope(), overhead, wait);
             let step = run.probe(now);
             self.step(now, run, step);
         }
     }
 
-    fn step(&mut self, now: Time, mut run: Run, step: Step) {
+    fn step(&mut self, now: Time, mut run: Discovery, step: Step) {
         let (host, number) = (run.host, run.link);
         match step {
-            Step::Done(mtu) => self.explored(now, host, number, Some(mtu)),
-            Step::Failed => self.explored(now, host, number, None),
+            Step::Done(mtu) => self.finish_pmtud(now, host, number, Some(mtu)),
+            Step::Failed => self.finish_pmtud(now, host, number, None),
             Step::Send(probe) => {
                 let Some(to) = self.remote(host, number) else { return };
                 let mut packet = Vec::with_capacity(probe.clear + 128);
@@ -145,7 +145,7 @@ impl Knet {
     }
 
     /// The end of an exploration.
-    fn explored(&mut self, now: Time, host: u16, number: u8, found: Option<usize>) {
+    fn finish_pmtud(&mut self, now: Time, host: u16, number: u8, found: Option<usize>) {
         let interval = self.config.pmtud_interval;
         let peer = self.peers.get_mut(&host);
         let Some(link) = peer.and_then(|peer| peer.link_mut(number)) else { return };

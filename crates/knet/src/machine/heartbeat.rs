@@ -16,8 +16,8 @@ impl Knet {
         let exploring = self.run.as_ref().map(|run| run.deadline);
         links
             .flat_map(|link| {
-                let explore = link.pmtud_at.filter(|_| self.run.is_none());
-                [link.ping_deadline(), link.silence_deadline(), explore]
+                let run_pmtud = link.pmtud_at.filter(|_| self.run.is_none());
+                [link.ping_deadline(), link.pong_deadline(), run_pmtud]
             })
             .chain([exploring])
             .flatten()
@@ -32,7 +32,7 @@ impl Knet {
                 let Some(link) = self.peers.get(&host).and_then(|peer| peer.link(number)) else {
                     continue;
                 };
-                let (silent, ping) = (link.is_silent(now), link.ping_deadline());
+                let (silent, ping) = (link.has_timed_out(now), link.ping_deadline());
                 if silent {
                     self.take_down(now, host, number);
                 }
@@ -41,7 +41,7 @@ impl Knet {
                 }
             }
         }
-        self.explore(now);
+        self.run_pmtud(now);
     }
 
     /// The network says that nobody is there (ICMP): a link need not wait for the silence.
@@ -75,7 +75,7 @@ impl Knet {
     }
 
     /// Takes a ping and answers it.
-    pub(super) fn handle_ping(&mut self, host: u16, beat: &Beat, bytes: usize) {
+    pub(super) fn on_ping(&mut self, host: u16, beat: &Beat, bytes: usize) {
         let number = beat.link % LINKS;
         let Some(peer) = self.peers.get_mut(&host) else { return };
         let Some(link) = peer.link_mut(number) else { return };
@@ -92,7 +92,7 @@ impl Knet {
     }
 
     /// Takes a pong.
-    pub(super) fn handle_pong(&mut self, now: Time, host: u16, beat: &Beat, bytes: usize) {
+    pub(super) fn on_pong(&mut self, now: Time, host: u16, beat: &Beat, bytes: usize) {
         let number = beat.link % LINKS;
         let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number)) else {
             return;
@@ -106,7 +106,7 @@ impl Knet {
                 self.event(Event::LinkUp { host, link: number });
                 self.event(Event::MtuReset { host, link: number });
                 self.data_mtu = self.envelope().minimum();
-                self.explore_link(now, host, number);
+                self.schedule_pmtud(now, host, number);
                 self.refresh(host);
             }
         }
@@ -149,7 +149,7 @@ impl Knet {
         let (count, best) = (peer.active.len(), peer.best);
         let was_reachable = std::mem::replace(&mut peer.is_reachable, count > 0);
         if count == 0 {
-            peer.wipe(0);
+            peer.reset(0);
         }
         if policy == Policy::Passive {
             self.event(Event::BestLink { host, link: best.0, priority: best.1 });
@@ -172,16 +172,16 @@ impl super::peer::Peer {
             if beat.seq != self.timed_seq {
                 self.timed_seq = beat.seq;
                 if beat.seq == 0 {
-                    self.wipe(0);
+                    self.reset(0);
                 }
             }
         } else if beat.seq != self.untimed_seq {
             self.untimed_seq = beat.seq;
             if !std::mem::take(&mut self.got_data) {
-                self.wipe(beat.seq);
+                self.reset(beat.seq);
             }
             if beat.seq != 0 {
-                self.window.is_new(beat.seq, crate::dedupe::Ring::Delivered);
+                self.window.is_new(beat.seq, crate::dedupe::Bitmap::Delivered);
                 self.defrag.expire(&self.window);
             }
         }

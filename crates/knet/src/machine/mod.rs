@@ -14,7 +14,7 @@ use crate::crypto::Crypto;
 use crate::event::Event;
 use crate::link::LinkStatus;
 use crate::mtu::Envelope;
-use crate::pmtud::Run;
+use crate::pmtud::Discovery;
 use crate::stats::HandleStats;
 use base::Time;
 use peer::Peer;
@@ -28,7 +28,7 @@ use std::time::Duration;
 /// Links to one peer, at most.
 pub const LINKS: u8 = 8;
 /// Complaints about strange packets are worded at most this often; all are counted.
-const COMPLAINT_EVERY: Duration = Duration::from_secs(1);
+const BAD_PACKET_LOG_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How several links to one peer are used.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -176,10 +176,10 @@ pub struct Knet {
     seq: u16,
     /// User bytes in a packet, so that it fits every link.
     data_mtu: usize,
-    run: Option<Run>,
+    run: Option<Discovery>,
     out: VecDeque<Output>,
     stats: HandleStats,
-    complained_at: Option<Time>,
+    bad_packet_logged_at: Option<Time>,
     /// The last packet decrypted.
     clear: Vec<u8>,
     /// The last message put together or unpacked.
@@ -201,13 +201,13 @@ impl Knet {
             run: None,
             out: VecDeque::new(),
             stats: HandleStats::default(),
-            complained_at: None,
+            bad_packet_logged_at: None,
             clear: Vec::new(),
             assembled: Vec::new(),
             config,
         };
         knet.event(Event::ManualMtu { mtu: knet.config.manual_mtu });
-        knet.tell_compression();
+        knet.log_compression();
         knet
     }
 
@@ -286,9 +286,9 @@ impl Knet {
     }
 
     /// Says something about a strange packet, unless that was done a moment ago.
-    fn complain(&mut self, now: Time, event: Event) {
-        if self.complained_at.is_none_or(|at| now.since(at) >= COMPLAINT_EVERY) {
-            self.complained_at = Some(now);
+    fn log_bad_packet(&mut self, now: Time, event: Event) {
+        if self.bad_packet_logged_at.is_none_or(|at| now.since(at) >= BAD_PACKET_LOG_INTERVAL) {
+            self.bad_packet_logged_at = Some(now);
             self.event(event);
         }
     }

@@ -43,8 +43,8 @@ impl Peer {
     }
 
     /// Forgets what it sent: it started anew, or is out of reach.
-    pub(super) fn wipe(&mut self, seq: u16) {
-        self.window.wipe(seq);
+    pub(super) fn reset(&mut self, seq: u16) {
+        self.window.reset(seq);
         self.defrag.clear();
     }
 }

@@ -151,18 +151,18 @@ impl World {
                         let mtu = Some(self.network.interface);
                         knet.handle_refused(now, peer, link, mtu);
                     } else {
-                        self.fly(host, link, to, packet.as_ref());
+                        self.transmit(host, link, to, packet.as_ref());
                     }
                 }
                 Output::Transmit { link, to, packet, .. } => {
                     assert!(packet.as_ref().len() + 28 <= self.network.interface);
-                    self.fly(host, link, to, packet.as_ref());
+                    self.transmit(host, link, to, packet.as_ref());
                 }
             }
         }
     }
 
-    pub fn fly(&mut self, from: u16, link: u8, to: SocketAddr, packet: &[u8]) {
+    pub fn transmit(&mut self, from: u16, link: u8, to: SocketAddr, packet: &[u8]) {
         let lost = self.rng.random_bool(self.network.loss);
         let SocketAddr::V4(v4) = to else { return };
         let target = u16::from(v4.ip().octets()[3]);
@@ -219,7 +219,7 @@ impl World {
         })
     }
 
-    pub fn take_got(&mut self, host: u16) -> Vec<(u16, Vec<u8>)> {
+    pub fn take_received(&mut self, host: u16) -> Vec<(u16, Vec<u8>)> {
         self.got.remove(&host).unwrap_or_default()
     }
 
