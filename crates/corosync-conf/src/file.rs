@@ -43,11 +43,11 @@ fn replace_at(
     check(file.path()).map_err(|why| {
         format!("the engine would not start with this, {} stays as it was: {why}", path.display())
     })?;
-    settle(&file, &target, dir).map_err(describe)
+    rename_into_place(&file, &target, dir).map_err(describe)
 }
 
 /// The new file gets the old one's owner and mode, then its name.
-fn settle(file: &Scratch, target: &Path, dir: &Path) -> io::Result<()> {
+fn rename_into_place(file: &Scratch, target: &Path, dir: &Path) -> io::Result<()> {
     let handle = File::open(file.path())?;
     match std::fs::metadata(target) {
         Ok(old) => {

@@ -28,7 +28,7 @@ pub struct Entry {
 /// A running engine is not held up by a name server that does not answer: who has neither its
 /// name nor its address nor its id any more, in a list where all have ids, is not in the list.
 pub fn find_local(entries: &[Entry], host: &dyn Host) -> Option<u32> {
-    find_written(entries, host).or_else(|| match host.own_id() {
+    find_literal(entries, host).or_else(|| match host.own_id() {
         None => find_resolved(entries, host),
         Some(own) => match entries.iter().find(|entry| entry.id == Some(own.0)) {
             Some(entry) => Some(entry.pos),
@@ -62,7 +62,7 @@ fn head(word: &str) -> &str {
 }
 
 /// By what is written in the entry: this node's name, or an address of it.
-fn find_written(entries: &[Entry], host: &dyn Host) -> Option<u32> {
+fn find_literal(entries: &[Entry], host: &dyn Host) -> Option<u32> {
     let words = words(entries);
 
     let nodename = host.nodename();
@@ -224,9 +224,9 @@ pub(super) mod tests {
     }
 
     /// A machine whose name server must not be asked.
-    struct Deaf;
+    struct NoDns;
 
-    impl Host for Deaf {
+    impl Host for NoDns {
         fn nodename(&self) -> String {
             "z".into()
         }
@@ -248,8 +248,8 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_running_engine_knows_who_it_is() {
-        let host = Running { host: Deaf, own: NodeId(7) };
+    fn a_running_engine_finds_itself_without_dns() {
+        let host = Running { host: NoDns, own: NodeId(7) };
         let id = |pos: u32, id: u32| Entry { id: Some(id), ..entry(pos, "n", "1.1.1.1") };
         assert_eq!(find_local(&[id(0, 3), id(1, 7)], &host), Some(1));
         assert_eq!(find_local(&[id(0, 3), id(1, 4)], &host), None);
@@ -258,7 +258,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn ids_come_from_addresses_and_lead_back() {
+    fn ids_and_addresses_convert_both_ways() {
         let ip: IpAddr = "192.168.100.10".parse().unwrap();
         let mask: IpAddr = "255.255.255.0".parse().unwrap();
         assert_eq!(node_id_of(ip, true), Some(NodeId(1_084_777_482)));
@@ -272,7 +272,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_cluster_name_stands_for_a_group() {
+    fn the_multicast_address_derives_from_the_cluster_name() {
         assert_eq!(multicast_address(b"hello", 0, false).to_string(), "239.192.12.171");
         assert_eq!(multicast_address(b"hello", 0, true).to_string(), "ff15::c9f");
     }

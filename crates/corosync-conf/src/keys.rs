@@ -169,7 +169,7 @@ const WORDS: &[(&str, &str, &[&str], &str)] = &[
 ];
 
 /// The text that refuses `value` for a key with a closed list of words.
-pub fn refused_word(section: &str, key: &str, value: &str) -> Option<&'static str> {
+pub fn invalid_choice_error(section: &str, key: &str, value: &str) -> Option<&'static str> {
     WORDS
         .iter()
         .find(|(of, name, words, _)| *of == section && *name == key && !words.contains(&value))
@@ -317,7 +317,7 @@ pub fn standing(section: &str, key: &str) -> Standing {
 const NODE: &[&str] = &["name", "nodeid", "quorum_votes", "ring0_addr", "ring1_addr"];
 
 /// The key that was probably meant by one that is not known, or that nobody needs to know.
-pub fn meant(section: &str, key: &str) -> Option<&'static str> {
+pub fn suggestion(section: &str, key: &str) -> Option<&'static str> {
     let numbers = NUMBERS.iter().filter(|(_, of, _)| *of == section).flat_map(|(.., keys)| *keys);
     let texts = TEXTS.iter().filter(|(of, _)| *of == section).flat_map(|(_, keys)| *keys);
     let of_nodes = if section == "nodelist.node" { NODE } else { &[] };
@@ -353,7 +353,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn misspelt_keys_are_told_from_those_of_other_programs() {
+    fn only_likely_typos_get_a_suggestion() {
         for (section, key, wanted) in [
             ("nodelist.node", "ring0_adr", Some("ring0_addr")),
             ("nodelist.node", "node_id", Some("nodeid")),
@@ -363,12 +363,12 @@ mod tests {
             ("totem", "token", None),
             ("logging", "to_sylog", Some("to_syslog")),
         ] {
-            assert_eq!(meant(section, key), wanted, "{section}.{key}");
+            assert_eq!(suggestion(section, key), wanted, "{section}.{key}");
         }
     }
 
     #[test]
-    fn keys_of_all_generations_have_a_standing() {
+    fn keys_of_all_versions_are_classified() {
         for (section, key, wanted) in [
             ("totem", "token", Standing::Known),
             ("totem", "vsftype", Standing::Legacy),
@@ -402,16 +402,20 @@ mod tests {
     }
 
     #[test]
-    fn numbers_know_their_range() {
+    fn numbers_are_range_checked() {
         assert_eq!(Kind::U8.read("255"), Some(Value::U8(255)));
         assert_eq!(Kind::U8.read("256"), None);
         assert_eq!(Kind::U32.read("-1"), None);
         assert_eq!(Kind::I32.read("-1"), Some(Value::I32(-1)));
         assert_eq!(Kind::U32.read("2 "), None);
-        assert_eq!(refused_word("totem", "crypto_hash", "sha257").map(str::len), Some(70));
-        assert_eq!(refused_word("totem", "crypto_hash", "none"), None);
+        assert_eq!(invalid_choice_error("totem", "crypto_hash", "sha257").map(str::len), Some(70));
+        assert_eq!(invalid_choice_error("totem", "crypto_hash", "none"), None);
         for (word, is_refused) in [("on", false), ("off", false), ("ON", true), ("true", true)] {
-            assert_eq!(refused_word("totem", "secauth", word).is_some(), is_refused, "{word}");
+            assert_eq!(
+                invalid_choice_error("totem", "secauth", word).is_some(),
+                is_refused,
+                "{word}"
+            );
         }
         assert!(is_ignored_switch("totem", "block_unlisted_ips", "NO"));
         assert!(!is_ignored_switch("totem", "block_unlisted_ips", "no"));

@@ -31,7 +31,7 @@ pub enum LineError {
     TooLong,
     /// NUL bytes: text of two bytes a character.
     #[error("the file is saved as UTF-16, or is no text; save it as UTF-8")]
-    NoText,
+    NotText,
     /// `{` without a name.
     #[error("Missing section name before opening bracket '{{'")]
     NoSectionName,
@@ -49,7 +49,7 @@ pub enum LineError {
 /// A line and whether an annotation was dropped from it.
 pub fn lex(raw: &[u8]) -> Result<(Line, bool), LineError> {
     if raw.contains(&0) {
-        return Err(LineError::NoText);
+        return Err(LineError::NotText);
     }
     // The mark with which some editors begin a file of UTF-8.
     let raw = raw.strip_prefix("\u{feff}".as_bytes()).unwrap_or(raw);
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn each_form_is_told_from_the_others() {
+    fn each_kind_of_line_is_recognised() {
         let cases: &[(&str, Result<Line, LineError>)] = &[
             ("", Ok(Line::Blank)),
             ("  # totem {", Ok(Line::Blank)),
@@ -142,7 +142,7 @@ mod tests {
             ("}}", Err(LineError::ExtraAtClose)),
             ("nonsense", Err(LineError::Unknown)),
             ("\u{feff}totem {", Ok(Line::Open("totem".into()))),
-            ("t\0o\0t\0e\0m\0", Err(LineError::NoText)),
+            ("t\0o\0t\0e\0m\0", Err(LineError::NotText)),
         ];
         for (text, wanted) in cases {
             assert_eq!(lex(text.as_bytes()).map(|found| found.0), *wanted, "{text:?}");

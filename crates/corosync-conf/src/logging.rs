@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn subsystems_start_from_the_whole() {
+    fn subsystems_inherit_the_defaults() {
         let config = config(&[
             ("to_stderr", "no"),
             ("to_logfile", "yes"),
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_words_are_named() {
+    fn invalid_values_are_reported() {
         for (key, value, wanted) in [
             ("timestamp", "yes", "unknown value for timestamp"),
             ("to_stderr", "maybe", "unknown value for to_stderr"),

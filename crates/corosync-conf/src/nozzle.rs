@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said() {
+    fn invalid_settings_are_reported() {
         let range =
             |max, got| format!("nozzle IP address prefix must be >= 8 and <= {max} (got {got})");
         let mac = |text| format!("macaddr for nozzle device is not in the correct format '{text}'");

@@ -148,7 +148,8 @@ impl<'a> Parser<'a> {
             for raw in body.split(|c| *c == b'\n') {
                 self.line += 1;
                 let lexed = lexer::lex(raw);
-                let (line, annotated) = lexed.map_err(|bad| self.error(lexical(bad, raw)))?;
+                let (line, annotated) =
+                    lexed.map_err(|bad| self.error(describe_line_error(bad, raw)))?;
                 if annotated {
                     self.warn(
                         "annotation".into(),
@@ -249,7 +250,7 @@ impl<'a> Parser<'a> {
         if is_too_long(&path, &key) {
             return Err(self.error("New key makes total cmap path too long"));
         }
-        self.remark(&path, &key, &full);
+        self.warn_about_key(&path, &key, &full);
         if keys::is_ignored_switch(&path, &key, &String::from_utf8_lossy(&value)) {
             let value = String::from_utf8_lossy(&value);
             let text = format!("`{value}` has no effect as value of `{full}`: write yes or no");
@@ -318,13 +319,13 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn remark(&mut self, path: &str, key: &str, full: &str) {
-        let meant = keys::meant(path, key).map(|name| format!(": is `{name}` meant?"));
+    fn warn_about_key(&mut self, path: &str, key: &str, full: &str) {
+        let suggestion = keys::suggestion(path, key).map(|name| format!(": is `{name}` meant?"));
         match keys::standing(path, key) {
             // The key of a section where others may have theirs.
             Standing::Known => {
-                if let Some(meant) = meant {
-                    self.warn(full.to_owned(), format!("key `{full}` is not known{meant}"));
+                if let Some(suggestion) = suggestion {
+                    self.warn(full.to_owned(), format!("key `{full}` is not known{suggestion}"));
                 }
             }
             Standing::Legacy if path == "service" => {}
@@ -337,8 +338,8 @@ impl<'a> Parser<'a> {
                 format!("key `{full}` belongs to an older corosync and has no effect"),
             ),
             Standing::Unknown => {
-                let meant = meant.unwrap_or_default();
-                let text = format!("key `{full}` is not known and has no effect{meant}");
+                let suggestion = suggestion.unwrap_or_default();
+                let text = format!("key `{full}` is not known and has no effect{suggestion}");
                 self.warn(full.to_owned(), text);
             }
         }
@@ -373,7 +374,7 @@ impl<'a> Parser<'a> {
                 ))
             });
         }
-        if let Some(refusal) = keys::refused_word(path, key, &text) {
+        if let Some(refusal) = keys::invalid_choice_error(path, key, &text) {
             return Err(self.error(refusal));
         }
         Ok(Value::Str(value.to_vec()))
@@ -476,12 +477,12 @@ fn is_too_long(path: &str, name: &str) -> bool {
 }
 
 /// Upstream's words for a line that cannot be read, then what would be one, and what it is.
-fn lexical(bad: LineError, raw: &[u8]) -> String {
+fn describe_line_error(bad: LineError, raw: &[u8]) -> String {
     const SHOWN_MAX: usize = 60;
     if bad == LineError::TooLong {
         return format!("{bad}: expected at most {LINE_MAX} characters, found {}", raw.len());
     }
-    if bad == LineError::NoText {
+    if bad == LineError::NotText {
         return bad.to_string();
     }
     let found = String::from_utf8_lossy(raw);

@@ -3,8 +3,8 @@ use rand::{RngExt, SeedableRng};
 
 use super::*;
 
-struct Nobody;
-impl Accounts for Nobody {
+struct NoAccounts;
+impl Accounts for NoAccounts {
     fn uid(&self, name: &str) -> Option<u32> {
         (name == "root").then_some(0)
     }
@@ -15,7 +15,7 @@ impl Accounts for Nobody {
 
 fn read(content: &str) -> Result<Parsed, ParseError> {
     let mut parsed = Parsed::default();
-    parse("corosync.conf", content.as_bytes(), &Nobody, &mut parsed).map(|()| parsed)
+    parse("corosync.conf", content.as_bytes(), &NoAccounts, &mut parsed).map(|()| parsed)
 }
 
 fn dump(parsed: &Parsed) -> Vec<String> {
@@ -128,9 +128,9 @@ fn old_and_unknown_keys_are_kept_and_mentioned_once() {
 #[test]
 fn uidgid_files_hold_nothing_else() {
     let mut parsed = Parsed::default();
-    let error = parse_uidgid_file("u", b"totem {\n}\n", &Nobody, &mut parsed).unwrap_err();
+    let error = parse_uidgid_file("u", b"totem {\n}\n", &NoAccounts, &mut parsed).unwrap_err();
     assert_eq!(error.what, "uidgid: Can't add subsection different than uidgid");
-    assert!(parse_uidgid_file("u", b"uidgid {\nuid: 5\n}\n", &Nobody, &mut parsed).is_ok());
+    assert!(parse_uidgid_file("u", b"uidgid {\nuid: 5\n}\n", &NoAccounts, &mut parsed).is_ok());
     assert_eq!(parsed.keys.get("uidgid.config.uid.5"), Some(&Value::U8(1)));
 }
 

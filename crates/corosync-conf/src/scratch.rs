@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_of_killed_processes_go() {
+    fn files_of_killed_processes_are_removed() {
         let dir = std::env::temp_dir().join(format!("scratch-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         // No process has this number: it is above the kernel's limit.

@@ -132,7 +132,7 @@ pub fn read(
     warnings: &mut Warnings,
 ) -> Result<TotemConfig, String> {
     let listed = node_positions(map);
-    let has_old_rings = old_rings_become_links(map, host, &listed, warnings);
+    let has_old_rings = convert_legacy_rings(map, host, &listed, warnings);
     let transport = transport(map, &listed)?;
     let crypto = knet::read_crypto(map, host)?;
     if map.get_text("totem.link_mode").is_some_and(|mode| mode.len() >= 64) {
@@ -145,12 +145,12 @@ pub fn read(
         .unwrap_or(default);
     let clear_high_bit = map.get_text("totem.clear_node_high_bit").as_deref() == Some("yes");
 
-    remark_on_old_style(map, transport, !listed.is_empty(), warnings);
-    remark_on_secrecy(map, transport, listed.is_empty() || has_old_rings, warnings);
+    warn_about_legacy_keys(map, transport, !listed.is_empty(), warnings);
+    warn_about_encryption(map, transport, listed.is_empty() || has_old_rings, warnings);
     let ring = if listed.is_empty() {
         unlisted(map, host, ip_version, clear_high_bit, transport)?
     } else {
-        remark_on_family(map, ip_version, &listed, warnings);
+        warn_about_family(map, ip_version, &listed, warnings);
         from_nodelist(map, host, ip_version, clear_high_bit, &listed, transport)?
     };
     let timing = Timing::read(map, ring.nodes.len());
@@ -255,7 +255,7 @@ fn transport(map: &mut Map, listed: &[u32]) -> Result<Transport, String> {
 /// Corosync 2 had redundant rings (`rrp_mode`) over udp and udpu. Corosync 3 has links of knet
 /// instead, and refuses such files; here their rings become links. The bytes on the wire are other
 /// ones anyway: no node of corosync 2 can take part.
-fn old_rings_become_links(
+fn convert_legacy_rings(
     map: &mut Map,
     host: &dyn Host,
     listed: &[u32],
@@ -286,7 +286,7 @@ fn old_rings_become_links(
 }
 
 /// Encryption that a file asks for and cannot have, or had without asking.
-fn remark_on_secrecy(map: &Map, transport: Transport, is_old: bool, warnings: &mut Warnings) {
+fn warn_about_encryption(map: &Map, transport: Transport, is_old: bool, warnings: &mut Warnings) {
     let asked: Vec<&str> = ["secauth", "crypto_cipher", "crypto_hash"]
         .into_iter()
         .filter(|key| map.get(&format!("totem.{key}")).is_some())
@@ -314,7 +314,7 @@ fn remark_on_secrecy(map: &Map, transport: Transport, is_old: bool, warnings: &m
 }
 
 /// Addresses that `ip_version` rules out: the refusal that follows names no reason.
-fn remark_on_family(map: &Map, ip_version: IpVersion, listed: &[u32], warnings: &mut Warnings) {
+fn warn_about_family(map: &Map, ip_version: IpVersion, listed: &[u32], warnings: &mut Warnings) {
     let ruled_out = |text: &String| {
         // Names are left to those who resolve them anyway: a name server may be slow.
         let Ok(ip) = text.parse::<IpAddr>() else { return false };
@@ -330,7 +330,7 @@ fn remark_on_family(map: &Map, ip_version: IpVersion, listed: &[u32], warnings: 
     }
 }
 
-fn remark_on_old_style(
+fn warn_about_legacy_keys(
     map: &Map,
     transport: Transport,
     has_nodelist: bool,
@@ -446,7 +446,7 @@ fn from_nodelist(
             Transport::Udp | Transport::Udpu => vec![(0, ip)],
         };
         let node = Node { id, addr: ip, addrs, name: entry.name.clone() };
-        refuse_copy(&node, &nodes)?;
+        check_unique(&node, &nodes)?;
         nodes.push(node);
     }
     let (node_id, ip) = local.ok_or_else(|| parse_error("No valid name found for local host"))?;
@@ -466,7 +466,7 @@ fn from_nodelist(
 
 /// Refuses a `node {}` section that was copied and not changed completely. Nodes with one name are one
 /// node to the resource manager, and of two with one address only one can be reached.
-fn refuse_copy(node: &Node, others: &[Node]) -> Result<(), String> {
+fn check_unique(node: &Node, others: &[Node]) -> Result<(), String> {
     let shares_name = |other: &&Node| match (&node.name, &other.name) {
         (Some(name), Some(taken)) => name.eq_ignore_ascii_case(taken),
         _ => false,

@@ -2,8 +2,8 @@ use super::super::identity::tests::Machine;
 use super::super::parse::{self, Accounts, Parsed};
 use super::*;
 
-struct Nobody;
-impl Accounts for Nobody {
+struct NoAccounts;
+impl Accounts for NoAccounts {
     fn uid(&self, _: &str) -> Option<u32> {
         None
     }
@@ -20,7 +20,7 @@ fn read_text(text: &str) -> (Map, Result<TotemConfig, String>, Warnings) {
 
 fn read_on(host: &Machine, text: &str) -> (Map, Result<TotemConfig, String>, Warnings) {
     let mut parsed = Parsed::default();
-    parse::parse("c", text.as_bytes(), &Nobody, &mut parsed).unwrap();
+    parse::parse("c", text.as_bytes(), &NoAccounts, &mut parsed).unwrap();
     let mut map = Map::new();
     for (key, value) in parsed.keys {
         map.put(&key, value);
@@ -78,9 +78,9 @@ fn a_multicast_ring_without_a_list_takes_the_id_it_is_given() {
     for (host, keys) in [(&HOST, format!("secauth: off\n{four}")), (&six, with_id.clone())] {
         let (_, config, warnings) = read_on(host, &totem(&keys));
         assert_eq!(config.unwrap().node_id, NodeId(5), "{keys}");
-        let said =
+        let warning_text =
             ["nodeid in totem section is deprecated.", "Please migrate config file to nodelist."];
-        assert_eq!(warnings, said);
+        assert_eq!(warnings, warning_text);
     }
     for keys in [group.to_owned(), format!("transport: udpu\n{with_id}")] {
         let (_, config, _) = read_on(&six, &totem(&keys));
@@ -117,7 +117,7 @@ fn unlisted_unicast_members_are_the_nodes() {
 }
 
 #[test]
-fn what_cannot_work_is_refused_with_upstreams_words() {
+fn invalid_settings_get_upstreams_messages() {
     let p = "parse error in config: ";
     let cases: &[(&str, String, &str)] = &[
         (
@@ -246,10 +246,10 @@ fn files_of_old_tutorials_start_an_engine() {
     ];
     for (what, content, bind, group, remarks) in cases {
         let mut parsed = Parsed::default();
-        parse::parse("c", content, &Nobody, &mut parsed).unwrap();
-        for remark in *remarks {
-            let count = parsed.warnings.iter().filter(|text| text.contains(remark)).count();
-            assert_eq!(count, 1, "{what}: {remark} in {:#?}", parsed.warnings);
+        parse::parse("c", content, &NoAccounts, &mut parsed).unwrap();
+        for warn_about_key in *remarks {
+            let count = parsed.warnings.iter().filter(|text| text.contains(warn_about_key)).count();
+            assert_eq!(count, 1, "{what}: {warn_about_key} in {:#?}", parsed.warnings);
         }
         let mut map = Map::new();
         for (key, value) in parsed.keys {
@@ -291,7 +291,7 @@ fn knet_is_the_default_with_a_nodelist() {
 }
 
 #[test]
-fn knets_demands_are_named() {
+fn knet_requirements_are_reported() {
     let p = "parse error in config: ";
     for (keys, list, wanted) in [
         (
@@ -347,7 +347,7 @@ fn knets_demands_are_named() {
 }
 
 #[test]
-fn a_link_over_sctp_wants_a_kernel_that_speaks_it() {
+fn an_sctp_link_needs_kernel_support() {
     use ::knet::Carrier;
     let text = |link: u8| {
         let keys = format!("interface {{\n linknumber: {link}\n knet_transport: sctp\n}}");
@@ -368,7 +368,7 @@ fn a_link_over_sctp_wants_a_kernel_that_speaks_it() {
 }
 
 #[test]
-fn a_second_ring_of_old_does_not_replace_the_first() {
+fn a_legacy_second_ring_does_not_replace_the_first() {
     let rings = "rrp_mode: passive\ninterface {\n ringnumber: 0\n bindnetaddr: 192.168.100.0\n mcastaddr: 239.255.1.1\n mcastport: 5405\n}\ninterface {\n ringnumber: 1\n bindnetaddr: 10.0.42.0\n mcastaddr: 239.255.2.1\n mcastport: 5415\n}";
     let (map, config, _) = read_text(&totem(rings));
     let config = config.unwrap();
@@ -414,7 +414,7 @@ fn redundant_rings_of_corosync_2_are_links_of_knet() {
 }
 
 #[test]
-fn what_is_not_encrypted_is_said() {
+fn missing_encryption_gets_a_warning() {
     let old = "interface {\n bindnetaddr: 192.168.100.0\n mcastaddr: 239.255.1.1\n}";
     for (text, expected) in [
         (totem(old), "corosync 1 and 2 encrypted unless told otherwise"),
@@ -427,8 +427,11 @@ fn what_is_not_encrypted_is_said() {
         ),
     ] {
         let (_, _, warnings) = read_text(&text);
-        let said = warnings.first().map_or("", String::as_str);
-        assert!(said.starts_with(expected) && said.is_empty() == expected.is_empty(), "{said}");
+        let warning_text = warnings.first().map_or("", String::as_str);
+        assert!(
+            warning_text.starts_with(expected) && warning_text.is_empty() == expected.is_empty(),
+            "{warning_text}"
+        );
     }
 }
 

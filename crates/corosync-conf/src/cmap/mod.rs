@@ -13,7 +13,7 @@ pub use value::Value;
 
 /// Why the map is as it was.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refused {
+pub enum MapError {
     /// The name is too short, too long or has other characters than names have.
     Name,
     /// The value is too long, or of a kind that does not fit.
@@ -148,13 +148,13 @@ impl Map {
     ///
     /// # Errors
     /// `NameTooLong` for an illegal new key, `InvalidParam` for a value beyond [`VALUE_MAX`].
-    pub fn set(&mut self, key: &str, value: Value) -> Result<(), Refused> {
+    pub fn set(&mut self, key: &str, value: Value) -> Result<(), MapError> {
         let old = self.entries.get(key);
         if old == Some(&value) {
             return Ok(());
         }
         if old.is_none() && !is_valid_key(key.as_bytes()) {
-            return Err(Refused::Name);
+            return Err(MapError::Name);
         }
         let len = match &value {
             // Its NUL does not count.
@@ -163,7 +163,7 @@ impl Map {
             _ => 0,
         };
         if len > VALUE_MAX {
-            return Err(Refused::Value);
+            return Err(MapError::Value);
         }
         let old = self.entries.insert(key.to_owned(), value.clone());
         self.changes.push(Change { key: key.to_owned(), old, new: Some(value) });
@@ -180,8 +180,8 @@ impl Map {
     ///
     /// # Errors
     /// `NotExist`.
-    pub fn delete(&mut self, key: &str) -> Result<(), Refused> {
-        let old = self.entries.remove(key).ok_or(Refused::Absent)?;
+    pub fn delete(&mut self, key: &str) -> Result<(), MapError> {
+        let old = self.entries.remove(key).ok_or(MapError::Absent)?;
         self.changes.push(Change { key: key.to_owned(), old: Some(old), new: None });
         Ok(())
     }
@@ -190,9 +190,9 @@ impl Map {
     ///
     /// # Errors
     /// `NotExist`; `InvalidParam` when the value is no integer.
-    pub fn adjust(&mut self, key: &str, step: i32) -> Result<(), Refused> {
-        let new = self.get(key).ok_or(Refused::Absent)?.adjusted(step);
-        self.set(key, new.ok_or(Refused::Value)?)
+    pub fn adjust(&mut self, key: &str, step: i32) -> Result<(), MapError> {
+        let new = self.get(key).ok_or(MapError::Absent)?.adjusted(step);
+        self.set(key, new.ok_or(MapError::Value)?)
     }
 
     /// Whether clients may not change this key.
@@ -256,7 +256,7 @@ mod tests {
         assert_eq!(map.take_changes()[0].old, Some(Value::U32(1)));
         assert!(map.delete("totem.token").is_ok());
         assert_eq!(map.take_changes()[0].new, None);
-        assert_eq!(map.delete("totem.token"), Err(Refused::Absent));
+        assert_eq!(map.delete("totem.token"), Err(MapError::Absent));
     }
 
     #[test]
@@ -265,9 +265,9 @@ mod tests {
         for (key, fine) in [("ab", false), ("abc", true), ("a b", false), ("a/b:c-d_e.f", true)] {
             assert_eq!(map.set(key, Value::U8(1)).is_ok(), fine, "{key}");
         }
-        assert_eq!(map.set(&"k".repeat(256), Value::U8(1)), Err(Refused::Name));
+        assert_eq!(map.set(&"k".repeat(256), Value::U8(1)), Err(MapError::Name));
         let long = Value::Bin(vec![0; VALUE_MAX + 1]);
-        assert_eq!(map.set("abc", long), Err(Refused::Value));
+        assert_eq!(map.set("abc", long), Err(MapError::Value));
     }
 
     #[test]

@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_type_survives_its_bytes() {
+    fn every_type_round_trips() {
         for value in [
             Value::I8(-3),
             Value::U8(3),

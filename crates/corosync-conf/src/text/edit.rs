@@ -82,7 +82,7 @@ impl Conf {
             ([], []) => return Err(EditError::NoSection(names.join("."))),
             ([], [section]) => {
                 let at = section.pairs.last().map_or(section.open, |pair| pair.line) + 1;
-                (at..at, self.like_its_siblings(section, key, value))
+                (at..at, self.sibling_indent(section, key, value))
             }
             ([], _) => return Err(several(sections.iter().map(|s| s.open).collect())),
             _ => return Err(several(pairs.iter().map(|pair| pair.line).collect())),
@@ -152,9 +152,9 @@ impl Conf {
             lines.push([&inner[..], line.as_bytes(), b"\n"].concat());
         }
         lines.push([&before[..], b"}\n"].concat());
-        let were = nodes.len();
+        let old_count = nodes.len();
         self.splice(at..at, lines)?;
-        self.settle_votes(were)?;
+        self.update_quorum_settings(old_count)?;
         Ok(id)
     }
 
@@ -170,35 +170,35 @@ impl Conf {
             let known: Vec<String> = known.collect();
             return Err(EditError::NoNode(word.to_owned(), known.join(" ")));
         };
-        let (mut lines, were) = (node.open..node.close + 1, nodes.len());
+        let (mut lines, old_count) = (node.open..node.close + 1, nodes.len());
         // The empty line that set it apart from the next one goes with it.
         let is_empty = |line: &Vec<u8>| line.trim_ascii().is_empty();
         if self.lines.get(lines.end).is_some_and(is_empty) {
             lines.end += 1;
         }
         self.splice(lines, Vec::new())?;
-        self.settle_votes(were)
+        self.update_quorum_settings(old_count)
     }
 
     /// Two nodes need `two_node` (unless a device votes), other numbers must not have it; an
     /// `expected_votes` that counted the nodes counts them again.
-    fn settle_votes(&mut self, were: usize) -> Result<(), EditError> {
-        let are = self.nodes().len();
+    fn update_quorum_settings(&mut self, old_count: usize) -> Result<(), EditError> {
+        let new_count = self.nodes().len();
         let first = |conf: &Conf, path| conf.get(path).map(|values| values.first().cloned());
         if first(self, "quorum.provider")?.as_deref() == Some("corosync_votequorum") {
-            let wanted = are == 2 && self.root.below(&["quorum", "device"]).is_empty();
+            let wanted = new_count == 2 && self.root.below(&["quorum", "device"]).is_empty();
             let has = first(self, "quorum.two_node")?.is_some_and(|value| value != "0");
             if wanted != has {
                 self.set("quorum.two_node", if wanted { "1" } else { "0" })?;
             }
         }
-        if first(self, "quorum.expected_votes")? == Some(were.to_string()) {
-            self.set("quorum.expected_votes", &are.to_string())?;
+        if first(self, "quorum.expected_votes")? == Some(old_count.to_string()) {
+            self.set("quorum.expected_votes", &new_count.to_string())?;
         }
         Ok(())
     }
 
-    fn like_its_siblings(&self, section: &Section, key: &str, value: &str) -> Vec<u8> {
+    fn sibling_indent(&self, section: &Section, key: &str, value: &str) -> Vec<u8> {
         let before = match section.pairs.last() {
             Some(pair) => indent(&self.lines[pair.line]),
             None => [&indent(&self.lines[section.open])[..], b"\t"].concat(),

@@ -60,7 +60,7 @@ fn setting_a_value_changes_its_line_only() {
 }
 
 #[test]
-fn what_cannot_be_set_changes_nothing() {
+fn a_failed_edit_changes_nothing() {
     let mut conf = conf(FILE);
     let error = conf.set("nodelist.node.name", "x").unwrap_err();
     assert!(error.to_string().contains("2 places (lines 13, 19)"), "{error}");
@@ -74,7 +74,7 @@ fn what_cannot_be_set_changes_nothing() {
 }
 
 #[test]
-fn a_node_comes_behind_the_others_and_looks_like_them() {
+fn a_new_node_is_appended_with_matching_layout() {
     let mut conf = conf(FILE);
     assert_eq!(conf.add_node("10.0.0.3", Some("n3")), Ok(6));
     let node = "    nodeid: 5\n  }\n  node {\n    ring0_addr: 10.0.0.3\n    name: n3\n    nodeid: 6\n  }\n";
