@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use base::{NodeId, Time};
 use corosync::cmap::{Map, Value};
-use corosync::engine::{Input, 
-    Admission, ConnId, Engine, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, LinkStatus, Membership,
-    NodeStatus, Output, Sample, ServiceId, Surroundings,
+use corosync::engine::{
+    Admission, ConnId, Engine, Environment, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Input,
+    LinkStatus, Membership, NodeStatus, Output, Sample, ServiceId,
 };
 use corosync::ring::RingId;
 use corosync::wire::{Fields, Message};
@@ -58,9 +58,9 @@ const KEYS: [&str; 24] = [
 const WORDS: [&str; 10] =
     ["yes", "no", "", "0", "1", "running", "failed", "reboot", "shutdown", "99999999999999999999"];
 
-struct Nowhere;
+struct FakeEnvironment;
 
-impl Surroundings for Nowhere {
+impl Environment for FakeEnvironment {
     fn is_root(&self, conn: ConnId) -> bool {
         conn.0 & 1 == 0
     }
@@ -158,11 +158,12 @@ impl World {
             for node in &members {
                 let before = old.iter().find(|part| part.contains(node));
                 let before = before.cloned().unwrap_or_default();
-                let along: Vec<NodeId> =
+                let survivors: Vec<NodeId> =
                     before.iter().filter(|old| members.contains(old)).copied().collect();
                 let engine = &mut self.engines[node.0 as usize - 1];
-                for change in Membership::changes(id, &before, &along, &members) {
-let input = Input::Membership {change: &change,ip_text: &|node| node.to_string()};
+                for change in Membership::changes(id, &before, &survivors, &members) {
+                    let input =
+                        Input::Membership { change: &change, ip_text: &|node| node.to_string() };
                     engine.handle_input(self.now, input);
                 }
             }
@@ -185,12 +186,14 @@ let input = Input::Membership {change: &change,ip_text: &|node| node.to_string()
                             check(&bytes);
                         }
                         Output::Notify { bytes, .. } => check(&bytes),
-Output::ReadStats => self.engines[at].handle_input(self.now, Input::Stats(&Nowhere)),
-Output::ReadLoad => {
-let memory_used = (self.now.since(Time::ZERO).as_millis() % 101) as u32;
-let sample = Sample { memory_used, load_15min: 3.0 };
-self.engines[at].handle_input(self.now, Input::Sample(&sample));
-}
+                        Output::ReadStats => {
+                            self.engines[at].handle_input(self.now, Input::Stats(&FakeEnvironment))
+                        }
+                        Output::ReadLoad => {
+                            let memory_used = (self.now.since(Time::ZERO).as_millis() % 101) as u32;
+                            let sample = Sample { memory_used, load_15min: 3.0 };
+                            self.engines[at].handle_input(self.now, Input::Sample(&sample));
+                        }
                         _ => {}
                     }
                 }
@@ -206,7 +209,12 @@ self.engines[at].handle_input(self.now, Input::Sample(&sample));
             let part = self.parts.iter().find(|part| part.contains(&NodeId(from))).cloned();
             for node in part.unwrap_or_default() {
                 let engine = &mut self.engines[node.0 as usize - 1];
-let input = Input::Delivery {from: NodeId(from),group,payload: &payload,swapped: false};
+                let input = Input::Delivery {
+                    from: NodeId(from),
+                    group,
+                    payload: &payload,
+                    swapped: false,
+                };
                 engine.handle_input(self.now, input);
             }
         }
@@ -218,7 +226,6 @@ let input = Input::Delivery {from: NodeId(from),group,payload: &payload,swapped:
             if engine.next_deadline().is_some_and(|at| at <= self.now) {
                 engine.handle_timeout(self.now);
             }
-            
         }
         self.run(usize::MAX);
     }
@@ -240,7 +247,7 @@ let input = Input::Delivery {from: NodeId(from),group,payload: &payload,swapped:
                     return;
                 }
                 self.clients[at][slot] = Some(service);
-                self.engines[at].handle_input(self.now, Input::Connect {conn,service});
+                self.engines[at].handle_input(self.now, Input::Connect { conn, service });
                 service
             }
         };
@@ -252,7 +259,7 @@ let input = Input::Delivery {from: NodeId(from),group,payload: &payload,swapped:
         };
         self.run(usize::MAX);
         let before = self.replies;
-let input = Input::Request {around: &Nowhere,conn,bytes: &request,admission};
+        let input = Input::Request { env: &FakeEnvironment, conn, bytes: &request, admission };
         self.engines[at].handle_input(self.now, input);
         self.run(usize::MAX);
         let answers = self.replies - before;
@@ -295,7 +302,12 @@ let input = Input::Request {around: &Nowhere,conn,bytes: &request,admission};
                 let (at, from) = (script.below(self.engines.len()), 1 + script.byte() as u32 % 4);
                 let is_swapped = script.byte() > 200;
                 let engine = &mut self.engines[at];
-let input = Input::Delivery {from: NodeId(from),group,payload: &message,swapped: is_swapped};
+                let input = Input::Delivery {
+                    from: NodeId(from),
+                    group,
+                    payload: &message,
+                    swapped: is_swapped,
+                };
                 engine.handle_input(self.now, input);
             }
         }
@@ -321,18 +333,24 @@ let input = Input::Delivery {from: NodeId(from),group,payload: &message,swapped:
         let (now, conn) = (self.now, ConnId(99));
         for engine in &mut self.engines {
             assert!(!engine.is_syncing(), "a synchronisation without end");
-            engine.handle_input(now, Input::Connect {conn,service: ServiceId::Cpg});
+            engine.handle_input(now, Input::Connect { conn, service: ServiceId::Cpg });
             let mut ask = |id: i32, at: usize, number: u64| {
                 let mut request = Message::request(id, 160);
                 request.put_u64(at, number);
                 let request = request.into_bytes();
                 while engine.poll_output().is_some() {}
-let input = Input::Request {around: &Nowhere,conn,bytes: &request,admission: Admission::Room};
+                let input = Input::Request {
+                    env: &FakeEnvironment,
+                    conn,
+                    bytes: &request,
+                    admission: Admission::Room,
+                };
                 engine.handle_input(now, input);
-                let answer = std::iter::from_fn(|| engine.poll_output()).find_map(|output| match output {
-                    Output::Respond { bytes, .. } => Some(bytes),
-                    _ => None,
-                });
+                let answer =
+                    std::iter::from_fn(|| engine.poll_output()).find_map(|output| match output {
+                        Output::Respond { bytes, .. } => Some(bytes),
+                        _ => None,
+                    });
                 answer.expect("an answer")
             };
             // All processes of all groups, one by one.

@@ -50,7 +50,7 @@ struct World {
     data: Vec<Datagram>,
     control: Vec<Datagram>,
     /// What the talker said, and how often that was heard.
-    said: Vec<(Vec<u8>, u32)>,
+    sent_messages: Vec<(Vec<u8>, u32)>,
     /// Frames that are on their way to the listener.
     frames: Vec<Vec<u8>>,
     /// Somebody with the key forged something, or the listener had reason to forget.
@@ -103,7 +103,7 @@ impl World {
             crypto,
             data: Vec::new(),
             control: Vec::new(),
-            said: Vec::new(),
+            sent_messages: Vec::new(),
             frames: Vec::new(),
             is_tainted: false,
         };
@@ -116,11 +116,11 @@ impl World {
         self.now = self.now + Duration::from_millis(millis);
         self.one.handle_timeout(self.now);
         self.two.handle_timeout(self.now);
-        self.talk();
+        self.exchange_control();
     }
 
     /// Carries everything but the talker's data, until there is nothing more.
-    fn talk(&mut self) {
+    fn exchange_control(&mut self) {
         for _ in 0..200 {
             let mut is_quiet = true;
             while let Some(output) = self.two.poll_output() {
@@ -128,8 +128,9 @@ impl World {
                 match output {
                     Output::Transmit { link, packet, .. } => {
                         let bytes = packet.as_ref().to_vec();
-                        let heard = self.one.handle_packet(self.now, address(2, link).ip(), &bytes);
-                        assert!(heard.is_none(), "nothing was said");
+                        let received =
+                            self.one.handle_packet(self.now, address(2, link).ip(), &bytes);
+                        assert!(received.is_none(), "nothing was said");
                         self.control.push(Datagram { link, bytes });
                     }
                     Output::Probe { link, packet, .. } => {
@@ -167,18 +168,18 @@ impl World {
         assert!(self.is_tainted, "two idle hosts talk without end");
     }
 
-    fn say(&mut self, len: usize, pattern: u8) {
-        let number = self.said.len() as u16;
+    fn send(&mut self, len: usize, pattern: u8) {
+        let number = self.sent_messages.len() as u16;
         let mut message = number.to_le_bytes().to_vec();
         message.extend((0..len).map(|at| (at as u8 & 0x1f).wrapping_mul(pattern)));
         if self.two.send(self.now, To::All, WORDS, &message) {
-            self.said.push((message, 0));
+            self.sent_messages.push((message, 0));
         }
         self.take_data();
     }
 
     /// The talker's host sends a frame: any bytes, or with addresses and perhaps a VLAN's tag.
-    fn say_frame(&mut self, script: &mut Script<'_>) {
+    fn send_frame(&mut self, script: &mut Script<'_>) {
         let mut frame = Vec::new();
         if script.flag() {
             let addresses = [
@@ -216,11 +217,11 @@ impl World {
     }
 
     /// Hands a datagram to the listener. What comes of it must be something the talker said.
-    fn hear(&mut self, link: u8, bytes: &[u8], is_genuine: bool) {
+    fn receive(&mut self, link: u8, bytes: &[u8], is_genuine: bool) {
         self.is_tainted |= self.crypto.is_none() && !is_genuine;
         let before = self.one.stats().rx_crypt_failures;
-        let heard = self.one.handle_packet(self.now, address(2, link).ip(), bytes);
-        let heard = heard.map(|message| {
+        let received = self.one.handle_packet(self.now, address(2, link).ip(), bytes);
+        let received = received.map(|message| {
             assert!(message.data.len() <= LARGEST);
             assert!(message.channel != WORDS || !is_for(&message, 1), "nobody listens there");
             assert!(self.is_tainted || message.channel != FRAMES || is_for(&message, 1));
@@ -228,42 +229,42 @@ impl World {
         });
         assert!(self.one.fragments_held() <= 32);
         if self.crypto.is_some() && !is_genuine {
-            assert!(heard.is_none(), "a message without the key");
+            assert!(received.is_none(), "a message without the key");
             assert_eq!(self.one.stats().rx_crypt_failures, before + 1, "not counted");
         }
-        if let Some((from, channel, data)) = heard.filter(|_| !self.is_tainted) {
+        if let Some((from, channel, data)) = received.filter(|_| !self.is_tainted) {
             if channel == FRAMES {
                 let at = self.frames.iter().position(|frame| *frame == data);
                 self.frames.remove(at.expect("a frame that was sent, and once"));
-                return self.talk();
+                return self.exchange_control();
             }
             assert_eq!((from, channel), (2, WORDS));
             let number = usize::from(u16::from_le_bytes([data[0], data[1]]));
-            let (said, count) = &mut self.said[number];
-            assert!(*said == data, "message {number} is another one now");
+            let (sent, count) = &mut self.sent_messages[number];
+            assert!(*sent == data, "message {number} is another one now");
             *count += 1;
             assert_eq!(*count, 1, "message {number} came again");
         }
-        self.talk();
+        self.exchange_control();
     }
 
     fn act(&mut self, script: &mut Script<'_>) {
         match script.below(15) {
             0 | 1 => {
                 let len = if script.flag() { script.below(5000) } else { script.below(200) };
-                self.say(len, script.byte());
+                self.send(len, script.byte());
             }
             2 | 3 if !self.data.is_empty() => {
                 for _ in 0..=script.below(8).min(self.data.len() - 1) {
                     let Datagram { link, bytes } = self.data.remove(0);
-                    self.hear(link, &bytes, true);
+                    self.receive(link, &bytes, true);
                 }
             }
             // Out of turn; it stays, so it may come again.
             4 | 5 if !self.data.is_empty() => {
                 let at = script.below(self.data.len());
                 let (link, bytes) = (self.data[at].link, self.data[at].bytes.clone());
-                self.hear(link, &bytes, true);
+                self.receive(link, &bytes, true);
             }
             6 | 7 if !self.data.is_empty() => {
                 let at = script.below(self.data.len());
@@ -276,12 +277,12 @@ impl World {
                     bytes.truncate(script.below(bytes.len()));
                 }
                 let is_genuine = self.data[at].bytes == bytes;
-                self.hear(link, &bytes, is_genuine);
+                self.receive(link, &bytes, is_genuine);
             }
             8 => {
                 let len = script.below(64);
                 let link = script.byte() % LINKS;
-                self.hear(link, script.bytes(len), false);
+                self.receive(link, script.bytes(len), false);
             }
             // Forged by somebody who has the key: it gets as far as clear packets do.
             9 | 10 => {
@@ -292,14 +293,14 @@ impl World {
                 if let Some(crypto) = &self.crypto {
                     crypto.seal([7; 16], &mut bytes);
                 }
-                self.hear(script.byte() % LINKS, &bytes, true);
+                self.receive(script.byte() % LINKS, &bytes, true);
             }
             // An old ping can say that its sender began anew.
             11 if !self.control.is_empty() => {
                 self.is_tainted = true;
                 let at = script.below(self.control.len());
                 let (link, bytes) = (self.control[at].link, self.control[at].bytes.clone());
-                self.hear(link, &bytes, true);
+                self.receive(link, &bytes, true);
             }
             12 => {
                 let (link, mtu) = (script.byte() % LINKS, script.number() as usize);
@@ -312,9 +313,9 @@ impl World {
                         self.one.handle_unreachable(self.now, address(2, link));
                     }
                 }
-                self.talk();
+                self.exchange_control();
             }
-            13 => self.say_frame(script),
+            13 => self.send_frame(script),
             _ => self.pass(script.below(250) as u64),
         }
     }

@@ -27,11 +27,11 @@ struct World {
     now: Time,
     nodes: Vec<Srp>,
     /// Packets under way: to which node.
-    flying: VecDeque<(usize, Bytes)>,
+    in_flight: VecDeque<(usize, Bytes)>,
     /// The last ones there were, for the forger.
     seen: VecDeque<Bytes>,
     /// What each node heard in the ring it is in.
-    heard: Vec<(RingId, Vec<Vec<u8>>)>,
+    received: Vec<(RingId, Vec<Vec<u8>>)>,
     sent: u32,
     is_forged: bool,
     /// Whether packets do not all take equally long.
@@ -46,9 +46,9 @@ impl World {
         let mut world = World {
             now: Time::from_millis(100),
             nodes: (1..=NODES as u32).map(node).collect(),
-            flying: VecDeque::new(),
+            in_flight: VecDeque::new(),
             seen: VecDeque::new(),
-            heard: vec![(RingId::default(), Vec::new()); NODES],
+            received: vec![(RingId::default(), Vec::new()); NODES],
             sent: 0,
             is_forged: false,
             has_jitter,
@@ -71,21 +71,21 @@ impl World {
             match output {
                 Output::Multicast(packet) => {
                     for to in (0..NODES).filter(|to| *to != at) {
-                        self.flying.push_back((to, packet.clone()));
+                        self.in_flight.push_back((to, packet.clone()));
                     }
                     self.remember(packet);
                 }
                 Output::Unicast { to, packet } => {
                     if let Some(to) = (to.0 as usize).checked_sub(1).filter(|to| *to < NODES) {
-                        self.flying.push_back((to, packet.clone()));
+                        self.in_flight.push_back((to, packet.clone()));
                     }
                     self.remember(packet);
                 }
                 Output::Config(change) if change.kind == ConfigKind::Regular => {
-                    self.heard[at] = (change.ring_id, Vec::new());
+                    self.received[at] = (change.ring_id, Vec::new());
                     self.nodes[at].trans_ack(self.now);
                 }
-                Output::Deliver(delivery) => self.heard[at].1.push(delivery.payload.to_vec()),
+                Output::Deliver(delivery) => self.received[at].1.push(delivery.payload.to_vec()),
                 _ => {}
             }
         }
@@ -105,14 +105,14 @@ impl World {
             self.steps = self.steps.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
             let jitter = (self.steps >> 24) as usize;
             self.pass(HOP * (1 + jitter as u32 % 8));
-            if jitter < 32 && self.flying.len() > 1 {
-                let at = jitter % self.flying.len();
-                self.flying.swap(0, at);
+            if jitter < 32 && self.in_flight.len() > 1 {
+                let at = jitter % self.in_flight.len();
+                self.in_flight.swap(0, at);
             }
         } else {
             self.pass(HOP);
         }
-        if let Some((to, packet)) = self.flying.pop_front() {
+        if let Some((to, packet)) = self.in_flight.pop_front() {
             // A stranger's packet may be no packet.
             let _ = self.nodes[to].handle_packet(self.now, &packet);
             return self.drain(to);
@@ -138,9 +138,9 @@ impl World {
                 let is_up = node.state() == State::Operational && node.members().len() == NODES;
                 is_up && node.ring_id() == self.nodes[0].ring_id() && !node.has_unsent()
             });
-            let counts = self.heard.iter().map(|(_, heard)| heard.len());
+            let counts = self.received.iter().map(|(_, received)| received.len());
             let have_all = self.is_forged || counts.clone().min() == counts.max();
-            if is_done && have_all && self.flying.len() <= NODES {
+            if is_done && have_all && self.in_flight.len() <= NODES {
                 return true;
             }
             self.step();
@@ -149,14 +149,14 @@ impl World {
     }
 
     fn check(&self) {
-        for (ring, heard) in &self.heard {
-            for (other_ring, other) in &self.heard {
+        for (ring, received) in &self.received {
+            for (other_ring, other) in &self.received {
                 assert!(
-                    ring != other_ring || heard.iter().zip(other).all(|(a, b)| a == b),
+                    ring != other_ring || received.iter().zip(other).all(|(a, b)| a == b),
                     "two orders"
                 );
             }
-            for message in heard {
+            for message in received {
                 let number = message.first_chunk::<4>().map(|word| u32::from_le_bytes(*word));
                 assert!(number.is_some_and(|number| number < self.sent), "nobody said that");
             }
@@ -259,14 +259,14 @@ impl World {
                 self.drain(at);
             }
             2 | 3 => (0..=script.below(40)).for_each(|_| self.step()),
-            4 if !self.flying.is_empty() => {
-                let at = script.below(self.flying.len());
-                self.flying.remove(at);
+            4 if !self.in_flight.is_empty() => {
+                let at = script.below(self.in_flight.len());
+                self.in_flight.remove(at);
             }
-            5 if !self.flying.is_empty() => {
-                let at = script.below(self.flying.len());
-                let again = self.flying[at].clone();
-                self.flying.push_back(again);
+            5 if !self.in_flight.is_empty() => {
+                let at = script.below(self.in_flight.len());
+                let again = self.in_flight[at].clone();
+                self.in_flight.push_back(again);
             }
             6 => self.pass(Duration::from_millis(script.below(300) as u64)),
             7 | 8 if !self.seen.is_empty() => {
@@ -279,13 +279,13 @@ impl World {
                 if script.byte() > 200 {
                     packet.truncate(script.below(packet.len()));
                 }
-                self.flying.push_front((script.below(NODES), Bytes::from(packet)));
+                self.in_flight.push_front((script.below(NODES), Bytes::from(packet)));
                 self.step();
             }
             _ => {
                 self.is_forged = true;
                 let packet = Bytes::from(self.forge(script));
-                self.flying.push_front((script.below(NODES), packet));
+                self.in_flight.push_front((script.below(NODES), packet));
                 self.step();
             }
         }

@@ -7,7 +7,7 @@
 //!
 //! Source: `spec/corosync-services.md` §2.4, `spec/libqb-ipc.md` §2.
 
-use corosync_conf::cmap::Refused;
+use corosync_conf::cmap::MapError;
 
 /// Size of a request header.
 pub const REQUEST_HEADER: usize = 16;
@@ -224,12 +224,12 @@ pub enum CsError {
     NoSections = 27,
 }
 
-impl From<Refused> for CsError {
-    fn from(refused: Refused) -> CsError {
+impl From<MapError> for CsError {
+    fn from(refused: MapError) -> CsError {
         match refused {
-            Refused::Name => CsError::NameTooLong,
-            Refused::Value => CsError::InvalidParam,
-            Refused::Absent => CsError::NotExist,
+            MapError::Name => CsError::NameTooLong,
+            MapError::Value => CsError::InvalidParam,
+            MapError::Absent => CsError::NotExist,
         }
     }
 }

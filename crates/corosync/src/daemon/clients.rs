@@ -6,9 +6,9 @@ use base::Time;
 use qb::ipc::ServerEvent;
 use qb::mainloop::now;
 
+use super::event_loop::Daemon;
 use super::ipc::Ipc;
 use super::stats::View;
-use super::turns::Daemon;
 use super::zero_copy;
 use crate::cmap::Value;
 use crate::engine::{Admission, ConnId, Engine, Input, ServiceId};
@@ -22,12 +22,12 @@ const PART_KIND: usize = 48;
 const PART_LAST: u32 = 3;
 /// Requests taken in passing while the token waits. (`quorate bench engine knet:3`: a twentieth less
 /// latency, a tenth more in floods of short messages.)
-const AT_ONCE_MAX: usize = 8;
+const FAST_PATH_MAX: usize = 8;
 
 impl Daemon {
     /// Takes the requests of a service's clients; with `hurry` only as many as the ring can take
     /// at once.
-    pub(super) fn serve(&mut self, index: usize, hurry: bool) {
+    pub(super) fn serve(&mut self, index: usize, token_waits: bool) {
         let mut request = std::mem::take(&mut self.request);
         while let Some(endpoint) = self.ipc.endpoints.get_mut(index) {
             let service = endpoint.service;
@@ -38,8 +38,8 @@ impl Daemon {
                 }
                 ServerEvent::Request { conn } => {
                     self.request(service, Ipc::conn(index, conn), &request);
-                    if hurry
-                        && self.srp.has_worthwhile_backlog()
+                    if token_waits
+                        && self.srp.has_full_batch()
                         && let Some(endpoint) = self.ipc.endpoints.get_mut(index)
                     {
                         endpoint.server.break_off();
@@ -54,11 +54,11 @@ impl Daemon {
 
     /// What the clients of process groups have said by now, before anything else: it goes with the
     /// token if that waits, and is on its way before the system calls for their wakeups are made.
-    pub(super) fn serve_at_once(&mut self) {
+    pub(super) fn serve_fast_path(&mut self) {
         let found = self.ipc.endpoints.iter().position(|one| one.service == ServiceId::Cpg);
         let Some(index) = found else { return };
         let mut request = std::mem::take(&mut self.request);
-        for _ in 0..AT_ONCE_MAX {
+        for _ in 0..FAST_PATH_MAX {
             let Some(endpoint) = self.ipc.endpoints.get_mut(index) else { break };
             let Some(conn) = endpoint.server.next_at_once(&mut request) else { break };
             self.request(ServiceId::Cpg, Ipc::conn(index, conn), &request);
@@ -95,13 +95,13 @@ impl Daemon {
         }
         endpoint.server.accept(own);
         let conn = Ipc::conn(index, own);
-        self.ipc.welcome(conn, credentials.pid);
+        self.ipc.add_client(conn, credentials.pid);
         self.engine.handle_input(now(), Input::Connect { conn, service });
-        self.tell_stats(conn, true);
+        self.notify_stats(conn, true);
     }
 
     /// Tells those who watch the statistics that a client came or is about to go.
-    fn tell_stats(&mut self, conn: ConnId, is_new: bool) {
+    fn notify_stats(&mut self, conn: ConnId, is_new: bool) {
         let Some(base) = self.ipc.stats_base(conn) else { return };
         let Some(client) = self.ipc.clients.get(&conn) else { return };
         let name = Value::text(client.procname.clone());
@@ -115,8 +115,8 @@ impl Daemon {
         let now = now();
         self.parked.retain(|(owner, _)| *owner != conn);
         self.buffers.disconnect(conn);
-        self.tell_stats(conn, false);
-        self.ipc.forget(conn);
+        self.notify_stats(conn, false);
+        self.ipc.remove_client(conn);
         self.engine.handle_input(now, Input::Disconnect(conn));
         self.drain_engine(now);
         if self.ipc.descriptors.is_short() {
@@ -159,12 +159,12 @@ impl Daemon {
         if service == ServiceId::Cpg && (zero_copy::ALLOC..=zero_copy::EXECUTE).contains(&id) {
             self.zero_copy(now, conn, id, bytes);
         } else {
-            self.hand_over(now, conn, bytes);
+            self.dispatch_request(now, conn, bytes);
         }
         self.drain_engine(now);
     }
 
-    pub(super) fn hand_over(&mut self, now: Time, conn: ConnId, bytes: &[u8]) {
+    pub(super) fn dispatch_request(&mut self, now: Time, conn: ConnId, bytes: &[u8]) {
         let admission = self.admission(bytes.len());
         if let Some(client) = self.ipc.clients.get_mut(&conn) {
             match admission {
@@ -174,7 +174,7 @@ impl Daemon {
             }
         }
         self.with_view(now, |engine, view| {
-            engine.handle_input(now, Input::Request { around: view, conn, bytes, admission });
+            engine.handle_input(now, Input::Request { env: view, conn, bytes, admission });
         });
     }
 

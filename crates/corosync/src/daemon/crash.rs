@@ -38,14 +38,14 @@ pub(super) fn prepare(logger: &Logger, dir: &Path) {
         // is plain data, valid as zeros. With SA_RESETHAND the second signal ends the process.
         unsafe {
             let mut action = std::mem::zeroed::<libc::sigaction>();
-            action.sa_sigaction = last_words as *const () as usize;
+            action.sa_sigaction = on_fatal_signal as *const () as usize;
             action.sa_flags = libc::SA_RESETHAND | libc::SA_NODEFER | libc::SA_ONSTACK;
             libc::sigaction(signal, &raw const action, std::ptr::null_mut());
         }
     }
 }
 
-extern "C" fn last_words(signal: libc::c_int) {
+extern "C" fn on_fatal_signal(signal: libc::c_int) {
     if let Some(prepared) = PREPARED.get()
         && let Some(recorder) = prepared.logger.recorder()
         && recorder.dump(&prepared.path).is_ok()

@@ -8,9 +8,9 @@
 use std::os::fd::{AsFd, AsRawFd};
 
 /// So many are kept for the engine.
-const KEPT: u64 = 16;
+const RESERVED: u64 = 16;
 /// So many must be free again before clients are welcome.
-const ENOUGH: u64 = 24;
+const RESUME_AT: u64 = 24;
 
 /// Whether clients are refused.
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ pub(super) struct Descriptors {
 
 /// What is to be said.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Turn {
+pub(super) enum Transition {
     /// From now on clients are refused.
     Refusing,
     /// From now on they are welcome.
@@ -29,15 +29,15 @@ pub(super) enum Turn {
 
 impl Descriptors {
     /// Takes in how many are free.
-    pub(super) fn update(&mut self, available: u64) -> Option<Turn> {
+    pub(super) fn update(&mut self, available: u64) -> Option<Transition> {
         match self.is_short {
-            false if available < KEPT => {
+            false if available < RESERVED => {
                 self.is_short = true;
-                Some(Turn::Refusing)
+                Some(Transition::Refusing)
             }
-            true if available >= ENOUGH => {
+            true if available >= RESUME_AT => {
                 self.is_short = false;
-                Some(Turn::Allowing)
+                Some(Transition::Allowing)
             }
             _ => None,
         }
@@ -47,13 +47,13 @@ impl Descriptors {
     pub(super) fn admit(&mut self, any: impl AsFd) -> bool {
         let available = available(any);
         match self.update(available) {
-            Some(Turn::Refusing) => {
+            Some(Transition::Refusing) => {
                 base::warning!(
                     sub: "MAIN",
                     "refusing new connections (fds_available:{available})"
                 );
             }
-            Some(Turn::Allowing) => {
+            Some(Transition::Allowing) => {
                 base::notice!(
                     sub: "MAIN",
                     "allowing new connections (fds_available:{available})"
@@ -88,19 +88,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_turn_is_said_once() {
+    fn each_transition_is_reported_once() {
         let mut descriptors = Descriptors::default();
-        let said: Vec<Option<Turn>> = [1000, 16, 15, 3, 0, 20, 23, 24, 40, 15]
+        let transitions: Vec<Option<Transition>> = [1000, 16, 15, 3, 0, 20, 23, 24, 40, 15]
             .into_iter()
             .map(|available| descriptors.update(available))
             .collect();
-        let (off, on) = (Some(Turn::Refusing), Some(Turn::Allowing));
-        assert_eq!(said, [None, None, off, None, None, None, None, on, None, off]);
+        let (off, on) = (Some(Transition::Refusing), Some(Transition::Allowing));
+        assert_eq!(transitions, [None, None, off, None, None, None, None, on, None, off]);
         assert!(descriptors.is_short());
     }
 
     #[test]
-    fn this_process_has_some() {
+    fn free_descriptors_are_counted() {
         assert!(available(std::io::stderr()) > 0);
     }
 }

@@ -159,7 +159,7 @@ mod tests {
 
     /// Whoever looks at any moment, also after a power cut, finds a number.
     #[test]
-    fn the_rings_number_is_written_over_and_never_gone() {
+    fn the_ring_seq_is_overwritten_in_place() {
         let dir = std::env::temp_dir().join(format!("quorate-ringid-{}", std::process::id()));
         fs::create_dir_all(&dir).unwrap();
         let node = NodeId(1);

@@ -11,8 +11,8 @@ use base::Time;
 use qb::ipc::{Server, ServerConfig, Transport};
 use qb::mainloop::{Event, Interest, Loop, Token};
 
-use super::brake::{LOOK_AGAIN, Progress, is_behind};
 use super::descriptors::Descriptors;
+use super::flow_control::{Progress, RECHECK_INTERVAL, is_behind};
 use crate::engine::{ConnId, ServiceId};
 
 /// Bits of the engine's connection number that are the server's own number.
@@ -72,16 +72,16 @@ pub(super) struct Ipc {
     mid_message: BTreeSet<ConnId>,
     /// Bytes that waited for clients when they last sent a part of a large message: until all of it
     /// is sent they cannot read, so nobody holds that against them.
-    excused: BTreeMap<ConnId, usize>,
+    exempt_bytes: BTreeMap<ConnId, usize>,
     /// The ring is stopped for somebody, who may have caught up by then.
-    pub(super) look_again_at: Option<Time>,
+    pub(super) recheck_at: Option<Time>,
     /// A client for which much waited has caught up: that memory is free.
     has_spare_memory: bool,
     pub(super) descriptors: Descriptors,
 }
 
 /// Which endpoint a client belongs to, and its number there.
-fn place(conn: ConnId) -> Option<(usize, qb::ipc::ConnId)> {
+fn split_id(conn: ConnId) -> Option<(usize, qb::ipc::ConnId)> {
     let own = qb::ipc::ConnId(conn.0 & ((1 << SERVER_SHIFT) - 1));
     Some((usize::try_from(conn.0 >> SERVER_SHIFT).ok()?, own))
 }
@@ -113,8 +113,8 @@ impl Ipc {
             descriptors: Descriptors::default(),
             lagging: BTreeMap::new(),
             mid_message: BTreeSet::new(),
-            excused: BTreeMap::new(),
-            look_again_at: None,
+            exempt_bytes: BTreeMap::new(),
+            recheck_at: None,
             has_spare_memory: false,
         }
     }
@@ -141,7 +141,7 @@ impl Ipc {
     }
 
     /// Whether clients are among what the loop found ready.
-    pub(super) fn has_asked(&self, events: &[Event]) -> bool {
+    pub(super) fn has_client_events(&self, events: &[Event]) -> bool {
         events.iter().any(|event| self.index_of(event.token).is_some())
     }
 
@@ -151,13 +151,13 @@ impl Ipc {
     }
 
     fn split(&mut self, conn: ConnId) -> Option<(&mut Endpoint, qb::ipc::ConnId)> {
-        let (index, own) = place(conn)?;
+        let (index, own) = split_id(conn)?;
         Some((self.endpoints.get_mut(index)?, own))
     }
 
     /// The user a client runs as.
     pub(super) fn uid(&self, conn: ConnId) -> Option<u32> {
-        let (index, own) = place(conn)?;
+        let (index, own) = split_id(conn)?;
         self.endpoints.get(index)?.server.credentials(own).map(|credentials| credentials.uid)
     }
 
@@ -172,7 +172,7 @@ impl Ipc {
     /// Sends an event.
     pub(super) fn event(&mut self, conn: ConnId, bytes: Vec<u8>) {
         let is_busy = self.mid_message.contains(&conn);
-        let is_excused = self.excused.contains_key(&conn);
+        let is_excused = self.exempt_bytes.contains_key(&conn);
         let Some((endpoint, own)) = self.split(conn) else { return };
         endpoint.server.event_owned(own, bytes);
         if endpoint.service != ServiceId::Cpg {
@@ -188,7 +188,7 @@ impl Ipc {
             endpoint.server.advise_flow_control(own, WORD_OFF);
         }
         if is_over {
-            self.excused.remove(&conn);
+            self.exempt_bytes.remove(&conn);
         }
         if is_muted || is_behind(&stats) {
             self.lagging.entry(conn).or_default().is_muted |= is_muted;
@@ -196,14 +196,14 @@ impl Ipc {
     }
 
     /// Lets clients multicast again that have caught up with their events.
-    fn welcome_back(&mut self) {
+    fn unblock_caught_up(&mut self) {
         if self.lagging.is_empty() {
             return;
         }
         let (held, mid_message, flow) = (&self.held, &self.mid_message, self.flow);
         let (endpoints, has_spare_memory) = (&mut self.endpoints, &mut self.has_spare_memory);
         self.lagging.retain(|conn, progress| {
-            let Some((index, own)) = place(*conn) else { return false };
+            let Some((index, own)) = split_id(*conn) else { return false };
             let Some(endpoint) = endpoints.get_mut(index) else { return false };
             let Some(stats) = endpoint.server.stats(own) else { return false };
             if progress.is_muted && stats.queued_bytes <= CAUGHT_UP {
@@ -229,7 +229,7 @@ impl Ipc {
             let unread = endpoint.server.queued_bytes(own);
             if unread > 0 {
                 endpoint.server.allow_more(own, unread);
-                self.excused.insert(conn, unread);
+                self.exempt_bytes.insert(conn, unread);
             }
         }
         if is_last {
@@ -264,38 +264,38 @@ impl Ipc {
     }
 
     /// A client is gone.
-    pub(super) fn forget(&mut self, conn: ConnId) {
+    pub(super) fn remove_client(&mut self, conn: ConnId) {
         self.clients.remove(&conn);
         self.held.remove(&conn);
         self.mid_message.remove(&conn);
-        self.excused.remove(&conn);
+        self.exempt_bytes.remove(&conn);
     }
 
     /// How long the ring should stop at every round for the client that lags most.
-    pub(super) fn brake(&mut self, now: Time) -> Duration {
-        let mut brake = Duration::ZERO;
+    pub(super) fn token_delay(&mut self, now: Time) -> Duration {
+        let mut token_delay = Duration::ZERO;
         for (conn, progress) in &mut self.lagging {
-            let Some((index, own)) = place(*conn) else { continue };
+            let Some((index, own)) = split_id(*conn) else { continue };
             let Some(endpoint) = self.endpoints.get(index) else { continue };
             let Some(mut stats) = endpoint.server.stats(own) else { continue };
-            let excused = self.excused.get(conn).copied().unwrap_or(0);
-            stats.queued_bytes = stats.queued_bytes.saturating_sub(excused);
-            brake = brake.max(progress.brake(now, &stats));
+            let exempt_bytes = self.exempt_bytes.get(conn).copied().unwrap_or(0);
+            stats.queued_bytes = stats.queued_bytes.saturating_sub(exempt_bytes);
+            token_delay = token_delay.max(progress.token_delay(now, &stats));
         }
-        self.look_again_at = (!brake.is_zero()).then(|| now + LOOK_AGAIN);
-        brake
+        self.recheck_at = (!token_delay.is_zero()).then(|| now + RECHECK_INTERVAL);
+        token_delay
     }
 
     /// Events that follow wake their clients only at [`pay_wakeups`](Self::pay_wakeups).
-    pub(super) fn put_off_wakeups(&mut self) {
+    pub(super) fn defer_wakeups(&mut self) {
         for endpoint in &mut self.endpoints {
             endpoint.server.put_off_wakeups();
         }
     }
 
     /// Wakes the clients that got events.
-    pub(super) fn pay_wakeups(&mut self) {
-        self.welcome_back();
+    pub(super) fn flush_wakeups(&mut self) {
+        self.unblock_caught_up();
         for endpoint in &mut self.endpoints {
             endpoint.server.pay_wakeups();
         }
@@ -303,7 +303,7 @@ impl Ipc {
 
     /// Where a client's statistics are: `stats.ipcs.serviceN.PID.CONN`.
     pub(super) fn stats_base(&self, conn: ConnId) -> Option<String> {
-        let (index, _) = place(conn)?;
+        let (index, _) = split_id(conn)?;
         let service = self.endpoints.get(index)?.service as usize;
         let pid = self.clients.get(&conn)?.pid;
         Some(format!("stats.ipcs.service{service}.{pid}.{conn}"))
@@ -354,7 +354,7 @@ impl Ipc {
     }
 
     /// The flow control of a client that just connected.
-    pub(super) fn welcome(&mut self, conn: ConnId, pid: u32) {
+    pub(super) fn add_client(&mut self, conn: ConnId, pid: u32) {
         let stats = ClientStats { pid, procname: process_name(pid), ..ClientStats::default() };
         self.clients.insert(conn, stats);
         if self.flow == Flow::Open {

@@ -12,12 +12,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use base::{NodeId, Time};
-use knet::stats::{Count, Effort};
+use knet::stats::{Count, TimeStats};
 use knet::{Heartbeat, LinkConfig};
 use qb::mainloop::now;
 
+use super::event_loop::Daemon;
 use super::files;
-use super::turns::Daemon;
 use crate::cmap::Value;
 use crate::config::host::strerror;
 use crate::config::knet::{KnetConfig, Link, link_numbers, refuse_change};
@@ -109,7 +109,7 @@ pub(super) fn check_change(current: &TotemConfig, new: &TotemConfig) -> Result<(
 
 impl Daemon {
     /// Makes the nozzle device what the configuration says: at the start and at each reload.
-    pub(super) fn follow_nozzle(&mut self) {
+    pub(super) fn configure_nozzle(&mut self) {
         if self.transport.knet().is_some() {
             let wanted = nozzle::read(self.engine.map(), self.config.node_id);
             self.nozzle.configure(&self.lp, wanted);
@@ -170,7 +170,7 @@ impl Daemon {
         core.set_access_lists(block);
         core.set_pmtud_interval(Duration::from_secs(interval.into()));
         core.set_manual_mtu(now, mtu);
-        knet.settle();
+        knet.apply_outputs();
     }
 
     /// Goes on with a change of key.
@@ -334,15 +334,15 @@ fn handle_stats(knet: &Knet, all: &mut Vec<(String, Value)>) {
     ] {
         put(key, value);
     }
-    let efforts: [(&str, Effort); 4] = [
+    let efforts: [(&str, TimeStats); 4] = [
         ("tx_compress", stats.tx_compress),
         ("rx_compress", stats.rx_compress),
         ("tx_crypt", stats.tx_crypt),
         ("rx_crypt", stats.rx_crypt),
     ];
-    for (key, effort) in efforts {
-        put(&format!("{key}_time_min"), effort.min);
-        put(&format!("{key}_time_max"), effort.max);
-        put(&format!("{key}_time_ave"), effort.ave);
+    for (key, time_stats) in efforts {
+        put(&format!("{key}_time_min"), time_stats.min);
+        put(&format!("{key}_time_max"), time_stats.max);
+        put(&format!("{key}_time_ave"), time_stats.ave);
     }
 }

@@ -8,24 +8,24 @@
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §2.
 
-mod brake;
 mod clients;
 mod command_line;
 mod crash;
 mod descriptors;
+mod event_loop;
 mod files;
+mod flow_control;
 mod host;
 mod ipc;
 mod knet;
 mod logs;
-mod nap;
 mod nozzle;
 mod perform;
 mod process;
+mod ring_wait;
 mod start;
 mod stats;
 mod tap;
-mod turns;
 mod watchdog;
 mod zero_copy;
 

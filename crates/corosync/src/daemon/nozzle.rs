@@ -29,29 +29,29 @@ pub(super) const SCRIPT: Token = Token(3);
 /// Frames taken from the device before the ring has its turn.
 const FRAMES_MAX: usize = 64;
 /// As much of a script's words is logged.
-const WORDS_MAX: u64 = 4096;
+const OUTPUT_MAX: u64 = 4096;
 
 /// When a script runs: what the log calls it, and the directory it is in.
-type Moment = (&'static str, &'static str);
-const PRE_UP: Moment = ("pre-up", "pre-up.d");
-const UP: Moment = ("up", "up.d");
-const PRE_DOWN: Moment = ("pre-down", "down.d");
-const POST_DOWN: Moment = ("post-down", "post-down.d");
+type Hook = (&'static str, &'static str);
+const PRE_UP: Hook = ("pre-up", "pre-up.d");
+const UP: Hook = ("up", "up.d");
+const PRE_DOWN: Hook = ("pre-down", "down.d");
+const POST_DOWN: Hook = ("post-down", "post-down.d");
 
 #[derive(Debug)]
 enum Step {
     Open(NozzleConfig),
-    Run(Moment),
+    Run(Hook),
     Switch { on: bool },
     Close,
 }
 
 #[derive(Debug)]
 struct Script {
-    moment: Moment,
+    hook: Hook,
     watch: ChildWatch,
     /// What it says, on both ways.
-    words: File,
+    output: File,
 }
 
 /// The device, if there is one, and what is still to be done.
@@ -98,11 +98,11 @@ impl Nozzle {
             self.steps.extend([open, Step::Run(PRE_UP), on, Step::Run(UP)]);
         }
         self.wanted = wanted;
-        self.go_on(lp);
+        self.run_steps(lp);
     }
 
     /// Does what can be done now.
-    fn go_on(&mut self, lp: &Loop) {
+    fn run_steps(&mut self, lp: &Loop) {
         while self.script.is_none()
             && let Some(step) = self.steps.pop_front()
         {
@@ -116,12 +116,12 @@ impl Nozzle {
                 },
                 // It could not be made: nothing of all this is needed.
                 (_, None) => {}
-                (Step::Run(moment), Some(tap)) => {
-                    let path = self.scripts.join(moment.1).join(tap.name());
+                (Step::Run(hook), Some(tap)) => {
+                    let path = self.scripts.join(hook.1).join(tap.name());
                     if path.exists() {
-                        self.script = start(lp, moment, &path).unwrap_or_else(|error| {
-                            let (moment, error) = (moment.0, strerror(&error));
-                            base::info!(sub: "TOTEM", "exec nozzle {moment} script failed: {error}");
+                        self.script = start(lp, hook, &path).unwrap_or_else(|error| {
+                            let (hook, error) = (hook.0, strerror(&error));
+                            base::info!(sub: "TOTEM", "exec nozzle {hook} script failed: {error}");
                             None
                         });
                     }
@@ -165,17 +165,17 @@ impl Nozzle {
             }
         };
         if end != Some(ChildExit::Code(0)) {
-            base::info!(sub: "TOTEM", "nozzle {} script failed", script.moment.0);
-            let mut words = Vec::new();
-            let read = script.words.rewind();
+            base::info!(sub: "TOTEM", "nozzle {} script failed", script.hook.0);
+            let mut output = Vec::new();
+            let read = script.output.rewind();
             // Without its words the failure is known all the same.
-            let _ = read.and_then(|()| (&script.words).take(WORDS_MAX).read_to_end(&mut words));
-            for line in String::from_utf8_lossy(&words).lines() {
+            let _ = read.and_then(|()| (&script.output).take(OUTPUT_MAX).read_to_end(&mut output));
+            for line in String::from_utf8_lossy(&output).lines() {
                 base::info!(sub: "TOTEM", "{line}");
             }
         }
         self.script = None;
-        self.go_on(lp);
+        self.run_steps(lp);
     }
 
     /// Hands what the host sends to the links.
@@ -206,20 +206,20 @@ impl Nozzle {
 }
 
 /// Starts a script, without arguments, as upstream does.
-fn start(lp: &Loop, moment: Moment, path: &std::path::Path) -> io::Result<Option<Script>> {
-    let words = File::from(rustix::fs::memfd_create(c"nozzle", rustix::fs::MemfdFlags::CLOEXEC)?);
+fn start(lp: &Loop, hook: Hook, path: &std::path::Path) -> io::Result<Option<Script>> {
+    let output = File::from(rustix::fs::memfd_create(c"nozzle", rustix::fs::MemfdFlags::CLOEXEC)?);
     let mut command = Command::new("/bin/sh");
     // By the shell, which also runs what has no `#!` line.
     command.arg("-c").arg("\"$0\"").arg(path);
-    command.stdin(Stdio::null()).stdout(words.try_clone()?).stderr(words.try_clone()?);
+    command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?);
     let mut child = command.spawn()?;
-    process::run_as_others(child.id());
-    let watched = ChildWatch::new(child.id()).and_then(|watch| {
+    process::reset_scheduling(child.id());
+    let borrow_fd = ChildWatch::new(child.id()).and_then(|watch| {
         lp.add(&watch, SCRIPT, Interest::READ)?;
         Ok(watch)
     });
-    match watched {
-        Ok(watch) => Ok(Some(Script { moment, watch, words })),
+    match borrow_fd {
+        Ok(watch) => Ok(Some(Script { hook, watch, output })),
         Err(error) => {
             // An old kernel: there is nothing left but to wait.
             child.wait()?;

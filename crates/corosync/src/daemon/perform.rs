@@ -6,11 +6,11 @@ use base::{NodeId, Time};
 use qb::log::blackbox;
 use totem::{ConfigKind, QueueLevel};
 
+use super::event_loop::{Daemon, members};
 use super::files;
 use super::host::Machine;
 use super::ipc::Flow;
 use super::stats::addresses;
-use super::turns::{Daemon, members};
 use super::{logs, process, status, watchdog};
 use crate::cmap::Map;
 use crate::config::host::Running;
@@ -33,14 +33,14 @@ const REQUEST_KEPT: usize = 64 * 1024;
 /// A program may so hear its own word microseconds before the others can. The word has its place in
 /// the order by then and is kept for whoever misses it; only this node's death can still silence
 /// it, as it could on the wire.
-const SMALL_TALK: usize = 4096;
+const EARLY_DELIVERY_BYTES: usize = 4096;
 /// What delivering a message costs beside its bytes, in bytes.
 const DELIVERY_COST: usize = 500;
 
 impl Daemon {
     pub(super) fn pump(&mut self, now: Time) {
         // A packet can bring dozens of messages: each client is woken once for all of them.
-        self.ipc.put_off_wakeups();
+        self.ipc.defer_wakeups();
         loop {
             let mut busy = self.drain_ring(now);
             busy |= self.drain_engine(now);
@@ -52,14 +52,14 @@ impl Daemon {
         if self.srp.is_flooded(now) {
             self.flush_ring();
         }
-        self.ipc.pay_wakeups();
+        self.ipc.flush_wakeups();
         self.flush_ring();
-        self.srp.set_brake(self.ipc.brake(now));
+        self.srp.set_brake(self.ipc.token_delay(now));
         // While there is traffic the memory is needed again at once; see `totem::Output::Quiet`.
-        if self.ipc.take_spare_memory() && self.srp.is_quiet() {
-            process::give_back_memory();
+        if self.ipc.take_spare_memory() && self.srp.is_idle() {
+            process::release_memory();
         }
-        self.follow_changes(now);
+        self.apply_changes(now);
         let is_full = !self.overflow.is_empty() || self.srp.queue_level() == QueueLevel::Critical;
         self.ipc.set_flow(match self.engine.is_syncing() {
             true => Flow::Syncing,
@@ -80,7 +80,7 @@ impl Daemon {
 
     pub(super) fn drain_ring(&mut self, now: Time) -> bool {
         let mut busy = false;
-        let mut talk = 0;
+        let mut delivered_bytes = 0;
         while let Some(output) = self.srp.poll_output() {
             busy = true;
             match output {
@@ -88,8 +88,8 @@ impl Daemon {
                 totem::Output::Unicast { to, packet } => self.transport.send_token(to, packet),
                 totem::Output::Persist { ring_seq } => self.persist(ring_seq),
                 totem::Output::Deliver(delivery) => {
-                    talk += DELIVERY_COST + delivery.payload.len();
-                    if talk > SMALL_TALK || self.srp.is_flooded(now) {
+                    delivered_bytes += DELIVERY_COST + delivery.payload.len();
+                    if delivered_bytes > EARLY_DELIVERY_BYTES || self.srp.is_flooded(now) {
                         self.flush_ring();
                     }
                     for group in [GROUP_SERVICES, GROUP_SYNC, GROUP_YKD] {
@@ -103,9 +103,9 @@ impl Daemon {
                     }
                 }
                 totem::Output::Config(change) => self.membership(now, change),
-                totem::Output::Quiet => {
+                totem::Output::Idle => {
                     self.request.shrink_to(REQUEST_KEPT);
-                    process::give_back_memory();
+                    process::release_memory();
                 }
                 totem::Output::Processors(count) => self.is_alone = count <= 1,
                 totem::Output::CheckInterface => self.check_interface(now),
@@ -178,7 +178,7 @@ impl Daemon {
                 for error in &errors {
                     base::error!(sub: "MAIN", "{error}");
                 }
-                let input = Input::LogsReopened { conn, worked: errors.is_empty() };
+                let input = Input::LogsReopened { conn, succeeded: errors.is_empty() };
                 self.engine.handle_input(now, input);
             }
             Output::ForceGather => self.srp.interface_changed(now),
@@ -194,7 +194,7 @@ impl Daemon {
                     self.perform(now, output);
                 }
             }
-            Output::Die { status } => self.exit = Some(status),
+            Output::Exit { status } => self.exit = Some(status),
         }
     }
 
@@ -258,14 +258,14 @@ impl Daemon {
                 self.parked.push_front((conn, bytes));
                 return;
             }
-            self.hand_over(now, conn, &bytes);
+            self.dispatch_request(now, conn, &bytes);
             self.drain_engine(now);
         }
         self.ipc.release_held();
     }
 
     /// Things that need doing once, however often they were asked for.
-    fn follow_changes(&mut self, now: Time) {
+    fn apply_changes(&mut self, now: Time) {
         if std::mem::take(&mut self.log_changed) {
             match logging::read(self.engine.map()) {
                 Ok(settings) => {
@@ -343,7 +343,7 @@ impl Daemon {
             self.srp.set_config(self.config.timing.ring_config(self.config.net_mtu));
             if let Some(knet) = new.knet {
                 self.change_links(now, knet);
-                self.follow_nozzle();
+                self.configure_nozzle();
             }
         }
     }

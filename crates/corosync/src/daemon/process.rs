@@ -93,7 +93,7 @@ fn round_robin() -> Result<(), (i32, io::Error)> {
 }
 
 /// Takes real-time scheduling from a child: only the ring needs it.
-pub(super) fn run_as_others(child: u32) {
+pub(super) fn reset_scheduling(child: u32) {
     let Ok(child) = libc::pid_t::try_from(child) else { return };
     // SAFETY: the call only reads its arguments; all-zero bytes are what this policy wants.
     let done = unsafe {
@@ -168,7 +168,7 @@ pub(super) fn lock_memory() {
 }
 
 /// As many descriptors as the system allows: each client needs a few.
-pub(super) fn allow_many_files() {
+pub(super) fn raise_file_limit() {
     use rustix::process::{Resource, getrlimit, setrlimit};
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.maximum;
@@ -195,7 +195,7 @@ pub fn notify_ready() {
 }
 
 /// Has the C library keep memory for the next large message. It would otherwise ask the kernel
-/// for each one anew and touch every page of it for the first time; [`give_back_memory`] gives it
+/// for each one anew and touch every page of it for the first time; [`release_memory`] gives it
 /// back when the ring is quiet.
 pub(super) fn keep_memory() {
     // SAFETY: changes numbers that later calls of malloc and free look at, nothing else.
@@ -207,7 +207,7 @@ pub(super) fn keep_memory() {
 }
 
 /// Gives memory that was needed for a while, and in small pieces, back to the kernel.
-pub(super) fn give_back_memory() {
+pub(super) fn release_memory() {
     // SAFETY: takes a number, and touches nothing that is in use.
     #[cfg(target_env = "gnu")]
     unsafe {
@@ -216,7 +216,7 @@ pub(super) fn give_back_memory() {
 }
 
 /// A descriptor of a transport, to be watched by the loop.
-pub(super) fn watched(fd: std::os::fd::RawFd) -> std::os::fd::BorrowedFd<'static> {
+pub(super) fn borrow_fd(fd: std::os::fd::RawFd) -> std::os::fd::BorrowedFd<'static> {
     // SAFETY: the transport that just named the descriptor keeps it open; the result is used for
     // one call of epoll_ctl or poll and not kept. Closing a descriptor takes it out of the epoll set.
     unsafe { std::os::fd::BorrowedFd::borrow_raw(fd) }

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use base::paths;
 
+use super::event_loop::{Daemon, Parts};
 use super::files::{self, PidFile};
 use super::host::Machine;
-use super::turns::{Daemon, Parts};
 use super::{command_line, crash, logs, process, status};
 use crate::cmap::Map;
 use crate::config::host::strerror;
@@ -45,7 +45,7 @@ pub(super) fn run(args: &[String]) -> i32 {
 }
 
 /// Logs why the process ends.
-fn ending(code: i32, line: u32) -> i32 {
+fn log_exit(code: i32, line: u32) -> i32 {
     base::error!(sub: "MAIN", "Corosync Cluster Engine exiting with status {code} at start.rs:{line}.");
     code
 }
@@ -92,7 +92,7 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
             "Cannot chdir to state directory {}. {}",
             state_dir.display(), strerror(&error)
         );
-        return Err(ending(status::NO_STATE_DIR, line!()));
+        return Err(log_exit(status::NO_STATE_DIR, line!()));
     }
     let mut warnings = Vec::new();
     let config = totem::read(&mut map, &Machine, &mut warnings);
@@ -101,7 +101,7 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     }
     let config = config.map_err(|text| {
         base::error!(sub: "MAIN", "{text}");
-        ending(status::MAIN_CONFIG, line!())
+        log_exit(status::MAIN_CONFIG, line!())
     })?;
     if options.test {
         base::notice!(sub: "MAIN", "Corosync Cluster Engine exiting normally");
@@ -109,38 +109,38 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     }
     process::set_scheduling(options.scheduling.as_ref(), &map).map_err(|text| {
         base::error!(sub: "MAIN", "{text}");
-        ending(status::MAIN_CONFIG, line!())
+        log_exit(status::MAIN_CONFIG, line!())
     })?;
     if !options.foreground {
         process::go_to_background().map_err(|error| {
             base::error!(sub: "MAIN", "Cannot go to the background: {}", strerror(&error));
-            ending(status::FORK, line!())
+            log_exit(status::FORK, line!())
         })?;
     }
     crash::prepare(&logger, &state_dir);
     process::lock_memory();
     process::keep_memory();
-    process::allow_many_files();
+    process::raise_file_limit();
     log_timing(&config);
     let _pid_file = PidFile::create().map_err(|(text, code)| {
         base::error!(sub: "MAIN", "{text}");
-        ending(code, line!())
+        log_exit(code, line!())
     })?;
     let stored = files::load_ring_seq(&state_dir, config.node_id).map_err(|error| {
         base::error!(sub: "TOTEM", "Couldn't create {}/ringid_{}: {}", state_dir.display(), config.node_id, strerror(&error));
-        ending(status::RING_ID, line!())
+        log_exit(status::RING_ID, line!())
     })?;
     let parts = Parts { map, config, stored_ring_seq: stored, state_dir, config_path, logger };
     let mut daemon = Daemon::new(parts).map_err(|(text, code)| {
         base::error!(sub: "MAIN", "{text}");
-        ending(code, line!())
+        log_exit(code, line!())
     })?;
     match daemon.run() {
         status::OK => {
             base::notice!(sub: "MAIN", "Corosync Cluster Engine exiting normally");
             Ok(status::OK)
         }
-        code => Err(ending(code, line!())),
+        code => Err(log_exit(code, line!())),
     }
 }
 

@@ -12,7 +12,7 @@ use totem::Srp;
 use super::ipc::Ipc;
 use crate::cmap::Value;
 use crate::config::totem::TotemConfig;
-use crate::engine::{ConnId, LinkStatus, NodeStatus, Surroundings};
+use crate::engine::{ConnId, Environment, LinkStatus, NodeStatus};
 use crate::transport::{Link, Transport};
 
 /// The daemon, as far as a request may look at it.
@@ -37,7 +37,7 @@ pub(super) fn addresses(config: &TotemConfig, transport: &Transport, node: NodeI
     }
 }
 
-impl Surroundings for View<'_> {
+impl Environment for View<'_> {
     fn is_root(&self, conn: ConnId) -> bool {
         self.ipc.uid(conn) == Some(0)
     }

@@ -27,7 +27,7 @@ pub(super) struct Watchdog {
     every: Duration,
     next: Option<Time>,
     /// Something failed for which the machine has to be restarted.
-    is_starving: bool,
+    is_expiring: bool,
 }
 
 impl Watchdog {
@@ -61,12 +61,12 @@ impl Watchdog {
         match command {
             Command::Open { device, timeout } => self.open(now, device, *timeout),
             Command::SetTimeout { timeout } => self.set_timeout(now, *timeout),
-            Command::Starve => {
-                self.is_starving = true;
+            Command::StopFeeding => {
+                self.is_expiring = true;
                 self.next = None;
             }
-            Command::Reboot => end_machine(libc::RB_AUTOBOOT),
-            Command::PowerOff => end_machine(libc::RB_POWER_OFF),
+            Command::Reboot => reboot_or_power_off(libc::RB_AUTOBOOT),
+            Command::PowerOff => reboot_or_power_off(libc::RB_POWER_OFF),
         }
     }
 
@@ -102,7 +102,7 @@ impl Watchdog {
             unsafe { libc::ioctl(device.as_raw_fd(), WDIOC_GETTIMEOUT, &raw mut seconds) };
         }
         self.every = interval(timeout, seconds);
-        if self.is_starving {
+        if self.is_expiring {
             return;
         }
         self.feed();
@@ -128,7 +128,7 @@ fn interval(wanted: u32, real: libc::c_int) -> Duration {
 }
 
 /// Ends the machine without ceremony: what failed may be what an orderly end needs.
-fn end_machine(how: libc::c_int) {
+fn reboot_or_power_off(how: libc::c_int) {
     if base::paths::is_moved() {
         return base::processes::switch_off();
     }

@@ -95,7 +95,7 @@ pub enum Output {
     /// Leave the ring in order and end.
     Shutdown,
     /// End now with this status.
-    Die {
+    Exit {
         /// The exit status.
         status: i32,
     },
@@ -117,7 +117,7 @@ pub enum Watchdog {
         timeout: u32,
     },
     /// Feed it no more.
-    Starve,
+    StopFeeding,
     /// Restart the machine at once.
     Reboot,
     /// Switch the machine off.

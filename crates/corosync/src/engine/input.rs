@@ -2,7 +2,7 @@
 
 use base::NodeId;
 
-use super::{Admission, ConnId, Membership, Sample, ServiceId, Surroundings};
+use super::{Admission, ConnId, Environment, Membership, Sample, ServiceId};
 use crate::cmap::{Map, Value};
 use crate::config::parse::Parsed;
 
@@ -17,7 +17,7 @@ pub enum Input<'a> {
     /// A client disconnected.
     Disconnect(ConnId),
     /// A client sent a request. `admission` is whether the ring has room for its size.
-    Request { around: &'a dyn Surroundings, conn: ConnId, bytes: &'a [u8], admission: Admission },
+    Request { env: &'a dyn Environment, conn: ConnId, bytes: &'a [u8], admission: Admission },
     /// A client asks to multicast a message from shared memory.
     ZeroCopy { conn: ConnId, bytes: &'a [u8], admission: Admission },
     /// The result of `Output::ReadConfig`. `check` validates the new keys as at startup and adds
@@ -26,9 +26,9 @@ pub enum Input<'a> {
     /// The transport has loaded a new key after a reload.
     CryptoLoaded,
     /// The result of `Output::ReopenLogs`.
-    LogsReopened { conn: ConnId, worked: bool },
+    LogsReopened { conn: ConnId, succeeded: bool },
     /// The result of `Output::ReadStats`.
-    Stats(&'a dyn Surroundings),
+    Stats(&'a dyn Environment),
     /// A key was added to the statistics map or removed from it.
     StatsKey { key: &'a str, value: &'a Value, is_new: bool },
     /// The result of `Output::ReadLoad`.

@@ -8,12 +8,12 @@
 //! Source: `spec/corosync-services.md` §1–§4.
 
 pub mod context;
-mod follow;
+mod environment;
 mod input;
-mod old_names;
+mod legacy_keys;
+mod propagate;
 mod reload;
 mod requests;
-mod surroundings;
 pub mod sync;
 mod table;
 
@@ -27,9 +27,9 @@ pub use crate::services::mon::Sample;
 pub use context::{
     Counters, CryptoPhase, Ctx, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Output, Watchdog, exec_id,
 };
+pub use environment::{Environment, LinkStatus, NodeStatus};
 pub use input::Input;
 pub use requests::Admission;
-pub use surroundings::{LinkStatus, NodeStatus, Surroundings};
 use table::services_prefix;
 pub use table::{SERVICES, ServiceId, ServiceInfo, info};
 
@@ -81,11 +81,11 @@ impl Membership {
     pub fn changes(
         ring: RingId,
         before: &[NodeId],
-        along: &[NodeId],
+        survivors: &[NodeId],
         members: &[NodeId],
     ) -> [Membership; 2] {
         let others =
-            |all: &[NodeId]| all.iter().filter(|node| !along.contains(node)).copied().collect();
+            |all: &[NodeId]| all.iter().filter(|node| !survivors.contains(node)).copied().collect();
         let change = |members: &[NodeId], left, joined, is_transitional| Membership {
             ring,
             members: members.to_vec(),
@@ -94,7 +94,7 @@ impl Membership {
             is_transitional,
         };
         [
-            change(along, others(before), Vec::new(), true),
+            change(survivors, others(before), Vec::new(), true),
             change(members, Vec::new(), others(members), false),
         ]
     }
@@ -130,7 +130,7 @@ pub struct Engine {
     pload: Pload,
     wd: Wd,
     is_reloading: bool,
-    old_names_at: Option<Time>,
+    legacy_keys_at: Option<Time>,
 }
 
 /// Builds the context of one call; a macro because it borrows single fields.
@@ -169,7 +169,7 @@ impl Engine {
             pload: Pload::default(),
             wd: Wd::default(),
             is_reloading: false,
-            old_names_at: None,
+            legacy_keys_at: None,
         }
     }
 
@@ -191,19 +191,19 @@ impl Engine {
             }
             Input::Connect { conn, service } => self.on_connect(conn, service),
             Input::Disconnect(conn) => self.on_disconnect(now, conn),
-            Input::Request { around, conn, bytes, admission } => {
-                self.on_request(now, around, conn, bytes, admission)
+            Input::Request { env, conn, bytes, admission } => {
+                self.on_request(now, env, conn, bytes, admission)
             }
             Input::ZeroCopy { conn, bytes, admission } => {
                 self.on_zero_copy(now, conn, bytes, admission)
             }
             Input::Reload { read, check } => self.on_reload(now, read, check),
             Input::CryptoLoaded => self.on_crypto_loaded(now),
-            Input::LogsReopened { conn, worked } => self.on_logs_reopened(now, conn, worked),
-            Input::Stats(around) => self.cmap.handle_stats(ctx!(self, now), around),
+            Input::LogsReopened { conn, succeeded } => self.on_logs_reopened(now, conn, succeeded),
+            Input::Stats(env) => self.cmap.handle_stats(ctx!(self, now), env),
             Input::StatsKey { key, value, is_new } => self.on_stats_key(now, key, value, is_new),
             Input::Sample(sample) => self.on_sample(now, sample),
-            Input::MapChanged => self.settle(now),
+            Input::MapChanged => self.propagate(now),
             Input::Exit => self.on_exit(now),
         }
     }
@@ -269,7 +269,7 @@ impl Engine {
         self.load_quorum(now, tracking_barrier)?;
         // The services have read the map as it is; nothing of it is news to them or to anybody.
         self.map.take_changes();
-        self.settle(now);
+        self.propagate(now);
         Ok(())
     }
 
@@ -295,7 +295,7 @@ impl Engine {
                 LoadError { service: "corosync_quorum", reason }
             })?;
             self.votequorum = Some(votequorum);
-            self.tell_quorum(now);
+            self.publish_quorum(now);
             self.announce(now, ServiceId::Votequorum);
         }
         self.announce(now, ServiceId::Quorum);
@@ -357,7 +357,7 @@ impl Engine {
         } else {
             self.start_sync(now, change);
         }
-        self.settle(now);
+        self.propagate(now);
     }
 
     fn member_joined(&mut self, node: NodeId, ip_text: &dyn Fn(NodeId) -> String) {
@@ -409,22 +409,22 @@ impl Engine {
         let message = Fields::from_peer(payload, swapped);
         if group == GROUP_SYNC {
             let steps = self.sync.handle_delivery(from, &message);
-            self.walk(now, steps);
+            self.run_sync_steps(now, steps);
         } else if group == GROUP_SERVICES {
             self.deliver(now, from, &message);
         } else if group == GROUP_YKD {
             self.deliver_ykd(now, from, &message);
         }
-        self.settle(now);
+        self.propagate(now);
     }
 
     fn deliver_ykd(&mut self, now: Time, from: NodeId, message: &Fields<'_>) {
         let Some(ykd) = &mut self.ykd else { return };
         match ykd.handle_delivery(from, message) {
-            Some(ykd::Verdict::Send(payload)) => {
+            Some(ykd::Output::Send(payload)) => {
                 self.out.push_back(Output::Send { group: GROUP_YKD, payload });
             }
-            Some(ykd::Verdict::Primary) => {
+            Some(ykd::Output::Primary) => {
                 let ctx = ctx!(self, now);
                 ctx.notice("YKD", "This processor is within the primary component.");
                 self.quorum.set_quorum(ctx, ykd.view(), true, self.sync.ring());
@@ -470,7 +470,7 @@ impl Engine {
     }
 
     /// Does what the synchronisation asks for.
-    fn walk(&mut self, now: Time, steps: Vec<Step>) {
+    fn run_sync_steps(&mut self, now: Time, steps: Vec<Step>) {
         for step in steps {
             match step {
                 Step::Process(service) => self.process(now, service),
@@ -515,7 +515,7 @@ impl Engine {
                 if let Some(votequorum) = &mut self.votequorum {
                     votequorum.sync_activate(ctx!(self, now));
                 }
-                self.tell_quorum(now);
+                self.publish_quorum(now);
             }
             _ => {}
         }
@@ -529,14 +529,14 @@ impl Engine {
         self.out.push_back(Output::SyncComplete);
     }
 
-    fn tell_quorum(&mut self, now: Time) {
+    fn publish_quorum(&mut self, now: Time) {
         let Some(votequorum) = &mut self.votequorum else { return };
-        while let Some(verdict) = votequorum.poll_output() {
+        while let Some(update) = votequorum.poll_output() {
             self.quorum.set_quorum(
                 ctx!(self, now),
-                &verdict.members,
-                verdict.is_quorate,
-                verdict.ring,
+                &update.members,
+                update.is_quorate,
+                update.ring,
             );
         }
     }

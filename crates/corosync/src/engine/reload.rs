@@ -39,12 +39,12 @@ impl Engine {
     ) {
         let error = self.try_reload(now, read, check);
         self.cfg.handle_reload(ctx!(self, now), error);
-        self.settle(now);
+        self.propagate(now);
     }
 
     pub(super) fn on_crypto_loaded(&mut self, now: Time) {
         self.cfg.handle_crypto_loaded(ctx!(self, now));
-        self.settle(now);
+        self.propagate(now);
     }
 
     fn try_reload(
@@ -62,7 +62,7 @@ impl Engine {
                 return CsError::InvalidParam;
             }
         };
-        self.settle(now);
+        self.propagate(now);
         self.is_reloading = true;
         self.map.put("config.totemconfig_reload_in_progress", Value::U8(1));
         self.map.put("config.reload_in_progress", Value::U8(1));
@@ -75,7 +75,7 @@ impl Engine {
             }
         };
         self.map.put("config.reload_status", Value::I32(error as i32));
-        self.settle(now);
+        self.propagate(now);
         self.is_reloading = false;
         self.map.put("config.totemconfig_reload_in_progress", Value::U8(0));
         self.map.put("config.reload_in_progress", Value::U8(0));

@@ -10,7 +10,7 @@ use corosync_client::request::{cfg, cpg};
 use qb::access::Listed;
 
 use super::table::services_prefix;
-use super::{ConnId, Ctx, Engine, Output, SERVICES, ServiceId, Surroundings, ctx, old_names};
+use super::{ConnId, Ctx, Engine, Environment, Output, SERVICES, ServiceId, ctx, legacy_keys};
 use crate::cmap::{Change, Value};
 use crate::wire::{CsError, Fields, REQUEST_HEADER};
 
@@ -26,7 +26,7 @@ pub enum Admission {
 }
 
 /// How old the copies under old names may get.
-const OLD_NAMES_AGE: Duration = Duration::from_millis(100);
+const LEGACY_KEYS_AGE: Duration = Duration::from_millis(100);
 
 /// How many requests each service has, and which of them need no room in the ring.
 fn requests_of(service: ServiceId) -> (i32, &'static [i32]) {
@@ -87,13 +87,13 @@ impl Engine {
             }
             Some(ServiceId::Pload | ServiceId::Mon | ServiceId::Wd) | None => {}
         }
-        self.settle(now);
+        self.propagate(now);
     }
 
     pub(super) fn on_request(
         &mut self,
         now: Time,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         bytes: &[u8],
         admission: Admission,
@@ -107,10 +107,10 @@ impl Engine {
         let before = self.out.len();
         match service {
             ServiceId::Cmap => {
-                self.bring_up_to_date(now, around);
-                self.cmap.handle_request(ctx!(self, now), around, conn, &message);
+                self.refresh_runtime_keys(now, env);
+                self.cmap.handle_request(ctx!(self, now), env, conn, &message);
             }
-            ServiceId::Cfg => self.cfg.handle_request(ctx!(self, now), around, conn, &message),
+            ServiceId::Cfg => self.cfg.handle_request(ctx!(self, now), env, conn, &message),
             ServiceId::Cpg => self.cpg.handle_request(ctx!(self, now), conn, &message),
             ServiceId::Quorum => self.quorum.handle_request(ctx!(self, now), conn, &message),
             ServiceId::Votequorum => {
@@ -123,10 +123,10 @@ impl Engine {
         if self.map.has_changes() {
             // Trackers hear of a change before the one who made it gets its answer.
             let answers = self.out.split_off(before);
-            self.settle(now);
+            self.propagate(now);
             self.out.extend(answers);
         }
-        self.settle(now);
+        self.propagate(now);
     }
 
     pub(super) fn on_zero_copy(
@@ -144,7 +144,7 @@ impl Engine {
             Admission::TooBig => CsError::InvalidParam,
         };
         ctx!(self, now).reply_status(conn, 2, error);
-        self.settle(now);
+        self.propagate(now);
     }
 
     fn admit(
@@ -202,21 +202,21 @@ impl Engine {
         self.cmap.notify_stats(ctx!(self, now), &change);
     }
 
-    pub(super) fn on_logs_reopened(&mut self, now: Time, conn: ConnId, worked: bool) {
+    pub(super) fn on_logs_reopened(&mut self, now: Time, conn: ConnId, succeeded: bool) {
         let ctx: &mut Ctx<'_> = ctx!(self, now);
-        self.cfg.handle_logs_reopened(ctx, conn, worked);
+        self.cfg.handle_logs_reopened(ctx, conn, succeeded);
     }
 
     /// Brings into the map what changes all the time. Its readers are rare: so it is done when one
-    /// of them asks. (Who tracks the counters hears of each change, see [`Engine::settle`].)
-    fn bring_up_to_date(&mut self, now: Time, around: &dyn Surroundings) {
+    /// of them asks. (Who tracks the counters hears of each change, see [`Engine::propagate`].)
+    fn refresh_runtime_keys(&mut self, now: Time, env: &dyn Environment) {
         let tracked = self.cmap.is_tracked("runtime.");
         self.publish_counters();
         let is_listed = self.map.get("nodelist.local_node_pos").is_some();
-        let is_fresh = self.old_names_at.is_some_and(|at| now.since(at) < OLD_NAMES_AGE);
+        let is_fresh = self.legacy_keys_at.is_some_and(|at| now.since(at) < LEGACY_KEYS_AGE);
         if !is_listed && !is_fresh {
-            self.old_names_at = Some(now);
-            old_names::publish(&mut self.map, &around.stats());
+            self.legacy_keys_at = Some(now);
+            legacy_keys::publish(&mut self.map, &env.stats());
         }
         if !tracked {
             // Nobody tracks these keys; other changes cannot be pending between two inputs.

@@ -13,8 +13,8 @@ use crate::wire::Message;
 pub(crate) const NOT_ROOT: ConnId = ConnId(1000);
 
 /// Nothing around the engine.
-struct Nowhere;
-impl Surroundings for Nowhere {
+struct FakeEnvironment;
+impl Environment for FakeEnvironment {
     fn is_root(&self, conn: ConnId) -> bool {
         conn != NOT_ROOT
     }
@@ -91,11 +91,11 @@ impl Cluster {
             for node in &members {
                 let before =
                     old.iter().find(|part| part.contains(node)).cloned().unwrap_or_default();
-                let along: Vec<NodeId> =
+                let survivors: Vec<NodeId> =
                     before.iter().filter(|old| members.contains(old)).copied().collect();
                 let text = |node: NodeId| format!("r(0) ip(10.0.0.{node}) ");
                 let now = self.now;
-                for change in Membership::changes(id, &before, &along, &members) {
+                for change in Membership::changes(id, &before, &survivors, &members) {
                     let input = Input::Membership { change: &change, ip_text: &text };
                     self.engine(node.0).handle_input(now, input);
                 }
@@ -143,7 +143,7 @@ impl Cluster {
     pub(crate) fn ask(&mut self, node: u32, conn: u64, request: Vec<u8>) -> Vec<Vec<u8>> {
         let now = self.now;
         let input = Input::Request {
-            around: &Nowhere,
+            env: &FakeEnvironment,
             conn: ConnId(conn),
             bytes: &request,
             admission: Admission::Room,
@@ -254,13 +254,14 @@ fn votequorum_is_unloaded_first_then_the_others_by_number() {
 }
 
 #[test]
-fn requests_that_cannot_be_carried_are_refused_by_header_alone() {
+fn rejected_requests_get_a_bare_header() {
     let mut cluster = Cluster::new(1, &[]);
     cluster.connect(1, 9, ServiceId::Cpg);
     let leave = Message::request(1, 160).into_bytes();
     for (admission, wanted) in [(Admission::Full, 6), (Admission::TooBig, 7), (Admission::Room, 12)]
     {
-        let input = Input::Request { around: &Nowhere, conn: ConnId(9), bytes: &leave, admission };
+        let input =
+            Input::Request { env: &FakeEnvironment, conn: ConnId(9), bytes: &leave, admission };
         cluster.engine(1).handle_input(Time::ZERO, input);
         cluster.run();
         assert_eq!(error(&cluster.replies(1, 9)), wanted, "{admission:?}");
@@ -270,7 +271,7 @@ fn requests_that_cannot_be_carried_are_refused_by_header_alone() {
     // The one request without answer gets none for being refused either.
     let mcast = Message::request(2, 40).into_bytes();
     let input = Input::Request {
-        around: &Nowhere,
+        env: &FakeEnvironment,
         conn: ConnId(9),
         bytes: &mcast,
         admission: Admission::Full,
@@ -366,7 +367,7 @@ fn random_messages_from_clients_and_peers_never_panic() {
 }
 
 #[test]
-fn ykd_lets_the_majority_of_the_last_primary_go_on() {
+fn ykd_keeps_the_majority_of_the_last_primary() {
     let provider = [("quorum.provider", Value::text("corosync_ykd"))];
     let mut cluster = Cluster::new(3, &provider);
     assert!((1..=3).all(|node| cluster.engine(node).is_quorate()));

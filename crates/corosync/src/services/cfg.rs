@@ -10,7 +10,7 @@ use std::time::Duration;
 use base::log::Priority;
 use base::{NodeId, Time};
 
-use crate::engine::{ConnId, CryptoPhase, Ctx, Output, ServiceId, Surroundings, exec_id};
+use crate::engine::{ConnId, CryptoPhase, Ctx, Environment, Output, ServiceId, exec_id};
 use crate::wire::{CsError, Fields, Message};
 
 const SUBSYS: &str = "CFG";
@@ -97,13 +97,13 @@ impl Cfg {
     pub fn handle_request(
         &mut self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) {
         let done = match message.i32(0) {
             Some(request::RING_STATUS_GET) => {
-                let answer = ring_status(around);
+                let answer = ring_status(env);
                 ctx.reply(conn, answer);
                 Some(())
             }
@@ -114,7 +114,7 @@ impl Cfg {
             Some(request::KILL_NODE) => self.kill_node(ctx, conn, message),
             Some(request::TRY_SHUTDOWN) => self.try_shutdown(ctx, conn, message),
             Some(request::REPLY_TO_SHUTDOWN) => self.reply_to_shutdown(ctx, conn, message),
-            Some(request::GET_NODE_ADDRS) => self.node_addresses(ctx, around, conn, message),
+            Some(request::GET_NODE_ADDRS) => self.node_addresses(ctx, env, conn, message),
             Some(request::LOCAL_GET) => {
                 let mut answer = Message::response(12, 32, CsError::Ok);
                 answer.put_u32(24, ctx.me.0);
@@ -133,7 +133,7 @@ impl Cfg {
                 ctx.out.push_back(Output::ReopenLogs { conn });
                 Some(())
             }
-            Some(request::NODE_STATUS_GET) => self.node_status(ctx, around, conn, message),
+            Some(request::NODE_STATUS_GET) => self.node_status(ctx, env, conn, message),
             Some(request::TRACK_START) => {
                 self.add_tracker(ctx, conn);
                 ctx.reply_status(conn, 2, CsError::Ok);
@@ -152,8 +152,8 @@ impl Cfg {
     }
 
     /// The log files were opened again, or not.
-    pub fn handle_logs_reopened(&self, ctx: &mut Ctx<'_>, conn: ConnId, worked: bool) {
-        let error = if worked { CsError::Ok } else { CsError::FailedOperation };
+    pub fn handle_logs_reopened(&self, ctx: &mut Ctx<'_>, conn: ConnId, succeeded: bool) {
+        let error = if succeeded { CsError::Ok } else { CsError::FailedOperation };
         ctx.reply_status(conn, 15, error);
     }
 
@@ -301,12 +301,12 @@ impl Cfg {
     fn node_addresses(
         &self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<()> {
         let node = NodeId::from_wire(message.u32(16)?).unwrap_or(ctx.me);
-        let addresses = around.addresses(node);
+        let addresses = env.addresses(node);
         let Some(first) = addresses.first() else {
             ctx.reply(conn, Message::response(11, 32, CsError::NotExist));
             return Some(());
@@ -328,7 +328,7 @@ impl Cfg {
     fn node_status(
         &self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<()> {
@@ -340,7 +340,7 @@ impl Cfg {
         };
         let answer = if version != 1 {
             refused(CsError::NotSupported)
-        } else if let Some(status) = around.node_status(NodeId(node)) {
+        } else if let Some(status) = env.node_status(NodeId(node)) {
             let mut answer = Message::response(16, 4200, CsError::Ok);
             answer.put_u32(24, 1);
             answer.put_u32(28, node);
@@ -382,7 +382,7 @@ impl Cfg {
                     let text = reason.split(|byte| *byte == 0).next().unwrap_or(reason);
                     let reason = String::from_utf8_lossy(text).into_owned();
                     ctx.notice(SUBSYS, format!("Killed by node {from} : {reason}"));
-                    ctx.out.push_back(Output::Die { status: STATUS_KILLED });
+                    ctx.out.push_back(Output::Exit { status: STATUS_KILLED });
                 }
             }
             function::SHUTDOWN => {
@@ -442,9 +442,9 @@ fn test_shutdown(error: CsError, flags: u32) -> Message {
     event
 }
 
-fn ring_status(around: &dyn Surroundings) -> Message {
+fn ring_status(env: &dyn Environment) -> Message {
     let mut answer = Message::response(0, 10_272, CsError::Ok);
-    let links = around.links();
+    let links = env.links();
     answer.put_u32(24, links.len().min(16) as u32);
     for (nth, (name, status)) in links.iter().take(16).enumerate() {
         answer.put(32 + 128 * nth, &name.as_bytes()[..name.len().min(127)]);

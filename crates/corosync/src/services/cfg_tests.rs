@@ -51,7 +51,7 @@ fn trackers_vote_about_a_shutdown() {
 }
 
 #[test]
-fn silence_is_a_no_and_a_gone_tracker_a_yes() {
+fn a_timeout_vetoes_and_a_disconnect_agrees() {
     let mut cluster = two();
     cluster.ask(1, 7, word(10, 0));
     cluster.ask(1, 9, word(3, 0));
@@ -80,7 +80,7 @@ fn only_members_can_be_killed() {
     };
     assert_eq!(error(&cluster.ask(1, 9, kill(5))), 12);
     assert_eq!(error(&cluster.ask(1, 9, kill(2))), 1);
-    assert!(cluster.seen[1].contains(&Output::Die { status: -1 }));
+    assert!(cluster.seen[1].contains(&Output::Exit { status: -1 }));
     assert!(cluster.lines(2).contains(&"Killed by node 1 : why?".into()));
 }
 

@@ -12,7 +12,7 @@ use base::log::Priority;
 use base::{NodeId, Time};
 
 use crate::cmap::{Change, Map, Value, is_for_root};
-use crate::engine::{ConnId, Ctx, Output, ServiceId, Surroundings, exec_id};
+use crate::engine::{ConnId, Ctx, Environment, Output, ServiceId, exec_id};
 use crate::wire::{CsError, Fields, Message};
 
 const SUBSYS: &str = "CMAP";
@@ -33,7 +33,7 @@ const TRACK_ADD: i32 = 4;
 const TRACK_PREFIX: i32 = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Which {
+enum MapKind {
     Config,
     Stats,
 }
@@ -41,7 +41,7 @@ enum Which {
 #[derive(Debug)]
 struct Iterator {
     conn: ConnId,
-    map: Which,
+    map: MapKind,
     prefix: String,
     last: Option<String>,
 }
@@ -49,7 +49,7 @@ struct Iterator {
 #[derive(Debug)]
 struct Tracker {
     conn: ConnId,
-    map: Which,
+    map: MapKind,
     key: String,
     kind: i32,
     instance: u64,
@@ -60,10 +60,10 @@ struct Tracker {
 impl Tracker {
     /// Whether it must be asked for a change: statistics change without telling.
     fn is_polled(&self) -> bool {
-        self.map == Which::Stats && self.kind & TRACK_PREFIX == 0 && self.kind & TRACK_MODIFY != 0
+        self.map == MapKind::Stats && self.kind & TRACK_PREFIX == 0 && self.kind & TRACK_MODIFY != 0
     }
 
-    fn wants(&self, map: Which, change: &Change) -> bool {
+    fn wants(&self, map: MapKind, change: &Change) -> bool {
         let event = event_of(change);
         let matches = if self.kind & TRACK_PREFIX != 0 || self.key.is_empty() {
             change.key.starts_with(&self.key)
@@ -89,7 +89,7 @@ pub struct Cmap {
     iterators: BTreeMap<u64, Iterator>,
     trackers: BTreeMap<u64, Tracker>,
     /// Somebody tracks the counters of the services: asked with every message.
-    is_counting_watched: bool,
+    are_counters_tracked: bool,
     next_handle: u64,
     stats: Map,
     stats_at: Option<Time>,
@@ -101,7 +101,7 @@ pub struct Cmap {
 
 impl Tracker {
     /// Whether keys below this prefix may be among what is tracked.
-    fn is_near(&self, prefix: &str) -> bool {
+    fn overlaps(&self, prefix: &str) -> bool {
         self.key.starts_with(prefix) || prefix.starts_with(&self.key)
     }
 }
@@ -117,43 +117,43 @@ impl Cmap {
 
     /// Whether somebody tracks keys below this prefix.
     pub fn is_tracked(&self, prefix: &str) -> bool {
-        self.trackers.values().any(|tracker| tracker.is_near(prefix))
+        self.trackers.values().any(|tracker| tracker.overlaps(prefix))
     }
 
     /// Whether somebody wants to hear of each message that a service sends or gets.
-    pub fn is_counting_watched(&self) -> bool {
-        self.is_counting_watched
+    pub fn are_counters_tracked(&self) -> bool {
+        self.are_counters_tracked
     }
 
     fn note_watchers(&mut self) {
-        self.is_counting_watched = self.trackers.values().any(|tracker| {
-            tracker.map == Which::Config
+        self.are_counters_tracked = self.trackers.values().any(|tracker| {
+            tracker.map == MapKind::Config
                 && tracker.kind & TRACK_MODIFY != 0
-                && tracker.is_near(COUNTERS)
+                && tracker.overlaps(COUNTERS)
         });
     }
 
     /// A change of the map: tells those who track it.
     pub fn notify(&self, ctx: &mut Ctx<'_>, change: &Change) {
-        self.tell(ctx, Which::Config, change);
+        self.notify_trackers(ctx, MapKind::Config, change);
     }
 
     /// A key of the statistics came or went.
     pub fn notify_stats(&self, ctx: &mut Ctx<'_>, change: &Change) {
-        self.tell(ctx, Which::Stats, change);
+        self.notify_trackers(ctx, MapKind::Stats, change);
     }
 
-    fn tell(&self, ctx: &mut Ctx<'_>, map: Which, change: &Change) {
-        let mut told: Vec<(&u64, &Tracker)> =
+    fn notify_trackers(&self, ctx: &mut Ctx<'_>, map: MapKind, change: &Change) {
+        let mut matching: Vec<(&u64, &Tracker)> =
             self.trackers.iter().filter(|(_, tracker)| tracker.wants(map, change)).collect();
         // The longest key first; trackers of one key: exact ones from the newest to the oldest,
         // then those of the prefix from the oldest to the newest.
-        told.sort_by_key(|(handle, tracker)| {
+        matching.sort_by_key(|(handle, tracker)| {
             let is_prefix = tracker.kind & TRACK_PREFIX != 0;
             let age = if is_prefix { **handle } else { u64::MAX - **handle };
             (Reverse(tracker.key.len()), is_prefix, age)
         });
-        for (_, tracker) in told {
+        for (_, tracker) in matching {
             ctx.event(tracker.conn, notification(tracker.instance, change));
         }
     }
@@ -162,19 +162,19 @@ impl Cmap {
     pub fn handle_request(
         &mut self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) {
         let id = message.i32(0).unwrap_or(-1);
-        if self.which(conn) == Which::Stats {
-            self.refresh_stats(ctx.now, around);
+        if self.map_kind(conn) == MapKind::Stats {
+            self.refresh_stats(ctx.now, env);
         }
         let answer = match id {
-            request::SET => self.set(ctx, around, conn, message),
-            request::DELETE => self.delete(ctx, around, conn, message),
+            request::SET => self.set(ctx, env, conn, message),
+            request::DELETE => self.delete(ctx, env, conn, message),
             request::GET => self.get(ctx, conn, message),
-            request::ADJUST_INT => self.adjust(ctx, around, conn, message),
+            request::ADJUST_INT => self.adjust(ctx, env, conn, message),
             request::ITER_INIT => self.iter_init(conn, message),
             request::ITER_NEXT => self.iter_next(ctx, conn, message),
             request::ITER_FINALIZE => self.iter_finalize(conn, message),
@@ -195,9 +195,9 @@ impl Cmap {
 
     /// Looks whether tracked statistics changed. The event has the new value for both: the old
     /// one is not kept by upstream either.
-    pub fn handle_stats(&mut self, ctx: &mut Ctx<'_>, around: &dyn Surroundings) {
+    pub fn handle_stats(&mut self, ctx: &mut Ctx<'_>, env: &dyn Environment) {
         self.polled_at = ctx.now;
-        self.refresh_stats(ctx.now, around);
+        self.refresh_stats(ctx.now, env);
         for tracker in self.trackers.values_mut().filter(|tracker| tracker.is_polled()) {
             let Some(now) = self.stats.get(&tracker.key) else { continue };
             if tracker.seen.as_ref() == Some(now) {
@@ -210,18 +210,18 @@ impl Cmap {
         }
     }
 
-    fn which(&self, conn: ConnId) -> Which {
-        if self.on_stats.contains(&conn) { Which::Stats } else { Which::Config }
+    fn map_kind(&self, conn: ConnId) -> MapKind {
+        if self.on_stats.contains(&conn) { MapKind::Stats } else { MapKind::Config }
     }
 
-    fn refresh_stats(&mut self, now: Time, around: &dyn Surroundings) {
+    fn refresh_stats(&mut self, now: Time, env: &dyn Environment) {
         let fresh = self.stats_at.is_some_and(|at| now.since(at).as_millis() < STATS_AGE_MS.into());
         if fresh {
             return;
         }
         self.stats_at = Some(now);
         self.stats = Map::new();
-        for (key, value) in around.stats() {
+        for (key, value) in env.stats() {
             self.stats.put(&key, value);
         }
         self.stats.take_changes();
@@ -230,7 +230,7 @@ impl Cmap {
     fn set(
         &mut self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<Message> {
@@ -241,10 +241,10 @@ impl Cmap {
         let available = message.tail(296)?;
         let bytes =
             if kind == 11 && len > available.len() { available } else { available.get(..len)? };
-        let error = if self.which(conn) == Which::Stats {
+        let error = if self.map_kind(conn) == MapKind::Stats {
             match key.strip_prefix("stats.clear.") {
                 Some(what) if CLEARABLE.iter().any(|known| what.starts_with(known)) => {
-                    around.clear_stats(what);
+                    env.clear_stats(what);
                     self.stats_at = None;
                     CsError::Ok
                 }
@@ -255,7 +255,7 @@ impl Cmap {
             CsError::Access
         } else {
             match Value::from_bytes(kind, bytes) {
-                Some(value) if may_change(ctx, around, conn, &key, Some(&value)) => {
+                Some(value) if may_change(ctx, env, conn, &key, Some(&value)) => {
                     ctx.map.set(&key, value).map_or_else(CsError::from, |()| CsError::Ok)
                 }
                 Some(_) => CsError::Access,
@@ -268,13 +268,13 @@ impl Cmap {
     fn delete(
         &mut self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<Message> {
         let key = key_at(message, 16)?;
         let error =
-            if self.which(conn) == Which::Stats || !may_change(ctx, around, conn, &key, None) {
+            if self.map_kind(conn) == MapKind::Stats || !may_change(ctx, env, conn, &key, None) {
                 CsError::Access
             } else {
                 ctx.map.delete(&key).map_or_else(CsError::from, |()| CsError::Ok)
@@ -285,7 +285,7 @@ impl Cmap {
     fn get(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) -> Option<Message> {
         let key = key_at(message, 16)?;
         let room = usize::try_from(message.u64(280)?).ok()?;
-        let map: &Map = if self.which(conn) == Which::Stats { &self.stats } else { ctx.map };
+        let map: &Map = if self.map_kind(conn) == MapKind::Stats { &self.stats } else { ctx.map };
         let Some(value) = map.get(&key) else {
             return Some(Message::response(2, 40, CsError::NotExist));
         };
@@ -307,14 +307,14 @@ impl Cmap {
     fn adjust(
         &mut self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<Message> {
         let key = key_at(message, 16)?;
         let step = message.i32(280)?;
         let error =
-            if self.which(conn) == Which::Stats || !may_change(ctx, around, conn, &key, None) {
+            if self.map_kind(conn) == MapKind::Stats || !may_change(ctx, env, conn, &key, None) {
                 CsError::Access
             } else {
                 ctx.map.adjust(&key, step).map_or_else(CsError::from, |()| CsError::Ok)
@@ -330,7 +330,7 @@ impl Cmap {
     fn iter_init(&mut self, conn: ConnId, message: &Fields<'_>) -> Option<Message> {
         let prefix = key_at(message, 16)?;
         let handle = self.handle();
-        let map = self.which(conn);
+        let map = self.map_kind(conn);
         self.iterators.insert(handle, Iterator { conn, map, prefix, last: None });
         let mut answer = Message::response(4, 32, CsError::Ok);
         answer.put_u64(24, handle);
@@ -348,7 +348,7 @@ impl Cmap {
         else {
             return Some(Message::response(5, 304, CsError::BadHandle));
         };
-        let map: &Map = if iterator.map == Which::Stats { &self.stats } else { ctx.map };
+        let map: &Map = if iterator.map == MapKind::Stats { &self.stats } else { ctx.map };
         let Some((key, value)) = map.next_after(&iterator.prefix, iterator.last.as_deref()) else {
             return Some(Message::response(5, 304, CsError::NoSections));
         };
@@ -373,16 +373,16 @@ impl Cmap {
         let key = key_at(message, 16)?;
         let kind = message.i32(280)?;
         let instance = message.u64(288)?;
-        let map = self.which(conn);
+        let map = self.map_kind(conn);
         if kind & !0xf != 0 {
             return Some(Message::response(7, 32, CsError::InvalidParam));
         }
         let both = TRACK_ADD | TRACK_DELETE;
-        if map == Which::Stats && kind & TRACK_PREFIX != 0 && kind & both != both {
+        if map == MapKind::Stats && kind & TRACK_PREFIX != 0 && kind & both != both {
             return Some(Message::response(7, 32, CsError::NotSupported));
         }
         let handle = self.handle();
-        let seen = (map == Which::Stats).then(|| self.stats.get(&key).cloned()).flatten();
+        let seen = (map == MapKind::Stats).then(|| self.stats.get(&key).cloned()).flatten();
         if self.next_deadline().is_none() {
             self.polled_at = now;
         }
@@ -498,7 +498,7 @@ impl Cmap {
 /// Whether a client may give a key of the configuration this value, or another one (`None`).
 fn may_change(
     ctx: &mut Ctx<'_>,
-    around: &dyn Surroundings,
+    env: &dyn Environment,
     conn: ConnId,
     key: &str,
     value: Option<&Value>,
@@ -506,7 +506,7 @@ fn may_change(
     if ctx.map.is_read_only(key) {
         return false;
     }
-    let may = !is_for_root(key, value) || around.is_root(conn);
+    let may = !is_for_root(key, value) || env.is_root(conn);
     if !may {
         ctx.log(Priority::Warning, SUBSYS, || format!("{key} can be changed by root only"));
     }

@@ -56,7 +56,7 @@ fn values_are_set_and_got() {
 
 /// It opens log files and ends the machine: whoever else may use the map must not say which or when.
 #[test]
-fn what_the_engine_does_as_root_is_for_root_to_say() {
+fn privileged_keys_need_root() {
     let mut cluster = one();
     let user = NOT_ROOT.0;
     cluster.connect(1, user, ServiceId::Cmap);
@@ -95,7 +95,7 @@ fn what_the_engine_does_as_root_is_for_root_to_say() {
 }
 
 #[test]
-fn trackers_hear_of_changes_before_the_answer() {
+fn trackers_are_notified_before_the_response() {
     let mut cluster = one();
     let answer = cluster.ask(1, 9, track("my.", 8 | 4 | 2 | 1, 77));
     let handle = Fields::new(&answer[0]).u64(24).unwrap();
@@ -181,7 +181,7 @@ fn the_version_message_is_upstreams_and_stale_nodes_stop() {
 }
 
 #[test]
-fn keys_of_the_statistics_that_come_and_go_are_told() {
+fn added_and_removed_stats_keys_are_notified() {
     let mut cluster = one();
     let mut select = Message::request(9, 24);
     select.put_u32(16, 1);
@@ -204,7 +204,7 @@ fn keys_of_the_statistics_that_come_and_go_are_told() {
 }
 
 #[test]
-fn who_tracks_the_counters_hears_of_each_message() {
+fn counter_trackers_see_every_message() {
     let mut cluster = one();
     cluster.connect(1, 8, ServiceId::Cfg);
     let reload = || Message::request(7, 16).into_bytes();
@@ -224,7 +224,7 @@ fn who_tracks_the_counters_hears_of_each_message() {
 }
 
 #[test]
-fn a_version_that_is_taken_away_is_remembered() {
+fn a_deleted_version_is_remembered() {
     let mut cluster = one();
     let version =
         |cluster: &mut Cluster| cluster.engine(1).map().get_u64("runtime.members.1.config_version");

@@ -60,7 +60,7 @@ impl Mon {
             ctx.map.put(&format!("{base}.state"), "stopped".into());
         }
         for at in 0..self.resources.len() {
-            self.reconsider(ctx, at);
+            self.update_resource(ctx, at);
         }
     }
 
@@ -80,17 +80,17 @@ impl Mon {
             return;
         };
         match field {
-            "max" => self.reconsider(ctx, at),
+            "max" => self.update_resource(ctx, at),
             "poll_period" => {
                 let base = format!("{PREFIX}{name}");
                 match resource::period(ctx.map, &base) {
-                    Err(wanted) => resource::refuse_period(ctx, SUBSYS, name, wanted),
+                    Err(wanted) => resource::warn_invalid_period(ctx, SUBSYS, name, wanted),
                     Ok(period) => {
                         let ms = period.as_millis();
                         ctx.log(Priority::Debug, SUBSYS, || {
                             format!("poll_period changing to {ms}.")
                         });
-                        self.reconsider(ctx, at);
+                        self.update_resource(ctx, at);
                     }
                 }
             }
@@ -98,7 +98,7 @@ impl Mon {
         }
     }
 
-    fn reconsider(&mut self, ctx: &mut Ctx<'_>, at: usize) {
+    fn update_resource(&mut self, ctx: &mut Ctx<'_>, at: usize) {
         let resource = &mut self.resources[at];
         let name = resource.name;
         let has_max = ctx.map.get(&format!("{PREFIX}{name}.max")).is_some();

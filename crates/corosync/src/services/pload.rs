@@ -26,7 +26,7 @@ const COUNT: u32 = 1_500_000;
 const SIZE: u32 = 300;
 const SIZE_MAX: u32 = 1 << 20;
 /// Own messages that may be on their way: enough to fill the ring, not the memory.
-const UNDER_WAY: u32 = 1 << 20;
+const IN_FLIGHT_MAX: u32 = 1 << 20;
 
 /// The service.
 #[derive(Debug, Default)]
@@ -84,7 +84,7 @@ impl Pload {
                 let size = size.min(SIZE_MAX);
                 let run = Run { since: ctx.now, count, size, sent: 0, delivered: 0 };
                 let run = self.run.insert(run);
-                for _ in 0..(UNDER_WAY / size.max(64)).max(1) {
+                for _ in 0..(IN_FLIGHT_MAX / size.max(64)).max(1) {
                     run.send(ctx);
                 }
             }
@@ -125,7 +125,7 @@ impl Run {
             ),
         );
         ctx.log(Priority::Warning, "PLOAD", || "Stopping corosync the hard way".into());
-        ctx.out.push_back(Output::Die { status: STATUS });
+        ctx.out.push_back(Output::Exit { status: STATUS });
     }
 }
 
@@ -144,12 +144,12 @@ mod tests {
     }
 
     fn ends(cluster: &Cluster, node: usize) -> usize {
-        let is_end = |output: &&Output| **output == Output::Die { status: 99 };
+        let is_end = |output: &&Output| **output == Output::Exit { status: 99 };
         cluster.seen[node - 1].iter().filter(is_end).count()
     }
 
     #[test]
-    fn only_the_phrase_begins_it_and_all_engines_end() {
+    fn only_the_phrase_starts_the_test_and_all_engines_exit() {
         let keys = [("pload.count", Value::U32(5000)), ("pload.size", Value::U32(1000))];
         let mut cluster = Cluster::new(3, &keys);
         cluster.form(&[&[1, 2, 3]]);
@@ -159,8 +159,8 @@ mod tests {
         }
         begin(&mut cluster, 2, PHRASE);
         assert_eq!((1..=3).map(|node| ends(&cluster, node)).collect::<Vec<_>>(), [1, 1, 1]);
-        let said = format!("{:?}", cluster.seen[0]);
-        assert!(said.contains(" 5000 Writes 1000 bytes per write "), "{said}");
+        let logged = format!("{:?}", cluster.seen[0]);
+        assert!(logged.contains(" 5000 Writes 1000 bytes per write "), "{logged}");
     }
 
     #[test]

@@ -63,7 +63,12 @@ pub(super) fn period(map: &Map, base: &str) -> Result<Duration, u64> {
 }
 
 /// Says that a time cannot be used.
-pub(super) fn refuse_period(ctx: &mut Ctx<'_>, subsys: &'static str, name: &str, wanted: u64) {
+pub(super) fn warn_invalid_period(
+    ctx: &mut Ctx<'_>,
+    subsys: &'static str,
+    name: &str,
+    wanted: u64,
+) {
     ctx.log(Priority::Warning, subsys, || {
         format!("Could NOT use poll_period:{wanted} ms for resource {name}")
     });

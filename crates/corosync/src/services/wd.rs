@@ -67,7 +67,7 @@ impl Wd {
             .filter_map(|key| key.strip_suffix(".state").map(str::to_owned))
             .collect();
         for base in found {
-            self.reconsider(ctx, &base);
+            self.update_resource(ctx, &base);
         }
         if self.resources.is_empty() {
             ctx.log(Priority::Info, SUBSYS, || "no resources configured.".into());
@@ -96,7 +96,7 @@ impl Wd {
         match field {
             "state" | "recovery" | "poll_period" => {
                 let base = base.to_owned();
-                self.reconsider(ctx, &base);
+                self.update_resource(ctx, &base);
             }
             _ => {}
         }
@@ -118,7 +118,7 @@ impl Wd {
         }
     }
 
-    fn reconsider(&mut self, ctx: &mut Ctx<'_>, base: &str) {
+    fn update_resource(&mut self, ctx: &mut Ctx<'_>, base: &str) {
         let name = name_of(base);
         let state = ctx.map.get_text(&format!("{base}.state"));
         let recovery = ctx.map.get_text(&format!("{base}.recovery"));
@@ -140,7 +140,7 @@ impl Wd {
         let period = match resource::period(ctx.map, base) {
             Ok(period) => period,
             Err(wanted) => {
-                resource::refuse_period(ctx, SUBSYS, name, wanted);
+                resource::warn_invalid_period(ctx, SUBSYS, name, wanted);
                 std::time::Duration::from_millis(PERIOD_DEFAULT_MS)
             }
         };
@@ -181,11 +181,11 @@ impl Wd {
             .map(|(base, _)| base.clone())
             .collect();
         for base in due {
-            self.look_at(ctx, &base);
+            self.check_resource(ctx, &base);
         }
     }
 
-    fn look_at(&mut self, ctx: &mut Ctx<'_>, base: &str) {
+    fn check_resource(&mut self, ctx: &mut Ctx<'_>, base: &str) {
         let Some(resource) = self.resources.get_mut(base) else { return };
         let period = resource::period(ctx.map, base)
             .unwrap_or(std::time::Duration::from_millis(PERIOD_DEFAULT_MS));
@@ -217,7 +217,7 @@ impl Wd {
         match recovery.as_str() {
             "watchdog" | "quit" => {
                 ctx.log(Priority::Alert, SUBSYS, || "NOT tickling the watchdog!".into());
-                ctx.out.push_back(Output::Watchdog(Watchdog::Starve));
+                ctx.out.push_back(Output::Watchdog(Watchdog::StopFeeding));
             }
             "reboot" => ctx.out.push_back(Output::Watchdog(Watchdog::Reboot)),
             "shutdown" => ctx.out.push_back(Output::Watchdog(Watchdog::PowerOff)),

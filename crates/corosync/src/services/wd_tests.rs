@@ -61,10 +61,10 @@ fn a_process_that_shows_no_sign_of_life_fails() {
 }
 
 #[test]
-fn a_failed_resource_starves_the_watchdog_if_it_is_to() {
+fn watchdog_recovery_stops_feeding() {
     for (recovery, wanted) in [
-        ("watchdog", Some(Watchdog::Starve)),
-        ("quit", Some(Watchdog::Starve)),
+        ("watchdog", Some(Watchdog::StopFeeding)),
+        ("quit", Some(Watchdog::StopFeeding)),
         ("reboot", Some(Watchdog::Reboot)),
         ("shutdown", Some(Watchdog::PowerOff)),
         ("none", None),
@@ -109,7 +109,7 @@ fn the_device_and_its_time_are_taken_from_the_configuration() {
 }
 
 #[test]
-fn a_time_that_cannot_be_is_taken_back() {
+fn an_invalid_timeout_is_reverted() {
     const KEY: &str = "resources.watchdog_timeout";
     let mut cluster = Cluster::new(1, &[(KEY, Value::U32(20))]);
     let orders = |cluster: &Cluster| {

@@ -10,7 +10,7 @@ use base::NodeId;
 use crate::wire::Fields;
 
 /// Members of a session, and sessions of a list, that the format has room for.
-const MOST: usize = 32;
+const LIST_MAX: usize = 32;
 const SESSION: usize = 136;
 const STATE: usize = 8852;
 
@@ -42,7 +42,7 @@ enum Mode {
 
 /// What follows.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Output {
     /// Multicast this.
     Send(Vec<u8>),
     /// This partition is the primary component.
@@ -56,7 +56,7 @@ pub struct Ykd {
     view: Vec<NodeId>,
     mode: Mode,
     /// Who was heard in this mode, and what its state is.
-    heard: Vec<(NodeId, State)>,
+    received: Vec<(NodeId, State)>,
 }
 
 impl Ykd {
@@ -67,7 +67,7 @@ impl Ykd {
             state: State { last_primary, ..State::default() },
             view: Vec::new(),
             mode: Mode::States,
-            heard: Vec::new(),
+            received: Vec::new(),
         }
     }
 
@@ -80,7 +80,7 @@ impl Ykd {
     pub fn configuration(&mut self, members: &[NodeId]) -> Vec<u8> {
         self.view = members.to_vec();
         self.mode = Mode::States;
-        self.heard.clear();
+        self.received.clear();
         let mut message = Vec::with_capacity(4 + STATE);
         message.extend(SEND_STATE.to_ne_bytes());
         self.state.write(&mut message);
@@ -88,7 +88,7 @@ impl Ykd {
     }
 
     /// A message of the group `ykd`.
-    pub fn handle_delivery(&mut self, from: NodeId, message: &Fields<'_>) -> Option<Verdict> {
+    pub fn handle_delivery(&mut self, from: NodeId, message: &Fields<'_>) -> Option<Output> {
         if !self.view.contains(&from) {
             return None;
         }
@@ -99,31 +99,31 @@ impl Ykd {
             // one for this. (Upstream counts it.)
             _ => return None,
         };
-        self.heard.retain(|(node, _)| *node != from);
-        self.heard.push((from, state));
-        if self.heard.len() < self.view.len() {
+        self.received.retain(|(node, _)| *node != from);
+        self.received.push((from, state));
+        if self.received.len() < self.view.len() {
             return None;
         }
         match self.mode {
             Mode::States => {
                 let attempt = self.decide();
                 self.mode = Mode::Attempts;
-                self.heard.clear();
-                attempt.then(|| Verdict::Send(ATTEMPT.to_ne_bytes().to_vec()))
+                self.received.clear();
+                attempt.then(|| Output::Send(ATTEMPT.to_ne_bytes().to_vec()))
             }
             Mode::Attempts => {
-                self.heard.clear();
+                self.received.clear();
                 self.state.last_primary =
                     Session { members: self.view.clone(), id: self.state.session };
                 self.state.ambiguous.clear();
-                Some(Verdict::Primary)
+                Some(Output::Primary)
             }
         }
     }
 
     /// All states are here: whether this partition may become primary.
     fn decide(&mut self) -> bool {
-        let states = || self.heard.iter().map(|(_, state)| state);
+        let states = || self.received.iter().map(|(_, state)| state);
         let session = states().map(|state| state.session).max().unwrap_or(0);
         let mut last = Session { id: i32::MIN, ..Session::default() };
         for state in states() {
@@ -141,7 +141,7 @@ impl Ykd {
             self.state.session = session.wrapping_add(1);
             let session = Session { members: self.view.clone(), id: self.state.session };
             // More than the format has room for are more than anybody can have tried in vain.
-            if self.state.ambiguous.len() >= MOST {
+            if self.state.ambiguous.len() >= LIST_MAX {
                 self.state.ambiguous.remove(0);
             }
             self.state.ambiguous.push(session);
@@ -153,7 +153,7 @@ impl Ykd {
 impl Session {
     fn write(&self, out: &mut Vec<u8>) {
         let end = out.len() + SESSION;
-        let members = &self.members[..self.members.len().min(MOST)];
+        let members = &self.members[..self.members.len().min(LIST_MAX)];
         for node in members {
             out.extend(node.0.to_ne_bytes());
         }
@@ -164,7 +164,7 @@ impl Session {
 
     fn read(message: &Fields<'_>, at: usize) -> Option<Session> {
         let count = message.u32(at + 128)? as usize;
-        let members = (0..count.min(MOST)).map(|nth| message.u32(at + 4 * nth).map(NodeId));
+        let members = (0..count.min(LIST_MAX)).map(|nth| message.u32(at + 4 * nth).map(NodeId));
         Some(Session { members: members.collect::<Option<_>>()?, id: message.i32(at + 132)? })
     }
 }
@@ -175,7 +175,7 @@ impl State {
         self.last_primary.write(out);
         // The sessions last formed: always sent, never used.
         out.resize(start + 4492, 0);
-        let tried = &self.ambiguous[..self.ambiguous.len().min(MOST)];
+        let tried = &self.ambiguous[..self.ambiguous.len().min(LIST_MAX)];
         for session in tried {
             session.write(out);
         }
@@ -187,7 +187,7 @@ impl State {
     fn read(message: &Fields<'_>, at: usize) -> Option<State> {
         let count = message.u32(at + 8844)? as usize;
         let tried =
-            (0..count.min(MOST)).map(|nth| Session::read(message, at + 4492 + SESSION * nth));
+            (0..count.min(LIST_MAX)).map(|nth| Session::read(message, at + 4492 + SESSION * nth));
         Some(State {
             last_primary: Session::read(message, at)?,
             ambiguous: tried.collect::<Option<_>>()?,
@@ -226,8 +226,8 @@ mod tests {
                 for id in ids {
                     let fields = Fields::new(&message);
                     match self.0.get_mut(id).unwrap().handle_delivery(from, &fields) {
-                        Some(Verdict::Send(more)) => queue.push((NodeId(*id), more)),
-                        Some(Verdict::Primary) => primary += 1,
+                        Some(Output::Send(more)) => queue.push((NodeId(*id), more)),
+                        Some(Output::Primary) => primary += 1,
                         None => {}
                     }
                 }
@@ -260,7 +260,7 @@ mod tests {
 
     /// An attempt that nobody saw succeed counts until it is known what came of it.
     #[test]
-    fn what_was_tried_is_remembered() {
+    fn unconfirmed_attempts_are_remembered() {
         let mut nodes = Nodes::new(5);
         assert!(nodes.form(&[1, 2, 3, 4, 5], usize::MAX));
         // All states arrive, not all attempts.
@@ -270,11 +270,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sent_can_be_read() {
+    fn the_state_round_trips() {
         let session = |id: i32| Session { members: (1..=3).map(NodeId).collect(), id };
         let state = State {
             last_primary: session(7),
-            ambiguous: (8..8 + MOST as i32).map(session).collect(),
+            ambiguous: (8..8 + LIST_MAX as i32).map(session).collect(),
             session: 99,
         };
         let mut bytes = Vec::new();

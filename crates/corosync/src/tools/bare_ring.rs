@@ -6,8 +6,8 @@
 //! is the kernel's part (datagrams, wakeups, changes of process), below which no engine with a
 //! token gets on the same machine. `quorate bench engine` puts it beside the engines' latency.
 
-use super::cpg_load::{Histogram, moment, nanos};
-use super::{complain, getopt, say};
+use super::cpg_load::{Histogram, nanos, send_time};
+use super::{getopt, print_error, print_out};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
@@ -30,9 +30,9 @@ With one address the program's words go to the socket's other end and back.
 /// As the smallest messages of `cpg-load`.
 const MESSAGE: usize = 64;
 /// After so long without the token it is sent again.
-const LOST: Duration = Duration::from_millis(50);
+const TOKEN_TIMEOUT: Duration = Duration::from_millis(50);
 /// Before that the token may not have found everybody: no latency is noted.
-const SETTLED: Duration = Duration::from_millis(300);
+const WARM_UP: Duration = Duration::from_millis(300);
 /// What the program side is called with instead of a number.
 const PROGRAM: &str = "program";
 
@@ -42,7 +42,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     let known = ['i', 'r', 'd'].map(|letter| getopt::short(letter, true));
     let parsed = getopt::parse(args.get(1..).unwrap_or_default(), &known);
     let (mut me, mut rate, mut seconds) = (String::new(), 500f64, 2);
-    let mut bad = parsed.complain(program);
+    let mut bad = parsed.print_error(program);
     for (letter, value) in &parsed.options {
         let value = value.as_deref().unwrap_or_default();
         match letter {
@@ -57,27 +57,27 @@ pub(super) fn run(args: &[String]) -> i32 {
     let length = Duration::from_secs(seconds);
     let done = match number {
         _ if bad || !rate.is_normal() || rate < 0.0 => None,
-        _ if me == PROGRAM => Some(speak(rate, length)),
-        Some(number) => Some(pass_on(number - 1, &addresses, rate, length)),
+        _ if me == PROGRAM => Some(run_client(rate, length)),
+        Some(number) => Some(run_engine(number - 1, &addresses, rate, length)),
         None => None,
     };
     match done {
         Some(Ok(())) => 0,
         Some(Err(error)) => {
-            complain(format_args!("bare-ring: {error}"));
+            print_error(format_args!("bare-ring: {error}"));
             1
         }
         None => {
-            complain(USAGE);
+            print_error(USAGE);
             64
         }
     }
 }
 
 /// The engine's side: datagrams of eight bytes are the token with its number, others messages.
-fn pass_on(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Result<()> {
+fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Result<()> {
     let socket = UdpSocket::bind(all[me])?;
-    socket.set_read_timeout(Some(LOST))?;
+    socket.set_read_timeout(Some(TOKEN_TIMEOUT))?;
     let (programs, theirs) = UnixDatagram::pair()?;
     programs.set_nonblocking(true)?;
     // Below the engine, as the programs of the other measurements.
@@ -90,7 +90,7 @@ fn pass_on(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Re
         .spawn()?;
     if all.len() == 1 {
         programs.set_nonblocking(false)?;
-        programs.set_read_timeout(Some(LOST))?;
+        programs.set_read_timeout(Some(TOKEN_TIMEOUT))?;
         return echo(&programs, &mut child);
     }
     let next = all[(me + 1) % all.len()];
@@ -155,14 +155,14 @@ fn echo(program: &UnixDatagram, child: &mut Child) -> io::Result<()> {
 }
 
 /// The program's side: standard input is the socket to its engine.
-fn speak(rate: f64, length: Duration) -> io::Result<()> {
+fn run_client(rate: f64, length: Duration) -> io::Result<()> {
     let engine = UnixDatagram::from(io::stdin().as_fd().try_clone_to_owned()?);
     engine.set_nonblocking(true)?;
     let (start, me) = (Instant::now(), std::process::id());
     let (mut sent, mut latency) = (0, Histogram::default());
     let mut buffer = [0; 2048];
     while start.elapsed() < length {
-        let early = moment(me, sent, rate).saturating_sub(start.elapsed());
+        let early = send_time(me, sent, rate).saturating_sub(start.elapsed());
         if early.is_zero() {
             let mut message = [0; MESSAGE];
             message[..8].copy_from_slice(&nanos().to_ne_bytes());
@@ -173,14 +173,14 @@ fn speak(rate: f64, length: Duration) -> io::Result<()> {
         let wait = Timespec::try_from(early).map_err(io::Error::other)?;
         poll(&mut [PollFd::new(&engine, PollFlags::IN)], Some(&wait))?;
         while let Ok(count) = engine.recv(&mut buffer) {
-            if let Some(bytes) = buffer[..count].first_chunk().filter(|_| start.elapsed() > SETTLED)
+            if let Some(bytes) = buffer[..count].first_chunk().filter(|_| start.elapsed() > WARM_UP)
             {
                 latency.add(nanos().saturating_sub(u64::from_ne_bytes(*bytes)));
             }
         }
     }
     let (p50, p99) = (latency.percentile(0.5), latency.percentile(0.99));
-    say(&format!(
+    print_out(&format!(
         "{{\"sent\":{sent},\"delivered\":{},\"lat_us\":{{\"p50\":{p50:.1},\"p99\":{p99:.1}}}}}\n",
         latency.count()
     ));

@@ -12,7 +12,7 @@ use base::paths;
 use corosync_client::cmap::{Cmap, Value};
 use qb::log::blackbox::{self, Entry};
 
-use super::{complain, getopt, say};
+use super::{getopt, print_error, print_out};
 
 const USAGE: &str = "\
 corosync-blackbox [options]
@@ -41,7 +41,7 @@ struct Filter {
 }
 
 impl Filter {
-    fn takes(&self, entry: &Entry) -> bool {
+    fn matches(&self, entry: &Entry) -> bool {
         let subsystem = blackbox::subsystem(entry.tag).unwrap_or("");
         self.priority.is_none_or(|least| entry.priority <= least)
             && (self.subsystems.is_empty() || self.subsystems.iter().any(|name| name == subsystem))
@@ -51,7 +51,8 @@ impl Filter {
     }
 
     fn apply(&self, entries: Vec<Entry>) -> Vec<Entry> {
-        let mut taken: Vec<Entry> = entries.into_iter().filter(|entry| self.takes(entry)).collect();
+        let mut taken: Vec<Entry> =
+            entries.into_iter().filter(|entry| self.matches(entry)).collect();
         if let Some(last) = self.last {
             let skipped = taken.len().saturating_sub(last);
             taken.drain(..skipped);
@@ -76,8 +77,8 @@ pub(super) fn run(args: &[String]) -> i32 {
         long('h', "help", false),
     ];
     let parsed = getopt::parse(args.get(1..).unwrap_or_default(), &known);
-    if parsed.complain(program) {
-        say(USAGE);
+    if parsed.print_error(program) {
+        print_out(USAGE);
         return 1;
     }
     let (mut filter, mut file, mut json) = (Filter::default(), None, false);
@@ -119,22 +120,22 @@ pub(super) fn run(args: &[String]) -> i32 {
                 true
             }
             _ => {
-                say(USAGE);
+                print_out(USAGE);
                 return 0;
             }
         };
         if !fine {
-            complain(format_args!("{program}: `{value}` is no value for -{letter}"));
+            print_error(format_args!("{program}: `{value}` is no value for -{letter}"));
             return 1;
         }
     }
     match show(file, &filter, json) {
         Ok(text) => {
-            say(&text);
+            print_out(&text);
             0
         }
         Err(text) => {
-            complain(text);
+            print_error(text);
             1
         }
     }
@@ -143,7 +144,7 @@ pub(super) fn run(args: &[String]) -> i32 {
 fn show(file: Option<PathBuf>, filter: &Filter, json: bool) -> Result<String, String> {
     let path = match file {
         Some(path) => path,
-        None => dump().or_else(|why| left_behind(paths::COROSYNC_STATE.path(), why))?,
+        None => dump().or_else(|why| last_dump(paths::COROSYNC_STATE.path(), why))?,
     };
     let bytes =
         std::fs::read(&path).map_err(|error| format!("Can't read {}: {error}", path.display()))?;
@@ -201,13 +202,13 @@ fn quote(text: &mut String, value: &str) {
 
 /// The file an engine wrote that cannot be asked now; most likely because it crashed, and then this
 /// is what one wants to see.
-fn left_behind(dir: &Path, why: String) -> Result<PathBuf, String> {
+fn last_dump(dir: &Path, why: String) -> Result<PathBuf, String> {
     let link = dir.join("fdata");
     if !link.exists() {
         return Err(why);
     }
-    complain(why);
-    complain("These records are the last that were written:");
+    print_error(why);
+    print_error("These records are the last that were written:");
     Ok(link)
 }
 
@@ -283,9 +284,9 @@ mod tests {
     fn a_crashed_engine_left_its_records() {
         let dir = std::env::temp_dir().join(format!("blackbox-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
-        assert_eq!(left_behind(&dir, "no engine".into()), Err("no engine".into()));
+        assert_eq!(last_dump(&dir, "no engine".into()), Err("no engine".into()));
         std::fs::write(dir.join("fdata"), "").unwrap();
-        assert_eq!(left_behind(&dir, "no engine".into()), Ok(dir.join("fdata")));
+        assert_eq!(last_dump(&dir, "no engine".into()), Ok(dir.join("fdata")));
         std::fs::remove_dir_all(dir).unwrap();
     }
 

@@ -6,7 +6,7 @@
 //! Source: `spec/corosync-conf-and-tools.md` §6.1.
 
 use super::getopt::{self, Opt};
-use super::{complain, positive, say};
+use super::{positive, print_error, print_out};
 use base::NodeId;
 use corosync_client::cfg::{Cfg, LinkStatus, NodeStatus, Shutdown};
 use corosync_client::cmap::{Cmap, Value};
@@ -73,12 +73,12 @@ pub(super) fn run(args: &[String]) -> i32 {
         Err(status) => return status,
     };
     if matches!(action, Action::Usage) {
-        say(USAGE);
+        print_out(USAGE);
         return 0;
     }
     match &action {
-        Action::Reload => say("Reloading corosync.conf...\n"),
-        Action::Kill(node) => say(&format!("Killing node {node}\n")),
+        Action::Reload => print_out("Reloading corosync.conf...\n"),
+        Action::Kill(node) => print_out(&format!("Killing node {node}\n")),
         _ => {}
     }
     match Cfg::connect() {
@@ -89,7 +89,9 @@ pub(super) fn run(args: &[String]) -> i32 {
                 Action::Reload | Action::Reopen => error.to_string(),
                 _ => error.0.to_string(),
             };
-            complain(format_args!("Could not initialize corosync configuration API error {error}"));
+            print_error(format_args!(
+                "Could not initialize corosync configuration API error {error}"
+            ));
             1
         }
     }
@@ -104,7 +106,7 @@ fn read_args(program: &str, args: &[String]) -> Result<Action, i32> {
     let mut action = Action::Usage;
     let node = |value: &Option<String>| {
         value.as_deref().and_then(positive).map(NodeId).ok_or_else(|| {
-            complain("The nodeid was not valid, try a positive number");
+            print_error("The nodeid was not valid, try a positive number");
             1
         })
     };
@@ -124,7 +126,7 @@ fn read_args(program: &str, args: &[String]) -> Result<Action, i32> {
             _ => {}
         }
     }
-    if !old_layout && parsed.complain(program) {
+    if !old_layout && parsed.print_error(program) {
         return Err(1);
     }
     Ok(match action {
@@ -141,44 +143,44 @@ fn perform(action: Action, cfg: &mut Cfg) -> i32 {
         Action::Nodes => nodes(cfg),
         Action::Reload => match cfg.reload() {
             Ok(()) => {
-                say("Done\n");
+                print_out("Done\n");
                 0
             }
             Err(error) => {
-                complain(format_args!("Could not reload configuration. Error {error}"));
+                print_error(format_args!("Could not reload configuration. Error {error}"));
                 error.code()
             }
         },
         Action::Reopen => match cfg.reopen_log_files() {
             Ok(()) => 0,
             Err(error) => {
-                complain(format_args!("Could not reopen corosync logging files. Error {error}"));
+                print_error(format_args!("Could not reopen corosync logging files. Error {error}"));
                 error.code()
             }
         },
         Action::Kill(node) => match cfg.kill_node(node, "Killed by corosync-cfgtool") {
             Ok(()) => 0,
             Err(error) => {
-                complain(format_args!("Could not kill node (error = {error})"));
+                print_error(format_args!("Could not kill node (error = {error})"));
                 1
             }
         },
         Action::Addresses(node) => match cfg.node_addrs(node) {
             Ok(addresses) => {
                 let words: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-                say(&format!("{}\n", words.join(" ")));
+                print_out(&format!("{}\n", words.join(" ")));
                 0
             }
             Err(_) => {
-                complain(format_args!("Could not get node address for nodeid {node}"));
+                print_error(format_args!("Could not get node address for nodeid {node}"));
                 1
             }
         },
         Action::Shutdown { force } => {
-            say("Shutting down corosync\n");
+            print_out("Shutting down corosync\n");
             let how = if force { Shutdown::Regardless } else { Shutdown::Request };
             if let Err(error) = retry(30, Duration::from_secs(1), || cfg.try_shutdown(how)) {
-                complain(format_args!("Could not shutdown (error = {})", error.0));
+                print_error(format_args!("Could not shutdown (error = {})", error.0));
             }
             0
         }
@@ -217,7 +219,7 @@ fn cluster(cmap: &mut Cmap) -> Result<Cluster, CsError> {
 fn connect_cmap() -> Option<Cmap> {
     Cmap::connect()
         .inspect_err(|error| {
-            complain(format_args!("Could not initialize corosync cmap API error {}", error.0));
+            print_error(format_args!("Could not initialize corosync cmap API error {}", error.0));
         })
         .ok()
 }
@@ -254,11 +256,11 @@ fn status(cfg: &mut Cfg, brief: bool, old_layout: bool) -> i32 {
     });
     match done {
         Ok(text) => {
-            say(&text);
+            print_out(&text);
             0
         }
         Err(error) => {
-            complain(format_args!("Could not get the status. Error {error}"));
+            print_error(format_args!("Could not get the status. Error {error}"));
             1
         }
     }
@@ -363,11 +365,11 @@ fn nodes(cfg: &mut Cfg) -> i32 {
     });
     match done {
         Ok(text) => {
-            say(&text);
+            print_out(&text);
             0
         }
         Err(error) => {
-            complain(format_args!("Could not get the status. Error {error}"));
+            print_error(format_args!("Could not get the status. Error {error}"));
             1
         }
     }

@@ -3,7 +3,7 @@
 //! Source: `spec/corosync-conf-and-tools.md` §6.2.
 
 use super::cmap_text::{Change, read_line, read_value};
-use super::{complain, getopt, say};
+use super::{getopt, print_error, print_out};
 use crate::config::host::strerror;
 use corosync_client::cmap::{
     Cmap, Map, TRACK_ADD_EVENTS, TRACK_DELETE_EVENTS, TRACK_MODIFY_EVENTS, TRACK_PREFIX, Value,
@@ -62,7 +62,7 @@ pub(super) fn run(args: &[String]) -> i32 {
         let value = value.clone().unwrap_or_default();
         match letter {
             'h' => {
-                say(USAGE);
+                print_out(USAGE);
                 return 0;
             }
             'g' => action = Action::Get,
@@ -79,21 +79,23 @@ pub(super) fn run(args: &[String]) -> i32 {
                 action = Action::Clear(value);
             }
             'C' => {
-                complain("argument to -C should be 'knet', 'totem', 'ipc', 'schedmiss' or 'all'");
+                print_error(
+                    "argument to -C should be 'knet', 'totem', 'ipc', 'schedmiss' or 'all'",
+                );
                 return 1;
             }
             'm' => match value.as_str() {
                 "icmap" | "default" => map = Map::Icmap,
                 "stats" => map = Map::Stats,
                 _ => {
-                    complain("invalid map name, must be 'default', 'icmap' or 'stats'");
+                    print_error("invalid map name, must be 'default', 'icmap' or 'stats'");
                     return 1;
                 }
             },
             _ => {}
         }
     }
-    if parsed.complain(program) {
+    if parsed.print_error(program) {
         return 1;
     }
     let keys = parsed.words;
@@ -106,7 +108,7 @@ pub(super) fn run(args: &[String]) -> i32 {
         | Action::TrackPrefix
             if keys.is_empty() =>
         {
-            complain("Expected key after options");
+            print_error("Expected key after options");
             return 1;
         }
         _ => {}
@@ -115,14 +117,14 @@ pub(super) fn run(args: &[String]) -> i32 {
     let mut cmap = match connected {
         Ok(cmap) => cmap,
         Err(error) => {
-            complain(format_args!("Failed to initialize the cmap API. Error {error}"));
+            print_error(format_args!("Failed to initialize the cmap API. Error {error}"));
             return 1;
         }
     };
     match perform(&mut cmap, &action, &keys, style) {
         Ok(status) => status,
-        Err(complaint) => {
-            complain(complaint);
+        Err(error_text) => {
+            print_error(error_text);
             1
         }
     }
@@ -135,7 +137,7 @@ fn perform(cmap: &mut Cmap, action: &Action, keys: &[String], style: Style) -> R
             for key in keys {
                 let value =
                     cmap.get(key).map_err(|error| format!("Can't get key {key}. Error {error}"))?;
-                say(&line(key, &value, style));
+                print_out(&line(key, &value, style));
             }
             Ok(0)
         }
@@ -178,7 +180,7 @@ fn print(cmap: &mut Cmap, prefixes: &[String], style: Style) -> Result<i32, Stri
         for (key, value) in &entries {
             text.push_str(&line(key, value, style));
         }
-        say(&text);
+        print_out(&text);
     }
     Ok(i32::from(!found))
 }
@@ -268,12 +270,12 @@ fn delete_prefix(cmap: &mut Cmap, prefix: &str) {
     match cmap.keys(prefix) {
         Ok(keys) => {
             for (key, _) in keys {
-                if let Err(complaint) = delete(cmap, &key) {
-                    complain(complaint);
+                if let Err(error_text) = delete(cmap, &key) {
+                    print_error(error_text);
                 }
             }
         }
-        Err(error) => complain(format_args!("Can't get iteration of {prefix}. Error {error}")),
+        Err(error) => print_error(format_args!("Can't get iteration of {prefix}. Error {error}")),
     }
 }
 
@@ -281,7 +283,7 @@ fn load(cmap: &mut Cmap, path: &str) -> Result<i32, String> {
     let text = match std::fs::read(path) {
         Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
         Err(error) => {
-            complain(format_args!("Couldn't open file.: {}", strerror(&error)));
+            print_error(format_args!("Couldn't open file.: {}", strerror(&error)));
             // So does upstream.
             return Ok(0);
         }
@@ -291,8 +293,8 @@ fn load(cmap: &mut Cmap, path: &str) -> Result<i32, String> {
             Change::Set { key, kind, value } => set(cmap, key, kind, value)?,
             Change::DeletePrefix(prefix) => delete_prefix(cmap, prefix),
             Change::Delete(key) => {
-                if let Err(complaint) = delete(cmap, key) {
-                    complain(complaint);
+                if let Err(error_text) = delete(cmap, key) {
+                    print_error(error_text);
                 }
             }
         }
@@ -309,7 +311,7 @@ fn track(cmap: &mut Cmap, keys: &[String], prefix: u32, style: Style) -> Result<
             .map_err(|error| format!("Failed to add tracking function. Error {error}"))?;
         tracks.push(track);
     }
-    say("Type \"q\" to finish\n");
+    print_out("Type \"q\" to finish\n");
     let lost = |error: CsError| format!("Could not dispatch cmap events. Error {error}");
     let mut input = std::io::stdin().lock();
     loop {
@@ -327,7 +329,7 @@ fn track(cmap: &mut Cmap, keys: &[String], prefix: u32, style: Style) -> Result<
                     None => cmap.get(&event.key).ok(),
                 };
                 if let Some(value) = value {
-                    say(&format!("{word}> {}", line(&event.key, &value, style)));
+                    print_out(&format!("{word}> {}", line(&event.key, &value, style)));
                 }
             }
         }

@@ -3,7 +3,7 @@
 //! Run one on each node at about the same time. Works on our engine and on Debian's, and its
 //! one line of JSON is comparable between them.
 
-use super::{complain, getopt, say};
+use super::{getopt, print_error, print_out};
 use corosync_client::CsError;
 use corosync_client::cpg::{Cpg, Event};
 use qb::mainloop::now;
@@ -45,7 +45,7 @@ struct Options {
     seconds: u64,
     window: u64,
     rate: f64,
-    turn: Turn,
+    slot: TimeSlot,
     listen: bool,
     verify: bool,
     group: String,
@@ -75,12 +75,12 @@ pub(super) fn run(args: &[String]) -> i32 {
         seconds: 10,
         window: 0,
         rate: 0.0,
-        turn: Turn::ALWAYS,
+        slot: TimeSlot::ALWAYS,
         listen: false,
         verify: false,
         group: "cpg-load".to_owned(),
     };
-    let mut bad = parsed.complain(program) || !parsed.words.is_empty();
+    let mut bad = parsed.print_error(program) || !parsed.words.is_empty();
     for (letter, value) in &parsed.options {
         let value = value.as_deref().unwrap_or_default();
         match letter {
@@ -89,24 +89,24 @@ pub(super) fn run(args: &[String]) -> i32 {
             'd' => bad |= value.parse().map(|n| options.seconds = n).is_err(),
             'w' => bad |= value.parse().map(|n| options.window = n).is_err(),
             'r' => bad |= value.parse().map(|n| options.rate = n).is_err(),
-            't' => bad |= Turn::parse(value).map(|turn| options.turn = turn).is_none(),
+            't' => bad |= TimeSlot::parse(value).map(|slot| options.slot = slot).is_none(),
             'g' => value.clone_into(&mut options.group),
             'l' => options.listen = true,
             'v' => options.verify = true,
             _ => {
-                say(USAGE);
+                print_out(USAGE);
                 return 0;
             }
         }
     }
     if bad || options.size < HEAD {
-        complain(USAGE);
+        print_error(USAGE);
         return 64;
     }
     match Load::new(options).and_then(Load::run) {
         Ok(status) => status,
         Err(why) => {
-            complain(format_args!("cpg-load: {why}"));
+            print_error(format_args!("cpg-load: {why}"));
             1
         }
     }
@@ -139,7 +139,7 @@ struct Load {
     own_latency: Histogram,
 }
 
-fn said(what: &'static str) -> impl Fn(CsError) -> String {
+fn failed(what: &'static str) -> impl Fn(CsError) -> String {
     move |error| format!("{what}: {error}")
 }
 
@@ -151,7 +151,7 @@ pub(super) fn nanos() -> u64 {
 /// When the message of this number in a steady stream is sent, after the start: each at a moment
 /// of its own within its share of the second. Programs of different nodes know nothing of each
 /// other; with one and the same beat, all would speak at the same instant.
-pub(super) fn moment(sender: u32, number: u64, rate: f64) -> Duration {
+pub(super) fn send_time(sender: u32, number: u64, rate: f64) -> Duration {
     let seed = hash(hash(FNV_START, &number.to_ne_bytes()), &sender.to_ne_bytes());
     let within = (seed >> 32) as f64 / f64::from(u32::MAX);
     Duration::from_secs_f64((number as f64 + within) / rate)
@@ -160,49 +160,51 @@ pub(super) fn moment(sender: u32, number: u64, rate: f64) -> Duration {
 /// When a program speaks that shares the time with others: in one of so many turns, by the clock that
 /// all processes of the machine share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Turn {
+struct TimeSlot {
     /// Counted from 0.
     mine: u64,
     of: u64,
 }
 
-impl Turn {
-    const ALWAYS: Turn = Turn { mine: 0, of: 1 };
+impl TimeSlot {
+    const ALWAYS: TimeSlot = TimeSlot { mine: 0, of: 1 };
     const NANOS: u64 = 250_000_000;
     /// At the beginning of a turn the ring wakes up, and on a virtual machine the processors, too.
     /// Both are another matter than the latency of a ring in use.
     const WARM_UP: u64 = 10_000_000;
 
     /// Of `2/3`, say.
-    fn parse(text: &str) -> Option<Turn> {
+    fn parse(text: &str) -> Option<TimeSlot> {
         let (mine, of) = text.split_once('/')?;
         let (mine, of) = (mine.parse::<u64>().ok()?, of.parse::<u64>().ok()?);
         let is_right = of <= 1000 && (1..=of).contains(&mine);
-        is_right.then(|| Turn { mine: mine - 1, of })
+        is_right.then(|| TimeSlot { mine: mine - 1, of })
     }
 
     /// How much of the time before this moment was ours.
     fn own_time(self, now: u64) -> u64 {
-        let (rounds, within) = (now / (self.of * Turn::NANOS), now % (self.of * Turn::NANOS));
-        rounds * Turn::NANOS + within.saturating_sub(self.mine * Turn::NANOS).min(Turn::NANOS)
+        let (rounds, within) =
+            (now / (self.of * TimeSlot::NANOS), now % (self.of * TimeSlot::NANOS));
+        rounds * TimeSlot::NANOS
+            + within.saturating_sub(self.mine * TimeSlot::NANOS).min(TimeSlot::NANOS)
     }
 
     /// Whether the latency of a message that was sent then counts.
     fn is_warm(self, sent: u64) -> bool {
-        self.of == 1 || self.own_time(sent) % Turn::NANOS >= Turn::WARM_UP
+        self.of == 1 || self.own_time(sent) % TimeSlot::NANOS >= TimeSlot::WARM_UP
     }
 
     /// The moment at which that much of the time will have been ours.
     fn when(self, own_time: u64) -> u64 {
-        let (rounds, within) = (own_time / Turn::NANOS, own_time % Turn::NANOS);
-        (rounds * self.of + self.mine).saturating_mul(Turn::NANOS).saturating_add(within)
+        let (rounds, within) = (own_time / TimeSlot::NANOS, own_time % TimeSlot::NANOS);
+        (rounds * self.of + self.mine).saturating_mul(TimeSlot::NANOS).saturating_add(within)
     }
 }
 
 impl Load {
     fn new(options: Options) -> Result<Load, String> {
-        let mut cpg = Cpg::connect().map_err(said("initialize"))?;
-        let me = cpg.local_get().map_err(said("local_get"))?.0;
+        let mut cpg = Cpg::connect().map_err(failed("initialize"))?;
+        let me = cpg.local_get().map_err(failed("local_get"))?.0;
         let body = (0..options.size - HEAD).map(|i| (i * 131 + 7) as u8).collect();
         Ok(Load {
             options,
@@ -233,7 +235,7 @@ impl Load {
         let group = self.options.group.clone();
         let pause = Duration::from_millis(1);
         corosync_client::retry(10_000, pause, || self.cpg.join(group.as_bytes(), 0))
-            .map_err(said("join"))?;
+            .map_err(failed("join"))?;
         self.wait_for("full group", 30, |load| load.present >= load.options.members)?;
         // Members of an earlier run may still be leaving, so the group can look full too early. Who
         // joins after that has not heard us and is told again.
@@ -251,10 +253,10 @@ impl Load {
         if !self.options.listen {
             self.send_now(DONE)?;
         }
-        let patience = self.options.seconds + 120;
-        self.wait_for("end", patience, |load| load.done >= load.senders())?;
+        let timeout = self.options.seconds + 120;
+        self.wait_for("end", timeout, |load| load.done >= load.senders())?;
         self.report();
-        self.cpg.leave().map_err(said("leave"))?;
+        self.cpg.leave().map_err(failed("leave"))?;
         Ok(if self.faults > 0 { 2 } else { 0 })
     }
 
@@ -269,11 +271,11 @@ impl Load {
 
     /// Sends while nothing speaks against it, then takes what was delivered.
     fn send_batch(&mut self, start: u64) -> Result<(), String> {
-        let turn = self.options.turn;
+        let slot = self.options.slot;
         let mut wait = Duration::from_micros(20);
         for _ in 0..BATCH {
             let now = nanos();
-            let next = turn.when(turn.own_time(now));
+            let next = slot.when(slot.own_time(now));
             if next > now {
                 wait = Duration::from_nanos(next - now);
                 break;
@@ -283,9 +285,9 @@ impl Load {
                 break;
             }
             if self.options.rate > 0.0 {
-                let due = moment(self.me, self.sent, self.options.rate).as_nanos();
+                let due = send_time(self.me, self.sent, self.options.rate).as_nanos();
                 let due = u64::try_from(due).unwrap_or(u64::MAX);
-                let due = turn.when(turn.own_time(start).saturating_add(due));
+                let due = slot.when(slot.own_time(start).saturating_add(due));
                 if due > now {
                     wait = Duration::from_nanos(due - now);
                     break;
@@ -299,14 +301,14 @@ impl Load {
             wait = Duration::ZERO;
         }
         if !wait.is_zero() {
-            self.cpg.wait(Some(wait)).map_err(said("wait"))?;
+            self.cpg.wait(Some(wait)).map_err(failed("wait"))?;
         }
         self.take()
     }
 
     fn send_now(&mut self, kind: u32) -> Result<(), String> {
         while !self.send(kind)? {
-            self.cpg.wait(Some(Duration::from_millis(1))).map_err(said("wait"))?;
+            self.cpg.wait(Some(Duration::from_millis(1))).map_err(failed("wait"))?;
             self.take()?;
         }
         Ok(())
@@ -348,7 +350,7 @@ impl Load {
                     "no {what} after {seconds} s (members {present}, ready {ready}, done {done})"
                 ));
             }
-            self.cpg.wait(Some(Duration::from_millis(100))).map_err(said("wait"))?;
+            self.cpg.wait(Some(Duration::from_millis(100))).map_err(failed("wait"))?;
             self.take()?;
         }
         Ok(())
@@ -358,7 +360,7 @@ impl Load {
     fn take(&mut self) -> Result<(), String> {
         // Each member sends a batch in the time we send ours.
         for _ in 0..BATCH * (self.options.members + 1) {
-            let Some(event) = self.cpg.dispatch().map_err(said("dispatch"))? else { break };
+            let Some(event) = self.cpg.dispatch().map_err(failed("dispatch"))? else { break };
             match event {
                 Event::Deliver { node, pid, message, .. } => self.deliver(node.0, pid, &message),
                 Event::Confchg { members, left, joined, .. } => {
@@ -414,7 +416,7 @@ impl Load {
         self.messages += 1;
         self.bytes += message.len() as u64;
         self.own += u64::from(is_mine);
-        if self.options.turn.is_warm(sent) {
+        if self.options.slot.is_warm(sent) {
             let latency = now.saturating_sub(sent);
             self.latency.add(latency);
             if is_mine {
@@ -426,7 +428,7 @@ impl Load {
     fn report(&self) {
         let span = (self.last.saturating_sub(self.first) as f64 / 1e9).max(1e-9);
         let (all, own) = (&self.latency, &self.own_latency);
-        say(&format!(
+        print_out(&format!(
             "{{\"node\":{},\"members\":{},\"size\":{},\"window\":{},\"rate\":{:.0},\
              \"sent\":{},\"again\":{},\"delivered\":{},\"seconds\":{span:.3},\
              \"msgs_per_s\":{:.1},\"mb_per_s\":{:.3},\
@@ -521,30 +523,32 @@ mod tests {
     }
 
     #[test]
-    fn programs_speak_in_turn() {
-        let turns = ["1/2", "2/2"].map(|text| Turn::parse(text).expect("a turn"));
-        for at in (0..8 * Turn::NANOS).step_by(7_000_000) {
-            let speaks = turns.map(|turn| turn.when(turn.own_time(at)) <= at);
-            assert_eq!(speaks[0], (at / Turn::NANOS).is_multiple_of(2), "{at}");
+    fn senders_use_their_own_slots() {
+        let turns = ["1/2", "2/2"].map(|text| TimeSlot::parse(text).expect("a turn"));
+        for at in (0..8 * TimeSlot::NANOS).step_by(7_000_000) {
+            let speaks = turns.map(|slot| slot.when(slot.own_time(at)) <= at);
+            assert_eq!(speaks[0], (at / TimeSlot::NANOS).is_multiple_of(2), "{at}");
             assert_ne!(speaks[0], speaks[1], "{at}");
-            let shares = turns.map(|turn| turn.own_time(at));
+            let shares = turns.map(|slot| slot.own_time(at));
             assert_eq!(shares[0] + shares[1], at);
-            assert_eq!(Turn::ALWAYS.when(at), at);
-            assert!(Turn::ALWAYS.is_warm(at));
+            assert_eq!(TimeSlot::ALWAYS.when(at), at);
+            assert!(TimeSlot::ALWAYS.is_warm(at));
         }
-        let counts = [0, 9, 10, 249].map(|ms| turns[1].is_warm(Turn::NANOS + ms * 1_000_000));
+        let counts = [0, 9, 10, 249].map(|ms| turns[1].is_warm(TimeSlot::NANOS + ms * 1_000_000));
         assert_eq!(counts, [false, false, true, true]);
         assert!(
-            ["0/2", "3/2", "1", "1/0", "a/b", "1/9999"].iter().all(|t| Turn::parse(t).is_none())
+            ["0/2", "3/2", "1", "1/0", "a/b", "1/9999"]
+                .iter()
+                .all(|t| TimeSlot::parse(t).is_none())
         );
     }
 
     #[test]
     fn messages_of_a_stream_stay_in_their_share_of_the_second() {
         for number in 0..1000 {
-            let at = moment(7, number, 500.0).as_secs_f64() * 500.0;
+            let at = send_time(7, number, 500.0).as_secs_f64() * 500.0;
             assert!((number as f64..=number as f64 + 1.0).contains(&(at + 1e-6)), "{number}: {at}");
         }
-        assert_ne!(moment(1, 5, 500.0), moment(2, 5, 500.0));
+        assert_ne!(send_time(1, 5, 500.0), send_time(2, 5, 500.0));
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.4.
 
-use super::{complain, getopt, say};
+use super::{getopt, print_error, print_out};
 use corosync_client::cfg::Cfg;
 use corosync_client::cpg::{Cpg, Iterate};
 use std::fmt::Write;
@@ -37,19 +37,19 @@ pub(super) fn run(args: &[String]) -> i32 {
             'e' => escape = false,
             'n' => names_only = true,
             'h' => {
-                say(USAGE);
+                print_out(USAGE);
                 return 0;
             }
             _ => {}
         }
     }
-    if parsed.complain(program) {
+    if parsed.print_error(program) {
         return 1;
     }
     let mut cpg = match Cpg::connect() {
         Ok(cpg) => cpg,
         Err(error) => {
-            complain(format_args!("Could not initialize corosync cpg API error {}", error.0));
+            print_error(format_args!("Could not initialize corosync cpg API error {}", error.0));
             return 1;
         }
     };
@@ -60,11 +60,11 @@ pub(super) fn run(args: &[String]) -> i32 {
     };
     match done {
         Ok(text) => {
-            say(&text);
+            print_out(&text);
             0
         }
         Err(text) => {
-            complain(text);
+            print_error(text);
             1
         }
     }

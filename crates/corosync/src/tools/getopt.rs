@@ -100,9 +100,9 @@ impl Parsed {
     }
 
     /// Prints the first complaint. True if there was one. (Upstream's tools stop at the first.)
-    pub(super) fn complain(&self, program: &str) -> bool {
+    pub(super) fn print_error(&self, program: &str) -> bool {
         if let Some((_, error)) = self.errors.first() {
-            super::complain(format_args!("{program}: {error}"));
+            super::print_error(format_args!("{program}: {error}"));
         }
         !self.errors.is_empty()
     }
@@ -155,8 +155,8 @@ mod tests {
     }
 
     #[test]
-    fn complaints_are_the_c_librarys() {
-        for (line, complaint) in [
+    fn errors_match_the_c_library() {
+        for (line, error_text) in [
             ("-sZ", "invalid option -- 'Z'"),
             ("-s -a", "option requires an argument -- 'a'"),
             ("--foo", "unrecognized option '--foo'"),
@@ -164,7 +164,7 @@ mod tests {
             ("--reload=1", "option '--reload' doesn't allow an argument"),
             ("--re=x", "option '--re=x' is ambiguous; possibilities: '--reload' '--reopen'"),
         ] {
-            assert_eq!(read(line).errors[0].1, complaint);
+            assert_eq!(read(line).errors[0].1, error_text);
         }
         assert_eq!(read("-s -a").missing, Some('a'));
         let only_short = parse(&["--help".to_owned()], &[short('h', false)]);

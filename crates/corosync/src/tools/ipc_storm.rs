@@ -8,7 +8,7 @@
 //!
 //! Exit status: 0 all services survived, 1 one did not, 64 usage.
 
-use super::{complain, getopt, say};
+use super::{getopt, print_error, print_out};
 use qb::ipc::{Client, wire};
 use std::os::unix::fs::FileExt;
 use std::os::unix::net::UnixStream;
@@ -29,7 +29,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     let known = [getopt::short('d', true), getopt::short('s', true), getopt::short('h', false)];
     let parsed = getopt::parse(args.get(1..).unwrap_or_default(), &known);
     let (mut seconds, mut seed) = (10u64, 1u64);
-    let mut bad = parsed.complain(program) || parsed.words.is_empty();
+    let mut bad = parsed.print_error(program) || parsed.words.is_empty();
     for (letter, value) in &parsed.options {
         let value = value.as_deref().unwrap_or_default();
         match letter {
@@ -39,16 +39,16 @@ pub(super) fn run(args: &[String]) -> i32 {
         }
     }
     if bad {
-        complain(USAGE);
+        print_error(USAGE);
         return 64;
     }
     let mut storm = Storm { random: Random(seed.max(1)), connections: 0, requests: 0 };
     let end = Instant::now() + Duration::from_secs(seconds);
     while Instant::now() < end {
         for service in &parsed.words {
-            storm.gust(service);
+            storm.burst(service);
             if !is_alive(service) {
-                complain(format_args!(
+                print_error(format_args!(
                     "ipc-storm: {service} does not answer any more (seed {seed}, after {} \
                      connections and {} requests)",
                     storm.connections, storm.requests
@@ -57,7 +57,7 @@ pub(super) fn run(args: &[String]) -> i32 {
             }
         }
     }
-    say(&format!(
+    print_out(&format!(
         "{} connections, {} requests: all services still answer\n",
         storm.connections, storm.requests
     ));
@@ -115,7 +115,7 @@ struct Storm {
 }
 
 impl Storm {
-    fn gust(&mut self, service: &str) {
+    fn burst(&mut self, service: &str) {
         self.connections += 1;
         match self.random.below(8) {
             0 => self.bad_handshake(service),
@@ -152,8 +152,8 @@ impl Storm {
             if client.send(&[&request]).is_err() && !client.is_connected() {
                 return;
             }
-            let patience = Some(Duration::from_millis(self.random.below(3)));
-            let _ = client.recv(&mut response, patience);
+            let timeout = Some(Duration::from_millis(self.random.below(3)));
+            let _ = client.recv(&mut response, timeout);
             while let Ok(true) = client.try_event(&mut event) {}
         }
     }

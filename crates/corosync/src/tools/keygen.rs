@@ -3,7 +3,7 @@
 //! Source: `spec/corosync-conf-and-tools.md` §6.5.
 
 use super::getopt::{self, Opt};
-use super::{complain, say};
+use super::{print_error, print_out};
 use crate::config::host::strerror;
 use corosync_conf::key::{self, KeyError, KeyFile};
 use std::fs::File;
@@ -48,7 +48,7 @@ pub(super) fn run(args: &[String]) -> i32 {
             's' => match value.parse() {
                 Ok(wanted) if key::SIZES.contains(&wanted) => size = wanted,
                 _ => {
-                    complain(format_args!(
+                    print_error(format_args!(
                         "corosync-keygen: Unsupported key size (supported <{},{}>)\n",
                         key::SIZES.start(),
                         key::SIZES.end()
@@ -57,21 +57,21 @@ pub(super) fn run(args: &[String]) -> i32 {
                 }
             },
             'h' => {
-                say(USAGE);
+                print_out(USAGE);
                 return 0;
             }
             _ => {}
         }
     }
-    if parsed.complain(program) {
-        say("Error parsing command line options.\n");
+    if parsed.print_error(program) {
+        print_out("Error parsing command line options.\n");
         return 1;
     }
     generate(&key_file, &random_file, size)
 }
 
 fn generate(key_file: &str, random_file: &str, size: usize) -> i32 {
-    say(&format!(
+    print_out(&format!(
         "Corosync Cluster Engine Authentication key generator.\n\
          Gathering {} bits for key from {random_file}.\n",
         size * 8
@@ -79,7 +79,7 @@ fn generate(key_file: &str, random_file: &str, size: usize) -> i32 {
     let mut source = match File::open(random_file) {
         Ok(source) => source,
         Err(error) => {
-            complain(format_args!(
+            print_error(format_args!(
                 "corosync-keygen: Failed to open random source: {}",
                 strerror(&error)
             ));
@@ -87,18 +87,18 @@ fn generate(key_file: &str, random_file: &str, size: usize) -> i32 {
         }
     };
     if random_file == "/dev/random" {
-        say("Press keys on your keyboard to generate entropy.\n");
+        print_out("Press keys on your keyboard to generate entropy.\n");
     }
     let gathered = key::gather(&mut source, size, &mut |left| {
         let bits = left * 8;
-        say(&format!(
+        print_out(&format!(
             "Press keys on your keyboard to generate entropy ({bits} bits still needed).\n"
         ));
     });
     match gathered {
         Ok(key) => write_key(key_file, &key),
         Err(error) => {
-            complain(match error.kind() {
+            print_error(match error.kind() {
                 io::ErrorKind::UnexpectedEof => {
                     "corosync-keygen: Could not read from random source: end of file".to_owned()
                 }
@@ -111,7 +111,7 @@ fn generate(key_file: &str, random_file: &str, size: usize) -> i32 {
 
 fn write_key(path: &str, key: &[u8]) -> i32 {
     let written = KeyFile::create(Path::new(path)).and_then(|file| {
-        say(&format!("Writing corosync key to {path}.\n"));
+        print_out(&format!("Writing corosync key to {path}.\n"));
         file.write(key)
     });
     let (code, what, error) = match written {
@@ -123,7 +123,7 @@ fn write_key(path: &str, key: &[u8]) -> i32 {
         Err(KeyError::Write(error)) => (4, format!("Could not write {path}"), error),
         Err(KeyError::Sync(error)) => (5, format!("Could not close {path}"), error),
     };
-    complain(format_args!("corosync-keygen: {what}: {}", strerror(&error)));
+    print_error(format_args!("corosync-keygen: {what}: {}", strerror(&error)));
     code
 }
 

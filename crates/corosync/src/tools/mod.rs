@@ -45,14 +45,14 @@ pub fn applets() -> Vec<Applet> {
 }
 
 /// Writes to stdout. A reader that went away (`| head`) is no reason to complain.
-fn say(text: &str) {
+fn print_out(text: &str) {
     let mut stdout = std::io::stdout().lock();
     let _ = stdout.write_all(text.as_bytes());
     let _ = stdout.flush();
 }
 
 /// Writes a line to stderr.
-fn complain(text: impl std::fmt::Display) {
+fn print_error(text: impl std::fmt::Display) {
     let _ = writeln!(std::io::stderr().lock(), "{text}");
 }
 

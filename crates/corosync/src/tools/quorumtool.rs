@@ -3,7 +3,7 @@
 //! Source: `spec/corosync-conf-and-tools.md` §6.3.
 
 use super::votes::{device_line, device_state, votes};
-use super::{complain, getopt, positive, say};
+use super::{getopt, positive, print_error, print_out};
 use base::NodeId;
 use corosync_client::cfg::Cfg;
 use corosync_client::cmap::{Cmap, Value};
@@ -17,7 +17,7 @@ use std::time::Duration;
 const USAGE: &str = include_str!("quorumtool_usage.txt");
 
 fn usage(program: &str) {
-    say(&format!("usage: \n{program} <options>\n{USAGE}"));
+    print_out(&format!("usage: \n{program} <options>\n{USAGE}"));
 }
 
 /// The version whose behaviour this is.
@@ -81,7 +81,7 @@ fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
         order: Order::Delivered,
     };
     let refuse = |text: &str| {
-        complain(text);
+        print_error(text);
         1
     };
     let before_error = parsed.errors.first().map_or(usize::MAX, |(at, _)| *at);
@@ -128,13 +128,13 @@ fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
                 return Err(0);
             }
             'V' => {
-                say(&format!("corosync-quorumtool version: {VERSION}\n"));
+                print_out(&format!("corosync-quorumtool version: {VERSION}\n"));
                 return Err(0);
             }
             _ => {}
         }
     }
-    if parsed.complain(program) {
+    if parsed.print_error(program) {
         usage(program);
         return Err(1);
     }
@@ -179,8 +179,8 @@ pub(super) fn run(args: &[String]) -> i32 {
         Action::SetExpected(votes) => services.set_expected(votes),
         Action::UnregisterDevice => services.unregister_device(),
     });
-    done.unwrap_or_else(|complaint| {
-        complain(complaint);
+    done.unwrap_or_else(|error_text| {
+        print_error(error_text);
         1
     })
 }
@@ -239,21 +239,21 @@ impl Services {
             .votequorum
             .as_mut()
             .ok_or("You cannot unregister quorum device, corosync is not using votequorum")?;
-        let complaint = |error| format!("Unable to unregister quorum device: {error}");
-        let info = votequorum.info(own).map_err(complaint)?;
+        let error_text = |error| format!("Unable to unregister quorum device: {error}");
+        let info = votequorum.info(own).map_err(error_text)?;
         if info.qdevice_name.is_empty() {
             return Ok(0);
         }
-        votequorum.qdevice_unregister(&info.qdevice_name).map(|()| 0).map_err(complaint)
+        votequorum.qdevice_unregister(&info.qdevice_name).map(|()| 0).map_err(error_text)
     }
 
     /// Asks once for the state of quorum.
     fn view(&mut self) -> Result<View, String> {
-        let complaint = |error| format!("Unable to start quorum status tracking: {error}");
-        self.quorum.track_start(TRACK_CURRENT).map_err(complaint)?;
-        let view = self.next_view(Some(Duration::from_secs(10))).map_err(complaint)?;
-        self.quorum.track_stop().map_err(complaint)?;
-        view.ok_or_else(|| complaint(CsError::TIMEOUT))
+        let error_text = |error| format!("Unable to start quorum status tracking: {error}");
+        self.quorum.track_start(TRACK_CURRENT).map_err(error_text)?;
+        let view = self.next_view(Some(Duration::from_secs(10))).map_err(error_text)?;
+        self.quorum.track_stop().map_err(error_text)?;
+        view.ok_or_else(|| error_text(CsError::TIMEOUT))
     }
 
     fn next_view(&mut self, timeout: Option<Duration>) -> Result<Option<View>, CsError> {
@@ -271,24 +271,24 @@ impl Services {
         let own = self.own_id()?;
         let view = self.view()?;
         let text = self.block(own, &view, style)?;
-        say(&text);
+        print_out(&text);
         Ok(if view.quorate { 0 } else { EXIT_NOT_QUORATE })
     }
 
     fn monitor(&mut self, style: Style) -> Result<i32, String> {
         if self.provider.is_none() {
-            say("Quorum is not configured - cannot monitor\n");
+            print_out("Quorum is not configured - cannot monitor\n");
         }
         let own = self.own_id()?;
-        let complaint = |error| format!("Unable to start quorum status tracking: {error}");
-        self.quorum.track_start(TRACK_CURRENT | TRACK_CHANGES).map_err(complaint)?;
+        let error_text = |error| format!("Unable to start quorum status tracking: {error}");
+        self.quorum.track_start(TRACK_CURRENT | TRACK_CHANGES).map_err(error_text)?;
         loop {
             let view = self
                 .next_view(None)
                 .map_err(|error| format!("Unable to dispatch quorum status: {error}"))?;
             if let Some(view) = view {
                 let text = self.block(own, &view, style)?;
-                say(&format!("{text}\n"));
+                print_out(&format!("{text}\n"));
             }
         }
     }
@@ -297,7 +297,7 @@ impl Services {
         let own = self.own_id()?;
         let view = self.view()?;
         let infos = self.infos(&view);
-        say(&format!("\n{}", self.membership(own, &view, &infos, style)));
+        print_out(&format!("\n{}", self.membership(own, &view, &infos, style)));
         Ok(0)
     }
 

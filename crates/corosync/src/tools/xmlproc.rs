@@ -5,7 +5,7 @@
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.8.
 
-use super::{complain, say};
+use super::{print_error, print_out};
 use base::dates::DateTime;
 use std::fmt::Write;
 use xml::Element;
@@ -17,7 +17,7 @@ const EXIT_UNPARSABLE: i32 = 6;
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-xmlproc", String::as_str);
     let Some(input) = args.get(1) else {
-        say(&format!(
+        print_out(&format!(
             "{program} input_config [output]\n\twhere input_config is valid XML configuration file\n"
         ));
         return EXIT_USAGE;
@@ -25,7 +25,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     let document = match read(input) {
         Ok(document) => document,
         Err(why) => {
-            complain(format_args!("{why}\nunable to parse {input}"));
+            print_error(format_args!("{why}\nunable to parse {input}"));
             return EXIT_UNPARSABLE;
         }
     };
@@ -33,10 +33,10 @@ pub(super) fn run(args: &[String]) -> i32 {
     let now = now.map_or(0, |now| i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
     let text = convert(&document, input, DateTime::utc(now));
     match args.get(2) {
-        None => say(&text),
+        None => print_out(&text),
         Some(output) => {
             if let Err(error) = std::fs::write(output, text) {
-                complain(format_args!("{program}: {output}: {error}"));
+                print_error(format_args!("{program}: {output}: {error}"));
                 return EXIT_USAGE;
             }
         }

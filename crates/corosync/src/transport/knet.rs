@@ -128,13 +128,13 @@ impl Knet {
         &self.core
     }
 
-    /// The core, to change settings; call [`settle`](Self::settle) afterwards.
+    /// The core, to change settings; call [`apply_outputs`](Self::settle) afterwards.
     pub fn core_mut(&mut self) -> &mut Core {
         &mut self.core
     }
 
     /// Does what the core asks for.
-    pub fn settle(&mut self) {
+    pub fn apply_outputs(&mut self) {
         self.drain();
         self.flush();
     }
@@ -193,7 +193,7 @@ impl Knet {
                 }
             }
         }
-        self.settle();
+        self.apply_outputs();
         result
     }
 
@@ -239,7 +239,7 @@ impl Knet {
             self.core.allow_clear(true);
         }
         self.core.set_crypto(now(), self.slot, crypto);
-        self.settle();
+        self.apply_outputs();
         match self.slot {
             Slot::One => 1,
             Slot::Two => 2,
@@ -249,7 +249,7 @@ impl Knet {
     /// Sends with the encryption that was loaded last.
     pub fn activate_crypto(&mut self) {
         self.core.use_crypto(now(), Some(self.slot));
-        self.settle();
+        self.apply_outputs();
     }
 
     /// Forgets the encryption before.
@@ -258,7 +258,7 @@ impl Knet {
         if is_encrypted {
             self.core.allow_clear(false);
         }
-        self.settle();
+        self.apply_outputs();
     }
 
     pub(super) fn send_mcast(&mut self, packet: &Bytes) {
@@ -310,7 +310,7 @@ impl Knet {
                     if let knet::Event::LinkDown { host, link } = event
                         && let Some(sctp) = &mut self.sctp
                     {
-                        sctp.renew(now(), link, host);
+                        sctp.reconnect(now(), link, host);
                     }
                     if let knet::Event::Reachable { .. } = event {
                         base::debug!(sub: "TOTEM", "{event}");
@@ -378,12 +378,12 @@ impl Knet {
             lost.into_iter().for_each(|to| self.core.handle_unreachable(now(), to));
             self.drain();
         }
-        self.follow_reports();
+        self.handle_reports();
         failures
     }
 
     /// Acts on what the kernel said about earlier datagrams.
-    fn follow_reports(&mut self) {
+    fn handle_reports(&mut self) {
         if self.reports.is_empty() {
             return;
         }
@@ -448,8 +448,8 @@ impl Knet {
     fn receive_sctp(&mut self) -> bool {
         let Some(sctp) = &mut self.sctp else { return false };
         let now = now();
-        let any =
-            sctp.receive(now, &mut Door { core: &mut self.core, inbox: &mut self.inbox, now });
+        let any = sctp
+            .receive(now, &mut SctpReceiver { core: &mut self.core, inbox: &mut self.inbox, now });
         self.is_drained &= sctp.is_drained();
         any
     }
@@ -490,7 +490,7 @@ impl Knet {
             sctp.handle_timeout(now);
         }
         self.core.handle_timeout(now);
-        self.settle();
+        self.apply_outputs();
     }
 }
 
@@ -523,13 +523,13 @@ impl Inbox {
 }
 
 /// The way from associations to the core.
-struct Door<'a> {
+struct SctpReceiver<'a> {
     core: &'a mut Core,
     inbox: &'a mut Inbox,
     now: Time,
 }
 
-impl Receiver for Door<'_> {
+impl Receiver for SctpReceiver<'_> {
     fn admits(&mut self, link: u8, from: IpAddr) -> bool {
         self.core.admits(self.now, link, from)
     }

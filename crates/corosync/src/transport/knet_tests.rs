@@ -201,15 +201,15 @@ mod sctp {
     }
 
     /// An association to node 1 from such an address, as anybody could open it.
-    fn visitor(from: [u8; 4], port: u16) -> Socket {
+    fn connect_from(from: [u8; 4], port: u16) -> Socket {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::SCTP)).unwrap();
         socket.bind(&SocketAddr::from((from, 0)).into()).unwrap();
         socket.connect(&SocketAddr::from(([127, 0, 1, 1], port)).into()).unwrap();
         socket
     }
 
-    fn heard(knet: &Knet) -> usize {
-        knet.sctp.as_ref().map_or(0, Sctp::heard)
+    fn incoming(knet: &Knet) -> usize {
+        knet.sctp.as_ref().map_or(0, Sctp::incoming)
     }
 
     #[test]
@@ -228,7 +228,7 @@ mod sctp {
 
     #[test]
     #[ignore = "wants a kernel with SCTP"]
-    fn a_peer_that_ends_is_missed_at_once_and_found_again() {
+    fn a_stopped_peer_is_detected_and_reconnected() {
         let (mut one, mut two) = pair(45_615);
         two.sctp = None;
         let gone = now();
@@ -240,7 +240,7 @@ mod sctp {
 
     #[test]
     #[ignore = "wants a kernel with SCTP"]
-    fn links_come_and_go_beside_one_over_udp() {
+    fn links_change_next_to_a_udp_link() {
         let port = 45_635;
         let links = |me: u16, other: u16, sctp: u8| {
             let mut links = links_over(Carrier::Udp, me, other, 0..1, port);
@@ -266,27 +266,27 @@ mod sctp {
 
     #[test]
     #[ignore = "wants a kernel with SCTP"]
-    fn strangers_and_crowds_are_sent_away() {
+    fn unlisted_and_excess_associations_are_closed() {
         let (mut one, mut two) = pair(45_625);
         let dropped = one.core().stats().rx_dropped;
-        let strangers: Vec<Socket> = (0..20).map(|_| visitor([127, 0, 9, 9], 45_625)).collect();
+        let unlisted: Vec<Socket> = (0..20).map(|_| connect_from([127, 0, 9, 9], 45_625)).collect();
         run(&mut one, &mut two, |one, _, _| one.core().stats().rx_dropped >= dropped + 20);
-        assert_eq!(heard(&one), 1);
-        drop(strangers);
+        assert_eq!(incoming(&one), 1);
+        drop(unlisted);
         // From a peer's address, but they are not the peer's engine.
-        let crowd: Vec<Socket> = (0..20).map(|_| visitor([127, 0, 1, 2], 45_625)).collect();
-        run(&mut one, &mut two, |one, _, _| heard(one) == 2);
+        let crowd: Vec<Socket> = (0..20).map(|_| connect_from([127, 0, 1, 2], 45_625)).collect();
+        run(&mut one, &mut two, |one, _, _| incoming(one) == 2);
         assert!(crowd[19].send(&[7; 100]).is_ok());
         run(&mut one, &mut two, |one, two, _| {
             one.core().is_reachable(2) && two.core().is_reachable(1)
         });
         // Without access lists anybody may come, but not all at once.
         one.core_mut().set_access_lists(false);
-        let mut strangers: Vec<Socket> = Vec::new();
+        let mut unlisted: Vec<Socket> = Vec::new();
         for most in [22, 34, 34] {
-            strangers.extend((0..20).map(|_| visitor([127, 0, 9, 9], 45_625)));
-            run(&mut one, &mut two, |one, _, _| heard(one) >= most.min(33));
-            assert!(heard(&one) <= most);
+            unlisted.extend((0..20).map(|_| connect_from([127, 0, 9, 9], 45_625)));
+            run(&mut one, &mut two, |one, _, _| incoming(one) >= most.min(33));
+            assert!(incoming(&one) <= most);
         }
     }
 }

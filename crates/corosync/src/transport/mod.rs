@@ -10,13 +10,13 @@
 //! Source: `spec/totem.md` §10.
 
 pub mod ethernet;
-mod gate;
 mod interface;
 mod knet;
 mod node_id;
 mod outbox;
 mod sctp;
 mod sockets;
+mod source_filter;
 mod sys;
 mod sys_errors;
 mod sys_sctp;
@@ -42,7 +42,7 @@ pub(crate) const MAX_DATAGRAM: usize = 65536;
 pub(crate) const BATCH: usize = 32;
 /// Batches of strangers' datagrams only that are thrown away in a row. Whoever floods the port must
 /// not keep the engine from its clients and timers.
-pub(crate) const VAIN_BATCHES: usize = 64;
+pub(crate) const REJECTED_BATCHES_MAX: usize = 64;
 /// Receive and send buffers asked for: upstream's 16 × 136192 bytes.
 pub(crate) const SOCKET_BUFFER: usize = 16 * 136_192;
 

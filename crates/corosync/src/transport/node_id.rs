@@ -16,7 +16,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_equal_those_in_the_field() {
+    fn ids_match_upstreams() {
         for (addr, clear, id) in [
             ("192.168.100.10", true, Some(1084777482)),
             ("192.168.100.10", false, Some(3232261130)),

@@ -15,26 +15,26 @@ use totem::Bytes;
 /// How long to wait for room in a full socket buffer before giving the rest up.
 const FULL_WAIT_MS: i64 = 1;
 /// Most datagrams the kernel cuts from one row, and most bytes.
-const ROW_PACKETS: usize = 60;
-const ROW_BYTES: usize = 60_000;
+const GSO_PACKETS_MAX: usize = 60;
+const GSO_BYTES_MAX: usize = 60_000;
 /// Rows refused before it is believed that the kernel or the device does not cut.
-const REFUSALS: u32 = 3;
+const GSO_FAILURES_MAX: u32 = 3;
 
 /// How often an error may turn out to be about an earlier datagram, in one flush.
-const EXCUSES: u32 = 16;
+const STALE_ERRORS_MAX: u32 = 16;
 
 /// A queue of datagrams for one socket.
 #[derive(Debug)]
 pub(super) struct Outbox<P = Bytes> {
     queue: Vec<(SockAddr, P)>,
-    refused_rows: u32,
+    gso_failures: u32,
     /// Whose datagrams the last flush could not send, one entry for each.
     lost: Vec<SockAddr>,
 }
 
 impl<P> Default for Outbox<P> {
     fn default() -> Outbox<P> {
-        Outbox { queue: Vec::new(), refused_rows: 0, lost: Vec::new() }
+        Outbox { queue: Vec::new(), gso_failures: 0, lost: Vec::new() }
     }
 }
 
@@ -72,11 +72,11 @@ impl<P: AsRef<[u8]>> Outbox<P> {
         if self.send_single(socket, reported) {
             return 0;
         }
-        let rows = self.refused_rows < REFUSALS;
-        let mut runs = rows_of(&self.queue, rows);
+        let use_gso = self.gso_failures < GSO_FAILURES_MAX;
+        let mut runs = group_into_runs(&self.queue, use_gso);
         let mut failures = 0;
         let mut waited = false;
-        let mut excuses = EXCUSES;
+        let mut stale_errors = STALE_ERRORS_MAX;
         let mut from = 0;
         self.lost.clear();
         while from < runs.len() {
@@ -87,14 +87,14 @@ impl<P: AsRef<[u8]>> Outbox<P> {
                     waited = true;
                     wait_writable(socket);
                 }
-                Err(error) if runs[from].packets.len() > 1 && refuses_rows(&error) => {
+                Err(error) if runs[from].packets.len() > 1 && is_gso_error(&error) => {
                     // Larger than the path's MTU, or no such thing here: one by one, then.
-                    self.refused_rows += 1;
+                    self.gso_failures += 1;
                     let row = runs.remove(from);
                     let single = |packet| Run { to: row.to, packets: vec![packet] };
                     runs.splice(from..from, row.packets.iter().copied().map(single));
                 }
-                Err(_) if excuses > 0 && reported() => excuses -= 1,
+                Err(_) if stale_errors > 0 && reported() => stale_errors -= 1,
                 Err(_) => {
                     let count = runs[from].packets.len();
                     failures += count;
@@ -124,7 +124,7 @@ impl<P: AsRef<[u8]>> Outbox<P> {
 }
 
 /// The queue as runs; every datagram is one of its own unless `rows`.
-fn rows_of<P: AsRef<[u8]>>(queue: &[(SockAddr, P)], rows: bool) -> Vec<Run<'_>> {
+fn group_into_runs<P: AsRef<[u8]>>(queue: &[(SockAddr, P)], use_gso: bool) -> Vec<Run<'_>> {
     let mut destinations: Vec<&SockAddr> = Vec::new();
     for (to, _) in queue.iter().rev() {
         if !destinations.contains(&to) {
@@ -138,10 +138,10 @@ fn rows_of<P: AsRef<[u8]>>(queue: &[(SockAddr, P)], rows: bool) -> Vec<Run<'_>> 
             let packet = packet.as_ref();
             // A row goes on while each is as long as the first; a shorter one ends it.
             let fits = |(size, bytes): &(usize, usize)| {
-                packet.len() <= *size && bytes + packet.len() <= ROW_BYTES
+                packet.len() <= *size && bytes + packet.len() <= GSO_BYTES_MAX
             };
-            match (row.as_mut().filter(|row| rows && fits(row)), runs.last_mut()) {
-                (Some((size, bytes)), Some(run)) if run.packets.len() < ROW_PACKETS => {
+            match (row.as_mut().filter(|row| use_gso && fits(row)), runs.last_mut()) {
+                (Some((size, bytes)), Some(run)) if run.packets.len() < GSO_PACKETS_MAX => {
                     run.packets.push(packet);
                     *bytes += packet.len();
                     if packet.len() < *size {
@@ -159,7 +159,7 @@ fn rows_of<P: AsRef<[u8]>>(queue: &[(SockAddr, P)], rows: bool) -> Vec<Run<'_>> 
 }
 
 /// Whether an error is about the row and not about its datagrams.
-fn refuses_rows(error: &io::Error) -> bool {
+fn is_gso_error(error: &io::Error) -> bool {
     matches!(
         error.raw_os_error(),
         Some(libc::EINVAL | libc::EIO | libc::EOPNOTSUPP | libc::EMSGSIZE | libc::ENOPROTOOPT)
@@ -178,7 +178,7 @@ mod tests {
     use std::net::SocketAddr;
 
     #[test]
-    fn rows_are_of_one_size_and_the_token_is_last() {
+    fn runs_have_one_size_and_the_token_is_last() {
         let addr = |port| SockAddr::from(SocketAddr::from(([127, 0, 0, 1], port)));
         let (a, b) = (addr(1), addr(2));
         let mut queue = Vec::new();
@@ -188,8 +188,8 @@ mod tests {
             }
         }
         queue.push((a.clone(), Bytes::from(vec![0; 57])));
-        let shape = |rows| {
-            let runs = rows_of(&queue, rows);
+        let shape = |use_gso| {
+            let runs = group_into_runs(&queue, use_gso);
             let lens = |run: &Run<'_>| run.packets.iter().map(|p| p.len()).collect::<Vec<_>>();
             runs.iter().map(|run| (*run.to == a, lens(run))).collect::<Vec<_>>()
         };

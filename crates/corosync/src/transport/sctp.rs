@@ -27,15 +27,15 @@ use std::time::Duration;
 const RETRY: Duration = Duration::from_secs(1);
 /// An attempt that takes longer is given up: the kernel would ask again ever more rarely, and find
 /// a network that came back late.
-const ATTEMPT: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Sockets looked at, and associations accepted, before others have their turn.
-const TURN: usize = 32;
+const SOCKETS_MAX: usize = 32;
 /// Messages taken from one association before that.
 const MESSAGES: usize = 8;
 /// Associations from one peer's address. It needs one; the one before may not have ended here.
 const PER_PEER: usize = 2;
 /// Associations from addresses that no peer has, where those are let in at all.
-const STRANGERS: usize = 32;
+const UNLISTED_MAX: usize = 32;
 
 /// Who decides who may come in, and takes what they bring.
 pub(super) trait Receiver {
@@ -51,7 +51,7 @@ pub(super) struct Sctp {
     watch: OwnedFd,
     links: Vec<SctpLink>,
     /// Names of sockets in `watch`: never used twice, so a late event finds nobody.
-    last_name: u64,
+    last_key: u64,
     buffer: Vec<u8>,
     /// Peers whose association ended since this was last asked.
     lost: Vec<SocketAddr>,
@@ -62,21 +62,21 @@ pub(super) struct Sctp {
 struct SctpLink {
     number: u8,
     local: SocketAddr,
-    name: u64,
+    key: u64,
     listener: Socket,
     /// The associations to send on, by host.
-    dials: BTreeMap<u16, Dial>,
+    outgoing: BTreeMap<u16, Outgoing>,
     /// The associations to receive on, oldest first.
-    heard: Vec<Heard>,
+    incoming: Vec<Incoming>,
 }
 
 /// The way to a peer.
 #[derive(Debug)]
-struct Dial {
+struct Outgoing {
     to: SocketAddr,
     state: State,
     /// It was said that the peer cannot be reached.
-    is_told: bool,
+    is_logged: bool,
 }
 
 #[derive(Debug)]
@@ -84,15 +84,15 @@ enum State {
     /// Not connected; tried again then.
     Idle { retry_at: Time },
     /// The kernel asks the peer.
-    Trying { name: u64, socket: Socket, until: Time },
+    Connecting { key: u64, socket: Socket, until: Time },
     /// Connected.
-    Open { name: u64, socket: Socket },
+    Open { key: u64, socket: Socket },
 }
 
 /// An association that was accepted.
 #[derive(Debug)]
-struct Heard {
-    name: u64,
+struct Incoming {
+    key: u64,
     socket: Socket,
     from: IpAddr,
     /// The beginning of a message that the kernel hands over in parts.
@@ -100,7 +100,7 @@ struct Heard {
 }
 
 /// What an association has to say.
-enum Look {
+enum ReadResult {
     /// Nothing more.
     Empty,
     /// There may be more.
@@ -114,7 +114,7 @@ impl Sctp {
         Ok(Sctp {
             watch: epoll::create(CreateFlags::CLOEXEC)?,
             links: Vec::new(),
-            last_name: 0,
+            last_key: 0,
             buffer: vec![0; MAX_DATAGRAM],
             lost: Vec::new(),
             is_drained: true,
@@ -142,10 +142,10 @@ impl Sctp {
         // The port may be held by associations of an engine that ended a moment ago.
         listener.set_reuse_address(true)?;
         listener.bind(&local.into())?;
-        listener.listen(TURN as i32)?;
-        let name = self.watch(&listener, EventFlags::IN)?;
-        let (dials, heard) = (BTreeMap::new(), Vec::new());
-        self.links.push(SctpLink { number, local, name, listener, dials, heard });
+        listener.listen(SOCKETS_MAX as i32)?;
+        let key = self.watch(&listener, EventFlags::IN)?;
+        let (outgoing, incoming) = (BTreeMap::new(), Vec::new());
+        self.links.push(SctpLink { number, local, key, listener, outgoing, incoming });
         Ok(())
     }
 
@@ -153,22 +153,23 @@ impl Sctp {
     pub(super) fn set_peers(&mut self, now: Time, number: u8, peers: &BTreeMap<u16, SocketAddr>) {
         let Some(link) = self.links.iter_mut().find(|link| link.number == number) else { return };
         let is_wanted = |ip: IpAddr| peers.values().any(|to| to.ip() == ip);
-        let gone = |dial: &&Dial| !is_wanted(dial.to.ip());
-        let gone: Vec<IpAddr> = link.dials.values().filter(gone).map(|dial| dial.to.ip()).collect();
-        link.dials.retain(|host, dial| peers.get(host) == Some(&dial.to));
-        link.heard.retain(|heard| !gone.contains(&heard.from));
+        let gone = |dial: &&Outgoing| !is_wanted(dial.to.ip());
+        let gone: Vec<IpAddr> =
+            link.outgoing.values().filter(gone).map(|dial| dial.to.ip()).collect();
+        link.outgoing.retain(|host, dial| peers.get(host) == Some(&dial.to));
+        link.incoming.retain(|incoming| !gone.contains(&incoming.from));
         for (host, to) in peers {
             let state = State::Idle { retry_at: now };
-            let dial = Dial { to: *to, state, is_told: false };
-            link.dials.entry(*host).or_insert(dial);
+            let dial = Outgoing { to: *to, state, is_logged: false };
+            link.outgoing.entry(*host).or_insert(dial);
         }
         self.handle_timeout(now);
     }
 
     fn watch(&mut self, socket: &Socket, flags: EventFlags) -> io::Result<u64> {
-        self.last_name += 1;
-        epoll::add(&self.watch, socket, EventData::new_u64(self.last_name), flags)?;
-        Ok(self.last_name)
+        self.last_key += 1;
+        epoll::add(&self.watch, socket, EventData::new_u64(self.last_key), flags)?;
+        Ok(self.last_key)
     }
 
     /// Sends a packet to a peer. Without an association to it nothing is sent, and nothing is
@@ -198,13 +199,13 @@ impl Sctp {
         }
     }
 
-    fn dial(&mut self, link: u8, host: u16) -> Option<&mut Dial> {
-        self.links.iter_mut().find(|open| open.number == link)?.dials.get_mut(&host)
+    fn dial(&mut self, link: u8, host: u16) -> Option<&mut Outgoing> {
+        self.links.iter_mut().find(|open| open.number == link)?.outgoing.get_mut(&host)
     }
 
     /// A link went silent. What waits in its association is old by now, and the kernel would try
     /// it for long: begin anew.
-    pub(super) fn renew(&mut self, now: Time, link: u8, host: u16) {
+    pub(super) fn reconnect(&mut self, now: Time, link: u8, host: u16) {
         if let Some(dial) = self.dial(link, host)
             && let State::Open { socket, .. } = &dial.state
         {
@@ -227,35 +228,35 @@ impl Sctp {
     pub(super) fn receive(&mut self, now: Time, to: &mut impl Receiver) -> bool {
         self.is_drained = true;
         let mut any = false;
-        let mut events = Vec::with_capacity(TURN);
+        let mut events = Vec::with_capacity(SOCKETS_MAX);
         let at_once = rustix::event::Timespec { tv_sec: 0, tv_nsec: 0 };
         let spare = rustix::buffer::spare_capacity(&mut events);
         if epoll::wait(&self.watch, spare, Some(&at_once)).is_err() {
             return false;
         }
-        self.is_drained &= events.len() < TURN;
+        self.is_drained &= events.len() < SOCKETS_MAX;
         for event in &events {
-            let name = event.data.u64();
+            let key = event.data.u64();
             for index in 0..self.links.len() {
-                if self.links[index].name == name {
+                if self.links[index].key == key {
                     self.accept(index, to);
                     break;
                 }
                 let (link, buffer) = (&mut self.links[index], &mut self.buffer);
-                if let Some(place) = link.heard.iter().position(|heard| heard.name == name) {
-                    let heard = &mut link.heard[place];
-                    let look = heard.read(buffer, |from, packet| {
+                if let Some(place) = link.incoming.iter().position(|incoming| incoming.key == key) {
+                    let incoming = &mut link.incoming[place];
+                    let look = incoming.read(buffer, |from, packet| {
                         any = true;
                         to.take(from, packet);
                     });
                     match look {
-                        Look::Empty => {}
-                        Look::More => self.is_drained = false,
-                        Look::Ended => drop(link.heard.remove(place)),
+                        ReadResult::Empty => {}
+                        ReadResult::More => self.is_drained = false,
+                        ReadResult::Ended => drop(link.incoming.remove(place)),
                     }
                     break;
                 }
-                if let Some(dial) = link.dials.values_mut().find(|dial| dial.is_called(name)) {
+                if let Some(dial) = link.outgoing.values_mut().find(|dial| dial.has_key(key)) {
                     if let Some(lost) = dial.proceed(now, &self.watch, buffer) {
                         self.lost.push(lost);
                     }
@@ -268,12 +269,12 @@ impl Sctp {
 
     /// How many associations there are to receive on.
     #[cfg(test)]
-    pub(super) fn heard(&self) -> usize {
-        self.links.iter().map(|link| link.heard.len()).sum()
+    pub(super) fn incoming(&self) -> usize {
+        self.links.iter().map(|link| link.incoming.len()).sum()
     }
 
     fn accept(&mut self, index: usize, to: &mut impl Receiver) {
-        for _ in 0..TURN {
+        for _ in 0..SOCKETS_MAX {
             let link = &self.links[index];
             // Nothing there, or no descriptor left: the next look tries again.
             let Ok((socket, from)) = link.listener.accept() else { return };
@@ -282,28 +283,28 @@ impl Sctp {
                 abort(&socket);
                 continue;
             }
-            let Ok(name) = self.watch(&socket, EventFlags::IN) else { continue };
+            let Ok(key) = self.watch(&socket, EventFlags::IN) else { continue };
             let link = &mut self.links[index];
-            let is_peer = |ip: IpAddr| link.dials.values().any(|dial| dial.to.ip() == ip);
+            let is_peer = |ip: IpAddr| link.outgoing.values().any(|dial| dial.to.ip() == ip);
             let (same, most): (Vec<usize>, usize) = if is_peer(from) {
-                (places(&link.heard, |ip| ip == from), PER_PEER)
+                (indices_of(&link.incoming, |ip| ip == from), PER_PEER)
             } else {
-                (places(&link.heard, |ip| !is_peer(ip)), STRANGERS)
+                (indices_of(&link.incoming, |ip| !is_peer(ip)), UNLISTED_MAX)
             };
             if same.len() >= most {
-                abort(&link.heard.remove(same[0]).socket);
+                abort(&link.incoming.remove(same[0]).socket);
             }
-            link.heard.push(Heard { name, socket, from, part: Vec::new() });
+            link.incoming.push(Incoming { key, socket, from, part: Vec::new() });
         }
         self.is_drained = false;
     }
 
     /// When [`handle_timeout`](Self::handle_timeout) wants to be called.
     pub(super) fn next_deadline(&self) -> Option<Time> {
-        let dials = self.links.iter().flat_map(|link| link.dials.values());
-        dials
+        let outgoing = self.links.iter().flat_map(|link| link.outgoing.values());
+        outgoing
             .filter_map(|dial| match dial.state {
-                State::Idle { retry_at: at } | State::Trying { until: at, .. } => Some(at),
+                State::Idle { retry_at: at } | State::Connecting { until: at, .. } => Some(at),
                 State::Open { .. } => None,
             })
             .min()
@@ -312,25 +313,25 @@ impl Sctp {
     /// Tries to reach the peers whose turn it is.
     pub(super) fn handle_timeout(&mut self, now: Time) {
         for link in &mut self.links {
-            for dial in link.dials.values_mut() {
+            for dial in link.outgoing.values_mut() {
                 let is_due = match dial.state {
-                    State::Idle { retry_at: at } | State::Trying { until: at, .. } => at <= now,
+                    State::Idle { retry_at: at } | State::Connecting { until: at, .. } => at <= now,
                     State::Open { .. } => false,
                 };
                 if !is_due {
                     continue;
                 }
-                if let State::Trying { .. } = dial.state {
+                if let State::Connecting { .. } = dial.state {
                     // Often a firewall that lets UDP and TCP through.
-                    dial.tell(&ErrorKind::TimedOut.into());
+                    dial.log_failure(&ErrorKind::TimedOut.into());
                 }
-                self.last_name += 1;
-                let name = self.last_name;
-                dial.state = match connect(&self.watch, name, link.local, dial.to) {
-                    Ok(socket) => State::Trying { name, socket, until: now + ATTEMPT },
+                self.last_key += 1;
+                let key = self.last_key;
+                dial.state = match connect(&self.watch, key, link.local, dial.to) {
+                    Ok(socket) => State::Connecting { key, socket, until: now + CONNECT_TIMEOUT },
                     // The own address is not there yet, or the network is down.
                     Err(error) => {
-                        dial.tell(&error);
+                        dial.log_failure(&error);
                         State::Idle { retry_at: now + RETRY }
                     }
                 };
@@ -339,17 +340,17 @@ impl Sctp {
     }
 }
 
-impl Dial {
-    fn is_called(&self, wanted: u64) -> bool {
+impl Outgoing {
+    fn has_key(&self, wanted: u64) -> bool {
         match self.state {
             State::Idle { .. } => false,
-            State::Trying { name, .. } | State::Open { name, .. } => name == wanted,
+            State::Connecting { key, .. } | State::Open { key, .. } => key == wanted,
         }
     }
 
     /// Says why the peer cannot be reached, once until it can.
-    fn tell(&mut self, error: &io::Error) {
-        if !std::mem::replace(&mut self.is_told, true) {
+    fn log_failure(&mut self, error: &io::Error) {
+        if !std::mem::replace(&mut self.is_logged, true) {
             let (ip, port) = (self.to.ip(), self.to.port());
             base::info!(
                 sub: "KNET",
@@ -363,8 +364,8 @@ impl Dial {
         let idle = State::Idle { retry_at: now + RETRY };
         match std::mem::replace(&mut self.state, idle) {
             State::Idle { .. } => None,
-            State::Trying { name, socket, .. } => {
-                let named = EventData::new_u64(name);
+            State::Connecting { key, socket, .. } => {
+                let named = EventData::new_u64(key);
                 let result = match socket.take_error() {
                     Ok(Some(error)) | Err(error) => Err(error),
                     Ok(None) => epoll::modify(watch, &socket, named, EventFlags::IN)
@@ -373,14 +374,14 @@ impl Dial {
                 match result {
                     Ok(()) => {
                         base::debug!(sub: "KNET", "sctp: Connected to {}", self.to);
-                        self.is_told = false;
-                        self.state = State::Open { name, socket };
+                        self.is_logged = false;
+                        self.state = State::Open { key, socket };
                     }
-                    Err(error) => self.tell(&error),
+                    Err(error) => self.log_failure(&error),
                 }
                 None
             }
-            State::Open { name, socket } => {
+            State::Open { key, socket } => {
                 // Peers say nothing here; what is said is not kept, and the end is heard.
                 match recv(&socket, buffer) {
                     Ok((1.., _)) => {}
@@ -390,25 +391,25 @@ impl Dial {
                         return Some(self.to);
                     }
                 }
-                self.state = State::Open { name, socket };
+                self.state = State::Open { key, socket };
                 None
             }
         }
     }
 }
 
-impl Heard {
+impl Incoming {
     /// Takes packets until there are none or others should have their turn.
-    fn read(&mut self, buffer: &mut [u8], mut take: impl FnMut(IpAddr, &[u8])) -> Look {
+    fn read(&mut self, buffer: &mut [u8], mut take: impl FnMut(IpAddr, &[u8])) -> ReadResult {
         for _ in 0..MESSAGES {
             match recv(&self.socket, buffer) {
-                Ok((0, _)) => return Look::Ended,
+                Ok((0, _)) => return ReadResult::Ended,
                 Ok((len, is_whole)) => {
                     let bytes = &buffer[..len];
                     if self.part.len() + len > MAX_DATAGRAM {
                         // No packet is that long: whoever this is does not speak our language.
                         abort(&self.socket);
-                        return Look::Ended;
+                        return ReadResult::Ended;
                     }
                     if is_whole && self.part.is_empty() {
                         take(self.from, bytes);
@@ -419,19 +420,19 @@ impl Heard {
                         take(self.from, &std::mem::take(&mut self.part));
                     }
                 }
-                Err(error) if error.kind() == ErrorKind::WouldBlock => return Look::Empty,
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return ReadResult::Empty,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(_) => return Look::Ended,
+                Err(_) => return ReadResult::Ended,
             }
         }
-        Look::More
+        ReadResult::More
     }
 }
 
 /// Where those are that came from such addresses.
-fn places(heard: &[Heard], is_one: impl Fn(IpAddr) -> bool) -> Vec<usize> {
-    let each = heard.iter().enumerate();
-    each.filter(|(_, heard)| is_one(heard.from)).map(|(place, _)| place).collect()
+fn indices_of(incoming: &[Incoming], is_one: impl Fn(IpAddr) -> bool) -> Vec<usize> {
+    let each = incoming.iter().enumerate();
+    each.filter(|(_, incoming)| is_one(incoming.from)).map(|(place, _)| place).collect()
 }
 
 /// Ends an association at once, with all that waits in it.
@@ -441,7 +442,7 @@ fn abort(socket: &Socket) {
 }
 
 /// Begins to connect; the socket is writable when that is done.
-fn connect(watch: &OwnedFd, name: u64, local: SocketAddr, to: SocketAddr) -> io::Result<Socket> {
+fn connect(watch: &OwnedFd, key: u64, local: SocketAddr, to: SocketAddr) -> io::Result<Socket> {
     let socket = sys_sctp::socket(local)?;
     sys_sctp::send_as_datagrams(&socket)?;
     socket.bind(&SocketAddr::new(local.ip(), 0).into())?;
@@ -449,7 +450,7 @@ fn connect(watch: &OwnedFd, name: u64, local: SocketAddr, to: SocketAddr) -> io:
         Err(error) if error.raw_os_error() != Some(libc::EINPROGRESS) => return Err(error),
         _ => {}
     }
-    epoll::add(watch, &socket, EventData::new_u64(name), EventFlags::OUT)?;
+    epoll::add(watch, &socket, EventData::new_u64(key), EventFlags::OUT)?;
     Ok(socket)
 }
 

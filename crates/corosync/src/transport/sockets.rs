@@ -56,7 +56,7 @@ pub(super) fn udp_socket_with(
     socket.set_recv_buffer_size(buffer)?;
     socket.set_send_buffer_size(buffer)?;
     sys::force_buffers(socket.as_fd(), buffer);
-    sys::accept_rows(socket.as_fd());
+    sys::enable_gro(socket.as_fd());
     // Not permitted in every container, and only an optimisation.
     let _ = socket.set_priority(PRIORITY);
     prepare(&socket)?;

@@ -13,14 +13,14 @@ use std::os::fd::{AsRawFd, BorrowedFd};
 use std::ptr;
 
 /// What most calls send, or less.
-const FEW: usize = 4;
+const SMALL_BATCH: usize = 4;
 
 /// Room for control messages of one datagram, aligned as the kernel wants it.
 type Control = [u64; 4];
 
 /// Where a datagram lies in the buffer, and who sent it.
 #[derive(Clone, Copy, Debug)]
-struct Place {
+struct Datagram {
     start: usize,
     len: usize,
     from: Option<IpAddr>,
@@ -31,7 +31,7 @@ struct Place {
 #[derive(Debug)]
 pub(super) struct RecvBatch {
     buffer: Vec<u8>,
-    got: Vec<Place>,
+    got: Vec<Datagram>,
     /// What the last call of the kernel gave.
     taken: usize,
     is_full: bool,
@@ -54,19 +54,23 @@ impl RecvBatch {
     pub(super) fn fill(&mut self, fd: BorrowedFd<'_>) -> usize {
         // Every hop of the token comes here: room for a flood is prepared in a flood.
         let flags = libc::MSG_DONTWAIT;
-        if self.taken < FEW { self.take::<FEW>(fd, flags) } else { self.take::<BATCH>(fd, flags) }
+        if self.taken < SMALL_BATCH {
+            self.take::<SMALL_BATCH>(fd, flags)
+        } else {
+            self.take::<BATCH>(fd, flags)
+        }
     }
 
     /// Up to `ROOM` pieces, which is at most [`BATCH`].
-    fn take<const ROOM: usize>(&mut self, fd: BorrowedFd<'_>, flags: libc::c_int) -> usize {
+    fn take<const SLOTS: usize>(&mut self, fd: BorrowedFd<'_>, flags: libc::c_int) -> usize {
         self.got.clear();
-        let mut controls = [const { MaybeUninit::<Control>::uninit() }; ROOM];
-        let mut names = [const { MaybeUninit::<libc::sockaddr_storage>::uninit() }; ROOM];
+        let mut controls = [const { MaybeUninit::<Control>::uninit() }; SLOTS];
+        let mut names = [const { MaybeUninit::<libc::sockaddr_storage>::uninit() }; SLOTS];
         // SAFETY: all-zero bytes are valid for these plain C structs.
-        let mut vectors: [libc::iovec; ROOM] = unsafe { zeroed() };
+        let mut vectors: [libc::iovec; SLOTS] = unsafe { zeroed() };
         // SAFETY: as above.
-        let mut headers: [mmsghdr; ROOM] = unsafe { zeroed() };
-        for (index, chunk) in self.buffer.chunks_exact_mut(MAX_DATAGRAM).take(ROOM).enumerate() {
+        let mut headers: [mmsghdr; SLOTS] = unsafe { zeroed() };
+        for (index, chunk) in self.buffer.chunks_exact_mut(MAX_DATAGRAM).take(SLOTS).enumerate() {
             vectors[index] =
                 libc::iovec { iov_base: chunk.as_mut_ptr().cast(), iov_len: MAX_DATAGRAM };
             let header = &mut headers[index].msg_hdr;
@@ -83,7 +87,7 @@ impl RecvBatch {
             libc::recvmmsg(
                 fd.as_raw_fd(),
                 headers.as_mut_ptr(),
-                ROOM as libc::c_uint,
+                SLOTS as libc::c_uint,
                 flags,
                 ptr::null_mut(),
             )
@@ -92,7 +96,7 @@ impl RecvBatch {
             count < 0 && io::Error::last_os_error().kind() != io::ErrorKind::WouldBlock;
         let count = usize::try_from(count).unwrap_or(0);
         self.taken = count;
-        self.is_full = count == ROOM;
+        self.is_full = count == SLOTS;
         for (index, mmsghdr { msg_hdr: header, msg_len }) in headers.iter().take(count).enumerate()
         {
             let total = (*msg_len as usize).min(MAX_DATAGRAM);
@@ -107,7 +111,7 @@ impl RecvBatch {
             let mut at = 0;
             loop {
                 let len = segment.min(total - at);
-                self.got.push(Place { start: base + at, len, from });
+                self.got.push(Datagram { start: base + at, len, from });
                 at += len;
                 if at >= total {
                     break;
@@ -154,7 +158,7 @@ unsafe fn segment_size(header: &libc::msghdr) -> Option<usize> {
 }
 
 /// Asks for rows of datagrams in one piece. Kernels without this deliver them one by one.
-pub(super) fn accept_rows(fd: BorrowedFd<'_>) {
+pub(super) fn enable_gro(fd: BorrowedFd<'_>) {
     let on: libc::c_int = 1;
     // SAFETY: the option value is an int that lives through the call.
     unsafe {
@@ -179,20 +183,20 @@ pub(super) struct Run<'a> {
 /// Sends runs in order, nonblocking; returns how many the kernel took.
 pub(super) fn send_runs(fd: BorrowedFd<'_>, runs: &[Run<'_>]) -> io::Result<usize> {
     // A message and the token to a few nodes: no room is prepared for a flood.
-    if runs.len() <= FEW { send::<FEW>(fd, runs) } else { send::<BATCH>(fd, runs) }
+    if runs.len() <= SMALL_BATCH { send::<SMALL_BATCH>(fd, runs) } else { send::<BATCH>(fd, runs) }
 }
 
 /// The first `ROOM` of the runs.
-fn send<const ROOM: usize>(fd: BorrowedFd<'_>, runs: &[Run<'_>]) -> io::Result<usize> {
-    let runs = &runs[..runs.len().min(ROOM)];
+fn send<const SLOTS: usize>(fd: BorrowedFd<'_>, runs: &[Run<'_>]) -> io::Result<usize> {
+    let runs = &runs[..runs.len().min(SLOTS)];
     let mut vectors: Vec<libc::iovec> = runs
         .iter()
         .flat_map(|run| &run.packets)
         .map(|data| libc::iovec { iov_base: data.as_ptr().cast_mut().cast(), iov_len: data.len() })
         .collect();
-    let mut controls: [Control; ROOM] = [[0; 4]; ROOM];
+    let mut controls: [Control; SLOTS] = [[0; 4]; SLOTS];
     // SAFETY: all-zero bytes are valid for this plain C struct.
-    let mut headers: [mmsghdr; ROOM] = unsafe { zeroed() };
+    let mut headers: [mmsghdr; SLOTS] = unsafe { zeroed() };
     let mut rest = vectors.as_mut_slice();
     for ((run, header), control) in runs.iter().zip(&mut headers).zip(&mut controls) {
         let (own, others) = rest.split_at_mut(run.packets.len());

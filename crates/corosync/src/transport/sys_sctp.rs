@@ -22,7 +22,7 @@ const SCTP_UNORDERED: u16 = 1;
 
 /// Milliseconds until the kernel repeats what was not acknowledged, at first and at most. By itself
 /// it would wait up to a minute, and find a network that came back late.
-const REPEAT_AFTER: u32 = 1000;
+const RTO_MS: u32 = 1000;
 
 /// Whether the kernel speaks SCTP. Asking loads the module, where there is one and it is allowed.
 pub(crate) fn is_supported() -> bool {
@@ -46,7 +46,7 @@ pub(super) fn socket(local: SocketAddr) -> io::Result<Socket> {
     set(&socket, libc::SOL_IP, libc::IP_FREEBIND, &[1])?;
     set(&socket, libc::IPPROTO_SCTP, SCTP_NODELAY, &[1])?;
     // struct sctp_rtoinfo: association, first, longest, shortest (0 leaves it).
-    let timers = [0, REPEAT_AFTER, REPEAT_AFTER, 0];
+    let timers = [0, RTO_MS, RTO_MS, 0];
     set(&socket, libc::IPPROTO_SCTP, SCTP_RTOINFO, &timers)?;
     Ok(socket)
 }

@@ -10,11 +10,11 @@
 //!
 //! Source: `spec/totem.md` §10.1.
 
-use super::gate::Gate;
 use super::outbox::Outbox;
 use super::sockets::{socket_addr, udp_socket};
+use super::source_filter::SourceFilter;
 use super::sys::RecvBatch;
-use super::{InterfaceAddr, Link, Member, VAIN_BATCHES, find_interface, interfaces};
+use super::{InterfaceAddr, Link, Member, REJECTED_BATCHES_MAX, find_interface, interfaces};
 use base::NodeId;
 use socket2::{SockAddr, Socket};
 use std::collections::BTreeMap;
@@ -72,7 +72,7 @@ pub struct Udp {
     token_count: usize,
     /// Positions in the last batch, multicasts first, of what may be read.
     accepted: Vec<usize>,
-    gate: Gate,
+    source_filter: SourceFilter,
 }
 
 impl Udp {
@@ -90,7 +90,7 @@ impl Udp {
             tokens: RecvBatch::new(),
             token_count: 0,
             accepted: Vec::new(),
-            gate: Gate::default(),
+            source_filter: SourceFilter::default(),
         };
         udp.check_interface()?;
         Ok(udp)
@@ -161,7 +161,7 @@ impl Udp {
 
     pub(super) fn set_members(&mut self, members: &[Member], block_unlisted_ips: bool) {
         if self.config.members != members {
-            self.gate.forget();
+            self.source_filter.reset();
         }
         self.config.block_unlisted_ips = block_unlisted_ips;
         self.config.members = members.to_vec();
@@ -202,7 +202,7 @@ impl Udp {
 
     pub(super) fn recv_batch(&mut self) -> usize {
         // A batch of strangers only must not look like empty sockets.
-        for _ in 0..VAIN_BATCHES {
+        for _ in 0..REJECTED_BATCHES_MAX {
             let count = self.read_batch();
             self.filter(count);
             if count == 0 || !self.accepted.is_empty() {
@@ -231,17 +231,17 @@ impl Udp {
     fn filter(&mut self, count: usize) {
         // Taken out while packets are borrowed.
         let mut accepted = std::mem::take(&mut self.accepted);
-        let mut gate = std::mem::take(&mut self.gate);
+        let mut source_filter = std::mem::take(&mut self.source_filter);
         accepted.clear();
         let (config, link) = (&self.config, self.link);
         let me = Member { node: config.me, addr: link.addr().unwrap_or(config.bindnet) };
         for index in 0..count {
             let (data, from) = self.received(index);
-            if gate.admit(me, &config.members, config.block_unlisted_ips, from, data) {
+            if source_filter.admit(me, &config.members, config.block_unlisted_ips, from, data) {
                 accepted.push(index);
             }
         }
-        (self.accepted, self.gate) = (accepted, gate);
+        (self.accepted, self.source_filter) = (accepted, source_filter);
         self.learn();
     }
 
@@ -282,7 +282,7 @@ impl Udp {
     }
 
     pub(super) fn rejected(&self) -> u64 {
-        self.gate.refused()
+        self.source_filter.refused()
     }
 }
 
@@ -300,7 +300,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_interface_made_anew_is_joined_again() {
+    fn a_recreated_interface_rejoins_the_group() {
         let localhost: IpAddr = "127.0.0.1".parse().unwrap();
         let mut udp = Udp::new(UdpConfig {
             me: NodeId(1),
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn a_liar_of_many_names_costs_no_memory_and_cuts_nobody_off() {
+    fn forged_ids_are_bounded_and_block_no_node() {
         let (mut learnt, honest) = (BTreeMap::new(), IpAddr::from([10, 0, 0, 2]));
         for name in 1000..100_000 {
             note(&mut learnt, NodeId(name), IpAddr::from([10, 0, 0, 66]));

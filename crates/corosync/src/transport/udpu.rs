@@ -3,11 +3,11 @@
 //!
 //! Source: `spec/totem.md` §10.2.
 
-use super::gate::Gate;
 use super::outbox::Outbox;
 use super::sockets::{socket_addr, udp_socket};
+use super::source_filter::SourceFilter;
 use super::sys::RecvBatch;
-use super::{Link, Member, VAIN_BATCHES, find_interface, interfaces};
+use super::{Link, Member, REJECTED_BATCHES_MAX, find_interface, interfaces};
 use base::NodeId;
 use socket2::{SockAddr, Socket};
 use std::collections::BTreeMap;
@@ -45,7 +45,7 @@ pub struct Udpu {
     batch: RecvBatch,
     /// Positions in `batch` of what passed the source filter.
     accepted: Vec<usize>,
-    gate: Gate,
+    source_filter: SourceFilter,
 }
 
 impl Udpu {
@@ -62,7 +62,7 @@ impl Udpu {
             outbox: Outbox::default(),
             batch: RecvBatch::new(),
             accepted: Vec::new(),
-            gate: Gate::default(),
+            source_filter: SourceFilter::default(),
         };
         udpu.check_interface()?;
         let block = udpu.config.block_unlisted_ips;
@@ -90,13 +90,13 @@ impl Udpu {
             self.link = link;
         }
         self.link.announce();
-        self.aim();
+        self.update_destinations();
         Ok(Some(self.link))
     }
 
     pub(super) fn set_members(&mut self, members: &[Member], block_unlisted_ips: bool) {
         if self.config.members != members {
-            self.gate.forget();
+            self.source_filter.reset();
         }
         self.config.block_unlisted_ips = block_unlisted_ips;
         for member in members.iter().filter(|member| !self.config.members.contains(member)) {
@@ -106,11 +106,11 @@ impl Udpu {
             base::notice!(sub: "TOTEM", "removing UDPU member {{{}}}", member.addr);
         }
         self.config.members = members.to_vec();
-        self.aim();
+        self.update_destinations();
     }
 
     /// Works out where the others are, seen from the present interface.
-    fn aim(&mut self) {
+    fn update_destinations(&mut self) {
         let (port, index, me) = (self.config.port, self.index, self.config.me);
         let others = self.config.members.iter().filter(|member| member.node != me);
         self.targets =
@@ -145,7 +145,7 @@ impl Udpu {
 
     pub(super) fn recv_batch(&mut self) -> usize {
         // A batch of strangers only must not look like an empty socket.
-        for _ in 0..VAIN_BATCHES {
+        for _ in 0..REJECTED_BATCHES_MAX {
             let Some(socket) = &self.socket else { return 0 };
             let count = self.batch.fill(socket.as_fd());
             self.filter(count);
@@ -163,7 +163,8 @@ impl Udpu {
         let me = Member { node: config.me, addr: link.addr().unwrap_or(config.bindnet) };
         for index in 0..count {
             let Some((data, from)) = self.batch.get(index) else { continue };
-            if self.gate.admit(me, &config.members, config.block_unlisted_ips, from, data) {
+            if self.source_filter.admit(me, &config.members, config.block_unlisted_ips, from, data)
+            {
                 self.accepted.push(index);
             }
         }
@@ -187,7 +188,7 @@ impl Udpu {
     }
 
     pub(super) fn rejected(&self) -> u64 {
-        self.gate.refused()
+        self.source_filter.refused()
     }
 }
 
@@ -240,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_are_not_read() {
+    fn unlisted_addresses_are_dropped() {
         let mut udpu = to_ourselves(45_406, false);
         udpu.send_mcast(Bytes::copy_of(b"knock"));
         udpu.flush();

@@ -86,7 +86,7 @@ impl Cpg {
         let pid = message.u32(160)?;
         let body = message.slice(184, message.u32(152)? as usize)?;
         if self.is_deliverable(ctx, from, group) {
-            for client in self.clients.iter().filter(|client| client.hears(group)) {
+            for client in self.clients.iter().filter(|client| client.receives(group)) {
                 ctx.event(client.conn, wire::deliver(group, from, pid, body));
             }
         }
@@ -103,7 +103,7 @@ impl Cpg {
         });
         if self.is_deliverable(ctx, from, group) {
             let fragment = Fragment { total, kind, body };
-            for client in self.clients.iter().filter(|client| client.hears(group)) {
+            for client in self.clients.iter().filter(|client| client.receives(group)) {
                 ctx.event(client.conn, wire::partial_deliver(group, from, pid, fragment));
             }
         }
@@ -112,7 +112,7 @@ impl Cpg {
 
     /// Whether somebody here listens, and the sender's node is known in the group.
     fn is_deliverable(&self, ctx: &mut Ctx<'_>, from: NodeId, group: &[u8]) -> bool {
-        if !self.clients.iter().any(|client| client.hears(group)) {
+        if !self.clients.iter().any(|client| client.receives(group)) {
             return false;
         }
         // Who was away is known again once the synchronisation is over.
@@ -149,7 +149,7 @@ impl Cpg {
             }
         }
         let members = self.listed(group);
-        for client in self.clients.iter_mut().filter(|client| client.hears(group)) {
+        for client in self.clients.iter_mut().filter(|client| client.receives(group)) {
             client.transitions += 1;
             ctx.event(client.conn, wire::confchg(group, &members, left, joined));
         }

@@ -67,7 +67,7 @@ struct Client {
 }
 
 impl Client {
-    fn hears(&self, group: &[u8]) -> bool {
+    fn receives(&self, group: &[u8]) -> bool {
         matches!(self.state, State::JoinCompleted | State::LeaveStarted) && self.group == group
     }
 }

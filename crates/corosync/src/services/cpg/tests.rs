@@ -94,7 +94,7 @@ fn members_see_each_other_come_and_go() {
 }
 
 #[test]
-fn a_client_that_is_gone_leaves_no_ghost_behind() {
+fn a_disconnect_leaves_no_stale_member() {
     for (joined, left) in
         [(GROUP, Some((b"other".as_slice(), 102))), (GROUP, Some((GROUP, 7))), (b"", None)]
     {
@@ -109,9 +109,9 @@ fn a_client_that_is_gone_leaves_no_ghost_behind() {
         }
         cluster.events(1, 9);
         cluster.disconnect(2, 9);
-        let heard = cluster.events(1, 9);
-        assert_eq!(heard.len(), 1, "{joined:?} {left:?}");
-        assert_eq!(confchg(&heard[0]), [vec![(1, 101, 0)], vec![(2, 102, 5)], vec![]]);
+        let received = cluster.events(1, 9);
+        assert_eq!(received.len(), 1, "{joined:?} {left:?}");
+        assert_eq!(confchg(&received[0]), [vec![(1, 101, 0)], vec![(2, 102, 5)], vec![]]);
     }
 }
 
@@ -134,7 +134,7 @@ fn messages_arrive_everywhere_in_one_order() {
 }
 
 #[test]
-fn who_is_in_no_group_can_neither_send_nor_leave() {
+fn a_non_member_cannot_send_or_leave() {
     let mut cluster = Cluster::new(1, &[]);
     cluster.connect(1, 9, ServiceId::Cpg);
     assert_eq!(cluster.ask(1, 9, send(b"x")).len(), 0);
@@ -162,7 +162,7 @@ fn a_closed_connection_is_a_dead_process() {
 /// Each process by itself, the newest connection first, and before the node: so it is said by the
 /// engine that the others may run.
 #[test]
-fn an_engine_that_ends_in_order_says_that_its_processes_are_gone() {
+fn a_clean_shutdown_sends_a_leave_per_process() {
     let mut cluster = group_of(2);
     cluster.connect(2, 8, ServiceId::Cpg);
     assert_eq!(error(&cluster.ask(2, 8, join(GROUP, 202, 0))), 1);
@@ -171,9 +171,9 @@ fn an_engine_that_ends_in_order_says_that_its_processes_are_gone() {
     let now = cluster.now;
     cluster.engine(2).handle_input(now, Input::Exit);
     cluster.run();
-    let told: Vec<Confchg> = cluster.events(1, 9).iter().map(|event| confchg(event)).collect();
-    assert_eq!(told[0], [vec![(1, 101, 0), (2, 102, 0)], vec![(2, 202, 5)], vec![]]);
-    assert_eq!(told[1], [vec![(1, 101, 0)], vec![(2, 102, 5)], vec![]]);
+    let changes: Vec<Confchg> = cluster.events(1, 9).iter().map(|event| confchg(event)).collect();
+    assert_eq!(changes[0], [vec![(1, 101, 0), (2, 102, 0)], vec![(2, 202, 5)], vec![]]);
+    assert_eq!(changes[1], [vec![(1, 101, 0)], vec![(2, 102, 5)], vec![]]);
     assert_eq!(cluster.events(2, 9).len(), 0, "they only see their connection end");
     cluster.form(&[&[1]]);
     assert!(cluster.events(1, 9).iter().all(|event| id(event) == 13), "nobody is left to go");
@@ -204,7 +204,7 @@ fn lost_nodes_leave_and_found_nodes_join() {
 
 /// Node 3 leaves and returns while synchronisations are interrupted: at the end it has been away.
 #[test]
-fn who_was_lost_in_between_has_left() {
+fn a_node_lost_during_an_interrupted_sync_has_left() {
     let nodes = |ids: &[u32]| -> Vec<NodeId> { ids.iter().copied().map(NodeId).collect() };
     let mut cpg = Cpg { old_members: nodes(&[1, 2, 3]), ..Cpg::default() };
     let steps: [(&[u32], &[u32], &[u32]); 4] = [

@@ -6,7 +6,7 @@ use base::NodeId;
 use base::log::Priority;
 
 use super::wire::{self, flag};
-use super::{NodeState, SUBSYS, TieBreaker, Verdict, Votequorum};
+use super::{NodeState, QuorumUpdate, SUBSYS, TieBreaker, Votequorum};
 use crate::cmap::Value;
 use crate::engine::Ctx;
 
@@ -62,7 +62,7 @@ impl Votequorum {
             if let Some(us) = self.us() {
                 us.expected = total;
             }
-            self.tell_expected(ctx);
+            self.notify_expected(ctx);
         }
         self.grow_tracking_barrier(ctx);
         let (quorum, total) = self.needed(allow_decrease, cluster_members);
@@ -133,18 +133,18 @@ impl Votequorum {
             self.set_wfa_status(ctx, !quorate);
         }
         if changed && !self.is_syncing {
-            self.give_verdict(ctx);
+            self.publish_update(ctx);
         }
     }
 
     /// Tells the quorum service and the trackers.
-    pub(super) fn give_verdict(&mut self, ctx: &mut Ctx<'_>) {
-        self.verdicts.push_back(Verdict {
+    pub(super) fn publish_update(&mut self, ctx: &mut Ctx<'_>) {
+        self.updates.push_back(QuorumUpdate {
             members: self.members.clone(),
             is_quorate: self.is_quorate,
             ring: self.ring,
         });
-        self.tell_quorum(ctx);
+        self.notify_quorum(ctx);
     }
 
     fn publish_extremes(&mut self, ctx: &mut Ctx<'_>) {
@@ -188,14 +188,14 @@ impl Votequorum {
         ctx.map.put("runtime.votequorum.wait_for_all_status", Value::U8(u8::from(waiting)));
     }
 
-    pub(super) fn tell_expected(&self, ctx: &mut Ctx<'_>) {
+    pub(super) fn notify_expected(&self, ctx: &mut Ctx<'_>) {
         for tracker in &self.trackers {
             let event = wire::expected_event(tracker.context, self.us_expected());
             ctx.event(tracker.conn, event);
         }
     }
 
-    pub(super) fn tell_quorum(&self, ctx: &mut Ctx<'_>) {
+    pub(super) fn notify_quorum(&self, ctx: &mut Ctx<'_>) {
         for tracker in &self.trackers {
             ctx.event(tracker.conn, self.quorum_event(tracker.context));
         }

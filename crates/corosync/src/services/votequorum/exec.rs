@@ -153,7 +153,7 @@ impl Votequorum {
                         node.expected = value;
                     }
                 }
-                self.tell_expected(ctx);
+                self.notify_expected(ctx);
                 self.ev_barrier = value;
                 ctx.map.put("runtime.votequorum.ev_barrier", Value::U32(value));
                 if self.ev_tracking {
@@ -241,7 +241,7 @@ impl Votequorum {
             node.expected = expected;
         }
         self.recalculate(ctx, true, false);
-        self.tell_expected(ctx);
+        self.notify_expected(ctx);
     }
 
     /// Sends what the others need. False: ask again, the quorum device has not spoken.
@@ -265,7 +265,7 @@ impl Votequorum {
     /// Everybody has sent: the verdict on the new membership.
     pub fn sync_activate(&mut self, ctx: &mut Ctx<'_>) {
         self.recalculate(ctx, false, false);
-        self.give_verdict(ctx);
+        self.publish_update(ctx);
         self.is_syncing = false;
     }
 }

@@ -21,7 +21,7 @@ use crate::cmap::Value;
 use crate::engine::{ConnId, Ctx, ServiceId};
 use crate::ring::RingId;
 use crate::wire::{CsError, Fields};
-use settings::When;
+use settings::Phase;
 use wire::{flag, function, info_flag, param};
 
 const SUBSYS: &str = "VOTEQ";
@@ -81,7 +81,7 @@ enum TieBreaker {
 
 /// What the quorum service is told.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Verdict {
+pub struct QuorumUpdate {
     /// The partition.
     pub members: Vec<NodeId>,
     /// Whether it may act.
@@ -135,7 +135,7 @@ pub struct Votequorum {
     is_syncing: bool,
     nodeinfo_sent: bool,
     trackers: Vec<Tracker>,
-    verdicts: VecDeque<Verdict>,
+    updates: VecDeque<QuorumUpdate>,
 }
 
 impl Votequorum {
@@ -186,10 +186,10 @@ impl Votequorum {
             is_syncing: false,
             nodeinfo_sent: false,
             trackers: Vec::new(),
-            verdicts: VecDeque::new(),
+            updates: VecDeque::new(),
         };
         ctx.map.put("runtime.votequorum.this_node_id", Value::U32(ctx.me.0));
-        service.read_config(ctx, When::Start)?;
+        service.read_config(ctx, Phase::Start)?;
         for key in FIXED_KEYS {
             ctx.map.make_read_only(key);
         }
@@ -199,8 +199,8 @@ impl Votequorum {
     }
 
     /// What the quorum service has to be told.
-    pub fn poll_output(&mut self) -> Option<Verdict> {
-        self.verdicts.pop_front()
+    pub fn poll_output(&mut self) -> Option<QuorumUpdate> {
+        self.updates.pop_front()
     }
 
     /// The value of `expected_votes_tracking` to store, if it is on.
@@ -424,7 +424,7 @@ impl Votequorum {
         let (votes, expected) = self.us_ref().map_or((0, 0), |us| (us.votes, us.expected));
         let before = (self.two_node, self.device.votes, self.ev_barrier);
         // Conflicts were logged; a running service goes on.
-        let _ = self.read_config(ctx, When::Running);
+        let _ = self.read_config(ctx, Phase::Running);
         let after = self.us_ref().map_or((0, 0), |us| (us.votes, us.expected));
         if (votes, expected) == after
             && before == (self.two_node, self.device.votes, self.ev_barrier)

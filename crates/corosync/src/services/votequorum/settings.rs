@@ -10,7 +10,7 @@ use crate::engine::Ctx;
 
 /// Whether the service starts (conflicts refuse it) or runs (conflicts are reported).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum When {
+pub(super) enum Phase {
     Start,
     Running,
 }
@@ -47,9 +47,9 @@ impl Votequorum {
     ///
     /// # Errors
     /// At start: why the service cannot be loaded.
-    pub(super) fn read_config(&mut self, ctx: &mut Ctx<'_>, when: When) -> Result<(), String> {
+    pub(super) fn read_config(&mut self, ctx: &mut Ctx<'_>, phase: Phase) -> Result<(), String> {
         let flag = |map: &Map, key: &str| map.get_u8(&format!("quorum.{key}")).unwrap_or(0) != 0;
-        let starting = when == When::Start;
+        let starting = phase == Phase::Start;
         if !starting {
             self.tie_breaker = self.start_tie_breaker.clone();
         }
@@ -115,7 +115,7 @@ impl Votequorum {
         if self.tie_breaker != TieBreaker::None && list.expected % 2 == 1 && !self.wait_for_all {
             self.refuse_odd_tie_breaker(ctx)?;
         }
-        self.publish_tie_breaker(ctx, when);
+        self.publish_tie_breaker(ctx, phase);
         if has_device {
             for (set, key) in [
                 (self.last_man_standing, "last_man_standing"),
@@ -125,7 +125,7 @@ impl Votequorum {
                 if set {
                     let text =
                         format!("configuration error: quorum.device is not compatible with {key}");
-                    self.device_conflict(ctx, when, text)?;
+                    self.device_conflict(ctx, phase, text)?;
                 }
             }
         }
@@ -135,12 +135,12 @@ impl Votequorum {
             match device_votes {
                 None if expected.is_some() => self.device_conflict(
                     ctx,
-                    when,
+                    phase,
                     "configuration error: quorum.device.votes must be specified when quorum.expected_votes is set".into(),
                 )?,
                 None if list.present && list.nodes != list.expected => self.device_conflict(
                     ctx,
-                    when,
+                    phase,
                     "configuration error: quorum.device.votes must be specified when not all nodes votes 1".into(),
                 )?,
                 None if list.present => {
@@ -154,7 +154,7 @@ impl Votequorum {
                     {
                         self.device_conflict(
                             ctx,
-                            when,
+                            phase,
                             "configuration error: quorum.device.votes is too high or expected_votes is too low".into(),
                         )?;
                     }
@@ -244,9 +244,9 @@ impl Votequorum {
     }
 
     /// Tells what became of a tie breaker that was asked for; later on of any.
-    fn publish_tie_breaker(&self, ctx: &mut Ctx<'_>, when: When) {
+    fn publish_tie_breaker(&self, ctx: &mut Ctx<'_>, phase: Phase) {
         let is_wanted = ctx.map.get_u8("quorum.auto_tie_breaker").unwrap_or(0) != 0;
-        if when == When::Start && !is_wanted {
+        if phase == Phase::Start && !is_wanted {
             return;
         }
         let kind = match self.tie_breaker {
@@ -285,10 +285,10 @@ impl Votequorum {
     fn device_conflict(
         &mut self,
         ctx: &mut Ctx<'_>,
-        when: When,
+        phase: Phase,
         text: String,
     ) -> Result<(), String> {
-        if when == When::Start {
+        if phase == Phase::Start {
             return Err(text);
         }
         crit(ctx, &text);

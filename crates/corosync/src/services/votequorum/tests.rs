@@ -268,7 +268,7 @@ fn a_cluster_has_one_quorum_device() {
 }
 
 #[test]
-fn a_device_that_must_not_work_is_refused_with_a_word() {
+fn a_disabled_device_is_rejected_and_logged() {
     let mut cluster = Cluster::new(2, &[on("quorum.two_node")]);
     cluster.form(&[&[1, 2]]);
     cluster.engine(1).map_mut().put("quorum.device.model", "net".into());
@@ -306,7 +306,7 @@ fn reload(cluster: &mut Cluster, node: u32, listed: u32) {
 
 /// While it is here it votes, and its votes are expected; once it is gone it is not missed.
 #[test]
-fn who_was_taken_out_of_the_list_is_not_expected_back() {
+fn a_removed_node_is_no_longer_expected() {
     for (rest, quorum) in [(3, 2), (2, 2)] {
         let mut cluster = Cluster::new(4, &[]);
         cluster.form(&[&[1, 2, 3, 4]]);
@@ -328,7 +328,7 @@ fn who_was_taken_out_of_the_list_is_not_expected_back() {
 
 /// Who is listed and lost may be with those who are not, and together they may be the majority.
 #[test]
-fn who_was_taken_out_counts_while_others_may_be_with_him() {
+fn a_removed_node_counts_while_a_listed_one_is_missing() {
     for was_alone in [false, true] {
         let mut cluster = Cluster::new(5, &[]);
         cluster.form(&[&[1, 2, 3, 4, 5]]);
@@ -377,7 +377,7 @@ fn a_device_in_conflict_keeps_its_votes_and_stays_refused() {
 }
 
 #[test]
-fn who_leaves_in_order_shrinks_the_cluster_and_loses_nothing_itself() {
+fn a_clean_leave_downscales_without_losing_quorum() {
     let mut cluster = Cluster::new(3, &[on("quorum.allow_downscale")]);
     cluster.form(&[&[1, 2, 3]]);
     for node in [1, 2] {
@@ -391,7 +391,7 @@ fn who_leaves_in_order_shrinks_the_cluster_and_loses_nothing_itself() {
 }
 
 #[test]
-fn who_remembers_votes_starts_with_no_fewer_than_are_listed() {
+fn vote_tracking_starts_at_the_nodelist_total() {
     let few = ("quorum.expected_votes", Value::U32(2));
     for (keys, expected) in [
         (vec![few.clone()], 2),
@@ -404,7 +404,7 @@ fn who_remembers_votes_starts_with_no_fewer_than_are_listed() {
 }
 
 #[test]
-fn the_configuration_is_no_news_to_a_service_that_starts() {
+fn startup_reads_the_configuration_once() {
     let mut cluster = Cluster::new(2, &[on("quorum.two_node")]);
     let lines = cluster.lines(1);
     let at_start = lines.iter().take_while(|line| !line.starts_with("Sync members"));
@@ -413,7 +413,7 @@ fn the_configuration_is_no_news_to_a_service_that_starts() {
 }
 
 #[test]
-fn what_became_of_an_option_is_in_the_map() {
+fn effective_options_are_published() {
     let text = |text: &str| Value::text(text);
     let barrier = "runtime.votequorum.ev_tracking_barrier";
     let atb = "runtime.votequorum.atb_type";

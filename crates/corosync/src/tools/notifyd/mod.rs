@@ -22,7 +22,7 @@ use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
 use qb::log::{Facility, SyslogLine};
 use qb::mainloop::{Interest, Loop, Signals, Token};
 
-use super::{complain, getopt};
+use super::{getopt, print_error};
 use crate::config::host::Host;
 use crate::daemon::{Machine, go_to_background, notify_ready};
 use event::Event;
@@ -95,7 +95,7 @@ fn read(args: &[String]) -> Result<Options, i32> {
             }
         }
     }
-    if parsed.complain(program) {
+    if parsed.print_error(program) {
         eprintln!("{USAGE}");
         return Err(1);
     }
@@ -112,7 +112,7 @@ impl Log {
     fn write(&self, priority: Priority, text: &str) {
         let text = format!("[{}] {text}", priority.as_str());
         if self.prints {
-            complain(&text);
+            print_error(&text);
         }
         self.syslog.send(priority, &text);
     }
@@ -231,7 +231,7 @@ impl<'a> Notifier<'a> {
         while let Some(event) = self.quorum.dispatch().map_err(|error| gone("quorum", error))? {
             let quorum::Event::Quorum { quorate, .. } = event else { continue };
             if self.is_quorate.replace(quorate) != Some(quorate) {
-                self.tell(&Event::Quorum { is_quorate: quorate });
+                self.report(&Event::Quorum { is_quorate: quorate });
             }
         }
         while let Some(change) = self.map.dispatch().map_err(|error| gone("cmap", error))? {
@@ -260,7 +260,7 @@ impl<'a> Notifier<'a> {
                 }
             }
         };
-        self.tell(&Event::Node { name, id, ip, state: state.clone() });
+        self.report(&Event::Node { name, id, ip, state: state.clone() });
     }
 
     fn statistic_changed(&mut self, change: &Notification) {
@@ -269,7 +269,7 @@ impl<'a> Notifier<'a> {
             let program = value.and_then(Value::as_str).unwrap_or_default();
             if let Some(name) = event::application_of(&change.key, program) {
                 let is_connected = change.event == TRACK_ADD_EVENTS;
-                self.tell(&Event::Application { name, is_connected });
+                self.report(&Event::Application { name, is_connected });
             }
             return;
         }
@@ -291,12 +291,12 @@ impl<'a> Notifier<'a> {
             }
             _ => {
                 let is_connected = value.and_then(Value::as_i128).is_some_and(|value| value != 0);
-                self.tell(&Event::Link { id: link.0, link: link.1, is_connected });
+                self.report(&Event::Link { id: link.0, link: link.1, is_connected });
             }
         }
     }
 
-    fn tell(&mut self, event: &Event) {
+    fn report(&mut self, event: &Event) {
         if self.options.logs {
             self.log.write(Priority::Notice, &event.line(&self.host, self.me));
         }
@@ -368,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_refused() {
+    fn invalid_combinations_are_rejected() {
         let log = Log { prints: false, syslog: SyslogLine::new("x", Facility::DAEMON) };
         let text = |line: &str| start(&read(&words(line)).unwrap(), &log).unwrap_err();
         assert!(text("-o").contains("run in the background"));

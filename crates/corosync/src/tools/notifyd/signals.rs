@@ -10,12 +10,12 @@ use dbus::{Bus, CallError, Value};
 use super::event::{Event, link_word, quorum_word};
 
 /// A bus that takes longer is gone.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Connects to the system bus.
 pub(super) fn connect() -> Result<Bus, CallError> {
     let mut bus = Bus::system()?;
-    bus.set_patience(PATIENCE)?;
+    bus.set_patience(TIMEOUT)?;
     Ok(bus)
 }
 
@@ -62,7 +62,7 @@ mod tests {
     fn events_are_signals() {
         let quorum = Event::Quorum { is_quorate: true };
         let text = |text: &str| Value::Str(text.to_owned());
-        let told = ("QuorumStateChange", vec![text("node"), Value::U32(7), text("quorate")]);
-        assert_eq!(signal(&quorum, "node", 7), told);
+        let expected = ("QuorumStateChange", vec![text("node"), Value::U32(7), text("quorate")]);
+        assert_eq!(signal(&quorum, "node", 7), expected);
     }
 }

@@ -2,7 +2,7 @@
 
 /// Nodes, and the partition they are to be in.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct Placement {
     pub(super) partition: u32,
     pub(super) nodes: Vec<u32>,
 }
@@ -11,11 +11,11 @@ pub(super) struct Place {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Command {
     /// Start nodes.
-    Up(Vec<Place>),
+    Up(Vec<Placement>),
     /// Shut nodes down.
     Down(Vec<u32>),
     /// Bring nodes to other partitions.
-    Split(Vec<Place>),
+    Split(Vec<Placement>),
     /// Bring all nodes of the others to the first partition.
     Join(Vec<u32>),
     /// The quorum device votes for these nodes, or no longer does.
@@ -74,11 +74,11 @@ fn switch(command: &str, word: Option<&str>) -> Result<bool, String> {
 }
 
 /// `PARTITION:NODE,NODE`, each word by itself; without a partition it is 0.
-fn places(words: &[&str]) -> Result<Vec<Place>, String> {
+fn places(words: &[&str]) -> Result<Vec<Placement>, String> {
     let place = |word: &&str| {
         let (partition, list) = word.split_once(':').unwrap_or(("0", word));
         let nodes = list.split(',').map(node).collect::<Result<_, _>>()?;
-        Ok(Place { partition: number(partition)?, nodes })
+        Ok(Placement { partition: number(partition)?, nodes })
     };
     if words.is_empty() {
         return Err("expected nodes, as in 1,2 or 1:3".into());
@@ -101,8 +101,8 @@ fn node(word: &str) -> Result<u32, String> {
 mod tests {
     use super::*;
 
-    fn place(partition: u32, nodes: &[u32]) -> Place {
-        Place { partition, nodes: nodes.to_vec() }
+    fn place(partition: u32, nodes: &[u32]) -> Placement {
+        Placement { partition, nodes: nodes.to_vec() }
     }
 
     #[test]

@@ -14,7 +14,7 @@ use std::time::Instant;
 
 use base::Time;
 
-use super::{complain, getopt, say};
+use super::{getopt, print_error, print_out};
 use crate::cmap::Map;
 use crate::daemon::read_config;
 use command::Command;
@@ -60,8 +60,8 @@ pub(super) fn run(args: &[String]) -> i32 {
     let opt = |short, has_arg| getopt::Opt { short, long: "", has_arg };
     let known = [opt('c', true), opt('o', true), opt('n', false), opt('h', false)];
     let parsed = getopt::parse(args.get(1..).unwrap_or_default(), &known);
-    if parsed.complain(program) {
-        say(USAGE);
+    if parsed.print_error(program) {
+        print_out(USAGE);
         return 1;
     }
     let (mut config, mut output) = (base::paths::COROSYNC_CONF.to_owned(), None);
@@ -71,7 +71,7 @@ pub(super) fn run(args: &[String]) -> i32 {
             'o' => output = value,
             'n' => {}
             _ => {
-                say(USAGE);
+                print_out(USAGE);
                 return 0;
             }
         }
@@ -79,7 +79,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     let done = open(output.as_deref()).and_then(|output| simulate(Path::new(&config), output));
     done.map_or_else(
         |text| {
-            complain(text);
+            print_error(text);
             1
         },
         |()| 0,
@@ -108,22 +108,22 @@ fn simulate(config: &Path, mut output: Box<dyn Write>) -> Result<(), String> {
     }
     sim.world.form();
     // A reader that went away ends this like the end of the input.
-    let mut tell = |text: &str| output.write_all(text.as_bytes()).and_then(|()| output.flush());
+    let mut report = |text: &str| output.write_all(text.as_bytes()).and_then(|()| output.flush());
     let begin = Instant::now();
     let is_asked = io::stdin().is_terminal();
     let mut answer = sim.state();
     let mut lines = io::stdin().lock().lines();
-    while tell(&answer).is_ok() && (!is_asked || tell("vqsim> ").is_ok()) {
+    while report(&answer).is_ok() && (!is_asked || report("vqsim> ").is_ok()) {
         let Some(Ok(line)) = lines.next() else { break };
         let passed = u64::try_from(begin.elapsed().as_nanos()).unwrap_or(u64::MAX);
         sim.world.advance(Time::from_nanos(passed));
         answer = if is_asked { String::new() } else { format!("#vqsim> {line}\n") };
         match command::read(&line) {
             Ok(Command::Exit) => {
-                let _ = tell(&answer);
+                let _ = report(&answer);
                 break;
             }
-            Ok(command) => answer.push_str(&sim.obey(command)),
+            Ok(command) => answer.push_str(&sim.execute(command)),
             Err(why) if why.is_empty() => answer.push_str(HELP),
             Err(why) => answer.push_str(&format!("ERR: {why}\n")),
         }
@@ -144,7 +144,7 @@ impl Simulation {
     }
 
     /// Does it, and says what came of it.
-    fn obey(&mut self, command: Command) -> String {
+    fn execute(&mut self, command: Command) -> String {
         let mut text = String::new();
         match command {
             Command::Up(places) => {
@@ -161,7 +161,7 @@ impl Simulation {
                 for place in places {
                     for id in place.nodes {
                         text.push_str(&self.missing(id));
-                        self.world.bring(id, place.partition);
+                        self.world.move_node(id, place.partition);
                     }
                 }
                 self.world.form();

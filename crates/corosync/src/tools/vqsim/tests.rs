@@ -21,7 +21,7 @@ fn simulation(nodes: u32, keys: &[(&str, Value)]) -> Simulation {
 /// Who is quorate after these commands, as `PARTITION:NODE`.
 fn quorate(sim: &mut Simulation, commands: &str) -> String {
     for line in commands.split(';') {
-        let text = sim.obey(command::read(line).unwrap());
+        let text = sim.execute(command::read(line).unwrap());
         assert!(!text.contains("ERR"), "{line}: {text}");
     }
     let state = sim.world.show();
@@ -31,7 +31,7 @@ fn quorate(sim: &mut Simulation, commands: &str) -> String {
 }
 
 #[test]
-fn the_larger_part_goes_on() {
+fn the_larger_partition_keeps_quorum() {
     let mut sim = simulation(3, &[]);
     assert_eq!(
         sim.state().lines().next(),
@@ -63,14 +63,14 @@ fn the_device_has_a_vote() {
     let mut sim = simulation(2, &device);
     assert_eq!(quorate(&mut sim, "qdevice on 1;split 1:2"), "0:1");
     assert_eq!(quorate(&mut sim, "qdevice off 1"), "");
-    assert!(simulation(2, &[]).obey(Command::Device(true, vec![1])).starts_with("ERR"));
+    assert!(simulation(2, &[]).execute(Command::Device(true, vec![1])).starts_with("ERR"));
 }
 
 #[test]
-fn who_has_no_quorum_is_fenced() {
+fn inquorate_nodes_are_fenced() {
     let mut sim = simulation(3, &[]);
-    sim.obey(Command::Autofence(true));
-    let text = sim.obey(command::read("split 1:3").unwrap());
+    sim.execute(Command::Autofence(true));
+    let text = sim.execute(command::read("split 1:3").unwrap());
     assert!(text.contains("1:3: Quit (autofenced)\n"), "{text}");
     assert_eq!(quorate(&mut sim, "show"), "0:1 0:2");
 }

@@ -9,7 +9,7 @@ use base::{NodeId, Time};
 
 use crate::cmap::{Map, Value};
 use crate::engine::{
-    Admission, ConnId, Engine, Input, Membership, NodeStatus, Output, ServiceId, Surroundings,
+    Admission, ConnId, Engine, Environment, Input, Membership, NodeStatus, Output, ServiceId,
 };
 use crate::ring::RingId;
 use crate::wire::Message;
@@ -22,8 +22,8 @@ const REGISTER: (i32, usize) = (5, 272);
 const UNREGISTER: (i32, usize) = (6, 272);
 const POLL: (i32, usize) = (8, 296);
 
-struct Nowhere;
-impl Surroundings for Nowhere {
+struct FakeEnvironment;
+impl Environment for FakeEnvironment {
     fn is_root(&self, _: ConnId) -> bool {
         true
     }
@@ -59,7 +59,7 @@ pub(super) struct World {
     seqs: BTreeMap<u32, u64>,
     now: Time,
     /// What votequorum has against the configuration, each line once.
-    complaints: Vec<String>,
+    errors: Vec<String>,
 }
 
 impl World {
@@ -67,7 +67,7 @@ impl World {
     pub(super) fn new(mut map: Map) -> World {
         map.put("quorum.provider", "corosync_votequorum".into());
         let (nodes, seqs) = (Vec::new(), BTreeMap::new());
-        World { map, nodes, seqs, now: Time::ZERO, complaints: Vec::new() }
+        World { map, nodes, seqs, now: Time::ZERO, errors: Vec::new() }
     }
 
     /// The nodes of the configuration, with their places in it.
@@ -122,7 +122,7 @@ impl World {
     }
 
     /// Brings a node to a partition.
-    pub(super) fn bring(&mut self, id: u32, partition: u32) {
+    pub(super) fn move_node(&mut self, id: u32, partition: u32) {
         for node in self.nodes.iter_mut().filter(|node| node.id.0 == id) {
             node.partition = partition;
         }
@@ -200,10 +200,10 @@ impl World {
                             queue.push_back((node.id, node.ring, group, payload));
                         }
                         Output::Log { priority: Priority::Crit, text, .. }
-                            if !self.complaints.contains(&text) =>
+                            if !self.errors.contains(&text) =>
                         {
                             eprintln!("{text}");
-                            self.complaints.push(text);
+                            self.errors.push(text);
                         }
                         _ => {}
                     }
@@ -253,9 +253,9 @@ impl Node {
     ) {
         let old = std::mem::replace(&mut self.members, members.to_vec());
         let came_along = |node: &&NodeId| old.contains(node) && before[*node] == before[&self.id];
-        let along: Vec<NodeId> = members.iter().filter(came_along).copied().collect();
+        let survivors: Vec<NodeId> = members.iter().filter(came_along).copied().collect();
         self.ring = ring;
-        for change in Membership::changes(ring, &old, &along, members) {
+        for change in Membership::changes(ring, &old, &survivors, members) {
             let input = Input::Membership { change: &change, ip_text: &|_| String::new() };
             self.engine.handle_input(now, input);
         }
@@ -272,7 +272,7 @@ impl Node {
         }
         let bytes = request.into_bytes();
         let input = Input::Request {
-            around: &Nowhere,
+            env: &FakeEnvironment,
             conn: DEVICE_CLIENT,
             bytes: &bytes,
             admission: Admission::Room,

@@ -33,7 +33,7 @@ impl Engine {
         if let Some(votequorum) = &mut self.votequorum {
             votequorum.handle_timeout(ctx!(self, now));
         }
-        self.settle(now);
+        self.propagate(now);
         if self.cmap.next_deadline().is_some_and(|at| at <= now) {
             self.out.push_back(Output::ReadStats);
         }
@@ -44,7 +44,7 @@ impl Engine {
 
     pub(super) fn on_sample(&mut self, now: Time, sample: &Sample) {
         self.mon.handle_sample(ctx!(self, now), sample);
-        self.settle(now);
+        self.propagate(now);
     }
 
     pub(super) fn on_exit(&mut self, now: Time) {
@@ -58,25 +58,25 @@ impl Engine {
     // --- What follows from every input ---
 
     /// Follows up an input: verdicts, changes of the map, a synchronisation that waits.
-    pub(super) fn settle(&mut self, now: Time) {
-        self.tell_quorum(now);
-        if self.cmap.is_counting_watched() {
+    pub(super) fn propagate(&mut self, now: Time) {
+        self.publish_quorum(now);
+        if self.cmap.are_counters_tracked() {
             self.publish_counters();
         }
         // A reaction may change the map again; each round handles what the last one did.
         while self.map.has_changes() {
             for change in self.map.take_changes() {
                 self.cmap.notify(ctx!(self, now), &change);
-                self.react(now, &change);
+                self.on_map_change(now, &change);
             }
         }
         if let Some(service) = self.sync.unfinished() {
             self.process(now, service);
         }
-        self.tell_quorum(now);
+        self.publish_quorum(now);
     }
 
-    fn react(&mut self, now: Time, change: &Change) {
+    fn on_map_change(&mut self, now: Time, change: &Change) {
         let key = change.key.as_str();
         if key.starts_with("logging.") && !self.is_reloading {
             self.out.push_back(Output::LogConfigChanged);

@@ -38,7 +38,7 @@ const BIND_WAIT: Duration = Duration::from_millis(100);
 /// Times not scheduled that are kept for the statistics.
 const SCHED_MISSES_MAX: usize = 10;
 /// Complaints about packets that are none of ours, at most.
-const COMPLAINT_EVERY: Duration = Duration::from_secs(1);
+const BAD_PACKET_LOG_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What a daemon is made of.
 pub(super) struct Parts {
@@ -71,7 +71,7 @@ pub(super) struct Daemon {
     pub(super) send_failures: u32,
     pub(super) is_alone: bool,
     pub(super) downcheck_at: Time,
-    pub(super) complained_at: Option<Time>,
+    pub(super) bad_packet_logged_at: Option<Time>,
     pub(super) barrier: u32,
     pub(super) exit: Option<i32>,
     pub(super) is_leaving: bool,
@@ -115,8 +115,8 @@ impl Daemon {
         }
         let ipc = Ipc::new(map.get_text("system.qb_ipc_type").as_deref(), FIRST_IPC);
         let now = now();
-        let beside = |name| config_path.parent().unwrap_or(Path::new(".")).join(name);
-        let nozzle = Nozzle::new(beside("updown.d"));
+        let sibling = |name| config_path.parent().unwrap_or(Path::new(".")).join(name);
+        let nozzle = Nozzle::new(sibling("updown.d"));
         let engine = Engine::new(config.node_id, map);
         let mut daemon = Daemon {
             lp,
@@ -136,7 +136,7 @@ impl Daemon {
             parked: VecDeque::new(),
             send_failures: 0,
             is_alone: true,
-            complained_at: None,
+            bad_packet_logged_at: None,
             exit: None,
             is_leaving: false,
             warned_at: None,
@@ -148,7 +148,7 @@ impl Daemon {
             sched_misses: VecDeque::new(),
         };
         daemon.watch_ring();
-        daemon.follow_nozzle();
+        daemon.configure_nozzle();
         Ok(daemon)
     }
 
@@ -164,7 +164,7 @@ impl Daemon {
         let mut events: Vec<Event> = Vec::new();
         while self.exit.is_none() {
             let deadline = self.next_deadline();
-            self.nap(deadline);
+            self.wait_for_ring_only(deadline);
             if let Err(error) = self.lp.wait(deadline, &mut events) {
                 base::error!(sub: "MAIN", "The event loop failed: {}", strerror(&error));
                 return status::FATAL;
@@ -174,8 +174,8 @@ impl Daemon {
             // Requests first: what they bring goes with the token that may be waiting.
             let ring_waits = events.iter().any(|event| event.token == RING);
             let is_flooded = self.srp.is_flooded(woken);
-            if !is_flooded && (ring_waits || self.ipc.has_asked(&events)) {
-                self.serve_at_once();
+            if !is_flooded && (ring_waits || self.ipc.has_client_events(&events)) {
+                self.serve_fast_path();
                 if ring_waits {
                     self.receive();
                 } else {
@@ -201,7 +201,7 @@ impl Daemon {
             {
                 self.nozzle.send(knet);
             }
-            self.time_passed();
+            self.run_timers();
         }
         self.exit.unwrap_or(status::OK)
     }
@@ -210,7 +210,7 @@ impl Daemon {
         let downcheck = self.wants_downcheck().then_some(self.downcheck_at);
         let (ring, engine) = (self.srp.next_deadline(), self.engine.next_deadline());
         let links = self.transport.next_deadline();
-        let clients = self.ipc.look_again_at;
+        let clients = self.ipc.recheck_at;
         [links, ring, engine, clients, self.watchdog.next_deadline(), downcheck]
             .into_iter()
             .flatten()
@@ -276,7 +276,7 @@ impl Daemon {
         );
     }
 
-    fn time_passed(&mut self) {
+    fn run_timers(&mut self) {
         let now = now();
         if self.transport.next_deadline().is_some_and(|at| at <= now) {
             self.transport.handle_timeout(now);
@@ -308,7 +308,7 @@ impl Daemon {
 
     pub(super) fn watch(&self, fds: &[std::os::fd::RawFd]) {
         for fd in fds {
-            if let Err(error) = self.lp.add(process::watched(*fd), RING, Interest::READ) {
+            if let Err(error) = self.lp.add(process::borrow_fd(*fd), RING, Interest::READ) {
                 base::error!(sub: "TOTEM", "Can't watch a socket: {}", strerror(&error));
             }
         }
@@ -342,7 +342,7 @@ impl Daemon {
             if count == 0 {
                 return;
             }
-            self.take_in(count);
+            self.process_batch(count);
             if self.transport.is_drained() {
                 return;
             }
@@ -350,7 +350,7 @@ impl Daemon {
     }
 
     /// Hands the packets of the last batch to the ring, and does what comes of it.
-    fn take_in(&mut self, count: usize) {
+    fn process_batch(&mut self, count: usize) {
         let now = now();
         if self.srp.next_deadline().is_some_and(|at| at <= now) {
             self.srp.handle_timeout(now);
@@ -358,9 +358,11 @@ impl Daemon {
         for index in 0..count {
             let (packet, from) = self.transport.packet(index);
             if let Err(error) = self.srp.handle_packet(now, packet)
-                && self.complained_at.is_none_or(|at| now.since(at) >= COMPLAINT_EVERY)
+                && self
+                    .bad_packet_logged_at
+                    .is_none_or(|at| now.since(at) >= BAD_PACKET_LOG_INTERVAL)
             {
-                self.complained_at = Some(now);
+                self.bad_packet_logged_at = Some(now);
                 if error.is_complete_line() {
                     base::warning!(sub: "TOTEM", "{error}");
                 } else {
@@ -401,7 +403,7 @@ impl Daemon {
         let now = now();
         self.engine.handle_input(now, Input::Exit);
         self.pump(now);
-        self.send_the_rest(now);
+        self.flush_unsent(now);
         for service in self.engine.unload_order() {
             if service.ipc.is_some() {
                 base::info!(sub: "QB", "withdrawing server sockets");
@@ -418,13 +420,13 @@ impl Daemon {
 
     /// What was said last waits for the token like everything else: with `allow_downscale` it tells
     /// the others to need fewer votes. A token's timeout is enough, or there is no ring.
-    fn send_the_rest(&mut self, since: Time) {
+    fn flush_unsent(&mut self, since: Time) {
         let until = since + Duration::from_millis(self.config.timing.token.into());
         while self.srp.has_unsent() && now() < until {
             let deadline = self.next_deadline().map_or(until, |at| at.min(until));
             self.wait_for_ring(deadline.since(now()));
             self.receive();
-            self.time_passed();
+            self.run_timers();
         }
     }
 }

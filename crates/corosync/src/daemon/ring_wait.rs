@@ -6,21 +6,21 @@ use qb::mainloop::now;
 use rustix::event::{PollFd, PollFlags, poll};
 use std::time::Duration;
 
+use super::event_loop::Daemon;
 use super::process;
-use super::turns::Daemon;
 
 /// How long clients may wait while messages pour in, less than they would notice. (`quorate bench engine
 /// udpu:3`, 64 B: 1.7 times the messages.)
-const NAP: Duration = Duration::from_micros(100);
+const RING_ONLY_WAIT: Duration = Duration::from_micros(100);
 
 impl Daemon {
     /// Under a flood, leaves the clients alone for a moment.
-    pub(super) fn nap(&self, deadline: Option<Time>) {
+    pub(super) fn wait_for_ring_only(&self, deadline: Option<Time>) {
         let now = now();
         if !self.srp.is_flooded(now) {
             return;
         }
-        let limit = deadline.map_or(NAP, |at| at.since(now).min(NAP));
+        let limit = deadline.map_or(RING_ONLY_WAIT, |at| at.since(now).min(RING_ONLY_WAIT));
         if !limit.is_zero() {
             self.wait_for_ring(limit);
         }
@@ -34,10 +34,10 @@ impl Daemon {
         };
         let fds = self.transport.fds();
         let watch = |fd: &std::os::fd::RawFd| {
-            PollFd::from_borrowed_fd(process::watched(*fd), PollFlags::IN)
+            PollFd::from_borrowed_fd(process::borrow_fd(*fd), PollFlags::IN)
         };
-        let mut watched: Vec<PollFd<'_>> = fds.iter().map(watch).collect();
+        let mut borrow_fd: Vec<PollFd<'_>> = fds.iter().map(watch).collect();
         // Whatever ended it: the loop looks at everything now.
-        let _ = poll(&mut watched, Some(&limit));
+        let _ = poll(&mut borrow_fd, Some(&limit));
     }
 }

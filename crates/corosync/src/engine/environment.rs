@@ -34,7 +34,7 @@ pub struct NodeStatus {
 }
 
 /// What the core asks the shell while it answers a request.
-pub trait Surroundings {
+pub trait Environment {
     /// Whether root runs a client.
     fn is_root(&self, conn: ConnId) -> bool;
     /// The keys of the statistics map.

@@ -13,7 +13,7 @@ use std::net::IpAddr;
 use totem::wire::{Header, Kind};
 
 /// Addresses remembered as told; anybody can make up more.
-const TOLD_MAX: usize = 32;
+const LOGGED_MAX: usize = 32;
 
 /// Why a packet is not read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -23,7 +23,7 @@ enum Refusal {
     /// Its sender calls itself by an id that is another node's.
     WrongId {
         /// What it says.
-        says: NodeId,
+        claimed: NodeId,
         /// What the list says, or ours where there is none.
         known: Option<NodeId>,
     },
@@ -34,8 +34,8 @@ const DOCTOR: &[u8] = b"QDOC";
 
 /// The filter, and what it told already.
 #[derive(Debug, Default)]
-pub(super) struct Gate {
-    told: BTreeSet<IpAddr>,
+pub(super) struct SourceFilter {
+    logged: BTreeSet<IpAddr>,
     /// Who had a wrong id when it last said which.
     wrong: BTreeSet<IpAddr>,
     refused: u64,
@@ -43,7 +43,7 @@ pub(super) struct Gate {
 
 /// Whether a packet may be read, and whether it tells who sent it. Without a list (`members`)
 /// everybody is a member.
-fn judge(
+fn check_source(
     me: Member,
     members: &[Member],
     block_unlisted: bool,
@@ -59,18 +59,19 @@ fn judge(
     {
         return Ok(false);
     }
-    let Some(says) = Header::decode(data).ok().and_then(|header| NodeId::from_wire(header.nodeid))
+    let Some(claimed) =
+        Header::decode(data).ok().and_then(|header| NodeId::from_wire(header.nodeid))
     else {
         return Ok(false);
     };
     let is_wrong = match listed {
-        Some(known) => known != says,
-        None => says == me.node && from != me.addr,
+        Some(known) => known != claimed,
+        None => claimed == me.node && from != me.addr,
     };
-    if is_wrong { Err(Refusal::WrongId { says, known: listed }) } else { Ok(true) }
+    if is_wrong { Err(Refusal::WrongId { claimed, known: listed }) } else { Ok(true) }
 }
 
-impl Gate {
+impl SourceFilter {
     /// Whether a packet may be read. All packets of a node with a wrong id are refused, or its own
     /// ring would keep disturbing this one.
     pub(super) fn admit(
@@ -84,7 +85,7 @@ impl Gate {
         if data.starts_with(DOCTOR) {
             return false;
         }
-        match judge(me, members, block_unlisted, from, data) {
+        match check_source(me, members, block_unlisted, from, data) {
             Ok(tells) => {
                 if tells {
                     self.wrong.remove(&from);
@@ -94,7 +95,7 @@ impl Gate {
                 !is_wrong
             }
             Err(refusal) => {
-                if matches!(refusal, Refusal::WrongId { .. }) && self.wrong.len() < TOLD_MAX {
+                if matches!(refusal, Refusal::WrongId { .. }) && self.wrong.len() < LOGGED_MAX {
                     self.wrong.insert(from);
                 }
                 self.refuse(from, refusal);
@@ -106,7 +107,7 @@ impl Gate {
     /// Counts a refusal, and tells of the first one of an address.
     fn refuse(&mut self, from: IpAddr, refusal: Refusal) {
         self.refused += 1;
-        if self.told.len() >= TOLD_MAX || !self.told.insert(from) {
+        if self.logged.len() >= LOGGED_MAX || !self.logged.insert(from) {
             base::debug!(sub: "TOTEM", "Packet rejected from {from}");
             return;
         }
@@ -116,22 +117,22 @@ impl Gate {
                 "Packets from {from} are ignored: it is not in the nodelist. Add it and reload \
                  (corosync-cfgtool -R), or give the other cluster another mcastport."
             ),
-            Refusal::WrongId { says, known: Some(known) } => base::warning!(
+            Refusal::WrongId { claimed, known: Some(known) } => base::warning!(
                 sub: "TOTEM",
-                "Packets from {from} are ignored: it says it is node {says}, but the nodelist here \
+                "Packets from {from} are ignored: it says it is node {claimed}, but the nodelist here \
                  says node {known}. Make corosync.conf the same on both."
             ),
-            Refusal::WrongId { says, known: None } => base::warning!(
+            Refusal::WrongId { claimed, known: None } => base::warning!(
                 sub: "TOTEM",
-                "Packets from {from} are ignored: it is node {says}, as this node is. Give each node \
+                "Packets from {from} are ignored: it is node {claimed}, as this node is. Give each node \
                  its own nodeid."
             ),
         }
     }
 
     /// The list has changed: who is still refused is told anew.
-    pub(super) fn forget(&mut self) {
-        self.told.clear();
+    pub(super) fn reset(&mut self) {
+        self.logged.clear();
         self.wrong.clear();
     }
 
@@ -158,12 +159,12 @@ mod tests {
     }
 
     #[test]
-    fn strangers_and_wrong_ids_are_refused() {
+    fn unlisted_addresses_and_wrong_ids_are_rejected() {
         let list = [member(1), member(2), member(3)];
-        let wrong = |says, known: Option<u32>| {
-            Err(Refusal::WrongId { says: NodeId(says), known: known.map(NodeId) })
+        let wrong = |claimed, known: Option<u32>| {
+            Err(Refusal::WrongId { claimed: NodeId(claimed), known: known.map(NodeId) })
         };
-        for (members, block, from, kind, says, expected) in [
+        for (members, block, from, kind, claimed, expected) in [
             (&list[..], true, 2, Kind::Join, 2, Ok(true)),
             (&list, true, 4, Kind::Join, 4, Err(Refusal::Unlisted)),
             (&list, true, 4, Kind::Token, 4, Err(Refusal::Unlisted)),
@@ -180,41 +181,43 @@ mod tests {
             (&[], true, 1, Kind::Join, 1, Ok(true)),
         ] {
             let from = member(from).addr;
-            let verdict = judge(member(1), members, block, from, &message(kind, says));
-            assert_eq!(verdict, expected, "{from} as {says}, {kind:?}");
+            let verdict = check_source(member(1), members, block, from, &message(kind, claimed));
+            assert_eq!(verdict, expected, "{from} as {claimed}, {kind:?}");
         }
     }
 
     #[test]
-    fn a_wrong_id_is_forgiven_when_it_is_mended() {
+    fn a_corrected_id_is_accepted() {
         let list = [member(1), member(2), member(3)];
-        let mut gate = Gate::default();
-        let mut admit =
-            |kind, says| gate.admit(member(1), &list, true, member(3).addr, &message(kind, says));
+        let mut source_filter = SourceFilter::default();
+        let mut admit = |kind, claimed| {
+            source_filter.admit(member(1), &list, true, member(3).addr, &message(kind, claimed))
+        };
         assert!(admit(Kind::Mcast, 3));
         assert!(!admit(Kind::Join, 2));
         assert!(!admit(Kind::Mcast, 2));
         assert!(admit(Kind::Join, 3));
         assert!(admit(Kind::Mcast, 3));
         assert!(
-            !gate.admit(member(1), &list, true, member(2).addr, b"QDOC...") && gate.refused() == 2
+            !source_filter.admit(member(1), &list, true, member(2).addr, b"QDOC...")
+                && source_filter.refused() == 2
         );
     }
 
     #[test]
-    fn noise_is_for_others_to_judge() {
+    fn invalid_packets_are_left_to_the_ring() {
         for length in 0..20 {
             let data = vec![3; length];
-            assert_eq!(judge(member(1), &[], true, member(2).addr, &data), Ok(false));
+            assert_eq!(check_source(member(1), &[], true, member(2).addr, &data), Ok(false));
         }
     }
 
     #[test]
-    fn many_strangers_are_counted_but_not_remembered() {
-        let mut gate = Gate::default();
+    fn remembered_addresses_are_bounded() {
+        let mut source_filter = SourceFilter::default();
         for number in 0..10_000u32 {
-            gate.refuse(IpAddr::from(number.to_be_bytes()), Refusal::Unlisted);
+            source_filter.refuse(IpAddr::from(number.to_be_bytes()), Refusal::Unlisted);
         }
-        assert_eq!((gate.refused(), gate.told.len()), (10_000, TOLD_MAX));
+        assert_eq!((source_filter.refused(), source_filter.logged.len()), (10_000, LOGGED_MAX));
     }
 }
