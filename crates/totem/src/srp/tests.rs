@@ -347,7 +347,7 @@ fn idle_is_reported_once_per_busy_period() {
         bench.send(2, &[7; 200_000]);
         bench.run(200);
     }
-    assert_eq!([1, 2, 3].map(|id| quiet(&bench, id)), [1, 1, 1], "somebody spoke all the time");
+    assert_eq!([1, 2, 3].map(|id| quiet(&bench, id)), [1, 1, 1], "the ring was never idle");
     bench.run(3000);
     assert_eq!([1, 2, 3].map(|id| quiet(&bench, id)), [2, 2, 2]);
     assert_eq!(bench.delivered(3).len(), 10);
@@ -521,7 +521,7 @@ fn back_off_is_bounded_without_hold_cancel() {
         bench.mute = Some(3);
         bench.run(silence);
         let before = bench.delivered(3).len();
-        bench.send(3, b"not called for");
+        bench.send(3, b"the token was not requested");
         bench.run(most);
         assert_eq!(bench.delivered(3).len(), before + 1, "after {silence} ms");
     }
