@@ -118,7 +118,7 @@ pub enum CryptoError {
     #[error("crypto communication requires hash specified")]
     NoHash,
     /// The key is shorter than 128 bytes or longer than 4096.
-    #[error("private key of {0} bytes: it must have {KEY_MIN} to {KEY_MAX}")]
+    #[error("invalid private key size of {0} bytes: expected {KEY_MIN} to {KEY_MAX}")]
     KeySize(usize),
 }
 

@@ -115,7 +115,7 @@ mod tests {
             assert!(!see(&mut window, seq), "{seq} again");
         }
         assert!(see(&mut window, 6), "skipped before");
-        assert!(window.is_new(6, Bitmap::Started), "the rings are apart");
+        assert!(window.is_new(6, Bitmap::Started), "the bitmaps are independent");
     }
 
     #[test]

@@ -124,7 +124,7 @@ fn unlisted_addresses_are_rejected() {
     world.run(ms(3000));
     let now: Time = world.now;
     let two = world.nodes.get_mut(&2).unwrap();
-    two.send(now, To::All, 0, b"from an address nobody has");
+    two.send(now, To::All, 0, b"from an unlisted address");
     two.handle_timeout(now + Duration::from_secs(1));
     let mut packets = Vec::new();
     while let Some(output) = two.poll_output() {

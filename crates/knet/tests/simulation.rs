@@ -12,7 +12,7 @@ use world::*;
 #[test]
 fn links_come_up_discover_the_mtu_and_deliver() {
     let mut world = World::new(3, 2, 1, |_| {});
-    assert!(!world.send(1, To::All, b"nobody there yet"));
+    assert!(!world.send(1, To::All, b"no link is up"));
     world.run(ms(3000));
     assert!(world.all_reach_all());
     assert!(world.nodes.values().all(|knet| knet.data_mtu() == 1446), "{:?}", world.events);
@@ -157,7 +157,7 @@ fn a_wrong_key_is_rejected_and_counted() {
     assert_eq!(world.nodes[&1].link(3, 0).unwrap().stats.rx.total().packets, 0);
     let logged = world.events.iter().filter(|(_, e)| matches!(e, Event::Undecryptable { .. }));
     let logged = logged.count();
-    assert!(logged > 0 && logged <= 3 * 5, "{logged} complaints");
+    assert!(logged > 0 && logged <= 3 * 5, "{logged} log lines");
 }
 
 #[test]
@@ -259,7 +259,7 @@ fn links_are_added_and_removed_while_running() {
     assert_eq!(world.take_received(2).len(), 1);
     world.nodes.get_mut(&1).unwrap().remove_link(now, 2, 1);
     assert!(!world.nodes[&1].is_reachable(2));
-    assert_eq!(world.nodes[&1].links().count(), 1, "the one to oneself");
+    assert_eq!(world.nodes[&1].links().count(), 1, "the loopback link");
 }
 
 #[test]

@@ -217,7 +217,7 @@ impl Knet {
                     Malformed::Short => "Packet is too short",
                     Malformed::Version => "Packet version does not match",
                     Malformed::Type => "Packet type is not known",
-                    Malformed::Fields => "Packet contradicts itself",
+                    Malformed::Fields => "Packet has inconsistent header fields",
                 };
                 self.drop_packet(now, from, reason);
                 return None;
