@@ -41,7 +41,7 @@ fn replace_at(
     let dir = target.parent().unwrap_or(Path::new("/"));
     let file = Scratch::new(dir, ".corosync.conf", text).map_err(describe)?;
     check(file.path()).map_err(|why| {
-        format!("the engine would not start with this, {} stays as it was: {why}", path.display())
+        format!("invalid configuration; {} was not changed: {why}", path.display())
     })?;
     rename_into_place(&file, &target, dir).map_err(describe)
 }
@@ -79,7 +79,7 @@ mod tests {
         std::os::unix::fs::symlink(&path, &link).unwrap();
 
         let error = replace_at(&link, b"new", |_| Err("no".into())).unwrap_err();
-        assert!(error.contains("stays as it was: no"), "{error}");
+        assert!(error.contains("was not changed: no"), "{error}");
         assert_eq!(std::fs::read(&path).unwrap(), b"old");
 
         let seen = |file: &Path| {

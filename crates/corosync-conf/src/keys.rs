@@ -396,7 +396,7 @@ mod tests {
         for (section, keys) in numbers.chain(texts) {
             for key in keys.iter().filter(|key| **key != "*") {
                 let is_told = PAGES.contains(key) || standing(section, key) == Standing::Legacy;
-                assert!(is_told, "no manual page tells of {section}.{key}");
+                assert!(is_told, "no manual page documents {section}.{key}");
             }
         }
     }

@@ -191,8 +191,8 @@ pub fn read(
         && !host.has_sctp()
     {
         return Err(parse_error(format_args!(
-            "link {} is to use SCTP (knet_transport), which this kernel does not speak. Load the \
-             module 'sctp' (modprobe sctp; some distributions package it apart or block it in \
+            "link {} uses SCTP (knet_transport), which this kernel does not support. Load the \
+             module 'sctp' (modprobe sctp; some distributions ship it separately or block it in \
              /etc/modprobe.d), or use udp on all nodes",
             link.number
         )));

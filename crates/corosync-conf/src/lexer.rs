@@ -30,7 +30,7 @@ pub enum LineError {
     #[error("Line too long")]
     TooLong,
     /// NUL bytes: text of two bytes a character.
-    #[error("the file is saved as UTF-16, or is no text; save it as UTF-8")]
+    #[error("the file is saved as UTF-16, or is not a text file; save it as UTF-8")]
     NotText,
     /// `{` without a name.
     #[error("Missing section name before opening bracket '{{'")]

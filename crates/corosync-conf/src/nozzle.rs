@@ -45,7 +45,7 @@ pub fn read(map: &Map, me: NodeId) -> Result<Option<NozzleConfig>, String> {
         || name.starts_with('.')
         || !name.bytes().all(|byte| byte.is_ascii_graphic() && !b"/:%".contains(&byte))
     {
-        return Err(format!("'{name}' cannot be the name of a nozzle device"));
+        return Err(format!("'{name}' is not a valid nozzle device name"));
     }
     let (ip, prefix) = own_ip(&ip, &prefix, me)?;
     Ok(Some(NozzleConfig { name, mac, ip, prefix }))
@@ -130,7 +130,7 @@ mod tests {
         let range =
             |max, got| format!("nozzle IP address prefix must be >= 8 and <= {max} (got {got})");
         let mac = |text| format!("macaddr for nozzle device is not in the correct format '{text}'");
-        let name = |text| format!("'{text}' cannot be the name of a nozzle device");
+        let name = |text| format!("'{text}' is not a valid nozzle device name");
         let cases = [
             (["n", "-", "24", "-"], "No IP address supplied for Nozzle device".into()),
             (["n", "10.0.0.0", "-", "-"], "No prefix supplied for Nozzle IP address".into()),

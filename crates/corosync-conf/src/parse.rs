@@ -231,13 +231,11 @@ impl<'a> Parser<'a> {
         if path == "service" {
             self.warn(
                 "service".into(),
-                "section `service` starts nothing any more: start pacemakerd beside corosync"
-                    .into(),
+                "section `service` is obsolete and ignored: start pacemakerd separately".into(),
             );
         }
         if section == Section::Node && self.nodes >= NODES_MAX {
-            let what =
-                format!("nodelist: a ring has at most {NODES_MAX} nodes, and this is one more");
+            let what = format!("nodelist: too many nodes; a ring has at most {NODES_MAX} nodes");
             return Err(self.error(what));
         }
         self.stack.push((name, section));

@@ -119,7 +119,7 @@ fn old_and_unknown_keys_are_kept_and_mentioned_once() {
         [
             "corosync.conf:2: key `totem.vsftype` belongs to an older corosync and has no effect",
             "corosync.conf:3: key `totem.thread` is not known and has no effect",
-            "corosync.conf:6: section `service` starts nothing any more: start pacemakerd beside corosync",
+            "corosync.conf:6: section `service` is obsolete and ignored: start pacemakerd separately",
             "corosync.conf:11: key `amf.mode` belongs to an older corosync and has no effect",
         ]
     );

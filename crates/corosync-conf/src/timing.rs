@@ -15,7 +15,6 @@ const HOLD_MIN_MS: u32 = 14;
 
 /// Effective values, as published under `runtime.config.totem.`. Times in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields are the keys of corosync.conf, explained there")]
 pub struct Timing {
     pub token: u32,
     pub token_warning: u32,

@@ -274,7 +274,7 @@ fn convert_legacy_rings(
         return false;
     }
     warnings.push(format!(
-        "redundant rings (rrp_mode: {mode}) are links of transport knet now, and so they run here. \
+        "redundant rings (rrp_mode: {mode}) are links of transport knet now, and were converted. \
          Write `transport: knet` and `link_mode: {mode}` instead, with a nodeid and a name for each \
          node."
     ));
@@ -293,9 +293,9 @@ fn warn_about_encryption(map: &Map, transport: Transport, is_old: bool, warnings
         .collect();
     if asked.is_empty() && is_old {
         warnings.push(
-            "corosync 1 and 2 encrypted unless told otherwise; now nothing is encrypted. With \
-             transport knet and a nodelist, `secauth: on` does it; `secauth: off` says that the \
-             network is safe."
+            "corosync 1 and 2 encrypted by default; now nothing is encrypted. With \
+             transport knet and a nodelist, set `secauth: on`. On a trusted network, set \
+             `secauth: off` to silence this warning."
                 .into(),
         );
     }
@@ -307,7 +307,7 @@ fn warn_about_encryption(map: &Map, transport: Transport, is_old: bool, warnings
     {
         warnings.push(format!(
             "totem.{key} asks for encryption, which transport {} does not have: use transport knet, \
-             or set `secauth: off` where the network is safe",
+             or set `secauth: off` on a trusted network",
             transport.as_str()
         ));
     }
@@ -324,8 +324,8 @@ fn warn_about_family(map: &Map, ip_version: IpVersion, listed: &[u32], warnings:
     if let Some(text) = found {
         let word = if ip_version == IpVersion::V4 { "ipv4" } else { "ipv6" };
         warnings.push(format!(
-            "{text} cannot be used with totem.ip_version {word} (transport udp has ipv4 unless told \
-             otherwise): set totem.ip_version"
+            "{text} cannot be used with totem.ip_version {word} (transport udp defaults to \
+             ipv4): set totem.ip_version"
         ));
     }
 }

@@ -363,7 +363,7 @@ fn an_sctp_link_needs_kernel_support() {
     assert_eq!(knet::refuse_change(&settings(1), &settings(1)), None);
     let old = Machine { name: "without-sctp", ..HOST };
     let why = read_on(&old, &text(1)).1.unwrap_err();
-    assert!(why.contains("link 1 is to use SCTP") && why.contains("modprobe sctp"), "{why}");
+    assert!(why.contains("link 1 uses SCTP") && why.contains("modprobe sctp"), "{why}");
     assert!(read_on(&old, &format!("{}{TWO_LINKS}", totem(""))).1.is_ok());
 }
 
@@ -417,7 +417,7 @@ fn redundant_rings_of_corosync_2_are_links_of_knet() {
 fn missing_encryption_gets_a_warning() {
     let old = "interface {\n bindnetaddr: 192.168.100.0\n mcastaddr: 239.255.1.1\n}";
     for (text, expected) in [
-        (totem(old), "corosync 1 and 2 encrypted unless told otherwise"),
+        (totem(old), "corosync 1 and 2 encrypted by default"),
         (totem(&format!("secauth: off\n{old}")), ""),
         (totem(&format!("secauth: on\n{old}")), "totem.secauth asks for encryption, which"),
         (format!("{}{NODELIST}", totem("transport: udpu")), ""),

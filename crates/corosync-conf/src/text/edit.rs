@@ -17,7 +17,7 @@ pub enum EditError {
     NoSection(String),
     /// More than one place fits.
     #[error(
-        "`{path}` could go to any of {places} places (lines {lines}); change the right one with \
+        "`{path}` is ambiguous: it matches {places} places (lines {lines}); change the right one with \
          `crm corosync edit`"
     )]
     Several {
@@ -29,13 +29,13 @@ pub enum EditError {
         lines: String,
     },
     /// A value that cannot be written on one line.
-    #[error("`{0}` cannot be a value: the engine would read something else")]
+    #[error("`{0}` is not a valid value: corosync would parse it differently")]
     Value(String),
     /// The node is there already.
     #[error("a node with `{0}` is on line {1} already")]
     Known(String, usize),
     /// No such node.
-    #[error("no node has the address or name `{0}`; there are: {1}")]
+    #[error("no node has the address or name `{0}`; known nodes: {1}")]
     NoNode(String, String),
 }
 
