@@ -130,7 +130,7 @@ impl World {
                         let bytes = packet.as_ref().to_vec();
                         let received =
                             self.one.handle_packet(self.now, address(2, link).ip(), &bytes);
-                        assert!(received.is_none(), "nothing was said");
+                        assert!(received.is_none(), "no message was sent");
                         self.control.push(Datagram { link, bytes });
                     }
                     Output::Probe { link, packet, .. } => {
@@ -223,7 +223,7 @@ impl World {
         let received = self.one.handle_packet(self.now, address(2, link).ip(), bytes);
         let received = received.map(|message| {
             assert!(message.data.len() <= LARGEST);
-            assert!(message.channel != WORDS || !is_for(&message, 1), "nobody listens there");
+            assert!(message.channel != WORDS || !is_for(&message, 1), "unused channel");
             assert!(self.is_tainted || message.channel != FRAMES || is_for(&message, 1));
             (message.from, message.channel, message.data.to_vec())
         });
@@ -241,7 +241,7 @@ impl World {
             assert_eq!((from, channel), (2, WORDS));
             let number = usize::from(u16::from_le_bytes([data[0], data[1]]));
             let (sent, count) = &mut self.sent_messages[number];
-            assert!(*sent == data, "message {number} is another one now");
+            assert!(*sent == data, "message {number} was corrupted");
             *count += 1;
             assert_eq!(*count, 1, "message {number} came again");
         }

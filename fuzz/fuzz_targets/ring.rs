@@ -158,7 +158,7 @@ impl World {
             }
             for message in received {
                 let number = message.first_chunk::<4>().map(|word| u32::from_le_bytes(*word));
-                assert!(number.is_some_and(|number| number < self.sent), "nobody said that");
+                assert!(number.is_some_and(|number| number < self.sent), "message was never sent");
             }
         }
     }

@@ -30,7 +30,7 @@ pub(super) fn prepare(logger: &Logger, dir: &Path) {
         return;
     }
     std::panic::set_hook(Box::new(|panic| {
-        base::crit!(sub: "MAIN", "This is a defect of the program: {panic}");
+        base::crit!(sub: "MAIN", "Internal error (please report this bug): {panic}");
         std::process::abort();
     }));
     for signal in [libc::SIGSEGV, libc::SIGBUS, libc::SIGABRT, libc::SIGFPE, libc::SIGILL] {

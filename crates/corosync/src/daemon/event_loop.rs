@@ -104,7 +104,7 @@ impl Daemon {
         if transport.link() == Link::Down {
             base::error!(
                 sub: "TOTEM",
-                "The local address {} is on no interface that is up.", config.bind
+                "The local address {} is not assigned to an interface that is up.", config.bind
             );
             return Err((
                 "One of your ip addresses are now bound to localhost. Corosync would not work \

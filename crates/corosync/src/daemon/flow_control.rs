@@ -104,7 +104,7 @@ mod tests {
         assert_eq!(idle.map(|idle| token_delay(0, 0, 300, idle)), [0, 0, 8, 8, 0, 0]);
         assert_eq!(idle.map(|idle| token_delay(0, 0, 200, idle)), [0; 6], "next to nothing waits");
         let starved = idle.map(|idle| is_starved(Duration::from_micros(idle)));
-        assert_eq!(starved, [false, false, true, true, false, false], "a single event tells, too");
+        assert_eq!(starved, [false, false, true, true, false, false], "independent of the count");
     }
 
     #[test]

@@ -160,7 +160,7 @@ impl Nozzle {
             Ok(None) => return,
             Ok(Some(end)) => Some(end),
             Err(error) => {
-                base::error!(sub: "TOTEM", "Lost a nozzle script: {}", strerror(&error));
+                base::error!(sub: "TOTEM", "Can't wait for a nozzle script: {}", strerror(&error));
                 None
             }
         };

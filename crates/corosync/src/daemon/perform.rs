@@ -201,7 +201,7 @@ impl Daemon {
     /// Writes the flight recorder beside the other state.
     fn dump_recorder(&self) {
         let Some(recorder) = self.logger.recorder() else {
-            base::warning!(sub: "MAIN", "The flight recorder is off (logging.blackbox)");
+            base::warning!(sub: "MAIN", "Can't write flight data: logging.blackbox is off");
             return;
         };
         let path = blackbox::file_name(&self.state_dir);

@@ -102,7 +102,7 @@ pub(super) fn reset_scheduling(child: u32) {
     };
     if done < 0 {
         let error = io::Error::last_os_error();
-        base::debug!(sub: "MAIN", "A script keeps our scheduling: {}", strerror(&error));
+        base::debug!(sub: "MAIN", "Can't reset a script's scheduling policy: {}", strerror(&error));
     }
 }
 
@@ -173,7 +173,7 @@ pub(super) fn raise_file_limit() {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.maximum;
     if let Err(error) = setrlimit(Resource::Nofile, limit) {
-        base::debug!(sub: "MAIN", "The limit of open files stays as it is: {error}");
+        base::debug!(sub: "MAIN", "Can't raise the open file limit: {error}");
     }
 }
 

@@ -135,7 +135,7 @@ fn reboot_or_power_off(how: libc::c_int) {
     // SAFETY: takes a number; it returns only when it is not allowed.
     if unsafe { libc::reboot(how) } < 0 {
         let error = std::io::Error::last_os_error();
-        base::error!(sub: "WD", "The machine could not be ended: {}", strerror(&error));
+        base::error!(sub: "WD", "Could not reboot or power off the host: {}", strerror(&error));
     }
 }
 

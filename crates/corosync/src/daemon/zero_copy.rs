@@ -57,7 +57,7 @@ impl Buffers {
             return CsError::InvalidParam;
         }
         let Some(file) = open_as(path, uid) else { return CsError::InvalidParam };
-        // The client holds it by its own descriptor; the name has done its work.
+        // The client holds it by its own descriptor; the file is unlinked.
         let _ = fs::remove_file(path);
         self.next += 1;
         let named = file
@@ -156,7 +156,7 @@ mod tests {
         let (mut buffers, request) = (Buffers::default(), ask(&path));
         let file = File::open(&path).unwrap();
         assert_eq!(buffers.alloc(CONN, uid, &Fields::new(&request)), CsError::Ok);
-        assert!(!path.exists(), "the name has done its work");
+        assert!(!path.exists(), "the file is unlinked");
         let mut name = [0; 8];
         file.read_exact_at(&mut name, ADDRESS_AT).unwrap();
         let mut free = Message::request(FREE, 32);

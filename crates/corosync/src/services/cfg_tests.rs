@@ -61,7 +61,7 @@ fn a_timeout_vetoes_and_a_disconnect_agrees() {
     cluster.engine(1).handle_timeout(later);
     cluster.run();
     assert_eq!(error(&cluster.replies(1, 9)), 10);
-    assert!(cluster.events(1, 7).is_empty(), "nobody is told of the end");
+    assert!(cluster.events(1, 7).is_empty(), "trackers are not notified");
 
     cluster.ask(1, 9, word(3, 0));
     cluster.disconnect(1, 7);

@@ -19,11 +19,11 @@ use std::time::{Duration, Instant};
 const USAGE: &str = "\
 usage: quorate bare-ring -i NUMBER [-r RATE] [-d SECONDS] ADDRESS:PORT...
 
-A token ring of bare sockets, to see what the kernel takes. Run one on each host with the same
-addresses; NUMBER says which one is its own, from 1. Prints the latency from program to program.
-With one address the program's words go to the socket's other end and back.
+Measures client-to-client latency over a minimal token ring, which shows the kernel's share of it.
+Run it on each host with the same addresses. NUMBER is the position of the local address, from 1.
+With a single address, messages are echoed locally.
 
-  -r R   messages a second from each (default 500)
+  -r R   messages per second per host (default 500)
   -d S   seconds (default 2)
 ";
 

@@ -17,16 +17,16 @@ use super::{getopt, print_error, print_out};
 const USAGE: &str = "\
 corosync-blackbox [options]
 
-Has the local corosync write its flight recorder and shows the records.
+Makes the local corosync dump its flight recorder, and prints the records.
 options:
-	-f, --file FILE         Show this file; the daemon is not asked.
+	-f, --file FILE         Read this file instead of requesting a dump.
 	-p, --priority WORD     Only records of this priority and more important ones.
 	-s, --subsystem NAME    Only records of this subsystem (TOTEM, CPG, ...); may be repeated.
 	-F, --function NAME     Only records of this function.
 	-g, --grep TEXT         Only records with this text.
-	-S, --since SECONDS     Only records of the last seconds.
+	-S, --since SECONDS     Only records from the last SECONDS seconds.
 	-n, --last N            Only the last N of them.
-	-j, --json              One JSON object a line.
+	-j, --json              Print one JSON object per line.
 	-h, --help              Display this help.
 ";
 
@@ -125,7 +125,7 @@ pub(super) fn run(args: &[String]) -> i32 {
             }
         };
         if !fine {
-            print_error(format_args!("{program}: `{value}` is no value for -{letter}"));
+            print_error(format_args!("{program}: `{value}` is not a valid value for -{letter}"));
             return 1;
         }
     }

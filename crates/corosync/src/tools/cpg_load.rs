@@ -14,17 +14,16 @@ const USAGE: &str = "\
 usage: quorate cpg-load -n MEMBERS [-s SIZE] [-d SECONDS] [-w WINDOW | -r RATE] [-t TURN/TURNS]
                         [-l] [-v] [-g GROUP]
 
-Load on a closed process group. Run one process or more on each node; all must be on one machine
-(they compare monotonic clocks).
+Generates load on a closed process group. Run at least one process per node. All nodes must be on
+the same machine, because the processes compare monotonic clocks.
 
   -n N   how many processes take part; the run starts when all of them joined
   -s B   size of a message in bytes (at least 48, default 64)
   -d S   seconds to send (default 10)
-  -w W   at most W own messages not delivered yet (default 0: until the engine says again)
+  -w W   at most W messages in flight (default 0: limited only by the engine's flow control)
   -r R   send R messages a second
-  -t K/N send only in the Kth of N turns, each a quarter of a second long: the programs of several
-         rings on one machine can be measured under the same conditions without disturbing each other
-         (latency does not count what is sent in the first 10 ms of a turn)
+  -t K/N send only in the Kth of N time slots of 250 ms each, to compare several rings on one machine
+         without interference (the first 10 ms of a slot are excluded from the latency)
   -l     listen only
   -v     verify the content of every message
   -g G   group (default \"cpg-load\")

@@ -17,8 +17,8 @@ use std::time::{Duration, Instant};
 const USAGE: &str = "\
 usage: quorate ipc-storm [-d SECONDS] [-s SEED] SERVICE...
 
-Random bytes at IPC services (cpg, cmap, cfg, quorum, votequorum, cib_rw, crmd, ...). Only for
-clusters that may break. Default: 10 seconds, seed 1.
+Sends random data to IPC services (cpg, cmap, cfg, quorum, votequorum, cib_rw, crmd, ...). Use it
+on test clusters only. Default: 10 seconds, seed 1.
 ";
 
 const MESSAGE_MAX: u32 = 1 << 20;

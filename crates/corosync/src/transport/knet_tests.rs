@@ -122,7 +122,7 @@ fn a_closed_port_takes_the_link_down_at_once() {
     two.links.clear();
     let gone = now();
     run(&mut one, &mut two, |one, _, _| !one.core().is_reachable(2));
-    assert!(now().since(gone) < Duration::from_millis(400), "not by silence");
+    assert!(now().since(gone) < Duration::from_millis(400), "before the pong timeout");
 }
 
 #[test]
@@ -213,7 +213,7 @@ mod sctp {
     }
 
     #[test]
-    #[ignore = "wants a kernel with SCTP"]
+    #[ignore = "needs a kernel with SCTP"]
     fn messages_travel_whole() {
         let (mut one, mut two) = pair(45_605);
         assert_eq!(one.fds().len(), 1, "one descriptor, whatever comes and goes");
@@ -227,19 +227,19 @@ mod sctp {
     }
 
     #[test]
-    #[ignore = "wants a kernel with SCTP"]
+    #[ignore = "needs a kernel with SCTP"]
     fn a_stopped_peer_is_detected_and_reconnected() {
         let (mut one, mut two) = pair(45_615);
         two.sctp = None;
         let gone = now();
         run(&mut one, &mut two, |one, _, _| !one.core().is_reachable(2));
-        assert!(now().since(gone) < Duration::from_secs(2), "not by silence");
+        assert!(now().since(gone) < Duration::from_secs(2), "before the pong timeout");
         let mut two = node_over(Carrier::Sctp, 2, 1, 1, 45_615);
         run(&mut one, &mut two, |one, _, _| one.core().is_reachable(2));
     }
 
     #[test]
-    #[ignore = "wants a kernel with SCTP"]
+    #[ignore = "needs a kernel with SCTP"]
     fn links_change_next_to_a_udp_link() {
         let port = 45_635;
         let links = |me: u16, other: u16, sctp: u8| {
@@ -265,7 +265,7 @@ mod sctp {
     }
 
     #[test]
-    #[ignore = "wants a kernel with SCTP"]
+    #[ignore = "needs a kernel with SCTP"]
     fn unlisted_and_excess_associations_are_closed() {
         let (mut one, mut two) = pair(45_625);
         let dropped = one.core().stats().rx_dropped;

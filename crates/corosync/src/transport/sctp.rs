@@ -354,7 +354,7 @@ impl Outgoing {
             let (ip, port) = (self.to.ip(), self.to.port());
             base::info!(
                 sub: "KNET",
-                "sctp: SCTP connect to {ip} port {port} failed: {error}. It is tried again each second"
+                "sctp: SCTP connect to {ip} port {port} failed: {error}. Retrying every second"
             );
         }
     }

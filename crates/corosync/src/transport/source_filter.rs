@@ -124,7 +124,7 @@ impl SourceFilter {
             ),
             Refusal::WrongId { claimed, known: None } => base::warning!(
                 sub: "TOTEM",
-                "Packets from {from} are ignored: it is node {claimed}, as this node is. Give each node \
+                "Packets from {from} are ignored: it uses this node's id {claimed}. Give each node \
                  its own nodeid."
             ),
         }

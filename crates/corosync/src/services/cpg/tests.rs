@@ -176,7 +176,7 @@ fn a_clean_shutdown_sends_a_leave_per_process() {
     assert_eq!(changes[1], [vec![(1, 101, 0)], vec![(2, 102, 5)], vec![]]);
     assert_eq!(cluster.events(2, 9).len(), 0, "they only see their connection end");
     cluster.form(&[&[1]]);
-    assert!(cluster.events(1, 9).iter().all(|event| id(event) == 13), "nobody is left to go");
+    assert!(cluster.events(1, 9).iter().all(|event| id(event) == 13), "no further leaves");
 }
 
 #[test]

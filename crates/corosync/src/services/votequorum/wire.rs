@@ -96,7 +96,6 @@ fn cut(name: &[u8]) -> &[u8] {
 
 /// Facts of a GETINFO answer.
 #[derive(Debug, Default)]
-#[allow(missing_docs, reason = "the fields are those of the message")]
 pub struct Info {
     pub node: u32,
     pub state: u32,
@@ -112,7 +111,6 @@ pub struct Info {
 
 /// Flags of a GETINFO answer.
 pub mod info_flag {
-    #![allow(missing_docs, reason = "the names say it")]
     pub const TWONODE: u32 = 1;
     pub const QUORATE: u32 = 2;
     pub const WAIT_FOR_ALL: u32 = 4;

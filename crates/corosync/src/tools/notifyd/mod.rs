@@ -341,10 +341,11 @@ fn trap_socket(options: &Options) -> Result<(UdpSocket, SocketAddr), String> {
     let found = found.unwrap_or_default();
     // IPv4 first: that is where managers listen.
     let to = found.iter().find(|address| address.is_ipv4()).or(found.first()).copied();
-    let to = to.ok_or_else(|| format!("the SNMP manager `{manager}` is not known"))?;
+    let to = to.ok_or_else(|| format!("cannot resolve the SNMP manager `{manager}`"))?;
     let any: SocketAddr =
         if to.is_ipv4() { ([0, 0, 0, 0], 0).into() } else { ([0u16; 8], 0).into() };
-    let socket = UdpSocket::bind(any).map_err(|error| format!("no socket for traps: {error}"))?;
+    let socket =
+        UdpSocket::bind(any).map_err(|error| format!("cannot open a socket for traps: {error}"))?;
     Ok((socket, to))
 }
 

@@ -92,7 +92,7 @@ fn nodes(words: &[&str]) -> Result<Vec<u32>, String> {
 
 fn node(word: &str) -> Result<u32, String> {
     match number(word)? {
-        0 => Err("no node has the id 0".into()),
+        0 => Err("0 is not a valid node id".into()),
         id => Ok(id),
     }
 }

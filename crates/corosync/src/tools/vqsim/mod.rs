@@ -27,7 +27,7 @@ corosync-vqsim [-c <config-file>] [-o <output-file>]
 
     -c     config file. defaults to /etc/corosync/corosync.conf
     -o     output file. defaults to stdout
-    -n     taken, without effect
+    -n     accepted and ignored
     -h     display this help text
 
 ";
@@ -40,9 +40,9 @@ up         [<partition>:]<nodeid>[,<nodeid>...] ...
 down       <nodeid>[,<nodeid>...] ...
            shut nodes down
 move/split [<partition>:]<nodeid>[,<nodeid>...] ...
-           bring nodes to another partition (netsplit)
+           move nodes to another partition (netsplit)
 join       <partition> <partition> ...
-           bring partitions together again
+           merge partitions
 qdevice    on|off <nodeid>[,<nodeid>...] ...
            let the quorum device vote for nodes; needs quorum.device.model
 autofence  on|off
@@ -50,7 +50,7 @@ autofence  on|off
 show       show the nodes
 exit
 
-timeout, sync and assert are taken without effect: every command is complete at once.
+timeout, sync and assert are accepted and ignored: every command completes immediately.
 
 ";
 
