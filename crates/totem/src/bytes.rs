@@ -1,5 +1,4 @@
-//! Shared, immutable bytes: a frame is kept for retransmission, sent, and delivered in pieces,
-//! without being copied for each.
+//! Shared, immutable bytes, so that a frame can be stored, sent and delivered without copying.
 
 use std::fmt;
 use std::ops::{Deref, Range};
@@ -24,8 +23,7 @@ impl Bytes {
         Arc::try_unwrap(self.buf).ok()
     }
 
-    /// A handle on a part of this one; `range` counts from this handle's start and is cut to
-    /// what there is.
+    /// A handle on a subrange. `range` is relative to this handle and is clamped to its length.
     pub fn slice(&self, range: Range<usize>) -> Bytes {
         let end = range.end.min(self.len());
         let start = range.start.min(end);

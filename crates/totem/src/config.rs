@@ -1,4 +1,4 @@
-//! The numbers that time and shape a ring, and how the old engine derives those left out.
+//! The ring's timers and limits, and the formulas for their defaults.
 //!
 //! Source: `spec/totem.md` §12.1, §12.4.
 
@@ -10,27 +10,27 @@ fn ms(millis: u32) -> Duration {
 
 /// Smallest value upstream accepts for most timeouts, in milliseconds.
 pub const MINIMUM_TIMEOUT_MS: u32 = 30;
-/// What `netmtu` loses to headers before it limits a frame (two multicast headers).
+/// Bytes of `netmtu` that are reserved for two multicast headers.
 pub const HEADER_ALLOWANCE: usize = 90;
 /// Default `netmtu` on udp and udpu.
 pub const UDP_NETMTU: usize = 1500;
 
-/// Everything configurable about the ring, with effective values (nothing means "default" here).
+/// The effective settings of a ring. Defaults have already been applied.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Config {
-    /// Silence after which the token counts as lost.
+    /// Time without a token after which it is considered lost.
     pub token: Duration,
-    /// Silence after which a warning is logged, in percent of `token`; 0 never.
+    /// Time without a token after which a warning is logged, in percent of `token`; 0 disables.
     pub token_warning: u32,
-    /// Silence after which the token is sent again.
+    /// Interval between token retransmissions.
     pub token_retransmit: Duration,
     /// How long an idle representative keeps the token.
     pub hold: Duration,
     /// Time between two join messages.
     pub join: Duration,
-    /// Join messages are delayed by a random part of this.
+    /// Upper bound of the random delay before a join message.
     pub send_join: Duration,
-    /// How long to wait for everybody's agreement before giving up on the silent.
+    /// How long to wait for consensus before unresponsive nodes are marked as failed.
     pub consensus: Duration,
     /// Time between two announcements of an idle ring.
     pub merge: Duration,
@@ -46,11 +46,11 @@ pub struct Config {
     pub window_size: u32,
     /// Frames one member may send with one token.
     pub max_messages: u32,
-    /// Rotations a message may be missing before it is asked for.
+    /// Rotations a message may be missing before its retransmission is requested.
     pub miss_count_const: u32,
     /// Whether a retransmission releases a held token.
     pub cancel_token_hold_on_retransmit: bool,
-    /// Longest frame, headers of multicasts not counted (`netmtu` − 90).
+    /// Maximum frame size without the multicast headers (`netmtu` − 90).
     pub net_mtu: usize,
 }
 

@@ -1,15 +1,15 @@
 //! The Totem single ring protocol: total order of messages and agreed membership for a cluster.
 //!
-//! A ring of nodes passes a token; only its holder multicasts, stamping each frame with the next
-//! sequence number, so every member delivers the same frames in the same order. When the token
-//! is lost the members gather, agree on who is alive, commit to a new ring, recover what some of
-//! them missed of the old one, and go on. Above the ring, *process groups* (totempg) pack small
-//! messages into frames and cut big ones into fragments.
+//! A ring of nodes passes a token. Only its holder multicasts, and it gives each frame the next
+//! sequence number, so every member delivers the same frames in the same order. When the token is
+//! lost, the nodes agree on a new membership, commit to a new ring and recover the old ring's
+//! missing messages. Above the ring, *process groups* (totempg) pack small messages into frames and
+//! fragment large ones.
 //!
-//! Everything here is a pure state machine: [`Srp`] takes packets and the time, puts out packets,
-//! deliveries and facts, and knows no socket, clock or file. The formats are those of corosync 3.
+//! [`Srp`] is a pure state machine without sockets, clock or files. It takes packets and the time,
+//! and returns packets, deliveries and log events. The formats are those of corosync 3.
 //!
-//! Reading order: [`wire`] (the messages), [`srp`] (the machine), [`pg`] (packing).
+//! Reading order: [`wire`] (messages), [`srp`] (state machine), [`pg`] (packing).
 //!
 //! Source: `spec/totem.md`.
 

@@ -1,14 +1,13 @@
-//! Buffers of messages that everybody has, kept for the next ones: at a hundred thousand frames a
-//! second the allocator would otherwise be the busiest part of the ring.
+//! Recycles frame buffers. At 100,000 frames per second, allocation would otherwise dominate the
+//! ring's CPU time.
 
 use crate::Bytes;
 
-/// Most buffers kept: a few rotations' worth.
+/// Maximum number of spare buffers: enough for a few rotations.
 const BUFFERS_MAX: usize = 256;
-/// A buffer larger than this is not worth its memory while idle.
+/// Larger buffers are freed, to limit idle memory.
 const LARGEST: usize = 4096;
 
-/// Spare buffers.
 #[derive(Debug, Default)]
 pub(crate) struct Pool {
     free: Vec<Vec<u8>>,
@@ -20,19 +19,18 @@ impl Pool {
         self.free.pop().unwrap_or_default()
     }
 
-    /// A copy of `data` in a used buffer.
+    /// Copies `data` into a recycled buffer.
     pub(crate) fn copy_of(&mut self, data: &[u8]) -> Bytes {
         let mut buffer = self.take();
         buffer.extend_from_slice(data);
         Bytes::from(buffer)
     }
 
-    /// Lets go of all.
     pub(crate) fn clear(&mut self) {
         self.free = Vec::new();
     }
 
-    /// Takes a buffer back, if nobody else looks at it.
+    /// Recycles a buffer unless it is still shared.
     pub(crate) fn recycle(&mut self, bytes: Bytes) {
         if self.free.len() < BUFFERS_MAX
             && let Some(mut buffer) = bytes.reclaim()

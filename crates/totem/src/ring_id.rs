@@ -1,4 +1,4 @@
-//! The name of one ring: who formed it, and a number that only grows.
+//! Ring ids.
 
 use base::NodeId;
 use std::fmt;
@@ -9,12 +9,12 @@ use std::fmt;
 pub struct RingId {
     /// The node that created the ring.
     pub rep: NodeId,
-    /// Its number.
+    /// The ring sequence number.
     pub seq: u64,
 }
 
 impl RingId {
-    /// Both halves together.
+    /// Creates a ring id.
     pub const fn new(rep: u32, seq: u64) -> RingId {
         RingId { rep: NodeId(rep), seq }
     }

@@ -1,7 +1,7 @@
 //! Comparison of 32-bit sequence numbers that wrap around.
 //!
-//! Close to the wrap both numbers are shifted back before they are compared, exactly as the old
-//! engine does: the initial token's `aru` of 0xFFFFFFFF must count as *below* 0.
+//! Near the wrap, both numbers are shifted before the comparison, as upstream does: the initial
+//! token's `aru` of 0xFFFFFFFF must count as *below* 0.
 //!
 //! Source: `spec/totem.md` §1.
 

@@ -1,5 +1,5 @@
-//! The store of a ring's messages, by sequence number: what was received waits here until it is
-//! contiguous, and stays until every member is known to have it.
+//! A ring's messages, indexed by sequence number. A message stays here until it has been delivered
+//! and every member is known to have it.
 //!
 //! Source: `spec/totem.md` §1 (size), §6.3 (miss counters).
 
@@ -28,7 +28,7 @@ impl SortQueue {
         SortQueue { released, slots: VecDeque::new() }
     }
 
-    /// Everything up to this number was let go.
+    /// The highest released sequence number.
     pub fn released(&self) -> u32 {
         self.released
     }
@@ -44,7 +44,7 @@ impl SortQueue {
         self.index(seq).is_some()
     }
 
-    /// Stores a message; `false` when it is out of range or there already.
+    /// Stores a message. Returns false if it is out of range or a duplicate.
     pub fn insert(&mut self, seq: u32, packet: Bytes) -> bool {
         let Some(index) = self.index(seq) else { return false };
         if self.slots.len() <= index {
@@ -68,7 +68,7 @@ impl SortQueue {
         self.get(seq).is_some()
     }
 
-    /// Counts one more rotation in which `seq` was missing, and tells how many that makes.
+    /// Counts another rotation in which `seq` was missing, and returns the total.
     pub fn miss(&mut self, seq: u32) -> u32 {
         let Some(index) = self.index(seq) else { return 0 };
         if self.slots.len() <= index {
@@ -79,7 +79,7 @@ impl SortQueue {
         slot.misses
     }
 
-    /// Lets go of everything up to `seq`; each message is handed to `dispose`.
+    /// Releases all messages up to `seq`, passing each to `dispose`.
     pub fn release(&mut self, seq: u32, mut dispose: impl FnMut(Bytes)) {
         let Some(last) = self.index(seq) else { return };
         let count = (last + 1).min(self.slots.len());
@@ -87,12 +87,12 @@ impl SortQueue {
         self.released = seq;
     }
 
-    /// Lets go of room that is not used.
+    /// Releases unused capacity.
     pub(crate) fn shrink(&mut self) {
         self.slots.shrink_to_fit();
     }
 
-    /// Held messages beyond `after`, ascending, up to and with `last`.
+    /// The stored messages in `after + 1..=last`, in ascending order.
     pub fn range(&self, after: u32, last: u32) -> impl Iterator<Item = (u32, &Bytes)> {
         let distance = last.wrapping_sub(after).min(SORT_QUEUE_SIZE);
         (1..=distance).filter_map(move |step| {

@@ -1,4 +1,4 @@
-//! Random bytes at every decoder and in every state: nothing panics.
+//! Feeds random bytes to every decoder and every state, and checks that nothing panics.
 
 use base::{NodeId, Time};
 use rand::rngs::StdRng;
@@ -8,7 +8,7 @@ use totem::pg::{Assembler, Frame, split_message};
 use totem::wire::{self, Order};
 use totem::{Bytes, Config, Guarantee, Srp};
 
-/// A small generator, so that a failure names its seed.
+/// Generates reproducible test packets.
 struct Random(StdRng);
 
 impl Random {
@@ -16,7 +16,7 @@ impl Random {
         self.0.random_range(0..bound)
     }
 
-    /// Bytes with many small numbers, as lists and counters have them.
+    /// Bytes biased towards zero, so that they often form valid lengths and counters.
     fn bytes(&mut self, len: usize) -> Vec<u8> {
         let small = self.below(2) == 0;
         (0..len).map(|_| if small && self.below(3) > 0 { 0 } else { self.0.random() }).collect()
@@ -91,7 +91,7 @@ fn srp_never_panics_in_any_state() {
                 len if random.below(2) == 0 => own[random.below(len as u64) as usize].clone(),
                 _ => random.packet(),
             };
-            // Our own packets with other numbers in them get far into the machine.
+            // Mutated copies of real packets reach deeper into the state machine.
             for _ in 0..random.below(3) {
                 if packet.len() > 5 {
                     let at = 5 + random.below(packet.len() as u64 - 5) as usize;

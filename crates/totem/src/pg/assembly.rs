@@ -1,8 +1,7 @@
-//! Joining the pieces of one sender's messages.
+//! Reassembles one sender's messages from their fragments.
 //!
-//! Where pieces are missing (a sender was half through a message when this node joined), the
-//! first whole message after the gap is delivered. Upstream's receiver drops a little more: it
-//! skips all of the first frame it could use again.
+//! Fragments are missing if this node joined in the middle of a message. Delivery then resumes with
+//! the first complete message. Upstream drops slightly more: it also skips the first usable frame.
 //!
 //! Source: `spec/totem.md` §8.4.
 
@@ -17,17 +16,17 @@ pub type Assembled = Bytes;
 /// The state for one sender.
 #[derive(Clone, Debug, Default)]
 pub struct Assembler {
-    /// Earlier pieces of the message under way.
+    /// The fragments received so far of the incomplete message.
     partial: Vec<u8>,
-    /// The cut the next frame must continue.
+    /// The fragment number that the next frame must continue.
     last_fragment: u8,
-    /// How long the last joined message was: the next is often as long.
+    /// Length of the last reassembled message, used as a capacity hint for the next.
     size_hint: usize,
 }
 
 impl Assembler {
-    /// Takes in a frame and appends the messages it completes to `out`. `Ok(false)` says that a
-    /// piece without its beginning was thrown away.
+    /// Appends the messages that a frame completes to `out`. Returns `Ok(false)` if a fragment was
+    /// dropped because the start of its message is missing.
     pub fn feed(
         &mut self,
         frame: &Bytes,
@@ -56,7 +55,7 @@ impl Assembler {
                     }
                 }
                 if cut && !whole {
-                    // The end of this message will find no beginning.
+                    // The rest of this message will be dropped too.
                     self.last_fragment = 0;
                 }
             } else if cut {
@@ -105,17 +104,17 @@ mod tests {
 
     #[test]
     fn after_a_gap_the_first_whole_message_is_delivered() {
-        // joined in the middle of a long message
+        // Joined in the middle of a long message.
         let got = run(&[
             frame(4, 5, &[b"lost"]),
             frame(5, 0, &[b"lost", b"kept"]),
             frame(0, 0, &[b"next"]),
         ]);
         assert_eq!(got, [b"kept".to_vec(), b"next".to_vec()]);
-        // the sender began anew
+        // The sender restarted its message.
         let got = run(&[frame(0, 1, &[b"half"]), frame(0, 0, &[b"whole"])]);
         assert_eq!(got, [b"whole".to_vec()]);
-        // a different cut than the one that waits
+        // An unexpected fragment number.
         let got =
             run(&[frame(0, 1, &[b"half"]), frame(7, 1, &[b"tail", b"a"]), frame(1, 0, &[b"b"])]);
         assert_eq!(got, [b"ab".to_vec()]);

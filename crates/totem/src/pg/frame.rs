@@ -1,4 +1,5 @@
-//! The frame: a header, the lengths of its pieces, the pieces. Source: `spec/totem.md` §8.1.
+//! The frame format: a header, a list of lengths, and the pieces (messages or fragments). Source:
+//! `spec/totem.md` §8.1.
 
 use crate::wire::Order;
 use std::ops::Range;
@@ -6,7 +7,7 @@ use std::ops::Range;
 /// Bytes before the lengths.
 pub const FRAME_HEADER: usize = 8;
 
-/// Why bytes are not a frame.
+/// Why a frame is invalid.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum FrameError {
     /// Shorter than the header, or than the lengths announced.
@@ -17,20 +18,20 @@ pub enum FrameError {
     BadLength,
 }
 
-/// A frame taken apart.
+/// A parsed frame.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Frame<'a> {
-    /// Number of the cut at its end, 0 when its last piece is complete.
+    /// Fragment number of the last piece; 0 if that piece completes its message.
     pub fragmented: u8,
-    /// Number of the cut its first piece continues, 0 when that piece begins a message.
+    /// Fragment number that the first piece continues; 0 if that piece starts a message.
     pub continuation: u8,
-    /// The pieces' lengths, as they were sent, and checked.
+    /// The validated lengths, in wire format.
     lengths: &'a [u8],
     order: Order,
 }
 
 impl<'a> Frame<'a> {
-    /// Takes a frame apart; the bytes are in the sender's order.
+    /// Parses a frame in the sender's byte order.
     pub fn parse(data: &'a [u8], order: Order) -> Result<Frame<'a>, FrameError> {
         if data.len() < FRAME_HEADER {
             return Err(FrameError::TooShort);
@@ -48,7 +49,7 @@ impl<'a> Frame<'a> {
         self.lengths.len() / 2
     }
 
-    /// Where the pieces are, from the frame's start.
+    /// The byte range of each piece within the frame.
     pub fn pieces(&self) -> impl Iterator<Item = Range<usize>> + 'a {
         let order = self.order;
         let mut at = FRAME_HEADER + self.lengths.len();

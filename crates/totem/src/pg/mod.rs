@@ -1,7 +1,7 @@
 //! Process groups (totempg): messages of any size to named groups, packed into frames.
 //!
-//! A *message* here is the group header and the payload of one multicast. Many small ones share
-//! a frame, a big one is cut across several; receivers join the pieces per sender.
+//! A *message* here is the group header and the payload of one multicast. Small messages share a
+//! frame, and large ones are fragmented. Receivers reassemble the fragments per sender.
 //!
 //! Source: `spec/totem.md` §8.
 
@@ -17,13 +17,13 @@ pub use queue::{Admission, QueueLevel, SendQueue};
 use crate::Bytes;
 use crate::wire::Order;
 
-/// Longest message a receiver will join together: 1 MiB and room for headers.
+/// Maximum size of a reassembled message: 1 MiB plus headers.
 pub const MAX_MESSAGE: usize = 1_048_576 + 65_536;
 
-/// The names a message was sent to. Source: `spec/totem.md` §8.2.
+/// The groups that a message was sent to. Source: `spec/totem.md` §8.2.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Groups {
-    /// Count, lengths, names: as they were sent, and checked.
+    /// The validated count, lengths and names, in wire format.
     header: Bytes,
     order: Order,
 }

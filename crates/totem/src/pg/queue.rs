@@ -1,5 +1,5 @@
-//! The send queue: messages wait here as bytes and are cut into frames only when the token is
-//! there, so frames are as full as they can be. Also admission and fill levels.
+//! The send queue and its fill levels. Messages are packed into frames only when the token arrives,
+//! so that frames are as full as possible.
 //!
 //! Source: `spec/totem.md` §8.3, §8.5.
 
@@ -7,20 +7,20 @@ use super::FRAME_HEADER;
 use super::rope::Rope;
 use std::collections::VecDeque;
 
-/// A rest of a frame smaller than this is left empty rather than used for a sliver of a message.
+/// If fewer bytes than this are left in a frame, no fragment is started in it.
 const SMALLEST_FRAGMENT: usize = 16;
 
 /// Messages of at most this many frames are kept together where possible.
 const SHORT_FRAMES: usize = 4;
 
-/// The answer to "may I send this?".
+/// Whether the send queue accepts a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Admission {
-    /// Yes; it needs this many queue slots.
+    /// Accepted; the message needs this many queue slots.
     Room(usize),
-    /// Not now.
+    /// The queue is full; retry later.
     Full,
-    /// Never: more than the ring can carry.
+    /// The message is larger than the whole queue.
     TooBig,
 }
 
@@ -39,7 +39,7 @@ pub enum QueueLevel {
 }
 
 impl QueueLevel {
-    /// The level after the fill became `percent`.
+    /// The new level when the queue is `percent` full.
     pub fn next(self, percent: i64) -> QueueLevel {
         match percent {
             75.. => QueueLevel::Critical,
@@ -57,27 +57,27 @@ pub struct SendQueue {
     max_frame: usize,
     data: Rope,
     lengths: VecDeque<usize>,
-    /// Bytes of the first message that earlier frames carried. They stay in `data` until the
-    /// message is out, so that it can be sent anew.
+    /// Bytes of the first message already sent. They stay in `data` until the whole message is
+    /// sent, so that it can be restarted.
     head_sent: usize,
-    /// The number the next frame continues; 0 when it begins with a fresh message.
+    /// The fragment number that the next frame continues; 0 if it starts a message.
     continuation: u8,
     rest: Rest,
 }
 
-/// How the rest of a half sent message travels.
+/// How the remainder of a partly sent message is packed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Rest {
-    /// With whatever follows it.
+    /// It may share a frame with later messages.
     Shared,
-    /// In two frames or more.
+    /// It is split over at least two frames.
     Cut,
-    /// With nothing behind it.
+    /// No message follows it in its last frame.
     Alone,
 }
 
 impl SendQueue {
-    /// Empty; frames will be at most `max_frame` bytes.
+    /// An empty queue for frames of at most `max_frame` bytes.
     pub fn new(max_frame: usize) -> SendQueue {
         SendQueue {
             max_frame: max_frame.max(FRAME_HEADER + 2 + SMALLEST_FRAGMENT),
@@ -96,8 +96,7 @@ impl SendQueue {
         self.data.push(payload);
     }
 
-    /// Moves everything of `other` behind what is here. A message that `other` has half sent is
-    /// sent anew as a whole.
+    /// Moves all messages of `other` to the end. A partly sent message starts over.
     pub fn append(&mut self, other: &mut SendQueue) {
         self.data.append(&mut other.data);
         self.lengths.append(&mut other.lengths);
@@ -105,19 +104,19 @@ impl SendQueue {
         other.continuation = 0;
     }
 
-    /// Lets go of room that is not used.
+    /// Releases unused capacity.
     pub(crate) fn shrink(&mut self) {
         self.data.shrink();
         self.lengths.shrink_to_fit();
     }
 
-    /// Others may listen from now on, and they lack the beginning of a message that is half sent.
+    /// Prepares for new members, which lack the start of a partly sent message.
     ///
-    /// Upstream's engine throws the frame away that surprises it and all up to the next one that
-    /// ends with a message or with a first cut; after that it needs one that begins with a
-    /// message. Its own frames do, behind each large message. Ours are full: with large messages in
-    /// a row none did, and it lacked dozens. So the rest of this one comes in two frames at least,
-    /// with nothing behind it.
+    /// After an unexpected fragment, upstream's receiver discards frames up to one that ends with a
+    /// complete message or a first fragment. It then waits for a frame that starts with a new
+    /// message. Upstream sends such a frame after every large message, but we fill our frames, so
+    /// an upstream node could lose dozens of consecutive large messages. The remainder is therefore
+    /// sent in at least two frames, with no other message after it.
     pub fn membership_changed(&mut self) {
         self.rest = if self.head_sent > 0 { Rest::Cut } else { Rest::Shared };
     }
@@ -132,16 +131,16 @@ impl SendQueue {
         self.lengths.len()
     }
 
-    /// How many frames the waiting messages will take, about.
+    /// An estimate of the frames needed for the queued messages.
     pub fn frames(&self) -> usize {
         let bytes = self.data.len() - self.head_sent + 2 * self.lengths.len();
         bytes.div_ceil(self.max_frame - FRAME_HEADER)
     }
 
-    /// The next frame, behind `headroom` zero bytes (for the headers to come), in `buffer`, which
-    /// must be empty; `None` when nothing waits. `frames_left` is how many frames, this one included, may be sent before others
-    /// have their turn: a short message is not begun if it would not end within them, because a
-    /// change of membership in its middle would keep it from those who join.
+    /// Builds the next frame in the empty `buffer`, after `headroom` zero bytes for the headers.
+    /// Returns `None` if the queue is empty. `frames_left` is the number of frames, including this
+    /// one, still allowed at this token visit. A short message is only started if it fits into
+    /// them, because a node that joins in the middle of a message cannot deliver it.
     pub fn next_frame(
         &mut self,
         headroom: usize,
@@ -154,7 +153,7 @@ impl SendQueue {
         let mut bytes = 0;
         let mut fragmented = 0;
         let mut finished = 0;
-        // The length of the last piece, if its message is cut.
+        // The length of the last piece, if its message continues in the next frame.
         let mut cut = None;
         let mut offset = self.head_sent;
         for &len in &self.lengths {
@@ -174,8 +173,8 @@ impl SendQueue {
                 if !first && (space < SMALLEST_FRAGMENT || (short && !in_time)) {
                     break;
                 }
-                // A message's first cut is number 1: receivers that threw something away resume
-                // there. Later cuts count on, skipping 0.
+                // A message's first fragment is number 1, where receivers resume after a gap. Later
+                // fragments count up and skip 0.
                 fragmented = match (first, self.continuation) {
                     (false, _) | (true, 0 | u8::MAX) => 1,
                     (true, previous) => previous + 1,
@@ -268,9 +267,9 @@ mod tests {
         assert_eq!(numbers, [(0, 1, 1), (1, 2, 1), (2, 1, 2), (1, 0, 1)]);
     }
 
-    /// Upstream's receiver, as far as it matters here: once a cut does not fit, it throws frames away
-    /// up to one whose number is 0 or 1, and then waits for a frame that begins with a message.
-    /// Source: `spec/totem.md` §8.4; what Debian's engine logs.
+    /// A model of upstream's receiver: after an unexpected fragment, it discards frames up to one
+    /// numbered 0 or 1, then waits for a frame that starts a message. Source: `spec/totem.md` §8.4
+    /// and the log of Debian's corosync.
     fn upstream_delivers(frames: &[Vec<u8>]) -> usize {
         let (mut is_discarding, mut last, mut delivered) = (false, 0, 0);
         for frame in frames {

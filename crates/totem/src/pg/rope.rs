@@ -1,19 +1,20 @@
-//! The bytes of the messages that wait: short ones are gathered, long ones kept as they came.
+//! Storage for queued messages. Short ones are copied into shared chunks; long ones keep their
+//! buffer.
 
 use std::collections::VecDeque;
 
-/// So much is gathered in one piece, and this is what a message must have to be a piece of its own.
+/// Chunk size. A message of at least this size becomes a chunk of its own.
 const CHUNK: usize = 32 * 1024;
 
-/// A row of bytes that grows at its end and is used up from its front.
+/// A byte queue made of chunks.
 #[derive(Debug, Default)]
 pub(super) struct Rope {
-    /// Never empty ones.
+    /// No chunk is empty.
     chunks: VecDeque<Vec<u8>>,
-    /// Used up of the first.
+    /// Bytes already consumed from the first chunk.
     used: usize,
     len: usize,
-    /// For the next short messages.
+    /// A buffer to reuse for the next chunk.
     spare: Vec<u8>,
 }
 
@@ -41,7 +42,7 @@ impl Rope {
         }
     }
 
-    /// Puts bytes at the end, without copying them if they are many.
+    /// Appends bytes, without copying if they fill a chunk.
     pub(super) fn push(&mut self, bytes: Vec<u8>) {
         if bytes.len() < CHUNK {
             return self.extend(&bytes);
@@ -50,7 +51,6 @@ impl Rope {
         self.chunks.push_back(bytes);
     }
 
-    /// Moves all of another one to the end.
     pub(super) fn append(&mut self, other: &mut Rope) {
         if other.used > 0
             && let Some(first) = other.chunks.front_mut()
@@ -62,7 +62,7 @@ impl Rope {
         (other.used, other.len) = (0, 0);
     }
 
-    /// Copies `len` bytes that begin at `from` behind what `out` has.
+    /// Appends `len` bytes, starting at offset `from`, to `out`.
     pub(super) fn copy(&self, from: usize, len: usize, out: &mut Vec<u8>) {
         let (mut skip, mut left) = (self.used + from, len);
         for chunk in &self.chunks {
@@ -80,7 +80,7 @@ impl Rope {
         }
     }
 
-    /// Uses up the first `count` bytes.
+    /// Consumes the first `count` bytes.
     pub(super) fn advance(&mut self, count: usize) {
         self.len = self.len.saturating_sub(count);
         self.used += count;
@@ -97,7 +97,7 @@ impl Rope {
         }
     }
 
-    /// Lets go of room that is not used.
+    /// Releases unused capacity.
     pub(super) fn shrink(&mut self) {
         self.spare = Vec::new();
         self.chunks.shrink_to_fit();

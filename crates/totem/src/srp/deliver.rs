@@ -1,7 +1,7 @@
-//! From frames in order to messages and configuration changes in order.
+//! Turns ordered frames into ordered messages and configuration changes.
 //!
-//! Frames are taken apart only when the shell polls, one at a time, because what a message does
-//! (complete the synchronisation) decides which assembly buffers the next frame goes to.
+//! Frames are unpacked one at a time, as the shell polls. A message may complete the
+//! synchronisation, which changes the assemblers that the next frame goes to.
 //!
 //! Source: `spec/totem.md` §6.5, §8.4.
 
@@ -14,18 +14,16 @@ use crate::wire::{Header, MCAST_LEN};
 use base::NodeId;
 use std::collections::{BTreeMap, VecDeque};
 
-/// What waits to be delivered.
 #[derive(Debug)]
 pub(super) enum Item {
     /// A multicast packet of the ring.
     Frame(Bytes),
-    /// A configuration change.
     Config(ConfigChange),
-    /// A fact that is reported at this place.
+    /// A log event that must keep its position among the deliveries.
     Event(Event),
-    /// From here on new messages overtake the old ones, until the synchronisation is complete.
+    /// Queue new messages ahead of the old ones until the synchronisation is complete.
     QueueTransitional,
-    /// From here on frames belong to the synchronisation, until it is complete.
+    /// Use the transitional assemblers until the synchronisation is complete.
     AssembleTransitional,
 }
 

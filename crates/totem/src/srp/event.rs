@@ -1,4 +1,4 @@
-//! Notable facts, worded as the old engine words them in its log.
+//! Log events, in upstream's wording.
 //!
 //! `Display` gives the text, [`Event::priority`] the level; all belong to subsystem `TOTEM`.
 
@@ -11,7 +11,7 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum GatherReason {
-    /// Nobody answered in time.
+    /// Some nodes did not agree before the consensus timeout.
     ConsensusTimeout = 0,
     /// The token was lost while operational.
     TokenLostOperational = 2,
@@ -31,7 +31,7 @@ pub enum GatherReason {
     MergeOperational = 9,
     /// Another ring announced itself, while gathering.
     MergeGather = 10,
-    /// A join message told something new.
+    /// A join message added nodes to our lists.
     MergeJoin = 11,
     /// A join message, while operational.
     JoinOperational = 12,
@@ -39,7 +39,7 @@ pub enum GatherReason {
     JoinCommit = 13,
     /// A join message, while recovering.
     JoinRecovery = 14,
-    /// The local interface came or went.
+    /// The local interface went up or down.
     InterfaceChange = 15,
 }
 
@@ -66,7 +66,7 @@ impl GatherReason {
     }
 }
 
-/// A notable fact.
+/// An event to log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 #[allow(missing_docs)] // The texts in `Display` say what each is; fields are the numbers in them.
@@ -141,7 +141,7 @@ pub enum Event {
 }
 
 impl Event {
-    /// How important the old engine finds it.
+    /// The log priority that upstream uses.
     pub fn priority(&self) -> Priority {
         match self {
             Event::FailedToReceive => Priority::Error,

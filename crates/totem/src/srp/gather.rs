@@ -8,7 +8,8 @@ use crate::wire::{Header, Join, Kind, McastHeader, Message};
 use base::{NodeId, Time};
 use std::time::Duration;
 
-/// After a pause, join messages this young are taken for leftovers in the socket.
+/// After a process pause, join messages are dropped for this time to flush stale ones from the
+/// socket.
 const FLUSH_AFTER_PAUSE: Duration = Duration::from_millis(10);
 
 impl Srp {
@@ -43,7 +44,7 @@ impl Srp {
         }
     }
 
-    /// Says once more whom we hear: somebody may have missed it.
+    /// Resends the join message in case it was lost.
     pub(super) fn repeat_join(&mut self, now: Time) {
         self.send_join();
         self.timers.set(Timer::Join, now + self.gathering.next_join_interval(&self.config));
@@ -83,9 +84,9 @@ impl Srp {
         self.gathering.highest_ring_seq = self.gathering.highest_ring_seq.max(join.ring_seq);
         let committed =
             self.new_memb.contains(&join.system_from) && join.ring_seq >= self.ring_id.seq;
-        // A partner of the ring being formed that has meanwhile heard of one more node will not
-        // take the commit token: it gathers again, and so must we. (Upstream sits out the token
-        // timeout here, which is why its nodes sometimes need seconds to find each other.)
+        // A member of the ring being formed that has since discovered another node will reject the
+        // commit token and gather again, so we must too. (Upstream waits for the token timeout
+        // here, which can delay a new ring by seconds.)
         let found_more_nodes = header_nodeid != 0
             && self.new_memb.contains(&join.system_from)
             && self.gathering.lacks_processors_of(&join);
@@ -93,10 +94,10 @@ impl Srp {
             State::Operational => {
                 let member = self.memb.contains(&join.system_from);
                 let stale = member && join.ring_seq < self.ring_id.seq;
-                // A stranger who has given up on any of us will not be in a ring with all of us
-                // until it has had one of its own: then it forgets, and the rings merge. To
-                // gather for it now would only make us give up on it in turn, and two large
-                // rings would keep that up for ever. (Upstream looks for itself alone.)
+                // A non-member that lists any of our members as failed cannot merge with us until
+                // it has formed its own ring and cleared that list. Gathering now would make us
+                // mark it as failed in turn, and two large rings could repeat that indefinitely.
+                // (Upstream checks only for its own id.)
                 let excludes_member = join.failed_list.iter().any(|id| self.memb.contains(id));
                 let is_ignored = !member
                     && (excludes_member || !self.merge_guard.allows_merge(now, self.memb.len()));
@@ -124,7 +125,7 @@ impl Srp {
         if header_nodeid == 0
             && let Some(leaver) = join.failed_list.last()
         {
-            // Who is no member cannot be missed.
+            // Only members can be reported as having left.
             if self.memb.contains(leaver) {
                 self.gathering.leavers.insert(*leaver);
             }
@@ -151,8 +152,8 @@ impl Srp {
         }
     }
 
-    /// The consensus timer's action: start over with those who agreed, or wait for the commit
-    /// token if all did. Source: §5.7.
+    /// Restarts GATHER with the nodes that agreed, or waits for the commit token if all did.
+    /// Source: §5.7.
     pub(super) fn consensus_expired(&mut self, now: Time) {
         if self.gathering.consensus_agreed() {
             self.gathering.reset_consensus();
@@ -163,10 +164,10 @@ impl Srp {
         }
     }
 
-    /// A frame of another ring: its sender should be in ours, or we in its.
+    /// A frame from another ring starts a merge.
     pub(super) fn on_foreign_mcast(&mut self, now: Time, mcast: &McastHeader) {
         let from = mcast.system_from;
-        // What a member sent in a ring before this one is merely late.
+        // Ignore a member's delayed frame from an earlier ring.
         let late = self.memb.contains(&from) && mcast.ring_id.seq < self.ring_id.seq;
         if self.state == State::Operational && late {
             return;
@@ -221,8 +222,7 @@ impl Srp {
         self.timers.set(Timer::Pause, now + self.config.token / 5);
     }
 
-    /// Notices that this process did not run for a while: join messages that piled up meanwhile
-    /// tell of a world long gone.
+    /// Detects that this process was not scheduled, in which case queued join messages are stale.
     pub(super) fn check_pause(&mut self, now: Time) {
         if !self.timers.is_running(Timer::Pause) {
             return;

@@ -10,11 +10,11 @@ use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// A node that waits for a silent one repeats itself ever more rarely, but so many times at least until
-/// it gives up. Otherwise 32 nodes that miss one send each other half a million messages meanwhile.
+/// The join interval doubles, but only up to this fraction of the consensus timeout. Without the
+/// back-off, 32 nodes waiting for one dead node exchange half a million messages.
 const JOIN_INTERVAL_DIVISOR: u32 = 8;
 
-/// A billion rings that this node has not heard of.
+/// The largest accepted jump of the ring sequence number: a billion rings.
 const RING_SEQ_JUMP_MAX: u64 = 1 << 32;
 
 fn add(list: &mut Vec<NodeId>, node: NodeId) {
@@ -124,16 +124,16 @@ impl Gathering {
         !subset(&join.proc_list, &self.proc_list)
     }
 
-    /// Whether a ring's number may be true. Numbers only grow, by four for each ring, and are kept on
-    /// disk: were any one believed, a single packet could use them up for ever.
+    /// Ring sequence numbers only grow, by four per ring, and are stored on disk. Without this
+    /// check, a single forged packet could exhaust them permanently.
     pub(super) fn is_plausible_ring_seq(&self, ring_seq: u64) -> bool {
         ring_seq.saturating_sub(self.highest_ring_seq) <= RING_SEQ_JUMP_MAX
     }
 
-    /// Takes over what the message tells beyond what is known; `false` if that is nothing.
+    /// Merges a join message's lists into ours. Returns whether ours changed.
     ///
-    /// A failed list that may not be believed is no news either: were it answered with a join
-    /// message of our own, two nodes with different lists would answer each other for ever.
+    /// An untrusted failed list does not count as a change. Otherwise two nodes with different
+    /// lists would answer each other's join messages indefinitely.
     pub(super) fn merge_lists(&mut self, join: &Join, members: &[NodeId]) -> bool {
         let has_new_nodes = !subset(&join.proc_list, &self.proc_list)
             || !subset(&join.failed_list, &self.failed_list);
@@ -147,7 +147,7 @@ impl Gathering {
         if join.failed_list.contains(&self.me) {
             add(&mut self.failed_list, join.system_from);
         } else if members.contains(&join.system_from) {
-            // Only a member of our ring may tell us who failed in it.
+            // Only trust the failed list of a member of our ring.
             for node in &join.failed_list {
                 add(&mut self.failed_list, *node);
             }
@@ -155,7 +155,7 @@ impl Gathering {
         before != (self.proc_list.len(), self.failed_list.len())
     }
 
-    /// Those the next ring would have: heard of and not given up on.
+    /// The members of the next ring: known nodes that have not failed.
     pub(super) fn candidates(&self) -> Vec<NodeId> {
         self.proc_list.iter().copied().filter(|id| !self.failed_list.contains(id)).collect()
     }

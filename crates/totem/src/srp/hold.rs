@@ -1,17 +1,17 @@
-//! Token hold: when the token stays here for a while before it is used.
+//! Decides how long this node holds the token before processing it.
 //!
-//! On a fast network a token is round in some ten microseconds. One that always goes on keeps the
-//! processors of all members busy, and programs that share them wait. It is held for three reasons, and
-//! goes on as soon as none is left:
+//! On a fast network a rotation takes tens of microseconds. A token that never pauses keeps a CPU
+//! busy on every member and delays other programs. It is held while any of these applies:
 //!
-//! - *Back-off.* While nobody speaks the representative holds it, each time for as long as the silence
-//!   has lasted; once the ring is idle by the protocol's measure (`seqno_unchanged_const` rounds) for
-//!   `hold`. Who wants it calls (hold cancel).
-//! - *Gathering.* A node whose own messages pour in holds it until enough of them wait.
-//! - *A brake.* Programs cannot take their messages as fast as the ring brings them: [`Srp::set_token_delay`].
+//! - *Back-off.* While no node sends, the representative holds the token for the time since the
+//!   last message. After `seqno_unchanged_const` idle rotations it holds it for `hold`. A node with
+//!   messages requests the token with a hold cancel message.
+//! - *Batching.* A node that is flooded by its clients holds the token until enough messages are
+//!   queued.
+//! - *Flow control.* Clients cannot keep up with the deliveries: see `Srp::set_token_delay`.
 //!
-//! Other members see a holder that is busy for a moment, as any holder may be. What each wait is good
-//! for is shown by the measurement named beside it; what none needs has no place here.
+//! To other members, the holder just appears busy. Each delay must be justified by a benchmark,
+//! which is named at its constant.
 
 use super::send::SendSide;
 use crate::Config;
@@ -19,31 +19,29 @@ use crate::wire::Token;
 use base::Time;
 use std::time::Duration;
 
-/// The longest back-off of a ring that is not yet idle by the protocol's measure. Upstream's members
-/// call for the token only when it is, so they may wait for this. (`quorate bench engine udpu:3`, 20
-/// messages a second from each: half the processor time of a rest of 1 ms.)
+/// The longest back-off before `seqno_unchanged_const` is reached. Upstream nodes do not request
+/// the token until then, so they may wait this long. (`quorate bench engine udpu:3`, 20 messages
+/// per second per node: half the CPU time compared with 1 ms.)
 const BACK_OFF_MAX: Duration = Duration::from_millis(20);
 
-/// Shortest rotation while messages pour in, for each member: every visit costs each of them some work.
-/// (`quorate bench engine udpu:8 ordinary`, floods of 1 KiB; rings of three do not need it.)
+/// Minimum rotation time per member during a flood, since every visit has a fixed cost.
+/// (`quorate bench engine udpu:8 ordinary`, floods of 1 KiB; three-node rings do not need it.)
 const BATCH_ROTATION: Duration = Duration::from_micros(100);
-/// So many own messages under way are a flood (which the shell asks for, too: `udpu:3`, 64 B) …
+/// This many of our own messages in flight count as a flood. The shell also uses this state
+/// (`udpu:3`, 64 B).
 const FLOOD_THRESHOLD: usize = 8;
-/// … and for so long after.
+/// How long the flood state lasts after that.
 const FLOOD_LINGER: Duration = Duration::from_millis(5);
-/// Frames that are worth a visit.
+/// Batching ends when this many frames are queued.
 pub(super) const BATCH_FRAMES: usize = 12;
 
-/// What a node knows of its reasons to hold the token.
 #[derive(Debug, Default)]
 pub(super) struct Hold {
-    /// The token that is here.
     token: Option<Token>,
-    /// When the last one left.
+    /// When the token was last forwarded.
     sent_at: Time,
-    /// Since when nobody has spoken, as far as the token told.
+    /// When the token last showed new messages.
     silent_since: Time,
-    /// The end of the back-off.
     back_off_until: Time,
     token_delay: Duration,
     /// Own messages queued and not delivered yet.
@@ -93,7 +91,6 @@ impl Hold {
         self.back_off_until = now;
     }
 
-    /// Whether the token is held here.
     pub(super) fn has_token(&self) -> bool {
         self.token.is_some()
     }
@@ -111,11 +108,11 @@ impl Hold {
 
     fn batch_rotation(ring: &RingView<'_>) -> Duration {
         let members = u32::try_from(ring.members).unwrap_or(u32::MAX);
-        // Nobody may think it lost, however large the ring and short its timeouts.
+        // The token must not appear lost, even in a large ring with short timeouts.
         BATCH_ROTATION.saturating_mul(members).min(ring.config.token_retransmit / 2)
     }
 
-    /// How long the representative holds a token that came just now and brings nothing.
+    /// How long the representative holds a token that has just arrived, if the ring is idle.
     pub(super) fn back_off(&self, now: Time, token: &Token, ring: &RingView<'_>) -> Duration {
         let idle = ring.idle_rotations;
         let has_work = !token.rtr.is_empty() || token.backlog > 0 || token.aru != token.seq;
@@ -128,24 +125,23 @@ impl Hold {
         } else if ring.members == 1 && idle > 0 {
             ring.config.hold
         } else if idle > 1 {
-            // The first idle round tells everybody that all have everything.
+            // The first idle rotation is not delayed: it confirms that all members have all
+            // messages.
             self.silence(now).min(BACK_OFF_MAX).min(ring.config.hold)
         } else {
             Duration::ZERO
         }
     }
 
-    /// The token tells that somebody spoke.
     pub(super) fn note_activity(&mut self, now: Time) {
         self.silent_since = now;
     }
 
-    /// For how long nobody has spoken, as far as the token told.
+    /// Time since the token last showed new messages.
     pub(super) fn silence(&self, now: Time) -> Duration {
         now.since(self.silent_since)
     }
 
-    /// A message was queued.
     pub(super) fn note_queued(&mut self, now: Time) {
         self.in_flight += 1;
         if self.in_flight >= FLOOD_THRESHOLD {
@@ -153,12 +149,11 @@ impl Hold {
         }
     }
 
-    /// A message of ours came back.
     pub(super) fn note_own_delivery(&mut self) {
         self.in_flight = self.in_flight.saturating_sub(1);
     }
 
-    /// Nothing was sent for a rotation: what is under way is what waits here.
+    /// After a rotation without messages, only the queued ones are still in flight.
     pub(super) fn recount_in_flight(&mut self, send: &SendSide) {
         self.in_flight = send.queued_messages();
     }

@@ -184,7 +184,7 @@ impl Srp {
         self.recovery.outgoing.extend(queued);
     }
 
-    /// The representative starts the new ring's token, once the commit token made two rounds.
+    /// The representative sends the new ring's first token after two rotations of the commit token.
     pub(super) fn send_initial_token(&mut self, now: Time) {
         self.event(Event::InitialToken);
         let token = Token {
@@ -200,8 +200,7 @@ impl Srp {
         self.start_token_timers(now);
     }
 
-    /// Gives up a ring that did not become operational: what is known of the old one counts
-    /// again.
+    /// Abandons a ring that did not become operational, and restores the old ring's counters.
     pub(super) fn abort_recovery(&mut self) {
         if self.state != State::Recovery {
             return;
@@ -219,7 +218,7 @@ impl Srp {
         let mut old_high = old.map_or(self.store.high_seq, |saved| saved.high_seq);
         let last_recovered = self.store.move_recovered(&mut old_high, self.old_ring_id, &self.memb);
 
-        // The part of the old ring that everybody delivers: up to the first hole.
+        // Deliver the old ring's messages up to the first gap.
         self.store.deliver_contiguous(old_high, &mut self.delivery);
         let minus = |a: &[NodeId], b: &[NodeId]| -> Vec<NodeId> {
             a.iter().copied().filter(|id| !b.contains(id)).collect()
@@ -236,8 +235,8 @@ impl Srp {
         }));
         self.delivery.push(Item::QueueTransitional);
         self.send.membership_changed();
-        // Beyond a hole, only what survivors sent: the lost message may have come before what
-        // the others said.
+        // After a gap, deliver only the survivors' messages. Those of other nodes may depend on the
+        // lost message.
         self.store.deliver_survivors(old_high, &self.trans_memb, &mut self.delivery);
         self.delivery.push(Item::AssembleTransitional);
         self.delivery.push(Item::Config(ConfigChange {
@@ -259,7 +258,7 @@ impl Srp {
         self.event(Event::EnteringOperational);
         let silent: Vec<NodeId> =
             left.iter().copied().filter(|id| !self.gathering.leavers.contains(id)).collect();
-        // After what the services say about the change, as in upstream's log.
+        // Logged after the services' lines about the change, as upstream does.
         let formed = Event::NewMembership { ring_id: self.ring_id, joined, left };
         self.delivery.push(Item::Event(formed));
         if !silent.is_empty() {

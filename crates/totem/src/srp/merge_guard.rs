@@ -4,7 +4,7 @@ use crate::Config;
 use base::Time;
 use std::time::Duration;
 
-/// Members become operational within one round of the token of each other.
+/// Token visits after which all members are operational; they are at most one rotation apart.
 const SETTLE_ROUNDS: u8 = 2;
 
 #[derive(Debug, Default)]
@@ -24,27 +24,27 @@ impl MergeGuard {
         self.rounds = self.rounds.saturating_add(1).min(SETTLE_ROUNDS);
     }
 
-    /// Whether the token has been round since this node became operational, so that every other
-    /// member is operational too.
+    /// Whether messages from non-members may start a merge. The token must first complete a
+    /// rotation, which shows that all members are operational.
     ///
-    /// Until then strangers are not listened to: to gather for one now would throw those back who
-    /// are still recovering, with their list of failed nodes not yet forgotten, and the stranger
-    /// on it. Two large rings that form side by side would do that to each other for ever.
-    /// Strangers repeat themselves, so nothing is lost. (Upstream reacts at once.)
+    /// Gathering earlier would interrupt members that are still recovering and still list the other
+    /// node as failed. Two large rings that form at the same time could do that to each other
+    /// indefinitely. Non-members repeat their messages, so waiting loses nothing. (Upstream reacts
+    /// immediately.)
     pub(super) fn allows_merge(&self, now: Time, members: usize) -> bool {
         now >= self.ignore_foreign_until && (members < 2 || self.rounds >= SETTLE_ROUNDS)
     }
 
-    /// A ring that came of giving up on somebody listens to no strangers for a moment.
+    /// Starts ignoring non-members after a ring has formed by excluding a node.
     ///
-    /// Two nodes that give up on each other tell each other so, form rings of their own and forget.
-    /// Only then do the messages arrive: first one that invites, then one that rejects. Who gathers for
-    /// the first takes the second at its word, gives up in turn, and has sent the same two messages
-    /// itself. Where packets always take equally long that goes on for ever, and with little jitter for
-    /// long. It ends when one side is deaf for as long as the echo takes, there and back. Nobody knows
-    /// how long that is: `join` at first, and each time that it was not enough, twice as long.
+    /// Two nodes that mark each other as failed form separate rings and clear their lists. Then the
+    /// delayed join messages arrive: first one that includes the receiver, then one that lists it
+    /// as failed. The receiver gathers for the first, marks the sender as failed for the second,
+    /// and so sends the same two messages back. With constant latency this never ends. It stops
+    /// when one side ignores the other for a round trip. That time is unknown, so the period starts
+    /// at `join` and doubles whenever it was too short.
     pub(super) fn start_ignoring(&mut self, now: Time, config: &Config) {
-        // Timeouts take longer than this; so soon again, it was a message that made us give up.
+        // This is too soon for a timeout, so a delayed message caused the exclusion.
         let is_echo = now < self.ignore_foreign_until + config.consensus;
         let longer = if is_echo { self.ignore_foreign_for * 2 } else { Duration::ZERO };
         self.ignore_foreign_for = longer.max(config.join).min(config.token);

@@ -28,7 +28,7 @@ impl Srp {
         admission
     }
 
-    /// Whether a message of `size` bytes would be taken now.
+    /// Whether a message of `size` bytes would be accepted now.
     pub fn admit(&self, size: usize) -> Admission {
         self.send.admit(size, &self.config)
     }
@@ -54,8 +54,8 @@ impl Srp {
         self.send.queue_available(&self.config)
     }
 
-    /// How full the queue is, for the clients' flow control. Ask after each call that may have
-    /// changed it: the answer remembers the last one.
+    /// The queue's fill level, for flow control of clients. It has hysteresis, so call this after
+    /// every operation that may have changed the queue.
     pub fn queue_level(&mut self) -> QueueLevel {
         self.send.queue_level(&self.config)
     }
@@ -77,7 +77,8 @@ impl Srp {
         }
     }
 
-    /// There is something for the token to do: use it if it is here, call for it if it may rest.
+    /// Processes the token if this node holds it, or requests it if the representative may be
+    /// holding it.
     fn request_token(&mut self, now: Time) {
         if self.hold.has_token() {
             self.release_token_if_due(now);
@@ -95,7 +96,7 @@ impl Srp {
             self.on_foreign_mcast(now, mcast);
             return;
         }
-        // For each sender an unfinished message is kept: a stranger must not be as many as it likes.
+        // Each sender gets a reassembly buffer, so forged sender ids could exhaust memory.
         if !self.new_memb.contains(&from) {
             self.stats.rx_msg_dropped += 1;
             return;

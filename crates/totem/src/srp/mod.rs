@@ -1,14 +1,14 @@
-//! The single ring protocol: one node's machine.
+//! The single ring protocol: the state machine of one node.
 //!
-//! Four states. OPERATIONAL: a ring stands, the token rotates. GATHER: the ring broke or somebody
-//! new appeared; nodes tell each other whom they hear until all agree. COMMIT: the lowest node
-//! sends a commit token round the new ring, twice. RECOVERY: the token rotates again, but first
-//! everybody gets what it missed of the old ring; then OPERATIONAL.
+//! There are four states. OPERATIONAL: the token rotates. GATHER: the ring broke or a new node
+//! appeared, and nodes exchange join messages until they agree on the members. COMMIT: the node
+//! with the lowest id sends a commit token around the new ring twice. RECOVERY: members exchange
+//! the old ring's missing messages, then return to OPERATIONAL.
 //!
-//! How to drive it: feed [`Srp::handle_packet`] and [`Srp::handle_timeout`] (when
-//! [`Srp::next_deadline`] has come), and after each call drain [`Srp::poll_output`] completely,
-//! acting on each output *before* polling the next: what a message does (say, complete the
-//! synchronisation that [`Srp::trans_ack`] reports) decides how the next one is read.
+//! Call [`Srp::handle_packet`] for each packet and [`Srp::handle_timeout`] at
+//! [`Srp::next_deadline`]. After each call, drain [`Srp::poll_output`] and act on each output
+//! *before* polling the next. A message may complete the synchronisation ([`Srp::trans_ack`]),
+//! which changes how the next frame is reassembled.
 //!
 //! The protocol steps are methods of [`Srp`] in `gather`, `install`, `token` and `messages`. The
 //! other modules each own one part of the state and have no access to `Srp`.
@@ -54,10 +54,10 @@ use std::collections::VecDeque;
 use store::FrameStore;
 use timers::{Timer, Timers};
 
-/// What the node is doing about its ring.
+/// The state of the membership protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum State {
-    /// The ring stands.
+    /// The ring is established.
     Operational = 1,
     /// Looking for members.
     Gather = 2,
@@ -67,17 +67,17 @@ pub enum State {
     Recovery = 4,
 }
 
-/// More rings than any cluster forms.
+/// Upper bound for a plausible stored ring sequence number.
 const STORED_MAX: u64 = 1 << 48;
 
-/// What is remembered of the last operational ring while new ones are tried.
+/// The last operational ring's counters, saved while a new ring forms.
 #[derive(Clone, Copy, Debug)]
 struct SavedRing {
     aru: u32,
     high_seq: u32,
 }
 
-/// One node's ring.
+/// The protocol state machine of one node.
 #[derive(Debug)]
 pub struct Srp {
     config: Config,
@@ -122,10 +122,10 @@ pub struct Srp {
 }
 
 impl Srp {
-    /// A node that has not started yet. `stored_ring_seq` is what the last
-    /// [`Output::Persist`] asked to keep (0 the first time); `seed` feeds the join delays.
+    /// Creates a node that has not started yet. `stored_ring_seq` is the value of the last
+    /// [`Output::Persist`], or 0 on the first start. `seed` randomises the join delays.
     pub fn new(config: Config, me: NodeId, stored_ring_seq: u64, seed: u64) -> Srp {
-        // A larger number is no number of a ring but a damaged file; the others would not believe it.
+        // A larger number means that the file is corrupt; other nodes would reject it.
         let stored_ring_seq = if stored_ring_seq < STORED_MAX { stored_ring_seq } else { 0 };
         let seq = stored_ring_seq + 1;
         let ring_id = RingId { rep: me, seq };
@@ -165,8 +165,8 @@ impl Srp {
         srp
     }
 
-    /// The local interface is there, or came or went: look for members. Call it once the
-    /// transport can send (upstream: about 100 ms after start), and at each later change.
+    /// Starts gathering members. Call this once the transport can send (upstream: about 100 ms
+    /// after startup), and whenever the local interface goes up or down.
     pub fn interface_changed(&mut self, now: Time) {
         if !self.timers.is_running(Timer::Pause) {
             self.restart_pause(now);
@@ -176,7 +176,7 @@ impl Srp {
         self.drain_loopback(now);
     }
 
-    /// Takes in a packet. An error says it was no message of this protocol; it had no effect.
+    /// Processes a packet. On error, the packet was not a valid Totem message and was dropped.
     pub fn handle_packet(&mut self, now: Time, packet: &[u8]) -> Result<(), DecodeError> {
         let result = self.dispatch(now, packet, false);
         self.drain_loopback(now);
@@ -185,7 +185,7 @@ impl Srp {
 
     fn drain_loopback(&mut self, now: Time) {
         while let Some(packet) = self.loopback.pop_front() {
-            // Our own encoding decodes.
+            // Decoding our own packet cannot fail.
             let _ = self.dispatch(now, &packet, true);
         }
     }
@@ -225,7 +225,8 @@ impl Srp {
             }
             Message::HoldCancel { ring_id } => {
                 self.stats.token_hold_cancel_rx += 1;
-                // Upstream never converts this one: in the other byte order it is not ours.
+                // Upstream does not byte-swap this message, so in the other byte order its ring id
+                // never matches.
                 if ring_id == self.ring_id && !header.order.is_foreign() {
                     self.on_hold_cancel(now);
                 }
@@ -234,10 +235,10 @@ impl Srp {
         Ok(())
     }
 
-    /// Lets time pass. Early, late and repeated calls are harmless.
+    /// Runs the timers that are due. Early, late and repeated calls are harmless.
     pub fn handle_timeout(&mut self, now: Time) {
         if let Some(token) = self.self_token.take() {
-            // Our own encoding decodes.
+            // Decoding our own packet cannot fail.
             let _ = self.dispatch(now, &token, true);
         }
         while let Some(timer) = self.timers.pop(now) {
@@ -285,33 +286,33 @@ impl Srp {
         }
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted next; a time in the past means at
-    /// once.
+    /// When to call [`handle_timeout`](Self::handle_timeout) next. A time in the past means
+    /// immediately.
     pub fn next_deadline(&self) -> Option<Time> {
         if self.self_token.is_some() { Some(Time::ZERO) } else { self.timers.next() }
     }
 
-    /// The next thing to do; `None` once everything is out.
+    /// Returns the next output, or `None` when there are no more.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs
             .pop_front()
             .or_else(|| self.delivery.poll_output(&mut self.send, &mut self.hold, &mut self.stats))
     }
 
-    /// Leaves the ring in order: the others need not wait for a timeout. Nothing more is sent
-    /// after this; flush the transport and stop.
+    /// Sends a leave message, so that other members need not wait for a timeout. Afterwards, flush
+    /// the transport and stop.
     pub fn leave(&mut self, now: Time) {
         self.send_leave(now);
         self.loopback.clear();
     }
 
-    /// New numbers; running timers keep their deadline. The frame size does not change.
+    /// Applies new settings, except for the frame size. Running timers keep their deadline.
     pub fn set_config(&mut self, config: Config) {
         let net_mtu = self.config.net_mtu;
         self.config = Config { net_mtu, ..config };
     }
 
-    /// The numbers in use.
+    /// The current settings.
     pub fn config(&self) -> &Config {
         &self.config
     }
@@ -321,12 +322,12 @@ impl Srp {
         self.me
     }
 
-    /// The state.
+    /// The state of the membership protocol.
     pub fn state(&self) -> State {
         self.state
     }
 
-    /// The ring (the one being formed, while one is).
+    /// The id of the current ring, or of the ring being formed.
     pub fn ring_id(&self) -> RingId {
         self.ring_id
     }
@@ -341,7 +342,7 @@ impl Srp {
         &self.memb
     }
 
-    /// The processors heard of, reachable or not (cfg calls a node "reachable" when in here).
+    /// All known nodes, including failed ones. The cfg service reports these as "reachable".
     pub fn processors(&self) -> &[NodeId] {
         self.gathering.processors()
     }
@@ -408,6 +409,6 @@ impl Srp {
     }
 }
 
-// The packets of `loopback` and `self_token` are read by the same decoder as those of the
-// network; this keeps the assumption in the comments above honest.
+// `loopback` and `self_token` go through the normal decoder, so even the largest commit token must
+// fit into a packet.
 const _: () = assert!(wire::MAX_PROCESSORS * 28 + 41 < wire::MAX_PACKET);

@@ -1,31 +1,29 @@
-//! What the machine asks of its surroundings.
+//! The outputs of the state machine.
 
 use super::Event;
 use crate::pg::Groups;
 use crate::{Bytes, RingId};
 use base::NodeId;
 
-/// One thing for the shell to do, in order.
+/// An action for the shell. Outputs must be performed in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Output {
-    /// Send to every other node. The machine hears its own multicasts without the network's
-    /// help: a transport need not loop them back (and does no harm if it does).
+    /// Send to every other node. The transport may loop the packet back, but does not have to.
     Multicast(Bytes),
-    /// Send to one other node (tokens). Tokens to oneself never leave the machine.
+    /// Send to one other node. A token for this node itself is handled internally.
     Unicast {
         /// The destination.
         to: NodeId,
         /// The packet.
         packet: Bytes,
     },
-    /// Write the ring's sequence number where the next start will find it, before anything that
-    /// follows is sent.
+    /// Store the ring sequence number on disk before sending any later packet.
     Persist {
         /// The number.
         ring_seq: u64,
     },
-    /// A message arrived in its place in the total order.
+    /// The next message in the total order.
     Deliver(Delivery),
     /// The membership changed, at this place in the total order.
     Config(ConfigChange),
@@ -34,29 +32,29 @@ pub enum Output {
     Processors(usize),
     /// The token was lost: see whether the local interface is still there.
     CheckInterface,
-    /// Nobody has said anything for a while: memory kept for busy times may go back.
+    /// The ring is idle: release spare buffers.
     Idle,
-    /// A notable fact, for logs and statistics.
+    /// An event to log.
     Event(Event),
 }
 
 /// A message, delivered in total order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Delivery {
-    /// Who sent it.
+    /// The sender.
     pub from: NodeId,
     /// The groups it is for.
     pub groups: Groups,
-    /// What was sent.
+    /// The message body.
     pub payload: Bytes,
     /// Whether the sender's byte order is not this machine's.
     pub foreign_order: bool,
 }
 
-/// Which of the two changes that every new ring brings.
+/// Every new ring causes a transitional and then a regular configuration change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ConfigKind {
-    /// The survivors of the old ring, among whom its last messages are delivered.
+    /// The survivors of the old ring, which deliver its remaining messages.
     Transitional,
     /// The new ring.
     Regular,
@@ -69,20 +67,20 @@ pub struct ConfigChange {
     pub kind: ConfigKind,
     /// The new ring's id (for both kinds).
     pub ring_id: RingId,
-    /// Who is in this configuration.
+    /// The members of this configuration.
     pub members: Vec<NodeId>,
-    /// Who of the previous one is not (transitional only).
+    /// Nodes that left (transitional only).
     pub left: Vec<NodeId>,
-    /// Who is new (regular only).
+    /// Nodes that joined (regular only).
     pub joined: Vec<NodeId>,
 }
 
-/// The guarantee asked for. The ring delivers both alike (so does upstream).
+/// The requested delivery guarantee. Like upstream, the ring treats both as `Agreed`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Guarantee {
     /// Total order.
     #[default]
     Agreed,
-    /// Asked: nobody delivers before everybody has it.
+    /// Deliver only after all members have the message.
     Safe,
 }

@@ -29,7 +29,7 @@ impl Recovery {
         u32::from(self.set_retrans_flg)
     }
 
-    /// What a token does in RECOVERY before it is forwarded; `true` when recovery is complete.
+    /// Updates the token before it is forwarded. Returns true when recovery is complete.
     pub(super) fn on_token(&mut self, token: &mut Token, is_silent: bool) -> bool {
         if !self.outgoing.is_empty() {
             if token.retrans_flg == 0 {
@@ -37,8 +37,9 @@ impl Recovery {
                 self.set_retrans_flg = true;
             }
         } else if (token.retrans_flg == 1 && self.set_retrans_flg) || is_silent {
-            // Only who set it takes it back; one that nobody set would keep all here for good. Who had
-            // something to send would have sent it by now.
+            // Normally only the node that set the flag clears it, so a corrupted flag would keep
+            // the ring in RECOVERY. On a silent ring no member has anything left to send, and any
+            // node may clear it.
             token.retrans_flg = 0;
             self.set_retrans_flg = false;
         }

@@ -29,7 +29,8 @@ impl Rotation {
         *self = Rotation { token_seq: u32::MAX, ..Rotation::default() };
     }
 
-    /// Whether for many rounds nobody has sent, and nobody misses anything.
+    /// Whether no member has sent for `seqno_unchanged_const` rotations and no retransmission is
+    /// pending.
     pub(super) fn is_silent(&self, token: &Token, config: &Config) -> bool {
         self.seq_unchanged >= config.seqno_unchanged_const && token.rtr.is_empty()
     }
@@ -41,8 +42,8 @@ impl Rotation {
         waiting: usize,
         config: &Config,
     ) -> u32 {
-        // Everybody only adds what changed, so a sum that is wrong once stays wrong, and may forbid all
-        // to speak. After such a silence it is known: nobody has sent, and nobody waits.
+        // Members only add differences to these sums, so a wrong sum stays wrong and may block all
+        // senders. On a silent ring the other members' shares are known to be zero.
         if self.is_silent(token, config) {
             (token.fcc, token.backlog) = (self.last_sent, self.last_backlog);
         }
@@ -68,8 +69,8 @@ impl Rotation {
         self.last_backlog = self.backlog;
     }
 
-    /// Lowers or raises the all-received-up-to mark; `true` when this node has been the one that
-    /// lags for too long.
+    /// Updates the token's `aru`. Returns true if this node has lagged for more than
+    /// `fail_recv_const` rotations.
     pub(super) fn update_token_aru(
         &mut self,
         token: &mut Token,

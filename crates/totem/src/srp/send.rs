@@ -8,7 +8,7 @@ use crate::pg::{Admission, QueueLevel, SendQueue};
 use crate::pool::Pool;
 use crate::wire::MCAST_LEN;
 
-/// Frame overhead that admission reckons with (upstream's constant).
+/// The frame overhead assumed by admission control (upstream's constant).
 const ADMISSION_OVERHEAD: usize = 24;
 
 #[derive(Debug)]
@@ -89,8 +89,8 @@ impl SendSide {
         if self.waiting_trans_ack { &mut self.trans_queue } else { &mut self.normal_queue }
     }
 
-    /// How many frames the token will find. A new ring stops application messages at once, even
-    /// before the shell has polled that far.
+    /// Frames ready for the next token visit. A new ring blocks application messages immediately,
+    /// even before the shell has polled the change.
     pub(super) fn backlog(&self) -> usize {
         let held_back = self.waiting_trans_ack || self.trans_pending;
         if held_back { self.trans_queue.frames() } else { self.normal_queue.frames() }

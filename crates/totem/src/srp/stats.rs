@@ -34,11 +34,11 @@ pub struct Stats {
     pub mtt_rx_token: u32,
     pub avg_token_workload: u32,
     pub avg_backlog_calc: u32,
-    /// Milliseconds since the last token, at the time of asking.
+    /// Milliseconds since the last token.
     pub time_since_token_last_received: u64,
 }
 
-/// How many tokens the averages look back on.
+/// The number of token visits that the averages cover.
 const HISTORY: usize = 100;
 
 /// The times of the last tokens.
@@ -48,7 +48,7 @@ pub(super) struct TokenTimes {
 }
 
 impl TokenTimes {
-    /// Notes a token: when it came, when it went, how much was waiting.
+    /// Records a token visit: receive time, send time and backlog.
     pub(super) fn note(&mut self, rx: Time, tx: Time, backlog: u32) {
         if self.seen.len() == HISTORY {
             self.seen.pop_front();
@@ -56,7 +56,6 @@ impl TokenTimes {
         self.seen.push_back((rx, tx, backlog));
     }
 
-    /// When the last one came.
     pub(super) fn last(&self) -> Option<Time> {
         self.seen.back().map(|(rx, ..)| *rx)
     }

@@ -10,8 +10,7 @@ use crate::wire::{MAX_RTR, MCAST_LEN, McastHeader, RtrItem, Token};
 use crate::{Config, RingId, seq};
 use base::NodeId;
 
-/// How far beyond what is complete a token's visit looks for missing messages: many times what
-/// can be asked for at once.
+/// How far beyond `aru` to scan for missing messages. This is far more than one token can request.
 const MISSING_SCAN: u32 = 1024;
 
 #[derive(Debug, Default)]
@@ -58,14 +57,14 @@ impl FrameStore {
         true
     }
 
-    /// Advances over what is contiguous.
+    /// Advances `aru` to the next gap.
     pub(super) fn update_aru(&mut self, state: State) {
         while self.queue(state).contains(self.aru.wrapping_add(1)) {
             self.aru = self.aru.wrapping_add(1);
         }
     }
 
-    /// Hands over frames up to `last`, stopping at the first that is missing.
+    /// Delivers frames up to `last` or the first gap.
     pub(super) fn deliver_contiguous(&mut self, last: u32, delivery: &mut DeliveryQueue) {
         while self.high_delivered != last {
             let next = self.high_delivered.wrapping_add(1);
@@ -75,7 +74,7 @@ impl FrameStore {
         }
     }
 
-    /// Hands over what is left up to `last`, skipping holes and what non-survivors sent.
+    /// Delivers the remaining frames up to `last`, skipping gaps and frames of nodes that left.
     pub(super) fn deliver_survivors(
         &mut self,
         last: u32,
@@ -92,7 +91,7 @@ impl FrameStore {
         self.high_delivered = last;
     }
 
-    /// Lets go of what everybody has and we delivered.
+    /// Releases the frames that all members have and this node has delivered.
     pub(super) fn free_messages(&mut self, token_aru: u32, last_aru: u32) {
         let all_have = seq::min(seq::min(token_aru, last_aru), self.high_delivered);
         if seq::lt(self.last_released, all_have) {
@@ -102,7 +101,7 @@ impl FrameStore {
         }
     }
 
-    /// Asks for what has been missing for some rotations.
+    /// Requests retransmission of frames that have been missing for `miss_count_const` rotations.
     pub(super) fn request_missing(&mut self, token: &mut Token, state: State, config: &Config) {
         let mut number = self.aru;
         let queue = self.queue_mut(state);
@@ -126,10 +125,11 @@ impl FrameStore {
         (self.aru, self.high_seq, self.last_released) = (0, 0, 0);
     }
 
-    /// Unwraps what came of our old ring; returns the number of the last recovery message.
+    /// Moves recovered frames of our old ring into the regular queue. Returns the sequence number
+    /// of the last recovery frame.
     ///
-    /// A member may be operational before us, and its first new message here already. Therefore
-    /// the last *wrapped* message ends the recovery, not the last one held.
+    /// Another member may already be operational and sending new messages. Recovery therefore ends
+    /// at the last *encapsulated* frame, not at the last stored one.
     pub(super) fn move_recovered(
         &mut self,
         old_high: &mut u32,

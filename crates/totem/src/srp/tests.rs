@@ -1,4 +1,4 @@
-//! The machine by hand: rings of one and two, without a simulator (see crate `sim` for storms).
+//! Scripted tests of small rings. The `sim` crate has the randomised ones.
 
 use super::*;
 use crate::Config;
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 mod forged;
 
-/// Some machines and an ideal network without delay, driven until a point in time.
+/// Several nodes on a lossless network with a virtual clock.
 struct TestRing {
     now: Time,
     nodes: Vec<Srp>,
@@ -17,9 +17,9 @@ struct TestRing {
     auto_ack: bool,
     /// This node gets no sequenced frames.
     deaf: Option<u32>,
-    /// Nobody hears this node call for the token.
+    /// This node's hold cancel messages are dropped.
     mute: Option<u32>,
-    /// How long packets travel.
+    /// One-way latency.
     hop: Duration,
 }
 
@@ -227,7 +227,7 @@ fn a_partner_that_met_a_third_node_does_not_cost_a_token_timeout() {
     one.handle_packet(now, &join(&[1, 2])).unwrap();
     one.handle_packet(now, &join(&[1, 2])).unwrap();
     assert_eq!(one.state(), State::Commit);
-    // What it says without news is old: the commit token may still reach it.
+    // A join message without new nodes is stale: the commit token may still reach its sender.
     one.handle_packet(now, &join(&[1, 2])).unwrap();
     assert_eq!(one.state(), State::Commit);
     one.handle_packet(now, &join(&[1, 2, 3])).unwrap();
@@ -235,7 +235,8 @@ fn a_partner_that_met_a_third_node_does_not_cost_a_token_timeout() {
     assert!(one.processors().contains(&NodeId(3)));
 }
 
-/// Two nodes would otherwise answer each other's old messages for ever: see `crates/sim/tests/all/lockstep.rs`.
+/// Two nodes would otherwise answer each other's stale join messages indefinitely: see
+/// `crates/sim/tests/all/lockstep.rs`.
 #[test]
 fn non_members_are_ignored_after_an_exclusion() {
     let mut bench = TestRing::new(1);
@@ -262,7 +263,7 @@ fn non_members_are_ignored_after_an_exclusion() {
         assert_eq!(receive_join(&mut bench, &[]), State::Operational, "after {moment} ms");
         bench.run(1);
     }
-    // After a while without such a thing it begins anew.
+    // Without further exclusions, the period is reset.
     bench.run(2000);
     receive_join(&mut bench, &[]);
     receive_join(&mut bench, &[NodeId(1)]);
@@ -362,7 +363,7 @@ fn a_node_that_cannot_receive_leaves_and_rejoins() {
     bench.run(1000);
     bench.deaf = Some(2);
     bench.send(1, b"unheard");
-    // The idle ring turns once in 180 ms.
+    // An idle rotation takes 180 ms.
     bench.run(6000);
     assert!(bench.events(2).contains(&"FAILED TO RECEIVE".to_string()));
     assert_eq!(bench.delivered(1), [b"unheard".to_vec()]);
@@ -383,10 +384,10 @@ fn heartbeats_find_a_loss_before_the_token_timeout() {
         node.set_config(config.clone());
     }
     bench.run(1000);
-    // The representative dies (one that holds the token hears no heartbeat: upstream's way).
+    // The representative dies. As upstream, a node that holds the token runs no heartbeat timer.
     bench.up[0] = false;
-    // From the death: 526 ms of heartbeats (or up to the rest of a rotation more), 1200 of
-    // consensus; the token alone would take 2200.
+    // Detection takes 526 ms of heartbeats, up to one rotation, and 1200 ms of consensus. With the
+    // token timeout alone it would take 2200 ms.
     bench.run(1950);
     assert_eq!(bench.nodes[1].members(), [NodeId(2)]);
 }
@@ -409,7 +410,7 @@ fn a_token_delay_slows_the_ring_until_cleared() {
     bench.nodes[2].set_brake(Duration::from_millis(20));
     let slow = spin(&mut bench, 200);
     assert!(free > 100 && (5..=12).contains(&slow), "{free} {slow}");
-    // More than the ring bears is not done: nobody thinks the token lost.
+    // The delay is capped, so the token is not considered lost.
     bench.nodes[2].set_brake(Duration::from_secs(9));
     let ring = bench.nodes[0].ring_id();
     assert!(spin(&mut bench, 2000) >= 10);
@@ -418,7 +419,7 @@ fn a_token_delay_slows_the_ring_until_cleared() {
     assert!(spin(&mut bench, 200) > 100);
 }
 
-/// Messages that pour in are gathered; one after the other is not kept waiting.
+/// A flood is batched; single messages are not delayed.
 #[test]
 fn only_a_flood_is_batched() {
     let mut bench = TestRing::new(2);
@@ -441,7 +442,8 @@ fn only_a_flood_is_batched() {
     assert!(!bench.nodes[1].is_flooded(bench.now));
 }
 
-/// A node alone lets its token rest after each word, and still calls for others between two of them.
+/// A single node holds its token after each message, and still sends merge detect messages in
+/// between.
 #[test]
 fn a_single_node_holds_the_token_and_sends_merge_detect() {
     let mut bench = TestRing::new(1);
@@ -469,7 +471,7 @@ fn the_token_holder_sends_immediately() {
     assert_eq!(drain_kinds(&mut bench.nodes[0]), [Kind::Mcast as u8, Kind::Token as u8, 99]);
 }
 
-/// What a node does now: kinds of packets it sends, 99 for a delivery.
+/// Drains a node's outputs: the kind of each packet sent, and 99 for a delivery.
 fn drain_kinds(node: &mut Srp) -> Vec<u8> {
     let mut kinds = Vec::new();
     while let Some(output) = node.poll_output() {
@@ -482,7 +484,7 @@ fn drain_kinds(node: &mut Srp) -> Vec<u8> {
     kinds
 }
 
-/// The token of a ring in which nobody speaks turns slower and slower, then rests; who wants it calls.
+/// The token of an idle ring slows down and is then held until a node requests it.
 #[test]
 fn the_token_backs_off_until_requested() {
     let mut bench = TestRing::new(3);
@@ -507,8 +509,8 @@ fn the_token_backs_off_until_requested() {
     assert!((5..=10).contains(&rounds), "{rounds} rounds in 100 ms of silence");
 }
 
-/// A member that does not call, as upstream's while the ring is not idle by its measure, waits for as
-/// long as nobody had spoken, and never for longer than the longest back-off.
+/// Upstream nodes do not request the token before `seqno_unchanged_const` is reached. Their wait is
+/// bounded by the time since the last message and by the maximum back-off.
 #[test]
 fn back_off_is_bounded_without_hold_cancel() {
     let mut bench = TestRing::new(3);

@@ -1,24 +1,24 @@
-//! The timers of the machine: deadlines, nothing more. Source: `spec/totem.md` §4.
+//! The deadlines of the protocol timers. Source: `spec/totem.md` §4.
 
 use base::Time;
 
-/// Names a timer. The order is the order in which simultaneous ones fire.
+/// Timers that are due together fire in this order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(usize)]
 pub(super) enum Timer {
-    /// Token or commit token did not come: it is lost.
+    /// The token or commit token did not arrive in time.
     TokenLoss,
-    /// Worth a warning before that.
+    /// The token is late: log a warning.
     TokenWarning,
-    /// The successor seems not to have got the token.
+    /// The successor may not have received the token.
     TokenRetransmit,
     /// The token was held long enough.
     TokenHold,
-    /// Say again whom we hear.
+    /// Resend the join message.
     Join,
-    /// A join message that waits its random time.
+    /// Send the first join message after its random delay.
     SendJoin,
-    /// Those who did not agree by now are out.
+    /// Mark nodes that have not agreed as failed.
     Consensus,
     /// Announce the idle ring.
     Merge,

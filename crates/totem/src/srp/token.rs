@@ -1,4 +1,4 @@
-//! Holding the token: retransmit, send, say what is missing, pass it on.
+//! Token handling: validate it, hold it, retransmit, send, request missing frames and forward it.
 //!
 //! Source: `spec/totem.md` §6.
 
@@ -20,13 +20,13 @@ impl Srp {
         if self.discard_tokens || !matches!(self.state, State::Operational | State::Recovery) {
             return;
         }
-        // Upstream looks at the sequence numbers first; a stranger's or a repeated token tells
-        // nothing about our ring, so it is dropped before it can touch the idle detection.
+        // Drop foreign and duplicate tokens before they affect idle detection. (Upstream checks the
+        // sequence numbers first.)
         if token.ring_id != self.ring_id || seq::le(token.token_seq, self.rotation.token_seq) {
             return;
         }
-        // Messages are never taken back. A second token that does not know of the last ones would give
-        // their numbers to others, and the two would go round for ever.
+        // `seq` never decreases. A second token with a lower one would reuse sequence numbers, and
+        // both tokens would keep circulating.
         if seq::lt(token.seq, self.rotation.last_seq) || !self.is_plausible(&token) {
             self.stats.rx_msg_dropped += 1;
             return;
@@ -39,7 +39,7 @@ impl Srp {
         self.hold(now, token);
     }
 
-    /// The token does here what it came for, and goes on.
+    /// Performs this node's part of the rotation and forwards the token.
     pub(super) fn process_token(&mut self, now: Time, mut token: Token) {
         if self.state == State::Operational {
             self.store.free_messages(token.aru, self.rotation.last_aru);
@@ -96,21 +96,20 @@ impl Srp {
         }
     }
 
-    /// Whether members of this ring could have written the token. Nobody sends what the others have no
-    /// room for, and only a member lowers `aru`, and raises it again: what a stranger wrote there would
-    /// stay, and no message would ever be complete.
+    /// Whether members of this ring could have written the token. Members never send more than the
+    /// others can store. Only the node in `aru_addr` raises `aru`, so a non-member there would
+    /// stall the ring.
     fn is_plausible(&self, token: &Token) -> bool {
-        // Others may have let go of more than this node.
+        // Other members may have released more frames than this node.
         token.seq.wrapping_sub(self.store.last_released()) <= SORT_QUEUE_SIZE * 2
             && (token.aru_addr == 0 || self.new_memb.contains(&NodeId(token.aru_addr)))
     }
 
-    /// An unchanged sequence number means nobody sent: count towards holding the token, and let
-    /// other rings know of this one.
+    /// Counts idle rotations, in which the token's `seq` did not change.
     fn count_idle_rotation(&mut self, now: Time, token: &Token) {
         self.note_idle(now, token.seq != self.rotation.last_seq);
         if token.seq == self.rotation.last_seq {
-            // Other rings will hear of this one, unless somebody speaks before.
+            // Announce this ring to other rings, unless a member sends a message first.
             if !self.timers.is_running(Timer::Merge) {
                 self.timers.set(Timer::Merge, now + self.config.merge);
             }
@@ -124,7 +123,7 @@ impl Srp {
         self.rotation.last_seq = token.seq;
     }
 
-    /// Sends again what others miss and we have.
+    /// Retransmits the requested frames that this node has.
     fn retransmit(&mut self, token: &mut Token, allowed: &mut u32) -> u32 {
         if token.rtr.is_empty() {
             return 0;
@@ -135,7 +134,8 @@ impl Srp {
         let outputs = &mut self.outputs;
         let (ring_id, last) = (self.ring_id, token.seq);
         token.rtr.retain(|item| {
-            // What nobody has sent, or everybody has, nobody would ever take off the list.
+            // No member would ever remove a request for a frame that was never sent or is already
+            // released.
             let is_plausible = seq::le(item.seq, last) && queue.in_range(item.seq);
             if item.ring_id != ring_id || !is_plausible {
                 return false;
@@ -152,7 +152,7 @@ impl Srp {
         sent
     }
 
-    /// Sends what waits, as far as allowed, and gives it the next numbers.
+    /// Numbers and sends up to `allowed` queued frames.
     fn send_new(&mut self, now: Time, token: &mut Token, allowed: u32) -> u32 {
         let recovering = self.state == State::Recovery;
         let mut sent = 0;
@@ -210,18 +210,18 @@ impl Srp {
         }
     }
 
-    /// Whether this node's messages pile up: it pays to take many requests at once.
+    /// Whether this node's messages are piling up, so that the shell should batch client requests.
     pub fn is_flooded(&self, now: Time) -> bool {
         self.state == State::Operational && self.hold.is_flooded(now)
     }
 
-    /// Whether enough waits for the next visit of the token.
+    /// Whether enough frames are queued for the next token visit.
     pub fn has_full_batch(&self) -> bool {
         self.send.backlog() >= BATCH_FRAMES
     }
 
-    /// From now on the token leaves here at most once in `brake` (0: as fast as it can), but often
-    /// enough that nobody thinks it lost, even if all members brake.
+    /// Sets the minimum interval at which this node forwards the token; 0 disables it. The value is
+    /// capped so that the token is not considered lost even if all members delay it.
     pub fn set_brake(&mut self, token_delay: Duration) {
         let members = u32::try_from(self.memb.len()).unwrap_or(u32::MAX).max(1);
         let token_delay = token_delay.min(self.config.token / 2 / members);
@@ -230,7 +230,6 @@ impl Srp {
         }
     }
 
-    /// A token came that is to be used here.
     pub(super) fn hold(&mut self, now: Time, token: Token) {
         let back_off = self.hold.back_off(now, &token, &self.ring_view());
         self.hold.put_token(token, now + back_off);
@@ -249,7 +248,7 @@ impl Srp {
         }
     }
 
-    /// Uses the token, if it is here and nothing holds it any longer.
+    /// Processes the held token if its hold time has ended.
     pub(super) fn release_token_if_due(&mut self, now: Time) {
         if !self.hold.has_token() {
             return;
@@ -263,7 +262,7 @@ impl Srp {
         }
     }
 
-    /// Uses the token, if it is here.
+    /// Processes the held token now. Returns false if there is none.
     pub(super) fn release_token(&mut self, now: Time) -> bool {
         self.timers.cancel(Timer::TokenHold);
         let Some(token) = self.hold.take_token(now) else { return false };
@@ -271,14 +270,14 @@ impl Srp {
         true
     }
 
-    /// Somebody calls for the token.
+    /// Another member requests the token.
     pub(super) fn on_hold_cancel(&mut self, now: Time) {
         self.rotation.seq_unchanged = 0;
         self.hold.cancel_back_off(now);
         self.release_token_if_due(now);
     }
 
-    /// The token came, and since its last visit somebody spoke or not.
+    /// `is_busy` is whether any member has sent since the token's last visit.
     pub(super) fn note_idle(&mut self, now: Time, is_busy: bool) {
         if is_busy {
             self.is_idle = false;
@@ -289,8 +288,8 @@ impl Srp {
         }
     }
 
-    /// Whether nobody has spoken for a while, and [`Output::Idle`] was given. While this is false
-    /// it will still come.
+    /// Whether [`Output::Idle`] has been emitted since the last message. If not, it will be once
+    /// the ring is idle.
     pub fn is_idle(&self) -> bool {
         self.is_idle
     }

@@ -4,16 +4,16 @@ use super::{DecodeError, MAX_PROCESSORS, Reader, Writer};
 use crate::RingId;
 use base::NodeId;
 
-/// What one member brings from its old ring.
+/// One member's position in its old ring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct CommitEntry {
     /// Its old ring.
     pub ring_id: RingId,
-    /// It has everything of that ring up to here.
+    /// It received all messages of that ring up to this number.
     pub aru: u32,
-    /// It delivered up to here.
+    /// It delivered all messages up to this number.
     pub high_delivered: u32,
-    /// 1 when it misses nothing it knows of.
+    /// 1 if it has no known gaps.
     pub received_flg: u32,
 }
 

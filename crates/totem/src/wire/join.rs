@@ -3,16 +3,16 @@
 use super::{DecodeError, MAX_PROCESSORS, Reader, Writer};
 use base::NodeId;
 
-/// What a gathering node knows. With header node id 0 it is a leave message.
+/// A gathering node's view of the membership. With node id 0 in the header, it is a leave message.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Join {
-    /// Who says so.
+    /// The sender.
     pub system_from: NodeId,
-    /// Highest ring number its ring has.
+    /// The sender's ring sequence number.
     pub ring_seq: u64,
-    /// Processors it heard of.
+    /// The nodes known to the sender.
     pub proc_list: Vec<NodeId>,
-    /// Those it gave up on.
+    /// The nodes that the sender considers failed.
     pub failed_list: Vec<NodeId>,
 }
 

@@ -1,16 +1,15 @@
-//! Multicast frames: their header, and sealing one that was built in place.
-//! Source: `spec/totem.md` §2.3.
+//! The header of multicast frames. Source: `spec/totem.md` §2.3.
 
 use super::{HEADER_LEN, Header, Kind, MCAST_LEN, Order, Reader, Writer};
 use crate::RingId;
 use base::NodeId;
 
-/// What stands between the common header and a frame.
+/// The fields between the common header and the frame.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct McastHeader {
-    /// Who sent it first.
+    /// The original sender.
     pub system_from: NodeId,
-    /// Its place in the order of `ring_id`.
+    /// The sequence number within `ring_id`.
     pub seq: u32,
     /// How many frames the sender sent before.
     pub this_seqno: u32,
@@ -59,8 +58,8 @@ impl McastHeader {
     }
 }
 
-/// Writes both headers into the [`MCAST_LEN`] bytes a packet begins with, in native order. The
-/// frame behind them was built in place before its number was known.
+/// Writes both headers, in native byte order, into the first [`MCAST_LEN`] bytes of a packet whose
+/// frame was built before its sequence number was known.
 pub fn seal_mcast(packet: &mut [u8], encapsulated: u8, mcast: &McastHeader) {
     let mut head = Vec::with_capacity(MCAST_LEN);
     let mut w = Writer::new(&mut head, Order::NATIVE);

@@ -1,4 +1,4 @@
-//! The messages of the ring as bytes.
+//! The wire format of Totem messages.
 //!
 //! All structures are packed and in the *sender's* byte order; a receiver sees the order in the
 //! magic number. A decoder here never panics and never trusts an announced length.
@@ -22,20 +22,20 @@ use base::NodeId;
 
 /// First two bytes of every message, in the sender's order.
 pub const MAGIC: u16 = 0xC070;
-/// The only header version there is.
+/// The only supported header version.
 pub const VERSION: u8 = 3;
 /// Size of the common header.
 pub const HEADER_LEN: usize = 13;
 /// Size of a multicast's header, in front of its frame.
 pub const MCAST_LEN: usize = 45;
-/// Most processors in a membership.
+/// Maximum number of nodes in a ring.
 pub const MAX_PROCESSORS: usize = 384;
-/// Most retransmission requests in a token.
+/// Maximum number of retransmission requests in a token.
 pub const MAX_RTR: usize = 30;
 /// Longest message on any transport.
 pub const MAX_PACKET: usize = 65536;
 
-/// What a message is.
+/// The message type.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Kind {
@@ -43,24 +43,24 @@ pub enum Kind {
     Token = 0,
     /// A sequenced frame.
     Mcast = 1,
-    /// "This ring exists", for rings that do not know each other.
+    /// Announces a ring to other rings.
     MergeDetect = 2,
-    /// Who a node can hear, who it gave up on.
+    /// A node's lists of known and failed nodes.
     Join = 3,
     /// The token that forms a new ring.
     Commit = 4,
-    /// "Release the token, I have something to send".
+    /// Asks the representative to release the token.
     HoldCancel = 5,
 }
 
 /// The common header.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Header {
-    /// The byte order the rest is in.
+    /// The byte order of the message.
     pub order: Order,
-    /// What follows.
+    /// The message type.
     pub kind: Kind,
-    /// For multicasts: 1 an old ring's message is inside, 2 not. Otherwise 0.
+    /// For multicasts: 1 if an old ring's message is encapsulated, 2 if not. Otherwise 0.
     pub encapsulated: u8,
     /// The sender; 0 in a leave message.
     pub nodeid: u32,
@@ -68,10 +68,10 @@ pub struct Header {
     pub target: u32,
 }
 
-/// Why a packet was not a message. The wording completes `Message received from <ip> `.
+/// Why a packet is invalid. See [`DecodeError::is_complete_line`] for how to log it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum DecodeError {
-    /// Not even a header.
+    /// Shorter than the header.
     #[error("is too short...  Ignoring {0}.")]
     TooShort(usize),
     /// Another protocol or version of it.
@@ -83,7 +83,7 @@ pub enum DecodeError {
     /// An unknown type.
     #[error("has wrong type...  ignoring {0}.")]
     BadType(u8),
-    /// Shorter than its type and lists demand (upstream's text stands alone).
+    /// Shorter than its type and list lengths require.
     #[error("Received {0} message is too short...  ignoring.")]
     BodyTooShort(&'static str),
     /// A list longer than anything valid.
@@ -107,7 +107,7 @@ pub enum Message {
     Mcast(McastHeader),
     /// A ring announces itself.
     MergeDetect {
-        /// Who says so.
+        /// The sender.
         system_from: NodeId,
         /// Its ring.
         ring_id: RingId,
@@ -116,14 +116,14 @@ pub enum Message {
     Join(Join),
     /// See [`CommitToken`].
     Commit(CommitToken),
-    /// A member of that ring wants the token released.
+    /// Asks the representative to release the token.
     HoldCancel {
-        /// The ring meant.
+        /// The sender's ring.
         ring_id: RingId,
     },
 }
 
-/// Guess at who sends packets with a foreign first word.
+/// Guesses which software sent a packet with a wrong magic number.
 fn foreign_sender(data: &[u8]) -> &'static str {
     match (data[0], data[1]) {
         (0xFF, 0xFF) => "Corosync 2.2",
@@ -179,7 +179,7 @@ impl Header {
     }
 }
 
-/// Reads a packet. The frame of a multicast is not looked at.
+/// Decodes a packet, except for the frame in a multicast.
 pub fn decode(data: &[u8]) -> Result<(Header, Message), DecodeError> {
     let header = Header::decode(data)?;
     let mut r = Reader::new(&data[HEADER_LEN..], header.order);

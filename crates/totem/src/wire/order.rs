@@ -13,7 +13,7 @@ pub enum Order {
 }
 
 impl Order {
-    /// This machine's.
+    /// This machine's byte order.
     pub const NATIVE: Order =
         if cfg!(target_endian = "little") { Order::Little } else { Order::Big };
 
@@ -60,7 +60,7 @@ impl<'a> Reader<'a> {
         Reader { data, order }
     }
 
-    /// What is left.
+    /// The unread bytes.
     pub fn rest(&self) -> &'a [u8] {
         self.data
     }

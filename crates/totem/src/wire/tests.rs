@@ -1,4 +1,4 @@
-//! The captured vectors of `spec/totem.md` §15, and damage of every kind.
+//! Tests with the captured vectors of `spec/totem.md` §15 and with corrupt packets.
 
 use super::*;
 

@@ -3,7 +3,7 @@
 use super::{DecodeError, MAX_RTR, Reader, Writer};
 use crate::RingId;
 
-/// One missed message.
+/// A retransmission request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RtrItem {
     /// The ring it was sent in.
@@ -21,7 +21,7 @@ pub struct Token {
     pub token_seq: u32,
     /// All members received everything up to here.
     pub aru: u32,
-    /// Who lowered `aru`; 0 nobody.
+    /// The node that lowered `aru`, or 0.
     pub aru_addr: u32,
     /// The ring.
     pub ring_id: RingId,
@@ -29,9 +29,9 @@ pub struct Token {
     pub backlog: u32,
     /// Messages sent by all in the last rotation.
     pub fcc: u32,
-    /// Somebody still has messages of the old ring to send.
+    /// Set while a member still has messages of the old ring to send.
     pub retrans_flg: u32,
-    /// What members missed.
+    /// Retransmission requests.
     pub rtr: Vec<RtrItem>,
 }
 

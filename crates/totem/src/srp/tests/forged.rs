@@ -1,15 +1,15 @@
-//! One packet of a stranger, or a damaged one, on a network without encryption: what it does must end.
-//! The fuzz target `ring` looks for more of them.
+//! On an unencrypted network, the ring must recover from any single forged or corrupt packet. The
+//! `ring` fuzz target searches for more cases.
 
 use super::*;
 
-/// A token comes, from node 2 as it seems.
+/// Injects a token that claims to come from node 2.
 fn take_token(node: &mut Srp, now: Time, token: wire::Token) {
     let header = Header::own(Kind::Token, NodeId(2), 0);
     node.handle_packet(now, &wire::encode(&header, &Message::Token(token))).unwrap();
 }
 
-/// On a network without encryption anybody can send anything. What is kept for it has an end.
+/// Without encryption, any sender id can be forged. The state kept per sender must be bounded.
 #[test]
 fn forged_sender_ids_use_no_memory() {
     let mut bench = TestRing::new(2);
@@ -55,7 +55,7 @@ fn forged_sender_ids_use_no_memory() {
     assert!(one.gathering.consensus.len() <= most, "{} agree", one.gathering.consensus.len());
 }
 
-/// Numbers of rings only grow, and are kept on disk: one absurd packet must not use them up.
+/// Ring sequence numbers only grow and are stored on disk, so one packet must not exhaust them.
 #[test]
 fn an_implausible_ring_seq_is_rejected() {
     for ring_seq in [u64::MAX, u64::MAX - 3, 1 << 63] {
@@ -77,7 +77,7 @@ fn an_implausible_ring_seq_is_rejected() {
     }
 }
 
-/// The sums of flow control go round with the token. Wrong ones must not silence a ring for good.
+/// Wrong flow control sums in the token must not block the ring permanently.
 #[test]
 fn wrong_flow_control_sums_are_reset() {
     for (fcc, backlog) in [(u32::MAX - 2, 4), (1000, 0), (50, 400)] {
@@ -126,8 +126,7 @@ fn a_token_with_a_lower_seq_is_dropped() {
     assert!(bench.delivered(1) == bench.delivered(2));
 }
 
-/// Who still has messages of the old ring says so in the token, and takes that back. A damaged word is
-/// taken back by nobody.
+/// `retrans_flg` is normally cleared by the node that set it. A corrupted flag has no such owner.
 #[test]
 fn a_damaged_flag_does_not_keep_a_ring_from_becoming_operational() {
     const FLAG: std::ops::Range<usize> = wire::HEADER_LEN + 36..wire::HEADER_LEN + 40;
@@ -169,7 +168,7 @@ fn a_damaged_flag_does_not_keep_a_ring_from_becoming_operational() {
     }
 }
 
-/// One packet of a stranger on a network without encryption, and nobody could say anything any more.
+/// If such a token were accepted, no member could send again.
 #[test]
 fn an_implausible_token_is_dropped() {
     for (ahead, aru_addr) in [(1 << 31, 0), (1 << 20, 1), (3, 77), (1 << 31, u32::MAX)] {
@@ -195,7 +194,8 @@ fn an_implausible_token_is_dropped() {
     }
 }
 
-/// A request is taken off the list by who has the message: of one that there is not, by nobody.
+/// A request is normally removed by a node that has the message, so one for a nonexistent message
+/// would stay.
 #[test]
 fn requests_for_unsent_messages_are_dropped() {
     let mut bench = TestRing::new(2);
