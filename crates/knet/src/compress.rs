@@ -1,16 +1,16 @@
-//! Compression of whole messages, before they are cut up and encrypted.
+//! Compresses whole messages before fragmentation and encryption.
 //!
-//! A receiver takes any model, whatever it is itself configured to send. What comes out is bounded:
-//! a small packet must not become a large memory.
+//! A receiver accepts every model, regardless of its own setting. The decompressed size is limited,
+//! so a small packet cannot exhaust memory.
 //!
 //! Source: `spec/knet.md` §7.
 
 use crate::wire::MESSAGE_MAX;
 use std::io::{Read, Write};
 
-/// Largest result: a message and what a header may add.
+/// Maximum decompressed size: a message plus headers.
 const OUTPUT_MAX: usize = MESSAGE_MAX + 1024;
-/// Messages up to this length go as they are when nothing else is said.
+/// By default, messages up to this length are not compressed.
 pub const THRESHOLD_DEFAULT: usize = 100;
 /// Memory (KiB) that an xz stream may ask for: enough for the largest of its presets.
 const XZ_MEMORY_KIB: u32 = 96 * 1024;
@@ -19,14 +19,14 @@ const XZ_MEMORY_KIB: u32 = 96 * 1024;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[repr(u8)]
 pub enum Model {
-    /// Not at all.
+    /// No compression.
     #[default]
     None = 0,
     /// A zlib stream.
     Zlib = 1,
     /// A raw LZ4 block.
     Lz4 = 2,
-    /// The same format, made with more patience.
+    /// The LZ4 format at a higher compression level.
     Lz4hc = 3,
     /// A raw LZO1X stream.
     Lzo2 = 4,
@@ -50,12 +50,12 @@ const MODELS: [(Model, &str); 8] = [
 ];
 
 impl Model {
-    /// The word in `corosync.conf`.
+    /// The name used in `corosync.conf`.
     pub fn as_str(self) -> &'static str {
         MODELS.iter().find(|(model, _)| *model == self).map_or("none", |(_, word)| word)
     }
 
-    /// Reads the word.
+    /// Parses the name used in `corosync.conf`.
     pub fn parse(word: &str) -> Option<Model> {
         MODELS.iter().find(|(_, known)| *known == word).map(|(model, _)| *model)
     }
@@ -66,14 +66,14 @@ impl Model {
     }
 }
 
-/// What to do with messages.
+/// Compression settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Compression {
     /// The model.
     pub model: Model,
     /// Messages longer than this are compressed; 0 means the default.
     pub threshold: usize,
-    /// The model's own number for effort; one it does not know means its default.
+    /// The compression level. A value that is invalid for the model selects its default.
     pub level: i32,
 }
 
@@ -83,7 +83,7 @@ impl Compression {
         if self.threshold == 0 { THRESHOLD_DEFAULT } else { self.threshold }
     }
 
-    /// A message made smaller; `None` when it is short, or would not become smaller.
+    /// Compresses a message. Returns `None` if it is below the threshold or would not shrink.
     pub fn compress(&self, message: &[u8]) -> Option<Vec<u8>> {
         if message.len() <= self.threshold() {
             return None;
@@ -105,7 +105,7 @@ impl Compression {
                 encoder.write_all(message).ok()?;
                 encoder.finish().ok()
             }
-            // One format: the peer cannot tell them apart.
+            // Both models have the same format.
             Model::Lz4 | Model::Lz4hc => Some(lz4_flex::block::compress(message)),
             Model::Lzma => {
                 let mut options = lzma_rust2::XzOptions::with_preset(time_stats(6, 9));
@@ -130,15 +130,14 @@ impl Compression {
     }
 }
 
-/// Reads to the end, unless that is too far.
+/// Reads to the end; fails if the output exceeds `OUTPUT_MAX`.
 fn bounded(reader: impl Read) -> Option<Vec<u8>> {
     let mut out = Vec::new();
     reader.take(OUTPUT_MAX as u64 + 1).read_to_end(&mut out).ok()?;
     (out.len() <= OUTPUT_MAX).then_some(out)
 }
 
-/// A peer's message as it was before. `None` for what is damaged, too large, or of a model that
-/// is not known here.
+/// Decompresses a message. Returns `None` if it is corrupt or too large, or the model is unknown.
 pub fn decompress(model: u8, data: &[u8]) -> Option<Vec<u8>> {
     match Model::from_wire(model)? {
         Model::None => None,

@@ -1,16 +1,16 @@
-//! The envelope of encryption: authenticate always, encrypt when there is a cipher.
+//! Packet authentication and optional encryption.
 //!
 //! ```text
 //! cipher and hash:  salt(16, the IV) | AES-CBC(packet, padded as PKCS#7) | HMAC(salt and ciphertext)
 //! hash alone:       packet | HMAC(packet)
 //! ```
 //!
-//! The cipher's key is the beginning of the shared key, the code's key is all of it. Which library
-//! upstream was told to use (`nss`, `openssl`) makes no difference to the bytes. Key schedules are
-//! computed once; the AES of the processor is used where there is one.
+//! The cipher uses the first bytes of the shared key, and the HMAC uses all of it. Upstream's
+//! choice of library (`nss`, `openssl`) does not affect the format. Key schedules are computed
+//! once, and AES instructions are used if the CPU has them.
 //!
-//! Hashing is most of the cost where the processor has no instructions for it. Hence `ring`, whose
-//! SHA-256 takes half the time of the `sha2` crate's there. MD5 it does not have.
+//! On CPUs without SHA instructions, hashing dominates the cost. There, SHA-256 from `ring` is
+//! twice as fast as that from `sha2`. MD5 comes from a separate crate because `ring` lacks it.
 //!
 //! Source: `spec/knet.md` §6.
 
@@ -23,16 +23,16 @@ use md5::Md5;
 use ring::hmac::{HMAC_SHA1_FOR_LEGACY_USE_ONLY, HMAC_SHA256, HMAC_SHA384, HMAC_SHA512};
 use std::fmt;
 
-/// Shortest and longest shared key.
+/// Minimum size of the shared key in bytes.
 pub const KEY_MIN: usize = 128;
-/// See [`KEY_MIN`].
+/// Maximum size of the shared key in bytes.
 pub const KEY_MAX: usize = 4096;
 const BLOCK: usize = 16;
 
 /// The cipher.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Cipher {
-    /// Packets are readable.
+    /// No encryption.
     #[default]
     None,
     /// AES, 128-bit key.
@@ -44,7 +44,7 @@ pub enum Cipher {
 }
 
 impl Cipher {
-    /// The word in `corosync.conf`.
+    /// The name used in `corosync.conf`.
     pub fn as_str(self) -> &'static str {
         match self {
             Cipher::None => "none",
@@ -54,14 +54,14 @@ impl Cipher {
         }
     }
 
-    /// Reads the word.
+    /// Parses the name used in `corosync.conf`.
     pub fn parse(word: &str) -> Option<Cipher> {
         let all = [Cipher::None, Cipher::Aes128, Cipher::Aes192, Cipher::Aes256];
         all.into_iter().find(|cipher| cipher.as_str() == word)
     }
 }
 
-/// The hash of the authentication code.
+/// The HMAC's hash function.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Hash {
     /// Packets are not authenticated.
@@ -80,7 +80,7 @@ pub enum Hash {
 }
 
 impl Hash {
-    /// The word in `corosync.conf`.
+    /// The name used in `corosync.conf`.
     pub fn as_str(self) -> &'static str {
         match self {
             Hash::None => "none",
@@ -92,13 +92,13 @@ impl Hash {
         }
     }
 
-    /// Reads the word.
+    /// Parses the name used in `corosync.conf`.
     pub fn parse(word: &str) -> Option<Hash> {
         let all = [Hash::None, Hash::Md5, Hash::Sha1, Hash::Sha256, Hash::Sha384, Hash::Sha512];
         all.into_iter().find(|hash| hash.as_str() == word)
     }
 
-    /// Size of the code.
+    /// Size of the HMAC in bytes.
     pub fn size(self) -> usize {
         match self {
             Hash::None => 0,
@@ -111,7 +111,7 @@ impl Hash {
     }
 }
 
-/// Why a setting is refused.
+/// Why a crypto configuration is invalid.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CryptoError {
     /// A cipher alone would not notice tampering.
@@ -130,7 +130,7 @@ enum Schedule {
     Aes256(Box<Aes256>),
 }
 
-/// What makes and checks the authentication code.
+/// An HMAC with its key.
 #[derive(Clone)]
 enum Authenticator {
     Md5(Hmac<Md5>),
@@ -153,7 +153,7 @@ impl Authenticator {
         Ok(Authenticator::Sha(ring::hmac::Key::new(algorithm, key)))
     }
 
-    /// Puts the code of a packet behind it.
+    /// Appends the packet's HMAC.
     fn sign(&self, packet: &mut Vec<u8>) {
         match self {
             Authenticator::Md5(mac) => {
@@ -178,7 +178,7 @@ impl Authenticator {
     }
 }
 
-/// One setting of encryption, its keys prepared.
+/// A crypto configuration with its keys prepared.
 #[derive(Clone)]
 pub struct Crypto {
     schedule: Schedule,
@@ -194,7 +194,7 @@ impl fmt::Debug for Crypto {
 }
 
 impl Crypto {
-    /// Prepares the keys. `None` when neither cipher nor hash is wanted.
+    /// Prepares the keys. Returns `None` if neither a cipher nor a hash is configured.
     ///
     /// # Errors
     /// A cipher without a hash, or a key of the wrong size.
@@ -222,13 +222,12 @@ impl Crypto {
         Ok(Some(Crypto { schedule, code, cipher, hash }))
     }
 
-    /// What it adds to packets.
+    /// The per-packet overhead.
     pub fn envelope(&self) -> Envelope {
         Envelope { cipher: self.cipher != Cipher::None, hash: self.hash.size() }
     }
 
-    /// Turns a clear packet into what goes on the wire, in place. `salt` must never repeat and
-    /// must not be guessable.
+    /// Encrypts and signs a packet in place. `salt` must be unique and unpredictable.
     pub fn seal(&self, salt: [u8; 16], packet: &mut Vec<u8>) {
         if self.cipher != Cipher::None {
             let clear = packet.len();
@@ -237,7 +236,7 @@ impl Crypto {
             packet[..BLOCK].copy_from_slice(&salt);
             let (_, inner) = packet.split_at_mut(BLOCK);
             let iv = &salt.into();
-            // The room holds the packet and one to sixteen bytes of padding: it always fits.
+            // The buffer has room for the packet and 1 to 16 bytes of padding, so this cannot fail.
             let fits = match &self.schedule {
                 Schedule::None => true,
                 Schedule::Aes128(aes) => cbc::Encryptor::<&Aes128>::inner_iv_init(aes, iv)
@@ -255,8 +254,8 @@ impl Crypto {
         self.code.sign(packet);
     }
 
-    /// Checks a packet and writes what it says to `clear`. False for what this key did not make;
-    /// `clear` then holds nothing of use.
+    /// Verifies a packet and decrypts it into `clear`. Returns false on failure; the content of
+    /// `clear` is then unspecified.
     pub fn open(&self, wire: &[u8], clear: &mut Vec<u8>) -> bool {
         clear.clear();
         let Some(at) = wire.len().checked_sub(self.hash.size()) else { return false };

@@ -1,22 +1,20 @@
-//! Which numbers of a peer were seen: two rings of the last 4096, one for delivered messages, one
-//! for messages whose fragments were begun.
+//! Duplicate detection. Two circular bitmaps cover a peer's last 4096 sequence numbers: one for
+//! delivered messages and one for messages whose reassembly has started.
 //!
 //! Source: `spec/knet.md` §4.2.
 
-/// Numbers remembered.
 const SLOTS: u16 = 4096;
 const WORDS: usize = SLOTS as usize / 64;
 
-/// Which of the two rings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Bitmap {
     /// Messages handed to the user.
     Delivered,
-    /// Messages of which a fragment was taken.
+    /// Messages of which a fragment was received.
     Started,
 }
 
-/// What is remembered of one peer's numbers.
+/// The recently seen sequence numbers of one peer.
 #[derive(Clone, Debug)]
 pub struct Window {
     newest: u16,
@@ -30,7 +28,7 @@ impl Default for Window {
 }
 
 impl Window {
-    /// Forgets everything; `seq` is where the peer is (0: at its beginning).
+    /// Resets the window to the peer's sequence number `seq` (0 if it has not sent yet).
     pub fn reset(&mut self, seq: u16) {
         *self = Window { newest: seq, ..Window::default() };
     }
@@ -40,7 +38,7 @@ impl Window {
         self.newest
     }
 
-    /// Whether a number is new to a ring. The window moves on to it if it is ahead.
+    /// Whether `seq` is unmarked in a bitmap. Advances the window if `seq` is ahead of it.
     pub fn is_new(&mut self, seq: u16, bitmap: Bitmap) -> bool {
         if self.newest == 0 {
             self.newest = seq;

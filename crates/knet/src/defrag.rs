@@ -1,5 +1,5 @@
-//! Putting fragments together again. A peer has 32 messages in the making at most, none larger than
-//! a message may be; the oldest gives way to a new one.
+//! Reassembles fragments. Memory is limited to 32 incomplete messages per peer; a new message
+//! evicts the oldest.
 //!
 //! Source: `spec/knet.md` §4.4.
 
@@ -7,55 +7,55 @@ use crate::dedupe::{Bitmap, Window};
 use crate::wire::{DataHeader, MESSAGE_MAX};
 use base::Time;
 
-/// Messages in the making, of one peer.
+/// Maximum number of incomplete messages per peer.
 const BUFFERS: usize = 32;
-/// A compressed message may be a little larger than a message.
+/// Compressed data may slightly exceed the maximum message size.
 const SIZE_MAX: usize = MESSAGE_MAX + 1024;
 
-/// One message in the making.
+/// An incomplete message.
 #[derive(Debug)]
 struct Buffer {
     seq: u16,
     touched: Time,
     fragments: u8,
-    /// Length of all fragments but the last, once one of them came.
+    /// The length of every fragment but the last, once one has arrived.
     size: Option<usize>,
     /// The last fragment, kept apart until the others' length is known.
     last: Option<Vec<u8>>,
-    /// Bit n stands for fragment n.
+    /// Bit n is set if fragment n has arrived.
     got: [u64; 4],
     count: u8,
     bytes: Vec<u8>,
 }
 
-/// The messages in the making of one peer.
+/// The incomplete messages of one peer.
 #[derive(Debug, Default)]
 pub struct Defrag {
     buffers: Vec<Buffer>,
 }
 
 impl Defrag {
-    /// Forgets all of them.
+    /// Drops all incomplete messages.
     pub fn clear(&mut self) {
         self.buffers.clear();
     }
 
-    /// Forgets those that the window has left behind.
+    /// Drops incomplete messages that are too far behind the newest sequence number.
     pub fn expire(&mut self, window: &Window) {
         self.buffers.retain(|buffer| window.is_recent(buffer.seq, BUFFERS as u16 + 1));
     }
 
-    /// Number of messages in the making.
+    /// The number of incomplete messages.
     pub fn len(&self) -> usize {
         self.buffers.len()
     }
 
-    /// Whether none is.
+    /// Whether there are no incomplete messages.
     pub fn is_empty(&self) -> bool {
         self.buffers.is_empty()
     }
 
-    /// Takes a fragment; gives the message when it is the last one missing.
+    /// Adds a fragment, and returns the message if it is now complete.
     pub fn take(
         &mut self,
         now: Time,
@@ -67,7 +67,7 @@ impl Defrag {
             Some(at) => at,
             None => {
                 if !window.is_new(header.seq, Bitmap::Started) {
-                    // Its buffer had to give way: it can no longer become whole.
+                    // The message was evicted and can no longer be completed.
                     return None;
                 }
                 window.mark(header.seq, Bitmap::Started);
@@ -130,7 +130,7 @@ impl Buffer {
                 return Progress::Contradiction;
             }
             if self.bytes.is_empty() {
-                // For all of them at once: a message that grew with each would be copied again.
+                // Reserve space for all fragments to avoid reallocating.
                 self.bytes.reserve_exact((size * usize::from(self.fragments)).min(SIZE_MAX));
             }
             let start = (usize::from(header.nth) - 1) * size;
@@ -145,7 +145,7 @@ impl Buffer {
         if self.count < self.fragments {
             return Progress::Incomplete;
         }
-        // The last may be longer than the others only in damaged messages; bounded it is anyway.
+        // Only a corrupt message has an oversized last fragment; the total size is still limited.
         match self.last.take() {
             Some(last) if self.bytes.len() + last.len() <= SIZE_MAX => {
                 self.bytes.extend_from_slice(&last);

@@ -1,4 +1,4 @@
-//! What happened, worded as upstream's log lines: people and tools look for them.
+//! Log events, in upstream's wording because administrators and tools search for it.
 //!
 //! Source: `spec/knet.md` §3.2, §3.5, §5.3, §8.6.
 
@@ -6,7 +6,7 @@ use base::log::Priority;
 use std::fmt;
 use std::net::IpAddr;
 
-/// A notable fact.
+/// An event to log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the fields are what the text names")]
 #[non_exhaustive]
@@ -15,51 +15,51 @@ pub enum Event {
     LinkEnabled { host: u16, link: u8 },
     /// A link was taken out of the configuration.
     LinkDisabled { host: u16, link: u8 },
-    /// A link works.
+    /// A link came up.
     LinkUp { host: u16, link: u8 },
-    /// A link does not work any more.
+    /// A link went down.
     LinkDown { host: u16, link: u8 },
     /// A pong that does not bring the link up yet.
     Pong { host: u16, link: u8, count: u32 },
     /// A pong so late that it does not count.
     PongLate { host: u16, link: u8 },
-    /// Messages are cut small again until the new path is explored.
+    /// The MTU is reset to the minimum until discovery has run on the new path.
     MtuReset { host: u16, link: u8 },
     /// The link that carries the data (policy passive).
     BestLink { host: u16, link: u8, priority: u8 },
     /// How many links carry the data (other policies).
     ActiveLinks { host: u16, count: usize },
-    /// No data gets to that host.
+    /// The host has no usable link.
     NoActiveLinks { host: u16 },
-    /// A host came within reach, or went out of it.
+    /// A host became reachable or unreachable.
     Reachable { host: u16, reachable: bool },
-    /// Exploration of a path began.
+    /// Path MTU discovery started.
     PmtudStarted { host: u16, link: u8 },
-    /// A path carries more or less than it did.
+    /// A link's MTU changed.
     PmtudChanged { host: u16, link: u8, from: usize, to: usize },
-    /// Exploration of a path ended.
+    /// Path MTU discovery finished.
     PmtudDone { host: u16, link: u8, mtu: usize },
-    /// Exploration of a path failed: it carries no data.
+    /// Path MTU discovery failed, so the link is not used for data.
     PmtudFailed { host: u16, link: u8 },
-    /// The kernel promises a size that the path does not carry.
+    /// The kernel reports a larger MTU than the path supports.
     MtuMisconfigured { host: u16, link: u8, mtu: usize },
-    /// How messages are cut from now on.
+    /// The fragment size changed.
     GlobalMtu { mtu: usize },
-    /// The configured size of packets, 0 when it is explored.
+    /// The MTU was set manually; 0 means discovery.
     ManualMtu { mtu: u32 },
-    /// Encryption changed: all paths are explored again.
+    /// The crypto configuration changed, so discovery restarts on all links.
     PmtudReset,
-    /// Only packets of our key are taken, or clear ones too.
+    /// Whether unencrypted packets are accepted.
     ClearTraffic { allowed: bool },
     /// Compression was set.
     Compression { model: &'static str, level: i32, threshold: usize },
-    /// A packet that no key of ours made. `count` in all.
+    /// A packet failed authentication. `count` is the total so far.
     Undecryptable { from: IpAddr, size: usize, count: u64 },
     /// A packet from an address that no peer has.
     Rejected { from: IpAddr },
-    /// A packet that is none.
+    /// An invalid packet.
     Malformed { from: IpAddr, reason: &'static str },
-    /// A message that could not be unpacked.
+    /// A message could not be decompressed.
     Undecompressable { host: u16, model: u8 },
 }
 
@@ -95,7 +95,7 @@ impl Event {
         }
     }
 
-    /// How important it is.
+    /// The log priority.
     pub fn priority(&self) -> Priority {
         match self {
             Event::Undecryptable { .. } | Event::Undecompressable { .. } => Priority::Error,

@@ -1,10 +1,10 @@
-//! Links between the nodes of a cluster, as kronosnet makes them: up to eight redundant paths to
-//! each peer, watched by heartbeats, their MTU explored; messages of up to 64 KiB compressed, cut
-//! into fragments, encrypted, sent over one path or several, and put together again exactly once.
+//! Kronosnet-compatible links between cluster nodes. Each peer has up to eight redundant links,
+//! with heartbeats and path MTU discovery. Messages of up to 64 KiB are compressed, fragmented,
+//! encrypted, sent over one or more links, and delivered at most once.
 //!
-//! [`Knet`] is a core: it owns no socket, clock or random source. Datagrams, messages and the time
-//! go in; datagrams to send, messages for the user and [`Event`]s come out. One datagram is one
-//! packet, and every byte of it is kronosnet 1.25's.
+//! [`Knet`] is a pure state machine without sockets, clock or random source. It takes datagrams,
+//! messages and the time, and returns datagrams, messages and [`Event`]s. Each datagram is one
+//! packet in the format of kronosnet 1.25.
 //!
 //! Reading order: [`wire`], [`crypto`], [`link`], then [`machine`] and its parts.
 //!

@@ -1,7 +1,8 @@
-//! One path to one peer: is it there, how far away is it, how much fits through.
+//! One link to one peer: its state, latency and MTU.
 //!
-//! A link comes up after `pong_count` + 1 pongs in time and goes down when none came for the
-//! timeout. Right after a change it is given ten times as long, less by one each second.
+//! A link comes up after `pong_count` + 1 timely pongs, and goes down when no pong arrives within
+//! the timeout. After a state change the timeout is multiplied by ten; the factor then drops by one
+//! per second.
 //!
 //! Source: `spec/knet.md` §3.1–§3.4.
 
@@ -11,21 +12,21 @@ use base::Time;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// How often the timeout a link starts with.
+/// The initial multiplier of the pong timeout.
 const BACKOFF: u32 = 10;
-/// How long each step of the way back to once takes.
+/// The multiplier drops by one at this interval.
 const BACKOFF_STEP: Duration = Duration::from_secs(1);
 
-/// When a link counts as up and down.
+/// The link's heartbeat settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Heartbeat {
     /// Time between two pings.
     pub interval: Duration,
-    /// Silence after which the link is down.
+    /// Time without a pong after which the link is down.
     pub timeout: Duration,
-    /// How many round trips the mean latency remembers.
+    /// The number of samples in the mean latency.
     pub precision: u32,
-    /// Pongs that a link needs before the one that brings it up.
+    /// The link comes up after `pong_count` + 1 pongs.
     pub pong_count: u32,
 }
 
@@ -40,45 +41,45 @@ impl Default for Heartbeat {
     }
 }
 
-/// What carries a link's packets over IP.
+/// The transport protocol of a link.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Carrier {
-    /// Datagrams.
+    /// UDP.
     #[default]
     Udp,
-    /// Associations, which cut packets to the path's size themselves.
+    /// SCTP, which fragments packets itself.
     Sctp,
 }
 
-/// What a link is made of.
+/// The settings of a link.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LinkConfig {
-    /// Where the peer listens.
+    /// The peer's address.
     pub remote: SocketAddr,
-    /// What carries its packets.
+    /// The transport protocol of a link.
     pub carrier: Carrier,
-    /// Its rank when links are used one at a time; higher is better.
+    /// With the passive policy, the link with the highest priority is used.
     pub priority: u8,
-    /// Its timers.
+    /// The link's heartbeat settings.
     pub heartbeat: Heartbeat,
 }
 
-/// What is seen of a link from outside.
+/// A snapshot of a link's state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LinkStatus {
     /// Packets get through in both directions.
     pub connected: bool,
-    /// Most user bytes in a packet.
+    /// Maximum payload per packet.
     pub mtu: usize,
-    /// Where the peer listens; nowhere for the link to oneself.
+    /// The peer's address; `None` for the loopback link.
     pub remote: Option<SocketAddr>,
-    /// Its rank.
+    /// With the passive policy, the link with the highest priority is used.
     pub priority: u8,
     /// Its counters.
     pub stats: LinkStats,
 }
 
-/// What a pong did.
+/// The effect of a pong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Pong {
     Late,
@@ -89,7 +90,7 @@ pub(crate) enum Pong {
 
 #[derive(Debug)]
 pub(crate) struct Link {
-    /// `None` is the link to oneself.
+    /// `None` for the loopback link.
     pub(crate) remote: Option<SocketAddr>,
     pub(crate) carrier: Carrier,
     pub(crate) priority: u8,
@@ -97,7 +98,7 @@ pub(crate) struct Link {
     pub(crate) connected: bool,
     pub(crate) mtu: usize,
     pub(crate) has_valid_mtu: bool,
-    /// When its path is to be explored next.
+    /// When path MTU discovery is due next.
     pub(crate) pmtud_at: Option<Time>,
     pub(crate) stats: LinkStats,
     pinged_at: Option<Time>,
@@ -157,7 +158,6 @@ impl Link {
         }
     }
 
-    /// Whether data may go this way.
     pub(crate) fn carries_data(&self) -> bool {
         self.connected && self.has_valid_mtu
     }
@@ -171,7 +171,7 @@ impl Link {
         self.pinged_at = Some(now);
     }
 
-    /// How long a silence is borne at the moment.
+    /// The current pong timeout, including the multiplier.
     pub(crate) fn pong_timeout(&self, now: Time) -> Duration {
         self.pong_timeout_with(self.backoff(now))
     }
@@ -185,11 +185,11 @@ impl Link {
         self.heartbeat.timeout.saturating_mul(backoff) + Duration::from_micros(self.latency * 2)
     }
 
-    /// When the present silence becomes too long. Patience shrinks step by step, so the end is
-    /// either reached within a step or at the beginning of a later one.
+    /// When the link goes down unless a pong arrives. The timeout shrinks in steps, so it expires
+    /// either within a step or at the start of a later one.
     pub(crate) fn pong_deadline(&self) -> Option<Time> {
         let since = self.ponged_at?;
-        // Nearly always patience is at its least by then: this is asked for every packet.
+        // Fast path, since this runs for every packet: the multiplier has usually reached 1.
         let least = since + self.pong_timeout_with(1);
         if self.backoff_since + BACKOFF_STEP * (BACKOFF - 1) <= least {
             return Some(least);
@@ -206,7 +206,7 @@ impl Link {
         self.ponged_at.is_some_and(|at| now.since(at) >= self.pong_timeout(now))
     }
 
-    /// Takes a pong whose ping was sent at `sent`.
+    /// Handles a pong whose ping was sent at `sent`.
     pub(crate) fn pong(&mut self, now: Time, sent: Option<Time>) -> Pong {
         let pong_timeout = self.pong_timeout(now);
         self.ponged_at = Some(now);
@@ -245,7 +245,7 @@ impl Link {
         stats.latency_ave = u32::try_from(self.latency).unwrap_or(u32::MAX);
     }
 
-    /// It does not work (any more); true if it did.
+    /// Marks the link as down. Returns whether it was up.
     pub(crate) fn down(&mut self, now: Time) -> bool {
         self.pongs = 0;
         self.ponged_at = None;
@@ -290,7 +290,7 @@ mod tests {
         assert_eq!(link.pong(ms(1501), Some(ms(1500))), Pong::Up);
         assert_eq!(link.pong(ms(12_000), Some(ms(11_999))), Pong::Refreshed);
         assert_eq!((link.stats.latency_ave, link.stats.latency_samples), (1000, 4));
-        // Twice the mean latency is borne on top.
+        // Twice the mean latency is added to the timeout.
         assert_eq!(link.pong_deadline(), Some(ms(13_502)));
         assert!(!link.has_timed_out(ms(13_501)) && link.has_timed_out(ms(13_502)));
         assert!(link.down(ms(13_502)));
@@ -304,7 +304,7 @@ mod tests {
         link.pong(ms(0), Some(ms(0)));
         assert_eq!(link.pong_timeout(ms(0)), Duration::from_millis(15_000));
         assert_eq!(link.pong_timeout(ms(3_000)), Duration::from_millis(10_500));
-        // Whenever the last pong came: silent at the deadline, and not a moment before.
+        // For any time of the last pong, the link times out exactly at the deadline.
         for heard in (0..20_000).step_by(137).map(ms) {
             link.pong(heard, Some(heard));
             let deadline = link.pong_deadline().unwrap();

@@ -1,10 +1,9 @@
-//! LZO1X, from the description of its stream format in the Linux kernel's documentation
-//! (`Documentation/staging/lzo.rst`): a reader that never leaves its buffers, and a simple greedy
-//! writer.
+//! LZO1X, implemented from the format description in the Linux kernel
+//! (`Documentation/staging/lzo.rst`): a bounds-checked decompressor and a simple greedy compressor.
 //!
-//! A stream is a row of instructions. Each but the literal runs copies something that was there
-//! before and has two bits S: so many literals follow it. What the codes 0 to 15 mean depends on S
-//! of the instruction before.
+//! A stream is a sequence of instructions. Except for literal runs, each copies earlier output and
+//! has a two-bit field S, the number of literals that follow. The meaning of codes 0 to 15 depends
+//! on the previous instruction's S.
 
 /// Matches farther away need their own instruction.
 const NEAR: usize = 2048;
@@ -37,7 +36,7 @@ impl<'a> Source<'a> {
         Some(taken)
     }
 
-    /// A length that did not fit its bits goes on in bytes: zeros count 255 each.
+    /// A length that overflows its bit field continues in extra bytes; each zero byte adds 255.
     fn length(&mut self, bits: usize, full: usize, limit: usize) -> Option<usize> {
         if bits != 0 {
             return Some(bits);
@@ -55,7 +54,7 @@ impl<'a> Source<'a> {
     }
 }
 
-/// Unpacks a stream into at most `limit` bytes. `None` for what is no stream, or too long.
+/// Decompresses a stream. Returns `None` if it is invalid or the output exceeds `limit` bytes.
 pub fn decompress(data: &[u8], limit: usize) -> Option<Vec<u8>> {
     let mut source = Source { data };
     let mut out = Vec::new();
@@ -117,7 +116,7 @@ pub fn decompress(data: &[u8], limit: usize) -> Option<Vec<u8>> {
         if out.len() + length + literals > limit {
             return None;
         }
-        // The source may run into what is being written.
+        // The source range may overlap the bytes being written.
         for from in start..start + length {
             let byte = *out.get(from)?;
             out.push(byte);
@@ -127,7 +126,7 @@ pub fn decompress(data: &[u8], limit: usize) -> Option<Vec<u8>> {
     }
 }
 
-/// Packs bytes. The result may be larger than they are.
+/// Compresses `data`. The output may be larger than the input.
 pub fn compress(data: &[u8]) -> Vec<u8> {
     let mut writer = Writer { out: Vec::with_capacity(data.len() / 2 + 32), s_at: None };
     let mut seen = vec![usize::MAX; 1 << HASH_BITS];
@@ -139,7 +138,7 @@ pub fn compress(data: &[u8]) -> Vec<u8> {
         let distance = at.wrapping_sub(candidate);
         let matches = candidate != usize::MAX
             && distance <= FAR
-            // The code of this distance with the shortest length would end the stream.
+            // This distance with the shortest length encodes the end marker.
             && distance != MIDDLE
             && data.get(candidate..candidate + MATCH_MIN) == Some(four);
         if !matches {
@@ -159,7 +158,7 @@ pub fn compress(data: &[u8]) -> Vec<u8> {
 
 struct Writer {
     out: Vec<u8>,
-    /// Where the two bits S of the last instruction are.
+    /// The offset of the last instruction's S field.
     s_at: Option<usize>,
 }
 
@@ -175,7 +174,7 @@ impl Writer {
         self.out.extend_from_slice(bytes);
     }
 
-    /// An instruction's code with a length in its low bits, or behind it.
+    /// Writes an opcode with a length in its low bits or in extra bytes.
     fn length(&mut self, code: u8, len: usize, full: usize) {
         if len <= full {
             self.out.push(code | len as u8);
@@ -224,16 +223,17 @@ mod tests {
 
     #[test]
     fn instructions_of_every_kind_are_read() {
-        // Written by hand from the description: literals, each distance class, runs into itself.
+        // Handwritten from the format description: literals, each distance class, overlapping
+        // copies.
         for (stream, wanted) in [
             (&[18, b'a', 0x11, 0, 0][..], &b"a"[..]),
             (&[21, b'a', b'b', b'c', b'd', 0x11, 0, 0], b"abcd"),
             (&[1, b'a', b'b', b'c', b'd', 0x11, 0, 0], b"abcd"),
-            // 5 bytes back 1: a run.
+            // Copy 5 bytes from distance 1.
             (&[18, b'x', 0x80, 0, 0x11, 0, 0], b"xxxxxx"),
-            // 3 bytes back 2, and a literal behind.
+            // Copy 3 bytes from distance 2, then one literal.
             (&[19, b'x', b'y', 0x45, 0, b'!', 0x11, 0, 0], b"xyxyx!"),
-            // state 1: two bytes back 2.
+            // After a short literal run: copy 2 bytes from distance 2.
             (&[18 + 1, b'x', b'y', 0x04, 0, 0x11, 0, 0], b"xyxy"),
             // 34 bytes and more, within 16 KiB.
             (&[18, b'z', 32, 1, 0, 0, 0x11, 0, 0], &[b'z'; 35]),

@@ -1,4 +1,4 @@
-//! How much fits: from the size of an IP packet to the user's bytes in it, and back.
+//! Converts between IP packet sizes and payload sizes.
 //!
 //! Source: `spec/knet.md` §5.1.
 
@@ -9,17 +9,17 @@ use std::net::IpAddr;
 /// Bytes that encryption adds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Envelope {
-    /// Whether there is a cipher: then a salt goes before, and the rest is whole blocks.
+    /// A cipher adds a salt and pads the packet to whole blocks.
     pub cipher: bool,
-    /// Size of the authentication code.
+    /// Size of the HMAC in bytes.
     pub hash: usize,
 }
 
-/// A block, and the salt.
+/// Size of a cipher block and of the salt.
 const BLOCK: usize = 16;
 
 impl Envelope {
-    /// Most user bytes in a datagram's payload of `payload` bytes.
+    /// The most message bytes that fit into a datagram of `payload` bytes.
     pub fn max_data(self, payload: usize) -> usize {
         let inner = if self.cipher {
             let room = payload.saturating_sub(BLOCK + self.hash);
@@ -30,7 +30,7 @@ impl Envelope {
         inner.saturating_sub(BEAT_SIZE)
     }
 
-    /// The datagram's payload that `clear` bytes become.
+    /// The datagram size for `clear` bytes of plaintext.
     pub fn out_len(self, clear: usize) -> usize {
         if self.cipher {
             (clear / BLOCK + 1) * BLOCK + BLOCK + self.hash
@@ -39,19 +39,19 @@ impl Envelope {
         }
     }
 
-    /// The data MTU that every path has.
+    /// The data MTU that any path supports.
     pub fn minimum(self) -> usize {
         self.max_data(576 - (40 + 28))
     }
 
-    /// What a link is given before its path is explored.
+    /// A link's data MTU before discovery.
     pub fn initial(self, remote: IpAddr, carrier: Carrier) -> usize {
         let smallest = if remote.is_ipv4() { 576 } else { 1280 };
         self.max_data(smallest - overhead(remote, carrier))
     }
 }
 
-/// Size of the headers around a packet: IP's and those of what carries it.
+/// Size of the IP and transport headers.
 pub fn overhead(remote: IpAddr, carrier: Carrier) -> usize {
     let ip = if remote.is_ipv4() { 20 } else { 40 };
     ip + match carrier {

@@ -1,9 +1,9 @@
-//! Exploring one path: which is the largest packet that arrives?
+//! Path MTU discovery for one link.
 //!
-//! The first probe is as large as IP allows. The kernel refuses what the interface cannot carry and
-//! mostly says what it could; what gets lost on the way is found by halving. A probe that was not
-//! answered is sent a second time before its size counts as too large, as packets do get lost.
-//! (Upstream instead waits longer and longer when packets are encrypted.)
+//! The first probe is as large as IP allows. The kernel rejects probes that exceed the interface's
+//! MTU and usually reports that MTU. A smaller limit along the path is found by bisection. An
+//! unanswered probe is repeated once to allow for packet loss. (Upstream instead increases the
+//! timeout when packets are encrypted.)
 //!
 //! Source: `spec/knet.md` §5.2.
 
@@ -22,7 +22,7 @@ const ATTEMPTS: u32 = 2;
 /// A probe to be sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Probe {
-    /// Length of the clear packet.
+    /// Length of the plaintext packet.
     pub(crate) clear: usize,
     /// The size on the wire, IP header included, as it is written into the probe.
     pub(crate) size: [u8; 2],
@@ -32,13 +32,13 @@ pub(crate) struct Probe {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Step {
     Send(Probe),
-    /// The path carries this many user bytes.
+    /// The data MTU that was found.
     Done(usize),
-    /// Nothing arrives, or not even the least.
+    /// Not even the smallest probe arrived.
     Failed,
 }
 
-/// An exploration that is under way.
+/// A discovery in progress.
 #[derive(Debug)]
 pub(crate) struct Discovery {
     pub(crate) host: u16,
@@ -52,11 +52,11 @@ pub(crate) struct Discovery {
     onwire: usize,
     rounds: u32,
     attempt: u32,
-    /// What the kernel said the interface carries.
+    /// The interface MTU reported by the kernel.
     kernel_mtu: Option<usize>,
     /// Size of the last probe's datagram.
     pub(crate) probe_bytes: usize,
-    /// The path did not keep that promise; said once.
+    /// Set if the path does not support the reported MTU; logged once.
     pub(crate) is_misconfigured: Option<usize>,
 }
 
@@ -86,7 +86,6 @@ impl Discovery {
         }
     }
 
-    /// The probe of the present size.
     pub(crate) fn probe(&mut self, now: Time) -> Step {
         if self.attempt == 0 {
             self.rounds += 1;
@@ -103,7 +102,7 @@ impl Discovery {
         Step::Send(Probe { clear, size })
     }
 
-    /// The kernel did not send the probe; `mtu` is what it would have.
+    /// The kernel rejected a probe. `mtu` is the limit that it reported.
     pub(crate) fn refused(&mut self, now: Time, mtu: Option<usize>) -> Step {
         let mtu = mtu.filter(|mtu| (1..self.onwire).contains(mtu));
         self.bad = mtu.map_or(self.onwire, |mtu| mtu + 1);
@@ -124,7 +123,6 @@ impl Discovery {
         self.next(now, (self.good + self.bad) / 2)
     }
 
-    /// An answer came.
     pub(crate) fn reply(&mut self, now: Time, size: [u8; 2]) -> Option<Step> {
         if usize::from(u16::from_ne_bytes(size)) != self.onwire {
             return None;
@@ -162,7 +160,8 @@ impl Discovery {
 mod tests {
     use super::*;
 
-    /// Explores a path: `kernel` is refused above (and says so if `talks`), `path` is lost above.
+    /// Runs a discovery. The kernel rejects packets above `kernel` and may report that limit.
+    /// Packets above `path` are lost.
     fn run_pmtud(envelope: Envelope, kernel: usize, reports_mtu: bool, path: usize) -> (Step, u32) {
         let mut run = Discovery::new(2, 0, envelope, 28, Duration::from_millis(100));
         let mut now = Time::ZERO;

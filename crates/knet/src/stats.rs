@@ -1,4 +1,4 @@
-//! What is counted, per link and over all.
+//! Statistics per link and for the whole instance.
 //!
 //! Source: `spec/knet.md` §11, `spec/corosync-services.md` §7.3.
 
@@ -19,7 +19,7 @@ impl Count {
         self.bytes += bytes as u64;
     }
 
-    /// One of them was not sent after all.
+    /// Reverts the count of a packet that could not be sent.
     pub(crate) fn undo(&mut self, bytes: usize) {
         self.packets = self.packets.saturating_sub(1);
         self.bytes = self.bytes.saturating_sub(bytes as u64);
@@ -29,7 +29,7 @@ impl Count {
 /// One direction of a link.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Traffic {
-    /// The user's messages.
+    /// Data packets.
     pub data: Count,
     /// Pings.
     pub ping: Count,
@@ -53,7 +53,7 @@ impl Traffic {
 /// Packets that the kernel refused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct SendErrors {
-    /// The user's messages.
+    /// Data packets.
     pub data: u32,
     /// Pings.
     pub ping: u32,
@@ -74,11 +74,11 @@ pub struct LinkStats {
     pub tx_errors: SendErrors,
     /// Shortest round trip in microseconds.
     pub latency_min: u32,
-    /// Longest.
+    /// Longest round trip.
     pub latency_max: u32,
     /// Running mean.
     pub latency_ave: u32,
-    /// How many made the mean.
+    /// The number of samples in the mean.
     pub latency_samples: u32,
     /// How often it went down.
     pub down_count: u32,
@@ -112,38 +112,38 @@ impl TimeStats {
 /// Counters over all links.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct HandleStats {
-    /// Messages sent as they were.
+    /// Messages sent uncompressed.
     pub tx_uncompressed_packets: u64,
     /// Messages sent compressed.
     pub tx_compressed_packets: u64,
-    /// Their size before,
+    /// Bytes before compression.
     pub tx_compressed_original_bytes: u64,
-    /// and after.
+    /// Bytes after compression.
     pub tx_compressed_size_bytes: u64,
-    /// Time it took.
+    /// Time spent compressing.
     pub tx_compress: TimeStats,
     /// Compressed messages received.
     pub rx_compressed_packets: u64,
-    /// Their size unpacked,
+    /// Bytes after decompression.
     pub rx_compressed_original_bytes: u64,
-    /// and packed.
+    /// Bytes before decompression.
     pub rx_compressed_size_bytes: u64,
-    /// Time it took.
+    /// Time spent decompressing.
     pub rx_compress: TimeStats,
     /// Packets encrypted.
     pub tx_crypt_packets: u64,
     /// Bytes that encryption added.
     pub tx_crypt_byte_overhead: u64,
-    /// Time it took.
+    /// Time spent encrypting.
     pub tx_crypt: TimeStats,
     /// Packets decrypted.
     pub rx_crypt_packets: u64,
-    /// Time it took.
+    /// Time spent decrypting.
     pub rx_crypt: TimeStats,
-    /// Packets that no key of ours made (not counted by upstream).
+    /// Packets that failed authentication (not counted by upstream).
     pub rx_crypt_failures: u64,
-    /// Packets that made no sense or came from nobody we know (not counted by upstream).
+    /// Invalid packets and packets from unknown hosts (not counted by upstream).
     pub rx_dropped: u64,
-    /// Messages that came a second time (not counted by upstream).
+    /// Duplicate messages (not counted by upstream).
     pub rx_duplicates: u64,
 }

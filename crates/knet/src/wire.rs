@@ -1,4 +1,4 @@
-//! Packets as they lie in a datagram once it is decrypted.
+//! The wire format of plaintext packets.
 //!
 //! ```text
 //!  0        1        2        3        4        5        6
@@ -16,13 +16,13 @@ use base::Time;
 
 /// The protocol's version.
 pub const VERSION: u8 = 1;
-/// Bytes before the user's in a DATA packet.
+/// Header size of a DATA packet.
 pub const DATA_HEADER: usize = 14;
-/// Size of PING and PONG; the largest header, which MTU arithmetic takes for all.
+/// Size of PING and PONG. MTU calculations assume this header size, the largest, for all packets.
 pub const BEAT_SIZE: usize = 26;
 /// Size of a PMTUD_REPLY, and of a probe before its filler.
 pub const PROBE_HEADER: usize = 9;
-/// Packets with less than a header and a byte are nothing.
+/// The smallest valid packet: the common header and one byte.
 pub const SIZE_MIN: usize = 7;
 /// Largest user message.
 pub const MESSAGE_MAX: usize = 65_536;
@@ -35,14 +35,14 @@ const PROBE_REPLY: u8 = 0x84;
 /// Set in the types of packets that carry a link id.
 const CONTROL: u8 = 0x80;
 
-/// What a DATA packet says about its bytes.
+/// The header of a DATA packet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DataHeader {
     /// The message's number, never 0.
     pub seq: u16,
     /// Model the message is compressed with, 0 for none.
     pub compress: u8,
-    /// Whether it went to everybody.
+    /// Whether it was sent to all hosts.
     pub broadcast: bool,
     /// Number of fragments.
     pub fragments: u8,
@@ -52,36 +52,36 @@ pub struct DataHeader {
     pub channel: i8,
 }
 
-/// The body of a PING, returned as it is in the PONG.
+/// The body of a PING, which the PONG echoes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Beat {
     /// The pinging node's id of the link.
     pub link: u8,
-    /// When it was sent; means something to the pinging node only.
+    /// The send time; opaque to the receiver.
     pub time: [u8; 16],
-    /// The pinging node's last data number.
+    /// The sender's last data sequence number.
     pub seq: u16,
-    /// Sent by the timer, not because the numbers wrap.
+    /// True for a periodic ping, false for one sent ahead of a sequence number wraparound.
     pub timed: bool,
 }
 
 /// A packet's body.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Body<'a> {
-    /// Data of the user.
+    /// A message or a fragment of one.
     Data(DataHeader, &'a [u8]),
-    /// Are you there?
+    /// A heartbeat request.
     Ping(Beat),
-    /// I am.
+    /// A heartbeat reply.
     Pong(Beat),
-    /// Does this size get through?
+    /// A path MTU probe.
     Probe {
         /// The sender's link id.
         link: u8,
         /// The size tried, as the sender wrote it.
         size: [u8; 2],
     },
-    /// It did.
+    /// The acknowledgement of a probe.
     ProbeReply {
         /// The link id of the probe.
         link: u8,
@@ -90,7 +90,7 @@ pub enum Body<'a> {
     },
 }
 
-/// Why bytes are no packet.
+/// Why a packet is invalid.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Malformed {
     /// Fewer bytes than its type needs.
@@ -107,10 +107,7 @@ fn take<const N: usize>(data: &[u8], at: usize) -> Result<[u8; N], Malformed> {
     data.get(at..at + N).and_then(|part| part.try_into().ok()).ok_or(Malformed::Short)
 }
 
-/// Reads a packet: who sent it, and what.
-///
-/// # Errors
-/// What is wrong with it.
+/// Decodes a packet into the sender's id and the body.
 pub fn decode(data: &[u8]) -> Result<(u16, Body<'_>), Malformed> {
     if data.len() < SIZE_MIN {
         return Err(Malformed::Short);
@@ -215,7 +212,7 @@ pub fn put_probe_reply(out: &mut Vec<u8>, host: u16, link: u8, size: [u8; 2]) {
     out.extend_from_slice(&size);
 }
 
-/// Whether a packet carries a link id (or would, if it were one).
+/// Whether the type byte marks a packet with a link id. The packet is not validated.
 pub fn is_control(data: &[u8]) -> bool {
     data.get(1).is_some_and(|kind| kind & CONTROL != 0)
 }

@@ -1,4 +1,4 @@
-//! Whatever arrives: nothing panics, nothing grows without bounds, nothing unauthentic gets in.
+//! No input may cause a panic or unbounded memory use, or bypass authentication.
 
 #![allow(clippy::unwrap_used)]
 
@@ -27,7 +27,7 @@ fn random_bytes_do_no_harm() {
     for round in 0..200_000u32 {
         let mut data = vec![0; rng.random_range(0..200)];
         rng.fill_bytes(&mut data);
-        // Most begin as packets do.
+        // Give most inputs a valid header.
         if round % 8 != 0 && data.len() > 7 {
             data[0] = 1;
             data[1] = [0, 0x81, 0x82, 0x83, 0x84][rng.random_range(0..5)];
@@ -42,7 +42,7 @@ fn random_bytes_do_no_harm() {
     assert!(knet.stats().rx_dropped > 0);
 }
 
-/// Real packets of a peer, with bits flipped and ends cut.
+/// Real packets, truncated and with bits flipped.
 #[test]
 fn damaged_packets_do_no_harm() {
     for hash in [Hash::None, Hash::Sha256] {

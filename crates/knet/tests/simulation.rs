@@ -1,4 +1,4 @@
-//! Several hosts over networks that lose, double, reorder and break.
+//! Several hosts on networks that drop, duplicate and reorder packets, or fail completely.
 
 #![allow(clippy::unwrap_used)]
 
@@ -73,7 +73,8 @@ fn every_message_arrives_at_most_once_and_whole() {
                 assert!(data[4..].iter().all(|byte| *byte == n as u8));
             }
         }
-        // On three links at once hardly anything is lost; on one, a tenth of the larger ones may.
+        // With three active links hardly any message is lost. With one, a tenth of the larger ones
+        // may be.
         let least = if policy == Policy::Active { 890 } else { 750 };
         assert!(total >= least, "seed {seed}: {total} of 900 arrived");
     }
@@ -117,7 +118,7 @@ fn messages_of_a_restarted_host_are_accepted() {
         world.run(ms(1));
     }
     assert_eq!(world.take_received(2).len(), 100);
-    // A ping must have told the number: one that dies before that is not noticed to be new.
+    // A restart is only detected if a ping carried the old sequence number first.
     world.run(ms(300));
     world.start(config(1), 2, 1);
     world.run(ms(3000));
@@ -175,7 +176,7 @@ fn the_key_is_changed_while_messages_flow() {
             world.run(ms(2));
         }
     };
-    // Each node at its own time: first all know the new key, then use it, then forget the old.
+    // One node at a time: all load the new key, then all use it, then all drop the old one.
     for phase in 0..3 {
         for host in 1..=3 {
             let now = world.now;

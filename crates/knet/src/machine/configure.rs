@@ -1,4 +1,4 @@
-//! Changing the set of links and the settings, at the start and while everything runs.
+//! Changes links and settings, at startup and at run time.
 
 use super::{Knet, LINKS, Slot};
 use crate::compress::Compression;
@@ -21,7 +21,7 @@ impl Knet {
         self.refresh(host);
     }
 
-    /// Adds the link to oneself.
+    /// Adds the loopback link.
     pub fn add_loopback(&mut self, now: Time) {
         let me = self.config.me;
         let peer = self.peers.entry(me).or_default();
@@ -29,7 +29,7 @@ impl Knet {
         peer.is_reachable = true;
     }
 
-    /// Removes a link, and the peer with its last one.
+    /// Removes a link. A peer is removed with its last link.
     pub fn remove_link(&mut self, now: Time, host: u16, number: u8) {
         let Some(peer) = self.peers.get_mut(&host) else { return };
         let Some(slot) = peer.links.get_mut(usize::from(number)) else { return };
@@ -55,7 +55,7 @@ impl Knet {
         }
     }
 
-    /// Sets a link's rank.
+    /// Sets a link's priority.
     pub fn set_priority(&mut self, host: u16, number: u8, priority: u8) {
         let link = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number));
         if let Some(link) = link.filter(|link| link.priority != priority) {
@@ -82,12 +82,12 @@ impl Knet {
         self.config.access_lists = on;
     }
 
-    /// Sets how often paths are explored.
+    /// Sets the interval of path MTU discovery.
     pub fn set_pmtud_interval(&mut self, interval: Duration) {
         self.config.pmtud_interval = interval;
     }
 
-    /// Sets the size of packets, or 0 to explore.
+    /// Sets a fixed MTU; 0 enables discovery.
     pub fn set_manual_mtu(&mut self, now: Time, mtu: u32) {
         if self.config.manual_mtu != mtu {
             self.config.manual_mtu = mtu;
@@ -96,7 +96,7 @@ impl Knet {
         }
     }
 
-    /// Fills or empties an encryption setting. It serves for receiving at once.
+    /// Fills or clears a crypto slot. It is used for receiving immediately.
     pub fn set_crypto(&mut self, now: Time, slot: Slot, crypto: Option<Crypto>) {
         self.crypto[slot as usize] = crypto;
         if self.in_use == Some(slot) {
@@ -107,7 +107,7 @@ impl Knet {
         }
     }
 
-    /// Sets the setting to send with; `None` (or an empty one) sends clear packets.
+    /// Selects the slot for sending. With `None` or an empty slot, packets are sent unencrypted.
     pub fn use_crypto(&mut self, now: Time, slot: Option<Slot>) {
         let slot = slot.filter(|slot| self.crypto[*slot as usize].is_some());
         if self.in_use != slot {
@@ -116,13 +116,13 @@ impl Knet {
         }
     }
 
-    /// Sets whether clear packets are taken although there is a key.
+    /// Sets whether unencrypted packets are accepted while a key is configured.
     pub fn allow_clear(&mut self, allowed: bool) {
         self.is_clear_allowed = allowed;
         self.event(Event::ClearTraffic { allowed });
     }
 
-    /// Packets grow or shrink: nothing known about sizes holds any longer.
+    /// Discards all MTUs because the packet overhead changed.
     fn reset_mtu(&mut self, now: Time) {
         self.data_mtu = self.envelope().minimum();
         self.event(Event::PmtudReset);

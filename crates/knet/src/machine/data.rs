@@ -11,19 +11,19 @@ use base::Time;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
 
-/// At every so many messages, peers are told the number: those that got none of them must not
-/// take it for a restart when it wraps.
+/// After this many messages, all peers are pinged with the sequence number. Otherwise a peer that
+/// received none of them would mistake the wraparound for a restart.
 const ANNOUNCE_SEQ_EVERY: u16 = 8191;
 
-/// Where a message lies once it is whole.
+/// The buffer that holds a complete message.
 enum MessageBuffer {
     /// In the packet.
     Packet(Range<usize>),
-    /// In the buffer for assembled ones.
+    /// In the reassembly buffer.
     Assembled,
 }
 
-/// Where the packet lies.
+/// The buffer that holds the plaintext packet.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Source {
     Raw,
@@ -32,7 +32,8 @@ enum Source {
 }
 
 impl Knet {
-    /// Sends a message. False if nobody can be reached (or it is too large): it is gone.
+    /// Sends a message. Returns false, and drops it, if it is empty or too large or no recipient is
+    /// reachable.
     pub fn send(&mut self, now: Time, to: To, channel: i8, message: &[u8]) -> bool {
         if message.is_empty() || message.len() > MESSAGE_MAX {
             return false;
@@ -55,8 +56,8 @@ impl Knet {
             Some(packed) => (self.config.compression.model as u8, packed.as_slice()),
             None => (0, message),
         };
-        // Should the paths be so small that there are too many fragments, larger ones may get
-        // through all the same: the kernel cuts what does not fit.
+        // If the MTU would need more than 255 fragments, send larger ones and rely on IP
+        // fragmentation.
         let size = self.data_mtu.max(data.len().div_ceil(usize::from(u8::MAX)));
         let fragments = data.len().div_ceil(size) as u8;
         self.seq = self.seq.checked_add(1).unwrap_or(1);
@@ -98,7 +99,7 @@ impl Knet {
         true
     }
 
-    /// The message made smaller, if that is wanted and works.
+    /// Compresses the message if compression is enabled and makes it smaller.
     fn pack(&mut self, message: &[u8]) -> Option<Vec<u8>> {
         let started = self.config.stopwatch.map(|clock| clock());
         let packed = self.config.compression.compress(message);
@@ -125,17 +126,17 @@ impl Knet {
         }
     }
 
-    /// The kernel did not take a datagram.
+    /// Records that the kernel rejected a datagram.
     pub fn handle_send_error(&mut self, link: u8, to: SocketAddr) {
         let Some(host) = self.host_at(link, to) else { return };
         if let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(link)) {
-            // Which kind it was is not remembered; nearly all are data.
+            // The packet type is not known here; nearly all packets are data.
             let errors = &mut link.stats.tx_errors;
             errors.data = errors.data.saturating_add(1);
         }
     }
 
-    /// Takes a datagram. Gives the message that is now complete, if one is.
+    /// Processes a datagram, and returns a message if this completes one.
     pub fn handle_packet<'a>(
         &'a mut self,
         now: Time,
@@ -159,8 +160,8 @@ impl Knet {
         Some(Message { from: host, channel, data })
     }
 
-    /// Whether packets from an address are taken on a link (`block_unlisted_ips`). One that is not
-    /// let in is counted and told.
+    /// Whether a link accepts packets from an address (`block_unlisted_ips`). Rejections are
+    /// counted and logged.
     pub fn admits(&mut self, now: Time, link: u8, from: IpAddr) -> bool {
         let is_admitted = !self.config.access_lists || self.is_listed(link, from);
         if !is_admitted {
@@ -202,7 +203,7 @@ impl Knet {
         self.log_bad_packet(now, Event::Malformed { from, reason });
     }
 
-    /// Takes a clear packet that was `bytes` long on the wire.
+    /// Processes a plaintext packet that was `bytes` long on the wire.
     fn take(
         &mut self,
         now: Time,

@@ -1,4 +1,4 @@
-//! Which link is explored when, and the size that fits all of them.
+//! Schedules path MTU discovery, one link at a time, and derives the MTU for all links.
 //!
 //! Source: `spec/knet.md` §5.3.
 
@@ -10,13 +10,13 @@ use crate::wire;
 use base::Time;
 use std::time::Duration;
 
-/// How long an answer to a probe is waited for, at most, on top of the round trips.
+/// The longest wait for a probe reply, in addition to the round trips.
 const ANSWER_WAIT: Duration = Duration::from_millis(500);
-/// When a failed exploration is tried again.
+/// Retry delay after a failed discovery.
 const RETRY: Duration = Duration::from_secs(2);
 
 impl Knet {
-    /// The kernel did not take a probe; `mtu` is what it says it would.
+    /// The kernel rejected a probe. `mtu` is the limit that it reported.
     pub fn handle_refused(&mut self, now: Time, host: u16, link: u8, mtu: Option<usize>) {
         let Some(mut run) = self.run.take() else { return };
         if (run.host, run.link) != (host, link) {
@@ -30,7 +30,7 @@ impl Knet {
         self.step(now, run, step);
     }
 
-    /// Data was too large for an interface: its path changed.
+    /// The kernel rejected a data packet as too large, so the path has changed.
     pub fn handle_too_big(&mut self, now: Time, host: u16, link: u8) {
         let is_running = self.run.as_ref().is_some_and(|run| (run.host, run.link) == (host, link));
         if !is_running {
@@ -38,7 +38,6 @@ impl Knet {
         }
     }
 
-    /// A probe's answer.
     pub(super) fn on_probe_reply(
         &mut self,
         now: Time,
@@ -73,7 +72,7 @@ impl Knet {
         self.out.push_back(Output::Transmit { host, link: number, to, packet });
     }
 
-    /// Explores a link as soon as possible.
+    /// Schedules discovery on a link as soon as possible.
     pub(super) fn schedule_pmtud(&mut self, now: Time, host: u16, number: u8) {
         let peer = self.peers.get_mut(&host);
         if let Some(link) = peer.and_then(|peer| peer.link_mut(number))
@@ -92,7 +91,7 @@ impl Knet {
         }
     }
 
-    /// Goes on with the exploration that runs, or begins the next.
+    /// Continues the running discovery or starts the next.
     pub(super) fn run_pmtud(&mut self, now: Time) {
         if let Some(mut run) = self.run.take_if(|run| run.deadline <= now) {
             let step = run.timeout(now);
@@ -144,7 +143,6 @@ impl Knet {
         }
     }
 
-    /// The end of an exploration.
     fn finish_pmtud(&mut self, now: Time, host: u16, number: u8, found: Option<usize>) {
         let interval = self.config.pmtud_interval;
         let peer = self.peers.get_mut(&host);
@@ -167,14 +165,14 @@ impl Knet {
         if was_valid != found.is_some() {
             self.refresh(host);
         }
-        // While others wait for their turn, messages stay small enough for them.
+        // Keep the MTU small while other links are still waiting for discovery.
         let mut others = self.peers.values().flat_map(|peer| peer.links.iter().flatten());
         if !others.any(|link| link.pmtud_at.is_some_and(|at| at <= now)) {
             self.update_data_mtu();
         }
     }
 
-    /// The size that fits all links.
+    /// Sets the data MTU to the minimum over all links.
     pub(super) fn update_data_mtu(&mut self) {
         let links = self.peers.values().flat_map(|peer| peer.links.iter().flatten());
         let fits = links

@@ -1,6 +1,6 @@
-//! Pings, pongs, and what follows when a link comes or goes.
+//! Pings, pongs and link state changes.
 //!
-//! Upstream looks every 200 ms whether something is due; here everything has its own time.
+//! Upstream polls every 200 ms; here each timer has an exact deadline.
 
 use super::{Knet, LINKS, Output, Policy};
 use crate::event::Event;
@@ -24,7 +24,7 @@ impl Knet {
             .min()
     }
 
-    /// Time has passed.
+    /// Runs the timers that are due.
     pub fn handle_timeout(&mut self, now: Time) {
         let hosts: Vec<u16> = self.peers.keys().copied().collect();
         for host in hosts {
@@ -44,7 +44,7 @@ impl Knet {
         self.run_pmtud(now);
     }
 
-    /// The network says that nobody is there (ICMP): a link need not wait for the silence.
+    /// Takes a link down after an ICMP "unreachable" error, without waiting for the timeout.
     pub fn handle_unreachable(&mut self, now: Time, remote: SocketAddr) {
         let is_there = |at: Option<SocketAddr>| at == Some(remote);
         let found: Vec<(u16, u8)> = self
@@ -57,7 +57,6 @@ impl Knet {
         }
     }
 
-    /// Sends a ping.
     pub(super) fn ping(&mut self, now: Time, host: u16, number: u8, timed: bool) {
         let Some(to) = self.remote(host, number) else { return };
         let beat = Beat { link: number, time: wire::stamp(now), seq: self.seq, timed };
@@ -74,7 +73,6 @@ impl Knet {
         self.out.push_back(Output::Transmit { host, link: number, to, packet });
     }
 
-    /// Takes a ping and answers it.
     pub(super) fn on_ping(&mut self, host: u16, beat: &Beat, bytes: usize) {
         let number = beat.link % LINKS;
         let Some(peer) = self.peers.get_mut(&host) else { return };
@@ -91,7 +89,6 @@ impl Knet {
         self.out.push_back(Output::Transmit { host, link: number, to, packet });
     }
 
-    /// Takes a pong.
     pub(super) fn on_pong(&mut self, now: Time, host: u16, beat: &Beat, bytes: usize) {
         let number = beat.link % LINKS;
         let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number)) else {
@@ -126,7 +123,7 @@ impl Knet {
         }
     }
 
-    /// Decides anew which links to a peer carry data.
+    /// Selects the links that carry data to a peer.
     pub(super) fn refresh(&mut self, host: u16) {
         let policy = self.config.policy;
         if host == self.config.me {
@@ -139,7 +136,7 @@ impl Knet {
             .map(|(number, link)| (number, link.priority))
             .collect();
         if policy == Policy::Passive {
-            // The first of the highest priority.
+            // The first link with the highest priority.
             let best = candidates.iter().copied().reduce(|a, b| if b.1 > a.1 { b } else { a });
             peer.active = best.iter().map(|(number, _)| *number).collect();
             peer.best = best.unwrap_or(peer.best);
@@ -166,7 +163,7 @@ impl Knet {
 }
 
 impl super::peer::Peer {
-    /// A ping says where the peer's numbers are: one that started anew begins at the beginning.
+    /// Uses the sequence number in a ping to detect that the peer has restarted.
     fn note_seq(&mut self, beat: &Beat) {
         if beat.timed {
             if beat.seq != self.timed_seq {

@@ -1,7 +1,7 @@
-//! The machine: all peers, all links, one sequence of numbers.
+//! The knet state machine, which owns all peers and links.
 //!
-//! Drive it like this: after every `send`, `handle_*` or change, take [`Knet::poll_output`] until
-//! it is empty; call [`Knet::handle_timeout`] at [`Knet::next_deadline`].
+//! After every `send`, `handle_*` or configuration change, drain [`Knet::poll_output`]. Call
+//! [`Knet::handle_timeout`] at [`Knet::next_deadline`].
 
 mod configure;
 mod data;
@@ -25,25 +25,25 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Links to one peer, at most.
+/// Maximum number of links per peer.
 pub const LINKS: u8 = 8;
-/// Complaints about strange packets are worded at most this often; all are counted.
+/// Minimum interval between log lines about bad packets. All of them are counted.
 const BAD_PACKET_LOG_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How several links to one peer are used.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Policy {
-    /// The best one carries everything.
+    /// Only the link with the highest priority is used.
     #[default]
     Passive,
-    /// Each carries everything.
+    /// Every message is sent on all links.
     Active,
-    /// They take turns, message by message.
+    /// Each message is sent on the next link in turn.
     RoundRobin,
 }
 
 impl Policy {
-    /// Reads the word in `corosync.conf`.
+    /// Parses the name used in `corosync.conf`.
     pub fn parse(word: &str) -> Option<Policy> {
         match word {
             "passive" => Some(Policy::Passive),
@@ -54,30 +54,30 @@ impl Policy {
     }
 }
 
-/// What holds for all links.
+/// Settings shared by all links.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// This host's id.
     pub me: u16,
-    /// Seed of the salts: from the system's random source, never the same twice.
+    /// Seed for the salts. It must come from the system's random source and never be reused.
     pub seed: [u8; 32],
     /// How several links are used.
     pub policy: Policy,
-    /// How often paths are explored anew.
+    /// The interval of path MTU discovery.
     pub pmtud_interval: Duration,
-    /// Size of packets (IP header included) instead of exploring; 0 to explore.
+    /// A fixed MTU including the IP header; 0 enables discovery.
     pub manual_mtu: u32,
     /// Whether packets from addresses that no peer has are dropped unread.
     pub access_lists: bool,
     /// How messages are compressed.
     pub compression: Compression,
-    /// Whether one's own messages come back, as [`Output::Own`].
+    /// Whether this host's messages are looped back as [`Output::Own`].
     pub deliver_own: bool,
-    /// A clock to measure the cost of encryption and compression with. It decides nothing.
+    /// A clock for the encryption and compression statistics. It does not affect behaviour.
     pub stopwatch: Option<fn() -> Time>,
 }
 
-/// Whom a message is for.
+/// The recipients of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum To {
     /// Every host.
@@ -96,7 +96,7 @@ impl AsRef<[u8]> for Packet {
     }
 }
 
-/// What is to be done, in order.
+/// An action for the shell. Outputs must be performed in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Output {
     /// Send a datagram.
@@ -105,46 +105,45 @@ pub enum Output {
         host: u16,
         /// Which link's socket to use.
         link: u8,
-        /// Where to.
+        /// The destination address.
         to: SocketAddr,
         /// The bytes.
         packet: Packet,
     },
-    /// Send a datagram that may be too large, at once, and tell [`Knet::handle_refused`] if the
-    /// kernel does not take it.
+    /// Send an MTU probe immediately, and call [`Knet::handle_refused`] if the kernel rejects it.
     Probe {
         /// The peer.
         host: u16,
         /// Which link's socket to use.
         link: u8,
-        /// Where to.
+        /// The destination address.
         to: SocketAddr,
         /// The bytes.
         packet: Packet,
     },
-    /// One's own message comes back.
+    /// A message from this host, looped back.
     Own {
         /// Its channel.
         channel: i8,
         /// The message.
         data: Vec<u8>,
     },
-    /// Something worth saying.
+    /// An event to log.
     Event(Event),
 }
 
 /// A peer's message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Message<'a> {
-    /// Who sent it.
+    /// The sender.
     pub from: u16,
     /// The channel it belongs to.
     pub channel: i8,
-    /// What was sent.
+    /// The message body.
     pub data: &'a [u8],
 }
 
-/// Which of the two encryption settings.
+/// One of two crypto configurations. Having two allows changing the key at run time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Slot {
     /// The first.
@@ -163,7 +162,7 @@ impl Slot {
     }
 }
 
-/// The machine.
+/// The state of all links of one host.
 #[derive(Debug)]
 pub struct Knet {
     config: Config,
@@ -174,7 +173,7 @@ pub struct Knet {
     is_clear_allowed: bool,
     /// The last message's number; 0 before the first.
     seq: u16,
-    /// User bytes in a packet, so that it fits every link.
+    /// The largest payload per packet that fits every link.
     data_mtu: usize,
     run: Option<Discovery>,
     out: VecDeque<Output>,
@@ -182,12 +181,12 @@ pub struct Knet {
     bad_packet_logged_at: Option<Time>,
     /// The last packet decrypted.
     clear: Vec<u8>,
-    /// The last message put together or unpacked.
+    /// The last reassembled or decompressed message.
     assembled: Vec<u8>,
 }
 
 impl Knet {
-    /// A machine without links, which sends and takes clear packets.
+    /// Creates an instance without links or encryption.
     pub fn new(config: Config) -> Knet {
         let rng = StdRng::from_seed(config.seed);
         let mut knet = Knet {
@@ -211,7 +210,7 @@ impl Knet {
         knet
     }
 
-    /// The next thing to do.
+    /// Returns the next output, or `None` when there are no more.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
@@ -234,7 +233,7 @@ impl Knet {
         })
     }
 
-    /// The host that listens there on a link.
+    /// The host with this address on a link.
     pub fn host_at(&self, link: u8, remote: SocketAddr) -> Option<u16> {
         let found = self
             .peers
@@ -243,12 +242,12 @@ impl Knet {
         found.map(|(host, _)| *host)
     }
 
-    /// Whether data gets to a host.
+    /// Whether a host has a usable link.
     pub fn is_reachable(&self, host: u16) -> bool {
         self.peers.get(&host).is_some_and(|peer| peer.is_reachable)
     }
 
-    /// User bytes that fit into one packet at the moment.
+    /// The largest payload per packet that fits every link.
     pub fn data_mtu(&self) -> usize {
         self.data_mtu
     }
@@ -258,7 +257,7 @@ impl Knet {
         &self.stats
     }
 
-    /// Counts from zero again.
+    /// Resets the counters.
     pub fn clear_stats(&mut self) {
         self.stats = HandleStats::default();
         for peer in self.peers.values_mut() {
@@ -268,7 +267,7 @@ impl Knet {
         }
     }
 
-    /// Messages of peers that are in the making, over all.
+    /// The number of incomplete messages from all peers.
     pub fn fragments_held(&self) -> usize {
         self.peers.values().map(|peer| peer.defrag.len()).sum()
     }
@@ -285,7 +284,7 @@ impl Knet {
         self.out.push_back(Output::Event(event));
     }
 
-    /// Says something about a strange packet, unless that was done a moment ago.
+    /// Logs a bad packet, subject to the rate limit.
     fn log_bad_packet(&mut self, now: Time, event: Event) {
         if self.bad_packet_logged_at.is_none_or(|at| now.since(at) >= BAD_PACKET_LOG_INTERVAL) {
             self.bad_packet_logged_at = Some(now);
@@ -293,7 +292,7 @@ impl Knet {
         }
     }
 
-    /// Encrypts a packet, if that is wanted, and makes it ready to be sent.
+    /// Encrypts a packet if encryption is enabled.
     fn wrap(&mut self, mut packet: Vec<u8>) -> Packet {
         if let Some(crypto) = self.in_use.and_then(|slot| self.crypto[slot as usize].as_ref()) {
             let mut salt = [0; 16];
@@ -310,7 +309,6 @@ impl Knet {
         Packet(Arc::new(packet))
     }
 
-    /// Where a link leads.
     fn remote(&self, host: u16, link: u8) -> Option<SocketAddr> {
         self.peers.get(&host)?.links.get(usize::from(link))?.as_ref()?.remote
     }

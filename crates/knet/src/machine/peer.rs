@@ -1,4 +1,4 @@
-//! A peer: its links, which of them carry data, and what of its messages is known.
+//! The state per peer: links, duplicate detection and reassembly.
 
 use crate::dedupe::Window;
 use crate::defrag::Defrag;
@@ -15,12 +15,12 @@ pub(super) struct Peer {
     pub(super) is_reachable: bool,
     pub(super) window: Window,
     pub(super) defrag: Defrag,
-    /// The last numbers in its pings, by the timer and for the wrap.
+    /// The sequence numbers in its last periodic ping and its last wraparound ping.
     pub(super) timed_seq: u16,
     pub(super) untimed_seq: u16,
-    /// Data came since the last ping for the wrap.
+    /// Data has arrived since the last wraparound ping.
     pub(super) got_data: bool,
-    /// The link last named as the best.
+    /// The best link as last logged.
     pub(super) best: (u8, u8),
 }
 
@@ -42,7 +42,7 @@ impl Peer {
         self.each_link().find(|(_, link)| link.is_at(ip)).map(|(number, _)| number)
     }
 
-    /// Forgets what it sent: it started anew, or is out of reach.
+    /// Resets the receive state after the peer restarted or became unreachable.
     pub(super) fn reset(&mut self, seq: u16) {
         self.window.reset(seq);
         self.defrag.clear();

@@ -1,5 +1,5 @@
-//! A network in one process: hosts with several links, one virtual clock, one seed. Datagrams are
-//! lost, doubled, delayed and so overtake each other; interfaces and paths have sizes.
+//! A simulated network with a virtual clock and a seed. It drops, duplicates, delays and reorders
+//! datagrams, and enforces interface and path MTUs.
 #![allow(
     dead_code,
     missing_docs,
@@ -51,9 +51,9 @@ pub struct Network {
     pub loss: f64,
     pub doubled: f64,
     pub delay_max_us: u64,
-    /// Largest IP packet of the interface; the kernel refuses more.
+    /// The interface MTU; the kernel rejects larger packets.
     pub interface: usize,
-    /// Largest IP packet of the path; more is lost.
+    /// The path MTU; larger packets are lost.
     pub path: usize,
 }
 
@@ -67,9 +67,9 @@ pub struct World {
     pub now: Time,
     pub nodes: BTreeMap<u16, Knet>,
     pub network: Network,
-    /// Links (network, not host) that carry nothing.
+    /// Link numbers that are down for all hosts.
     pub cut: Vec<u8>,
-    /// Hosts nobody hears.
+    /// Hosts whose packets are dropped.
     pub silent: Vec<u16>,
     pub got: BTreeMap<u16, Vec<(u16, Vec<u8>)>>,
     pub events: Vec<(u16, Event)>,
