@@ -1,4 +1,4 @@
-//! What all clients share: one connection, its buffers, and the reading of messages.
+//! The connection and message parsing shared by all clients.
 
 use crate::CsError;
 use base::NodeId;
@@ -26,7 +26,7 @@ impl Connection {
         self.client.fd()
     }
 
-    /// Sends a request and returns the response if its error says OK.
+    /// Sends a request and returns the response if its status is `CS_OK`.
     pub(crate) fn call(&mut self, parts: &[&[u8]]) -> Result<&[u8], CsError> {
         self.client.call(parts, &mut self.response, None)?;
         match wire::error(&self.response) {
@@ -36,14 +36,14 @@ impl Connection {
         }
     }
 
-    /// The next event, if one is there.
+    /// Returns the next pending event without blocking.
     pub(crate) fn event(&mut self) -> Result<Option<&[u8]>, CsError> {
-        // Whatever the errno: an event stream that fails is a lost connection.
+        // Any error on the event stream means that the connection is lost.
         let got = self.client.try_event(&mut self.event).map_err(|_| CsError::LIBRARY)?;
         Ok(got.then_some(self.event.as_slice()))
     }
 
-    /// Waits until an event is there (true), or the timeout passed.
+    /// Waits for an event. Returns false on timeout.
     pub(crate) fn wait(&mut self, timeout: Option<Duration>) -> Result<bool, CsError> {
         let deadline = timeout.map(|timeout| Instant::now() + timeout);
         loop {
@@ -57,8 +57,8 @@ impl Connection {
     }
 }
 
-/// Reads fields of a message by the offsets of the specification; what is missing is corosync's
-/// fault and ends in `CS_ERR_LIBRARY`.
+/// Reads message fields at the offsets in the specification. A truncated message results in
+/// `CS_ERR_LIBRARY`.
 pub(crate) struct Fields<'a>(pub(crate) &'a [u8]);
 
 impl<'a> Fields<'a> {
@@ -93,8 +93,7 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Repeats a call that gives [`CsError::TRY_AGAIN`], with a pause between, up to a number of
-/// times.
+/// Retries a call up to `times` times, with a pause, while it returns [`CsError::TRY_AGAIN`].
 pub fn retry<T>(
     times: u32,
     pause: Duration,
@@ -112,7 +111,7 @@ pub fn retry<T>(
 /// The methods every client has.
 macro_rules! client_methods {
     () => {
-        /// The descriptor that is readable when an event is there or the engine is gone.
+        /// A descriptor that becomes readable when an event is pending or the engine disconnects.
         pub fn fd(&self) -> std::os::fd::BorrowedFd<'_> {
             self.connection.fd()
         }
@@ -122,12 +121,13 @@ macro_rules! client_methods {
             self.connection.client.server().pid
         }
 
-        /// Whether the engine is still there.
+        /// Whether the connection is still open.
         pub fn is_connected(&self) -> bool {
             self.connection.client.is_connected()
         }
 
-        /// Waits until `dispatch` has something (true), or the timeout passed. `None`: forever.
+        /// Waits until `dispatch` has an event. Returns false on timeout; `None` waits
+        /// indefinitely.
         pub fn wait(&mut self, timeout: Option<std::time::Duration>) -> Result<bool, CsError> {
             self.connection.wait(timeout)
         }

@@ -14,7 +14,7 @@ const EVENT_TEST_SHUTDOWN: i32 = 10;
 const LINKS_MAX: usize = 8;
 const STATUS_VERSION: u32 = 1;
 
-/// A link of this node, in words.
+/// The status of a local link, as text.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RingStatus {
     /// `<link> <address>`.
@@ -28,11 +28,11 @@ pub struct RingStatus {
 pub struct LinkStatus {
     /// It is configured.
     pub enabled: bool,
-    /// It works.
+    /// The link is up.
     pub connected: bool,
     /// The other side's address was learned.
     pub dynconnected: bool,
-    /// The path's message size.
+    /// The path MTU.
     pub mtu: u32,
     /// Our address.
     pub source: String,
@@ -40,10 +40,10 @@ pub struct LinkStatus {
     pub destination: String,
 }
 
-/// What this node knows of another one (or itself).
+/// A node's status as seen from this node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NodeStatus {
-    /// Which one.
+    /// The node's id.
     pub node: NodeId,
     /// At least one link works.
     pub reachable: bool,
@@ -58,15 +58,15 @@ pub struct NodeStatus {
 /// How to shut down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Shutdown {
-    /// Ask everybody who tracks shutdowns.
+    /// Ask the clients that track shutdowns; any of them can veto.
     Request = 0,
-    /// Tell everybody, whatever they answer.
+    /// Notify those clients, but ignore vetoes.
     Regardless = 1,
-    /// At once.
+    /// Shut down without notifying clients.
     Immediate = 2,
 }
 
-/// Somebody wants this node's engine to stop, or gave up wanting it.
+/// A shutdown of this node's engine was requested or cancelled.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TestShutdown {
     /// True: answer with [`Cfg::reply_to_shutdown`]. False: the vote timed out.
@@ -118,7 +118,7 @@ impl Cfg {
             .collect()
     }
 
-    /// The addresses of a node (0: this one), one a link.
+    /// A node's addresses, one per link. Node 0 means this node.
     pub fn node_addrs(&mut self, node: NodeId) -> Result<Vec<IpAddr>, CsError> {
         let mut request = wire::request(request::GET_NODE_ADDRS, 24);
         wire::put_u32(&mut request, 16, node.0);
@@ -140,7 +140,7 @@ impl Cfg {
             .collect()
     }
 
-    /// What this node knows of a node.
+    /// A node's status as seen from this node.
     pub fn node_status(&mut self, node: NodeId) -> Result<NodeStatus, CsError> {
         const AT: usize = 24;
         const LINK: usize = 520;
@@ -173,12 +173,12 @@ impl Cfg {
         })
     }
 
-    /// Has all nodes read their configuration files again. Returns when this one has.
+    /// Makes all nodes reload their configuration. Returns when this node has done so.
     pub fn reload(&mut self) -> Result<(), CsError> {
         self.simple(request::RELOAD_CONFIG, 16, 0)
     }
 
-    /// Has this node's engine open its log files again.
+    /// Makes this node's engine reopen its log files.
     pub fn reopen_log_files(&mut self) -> Result<(), CsError> {
         self.simple(request::REOPEN_LOG_FILES, 16, 0)
     }
@@ -193,7 +193,7 @@ impl Cfg {
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// Asks this node's engine to stop. Returns when it was decided.
+    /// Asks this node's engine to stop. Returns when the request is accepted or vetoed.
     pub fn try_shutdown(&mut self, how: Shutdown) -> Result<(), CsError> {
         self.simple(request::TRY_SHUTDOWN, 24, how as u32)
     }
@@ -203,17 +203,17 @@ impl Cfg {
         self.simple(request::REPLY_TO_SHUTDOWN, 24, u32::from(agreed))
     }
 
-    /// Wants to be asked before a shutdown.
+    /// Subscribes to [`TestShutdown`] events.
     pub fn track_start(&mut self) -> Result<(), CsError> {
         self.simple(request::TRACK_START, 24, 0)
     }
 
-    /// Does not want to be asked any more.
+    /// Unsubscribes from events.
     pub fn track_stop(&mut self) -> Result<(), CsError> {
         self.simple(request::TRACK_STOP, 16, 0)
     }
 
-    /// The next event, if one is there.
+    /// Returns the next pending event without blocking.
     pub fn dispatch(&mut self) -> Result<Option<TestShutdown>, CsError> {
         let Some(bytes) = self.connection.event()? else { return Ok(None) };
         if wire::id(bytes) != Some(EVENT_TEST_SHUTDOWN) {

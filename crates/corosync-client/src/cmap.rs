@@ -20,7 +20,7 @@ pub const TRACK_ADD_EVENTS: u32 = 4;
 /// The key is a prefix.
 pub const TRACK_PREFIX: u32 = 8;
 
-/// Which map.
+/// Selects one of the engine's two maps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Map {
     /// Configuration and state.
@@ -63,7 +63,7 @@ impl ValueType {
         ValueType::Bin,
     ];
 
-    /// The type of a wire number.
+    /// Decodes a type number.
     pub fn from_wire(raw: u8) -> Option<ValueType> {
         ValueType::ALL.get(usize::from(raw).checked_sub(1)?).copied()
     }
@@ -74,7 +74,7 @@ impl ValueType {
             [self as usize - 1]
     }
 
-    /// The type of a short name.
+    /// Parses a short name.
     pub fn parse(word: &str) -> Option<ValueType> {
         ValueType::ALL.into_iter().find(|kind| kind.as_str() == word)
     }
@@ -117,7 +117,7 @@ impl Value {
         }
     }
 
-    /// Its bytes in a request::SET request (strings without their NUL).
+    /// Encodes the value for a SET request. Strings have no trailing NUL.
     fn encode(&self) -> Vec<u8> {
         match self {
             Value::I8(v) => v.to_ne_bytes().to_vec(),
@@ -186,7 +186,7 @@ pub struct TrackId {
     instance: u64,
 }
 
-/// What happened to a tracked key.
+/// A change of a tracked key.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Notification {
     /// The tracker's number: see [`Cmap::track`].
@@ -256,7 +256,7 @@ impl Cmap {
         Err(last)
     }
 
-    /// The value of a key whose size is known, or only its size when 0 is asked for.
+    /// Gets a value of known size. With `size` 0, returns only the size.
     fn get_sized(&mut self, key: &str, size: u64) -> Result<(u64, Option<Value>), CsError> {
         let mut request = wire::request(request::GET, 288);
         put_key(&mut request, 16, key)?;
@@ -271,7 +271,7 @@ impl Cmap {
         Ok((length, Some(Value::decode(kind, bytes).ok_or(CsError::LIBRARY)?)))
     }
 
-    /// A string, `None` when the key does not exist or is no string.
+    /// Gets a string; `None` if the key is missing or has another type.
     pub fn get_str(&mut self, key: &str) -> Result<Option<String>, CsError> {
         match self.get(key) {
             Ok(Value::Str(text)) => Ok(Some(text)),
@@ -280,7 +280,7 @@ impl Cmap {
         }
     }
 
-    /// A u32, `None` when the key does not exist or is no u32.
+    /// Gets a u32; `None` if the key is missing or has another type.
     pub fn get_u32(&mut self, key: &str) -> Result<Option<u32>, CsError> {
         match self.get(key) {
             Ok(Value::U32(number)) => Ok(Some(number)),
@@ -289,7 +289,7 @@ impl Cmap {
         }
     }
 
-    /// Sets a key, making it if need be.
+    /// Sets a key, creating it if necessary.
     pub fn set(&mut self, key: &str, value: &Value) -> Result<(), CsError> {
         let bytes = value.encode();
         let mut request = wire::request(request::SET, 296);
@@ -363,8 +363,8 @@ impl Cmap {
         Ok(entries)
     }
 
-    /// Asks for notifications: `track` is a sum of `TRACK_*` bits. The result's instance is what
-    /// [`Notification::instance`] says.
+    /// Subscribes to changes. `track` combines `TRACK_*` flags. [`Notification::instance`] matches
+    /// the instance of the returned id.
     pub fn track(&mut self, key: &str, track: u32) -> Result<TrackId, CsError> {
         let instance = self.next_instance;
         self.next_instance += 1;
@@ -376,14 +376,14 @@ impl Cmap {
         Ok(TrackId { handle, instance })
     }
 
-    /// Ends a tracker. Notifications on their way may still come.
+    /// Removes a tracker. Notifications that are already queued may still arrive.
     pub fn untrack(&mut self, track: TrackId) -> Result<(), CsError> {
         let mut request = wire::request(request::TRACK_DELETE, 24);
         wire::put_u64(&mut request, 16, track.handle);
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// The next notification, if one is there.
+    /// Returns the next pending event without blocking.
     pub fn dispatch(&mut self) -> Result<Option<Notification>, CsError> {
         match self.connection.event()? {
             Some(bytes) => parse(bytes).map(Some),
@@ -408,7 +408,7 @@ fn parse(bytes: &[u8]) -> Result<Notification, CsError> {
     let (new_length, old_length) = (length(320)?, length(328)?);
     let value = |kind: u8, at: usize, length: usize| -> Result<Option<Value>, CsError> {
         let bytes = event.bytes(at, length)?;
-        // Type 0: there is none; a counter's old value may be left out.
+        // Type 0 means no value. A counter's old value may be omitted.
         Ok(ValueType::from_wire(kind).and_then(|kind| Value::decode(kind, bytes)))
     };
     let new = value(event.u8(304)?, 336, new_length)?;

@@ -1,5 +1,5 @@
-//! Closed process groups: messages to all members of a group, in one order everywhere, and the
-//! groups' memberships in the same order.
+//! Closed process groups. All members of a group receive its messages and membership changes in the
+//! same order.
 //!
 //! Source: `spec/corosync-services.md` §5.
 
@@ -22,23 +22,23 @@ const AGREED: u32 = 2;
 const PARTIAL_FIRST: u32 = 1;
 const PARTIAL_CONTINUED: u32 = 2;
 const PARTIAL_LAST: u32 = 3;
-/// What a message may have besides its payload.
+/// Bytes of an IPC message reserved for headers.
 const OVERHEAD: u32 = 1024;
-/// A joiner that wants [`Event::TotemConfchg`] at once.
+/// Flag for [`Cpg::join`]: deliver an initial [`Event::TotemConfchg`].
 pub const DELIVER_INITIAL_TOTEM_CONF: u32 = 1;
 
-/// Why somebody is in a joined or left list.
+/// Why a process joined or left.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Reason {
-    /// None given (members).
+    /// Used for entries of the member list.
     None,
     /// Joined.
     Join,
     /// Left.
     Leave,
-    /// Its node went.
+    /// Its node left the ring.
     NodeDown,
-    /// Its node came.
+    /// Its node joined the ring.
     NodeUp,
     /// Its process died.
     ProcDown,
@@ -71,7 +71,7 @@ pub struct Member {
     pub reason: Reason,
 }
 
-/// Something the engine tells.
+/// A notification from the engine.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
     /// A message.
@@ -80,7 +80,7 @@ pub enum Event {
         group: Vec<u8>,
         /// The sender's node.
         node: NodeId,
-        /// The sender's process there.
+        /// The sender's process id.
         pid: u32,
         /// The bytes.
         message: Vec<u8>,
@@ -89,14 +89,14 @@ pub enum Event {
     Confchg {
         /// The group.
         group: Vec<u8>,
-        /// Who is in it now.
+        /// The current members.
         members: Vec<Member>,
-        /// Who left.
+        /// Processes that left.
         left: Vec<Member>,
-        /// Who joined.
+        /// Processes that joined.
         joined: Vec<Member>,
     },
-    /// The nodes' membership changed.
+    /// The ring's membership changed.
     TotemConfchg {
         /// The ring.
         ring: RingId,
@@ -132,7 +132,7 @@ pub struct Entry {
 pub struct Cpg {
     connection: Connection,
     group: Vec<u8>,
-    /// Messages of which not all parts came yet, by sender.
+    /// Incomplete fragmented messages, by sender.
     partial: BTreeMap<(NodeId, u32), Vec<u8>>,
 }
 
@@ -194,14 +194,14 @@ impl Cpg {
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// The largest payload that goes as one message.
+    /// The largest payload that is sent without fragmentation.
     pub fn max_atomic_msg_size(&self) -> usize {
         self.connection.client.max_msg_size().saturating_sub(OVERHEAD) as usize
     }
 
-    /// Sends a message, made of several parts, to the group. It comes back as an event like
-    /// everybody else's. Larger ones than [`max_atomic_msg_size`](Self::max_atomic_msg_size) go
-    /// in fragments, which takes longer and blocks while the engine is busy.
+    /// Sends the concatenation of `parts` to all group members, including this process. A message
+    /// larger than [`max_atomic_msg_size`](Self::max_atomic_msg_size) is fragmented, which is
+    /// slower and blocks while the engine is busy.
     pub fn mcast(&mut self, parts: &[&[u8]]) -> Result<(), CsError> {
         let length: usize = parts.iter().map(|part| part.len()).sum();
         self.connection.client.set_flow_control_max(2);
@@ -240,7 +240,7 @@ impl Cpg {
             wire::put_u32(&mut header, 32, total);
             wire::put_u32(&mut header, 40, fragment.len() as u32);
             wire::put_u32(&mut header, 48, kind);
-            // Once begun, a message must be finished: what came of it cannot be called back.
+            // Sent fragments cannot be withdrawn, so retry until the message is complete.
             let again = if sent == 0 { 0 } else { 10_000 };
             if sent > 0 {
                 self.connection.client.set_flow_control_max(1);
@@ -310,13 +310,13 @@ impl Cpg {
         })
     }
 
-    /// Leaves in order: everything sent before is on its way when this returns.
+    /// Disconnects cleanly. On return, the engine has received all messages sent before.
     pub fn finalize(mut self) -> Result<(), CsError> {
         let request = wire::request(request::FINALIZE, 16);
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// The next event, if one is there.
+    /// Returns the next pending event without blocking.
     pub fn dispatch(&mut self) -> Result<Option<Event>, CsError> {
         loop {
             let Some(bytes) = self.connection.event()? else { return Ok(None) };
@@ -327,7 +327,7 @@ impl Cpg {
     }
 }
 
-/// `Ok(None)`: a part of a message that is not complete yet.
+/// Returns `Ok(None)` for a fragment that does not complete its message.
 fn parse(
     bytes: &[u8],
     partial: &mut BTreeMap<(NodeId, u32), Vec<u8>>,
@@ -346,7 +346,7 @@ fn parse(
             let left_at = 184 + member_count as usize * ADDRESS;
             let joined_at = left_at + left_count as usize * ADDRESS;
             let left = members(&event, left_at, left_count)?;
-            // Whoever left will not finish what it began.
+            // Drop the incomplete messages of members that left.
             for member in &left {
                 partial.remove(&(member.node, member.pid));
             }
@@ -367,7 +367,7 @@ fn parse(
             if kind == PARTIAL_FIRST {
                 partial.insert((node, pid), Vec::new());
             }
-            // Without its beginning (we joined meanwhile) it is nobody's message.
+            // Ignore the fragment if we joined after the start of its message.
             let Some(message) = partial.get_mut(&(node, pid)) else { return Ok(None) };
             message.extend_from_slice(fragment);
             let total = event.u32(160)? as usize;

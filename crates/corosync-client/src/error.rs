@@ -62,7 +62,7 @@ impl CsError {
         self.0
     }
 
-    /// What clients make of an errno of the transport. Source: `spec/libqb-ipc.md` §10.
+    /// Maps an errno from the IPC transport to an error. Source: `spec/libqb-ipc.md` §10.
     pub fn from_errno(errno: i32) -> CsError {
         match errno {
             libc::EBADF => CsError::BAD_HANDLE,

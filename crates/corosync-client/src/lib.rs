@@ -1,10 +1,10 @@
 //! Clients of corosync's services: [`cpg`], [`cmap`], [`mod@cfg`], [`quorum`] and [`votequorum`].
 //!
-//! Each client is one connection with synchronous calls (short: the engine answers at once) and a
-//! stream of events. A daemon adds `client.fd()` to its loop and, when it is readable, calls
-//! `client.dispatch()` until it gives `Ok(None)`. A call that gives [`CsError::TRY_AGAIN`] met a
-//! full queue or a running synchronisation: try again a little later. [`CsError::LIBRARY`] from
-//! `dispatch` means that the engine is gone.
+//! Each client is one connection with short synchronous calls and a stream of events. A daemon adds
+//! `client.fd()` to its event loop and, when it is readable, calls `client.dispatch()` until it
+//! returns `Ok(None)`. [`CsError::TRY_AGAIN`] means that a queue is full or a synchronisation is
+//! running; retry after a pause. [`CsError::LIBRARY`] from `dispatch` means that the connection is
+//! lost.
 //!
 //! They talk to Debian's corosync as well as to ours: the layouts are upstream's.
 //!
@@ -26,9 +26,9 @@ pub use call::retry;
 pub use error::CsError;
 pub use ring_id::RingId;
 
-/// Ask for the state as it is now. (`track_flags` of quorum and votequorum.)
+/// Tracking flag for quorum and votequorum: report the current state.
 pub const TRACK_CURRENT: u32 = 1;
-/// Ask to be told of changes.
+/// Tracking flag: report every change.
 pub const TRACK_CHANGES: u32 = 2;
-/// Ask to be told of changes, and only what changed.
+/// Tracking flag: report every change, with only the differences.
 pub const TRACK_CHANGES_ONLY: u32 = 4;

@@ -1,4 +1,4 @@
-//! Whether this node's partition has quorum, and who is in it.
+//! Client of the quorum service: this partition's quorum state and members.
 //!
 //! Source: `spec/corosync-services.md` §8.1.
 
@@ -12,12 +12,12 @@ const EVENT_QUORUM: i32 = 3;
 const EVENT_QUORUM_V1: i32 = 6;
 const EVENT_NODE_LIST_V1: i32 = 7;
 
-/// Something the engine tells.
+/// A notification from the engine.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
-    /// Quorum, and the view it is about.
+    /// The quorum state and the membership that it applies to.
     Quorum {
-        /// Whether this partition has it.
+        /// Whether this partition is quorate.
         quorate: bool,
         /// The ring (model 0: its number only).
         ring: RingId,
@@ -30,9 +30,9 @@ pub enum Event {
         ring: RingId,
         /// The members.
         members: Vec<NodeId>,
-        /// Who is new.
+        /// Nodes that joined.
         joined: Vec<NodeId>,
-        /// Who went.
+        /// Nodes that left.
         left: Vec<NodeId>,
     },
 }
@@ -45,12 +45,12 @@ pub struct Quorum {
 }
 
 impl Quorum {
-    /// Connects with the first model of events.
+    /// Connects with event model 0.
     pub fn connect() -> Result<Quorum, CsError> {
         Quorum::open(wire::request(request::GET_TYPE, 16))
     }
 
-    /// Connects with model 1: node lists, and rings with their node.
+    /// Connects with event model 1, which adds node lists and full ring ids.
     pub fn connect_v1() -> Result<Quorum, CsError> {
         let mut request = wire::request(request::MODEL_GET_TYPE, 24);
         wire::put_u32(&mut request, 16, 1);
@@ -76,20 +76,20 @@ impl Quorum {
         Ok(Fields(self.connection.call(&[&request])?).u32(24)? != 0)
     }
 
-    /// Asks for events; `flags` is a sum of the crate's `TRACK_*`.
+    /// Subscribes to events. `flags` combines the crate's `TRACK_*` flags.
     pub fn track_start(&mut self, flags: u32) -> Result<(), CsError> {
         let mut request = wire::request(request::TRACK_START, 24);
         wire::put_u32(&mut request, 16, flags);
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// Asks for no more events.
+    /// Unsubscribes from events.
     pub fn track_stop(&mut self) -> Result<(), CsError> {
         let request = wire::request(request::TRACK_STOP, 16);
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// The next event, if one is there.
+    /// Returns the next pending event without blocking.
     pub fn dispatch(&mut self) -> Result<Option<Event>, CsError> {
         match self.connection.event()? {
             Some(bytes) => parse(bytes).map(Some),

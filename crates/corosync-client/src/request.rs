@@ -1,4 +1,4 @@
-//! Which request is which, for clients and the engine: the number that each begins with.
+//! The request ids of each service, shared by the clients and the engine.
 //!
 //! Source: `spec/corosync-services.md`.
 

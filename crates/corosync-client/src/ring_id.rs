@@ -4,12 +4,12 @@ use base::NodeId;
 use qb::ipc::wire::{get_u32, get_u64};
 use std::fmt;
 
-/// A membership: who formed it and its ever-growing number.
+/// Identifies a membership by its representative and sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct RingId {
-    /// The representative, `NodeId(0)` when the source does not tell.
+    /// The representative, or `NodeId(0)` if the message does not include it.
     pub node: NodeId,
-    /// The number.
+    /// The ring sequence number.
     pub seq: u64,
 }
 

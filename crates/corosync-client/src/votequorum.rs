@@ -1,4 +1,4 @@
-//! Votes: who has how many, how many are needed, the quorum device.
+//! Client of the votequorum service: votes, expected votes and the quorum device.
 //!
 //! Source: `spec/corosync-services.md` §9.1.
 
@@ -17,7 +17,7 @@ const NAME_MAX: usize = 255;
 pub const FLAG_TWO_NODE: u32 = 1;
 /// [`Info::flags`]: quorate.
 pub const FLAG_QUORATE: u32 = 2;
-/// [`Info::flags`]: waits for all nodes once.
+/// [`Info::flags`]: `wait_for_all` is enabled.
 pub const FLAG_WAIT_FOR_ALL: u32 = 4;
 /// [`Info::flags`]: last man standing.
 pub const FLAG_LAST_MAN_STANDING: u32 = 8;
@@ -27,14 +27,14 @@ pub const FLAG_AUTO_TIE_BREAKER: u32 = 16;
 pub const FLAG_ALLOW_DOWNSCALE: u32 = 32;
 /// [`Info::flags`]: a quorum device is registered.
 pub const FLAG_QDEVICE_REGISTERED: u32 = 64;
-/// [`Info::flags`]: it polls.
+/// [`Info::flags`]: the quorum device is alive.
 pub const FLAG_QDEVICE_ALIVE: u32 = 128;
-/// [`Info::flags`]: it votes.
+/// [`Info::flags`]: the quorum device casts its vote.
 pub const FLAG_QDEVICE_CAST_VOTE: u32 = 256;
-/// [`Info::flags`]: its side wins.
+/// [`Info::flags`]: the partition with the device's vote is quorate (`master_wins`).
 pub const FLAG_QDEVICE_MASTER_WINS: u32 = 512;
 
-/// What is known of a node's votes and of the cluster's.
+/// The vote counts of a node and of the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Info {
     /// The node.
@@ -45,7 +45,7 @@ pub struct Info {
     pub votes: u32,
     /// The votes it expects in the cluster.
     pub expected_votes: u32,
-    /// The most any node expects.
+    /// The highest expected votes of any node.
     pub highest_expected: u32,
     /// The votes present.
     pub total_votes: u32,
@@ -59,28 +59,28 @@ pub struct Info {
     pub qdevice_name: String,
 }
 
-/// Something the engine tells.
+/// A notification from the engine.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
     /// Quorum and the nodes' states.
     Quorum {
-        /// Whether this partition has it.
+        /// Whether this partition is quorate.
         quorate: bool,
-        /// What [`Votequorum::track_start`] was given.
+        /// The value passed to [`Votequorum::track_start`].
         context: u64,
         /// Nodes with their states (as [`Info::state`]).
         nodes: Vec<(NodeId, u32)>,
     },
-    /// Other expected votes.
+    /// The expected votes changed.
     ExpectedVotes {
-        /// What [`Votequorum::track_start`] was given.
+        /// The value passed to [`Votequorum::track_start`].
         context: u64,
-        /// How many.
+        /// The new value.
         expected_votes: u32,
     },
-    /// Another membership.
+    /// The ring's membership changed.
     NodeList {
-        /// What [`Votequorum::track_start`] was given.
+        /// The value passed to [`Votequorum::track_start`].
         context: u64,
         /// The ring.
         ring: RingId,
@@ -111,7 +111,7 @@ impl Votequorum {
 
     client_methods!();
 
-    /// What is known of a node (0: this one).
+    /// Gets a node's vote counts. Node 0 means this node.
     pub fn info(&mut self, node: NodeId) -> Result<Info, CsError> {
         let mut request = wire::request(request::GET_INFO, 24);
         wire::put_u32(&mut request, 16, node.0);
@@ -145,7 +145,8 @@ impl Votequorum {
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// Asks for events; `flags` is a sum of the crate's `TRACK_*`, `context` comes back in them.
+    /// Subscribes to events. `flags` combines the crate's `TRACK_*` flags; `context` is echoed in
+    /// each event.
     pub fn track_start(&mut self, context: u64, flags: u32) -> Result<(), CsError> {
         let mut request = wire::request(request::TRACK_START, 32);
         wire::put_u64(&mut request, 16, context);
@@ -153,19 +154,20 @@ impl Votequorum {
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// Asks for no more events.
+    /// Unsubscribes from events.
     pub fn track_stop(&mut self) -> Result<(), CsError> {
         self.connection.call(&[&wire::request(request::TRACK_STOP, 16)]).map(|_| ())
     }
 
-    /// Registers a quorum device for this node. Returns when all nodes know.
+    /// Registers a quorum device for this node. Returns when the ring has delivered the
+    /// registration.
     pub fn qdevice_register(&mut self, name: &str) -> Result<(), CsError> {
         let mut request = wire::request(request::QDEVICE_REGISTER, 272);
         put_device(&mut request, 16, name)?;
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// Takes the device's registration back.
+    /// Unregisters the device.
     pub fn qdevice_unregister(&mut self, name: &str) -> Result<(), CsError> {
         let mut request = wire::request(request::QDEVICE_UNREGISTER, 272);
         put_device(&mut request, 16, name)?;
@@ -180,7 +182,7 @@ impl Votequorum {
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// Says that the device lives, and whether it votes for this partition of this ring.
+    /// Reports that the device is alive, and whether it votes for this ring.
     pub fn qdevice_poll(&mut self, name: &str, vote: bool, ring: RingId) -> Result<(), CsError> {
         let mut request = wire::request(request::QDEVICE_POLL, 296);
         put_device(&mut request, 16, name)?;
@@ -190,7 +192,7 @@ impl Votequorum {
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// Lets the device's side win.
+    /// Sets whether the device's vote alone makes a partition quorate.
     pub fn qdevice_master_wins(&mut self, name: &str, allow: bool) -> Result<(), CsError> {
         let mut request = wire::request(request::QDEVICE_MASTER_WINS, 280);
         put_device(&mut request, 16, name)?;
@@ -198,7 +200,7 @@ impl Votequorum {
         self.connection.call(&[&request]).map(|_| ())
     }
 
-    /// The next event, if one is there.
+    /// Returns the next pending event without blocking.
     pub fn dispatch(&mut self) -> Result<Option<Event>, CsError> {
         match self.connection.event()? {
             Some(bytes) => parse(bytes).map(Some),
