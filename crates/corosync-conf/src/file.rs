@@ -1,5 +1,4 @@
-//! The file `corosync.conf` of this node: a change is checked by the engine before it takes the
-//! place of what was there, all at once.
+//! Reads and atomically replaces this node's `corosync.conf`.
 
 use std::fs::File;
 use std::io;
@@ -10,19 +9,15 @@ use crate::scratch::Scratch;
 
 pub use base::paths::COROSYNC_CONF as PATH;
 
-/// The file's bytes.
-///
-/// # Errors
-/// A sentence for people.
 pub fn read() -> Result<Vec<u8>, String> {
     std::fs::read(&PATH).map_err(|error| format!("cannot read {PATH}: {error}"))
 }
 
-/// Puts `text` in the file's place, with its owner and mode, if `check` has nothing against a file
-/// with that text beside the old one.
+/// Writes `text` to a temporary file in the same directory. If `check` accepts that file, it
+/// replaces `corosync.conf`, keeping the owner and mode.
 ///
 /// # Errors
-/// The old file is still there then.
+/// On error, the old file is unchanged.
 pub fn replace(text: &[u8], check: impl Fn(&Path) -> Result<(), String>) -> Result<(), String> {
     replace_at(PATH.path(), text, check)
 }
@@ -33,7 +28,7 @@ fn replace_at(
     check: impl Fn(&Path) -> Result<(), String>,
 ) -> Result<(), String> {
     let describe = |error: io::Error| format!("cannot write {}: {error}", path.display());
-    // A link stays a link.
+    // Replace the target of a symlink, not the link.
     let target = match path.canonicalize() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => PathBuf::from(path),
         found => found.map_err(describe)?,
@@ -46,7 +41,7 @@ fn replace_at(
     rename_into_place(&file, &target, dir).map_err(describe)
 }
 
-/// The new file gets the old one's owner and mode, then its name.
+/// Copies the owner and mode of `target`, then renames the new file over it.
 fn rename_into_place(file: &Scratch, target: &Path, dir: &Path) -> io::Result<()> {
     let handle = File::open(file.path())?;
     match std::fs::metadata(target) {

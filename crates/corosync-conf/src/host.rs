@@ -1,5 +1,5 @@
-//! What the configuration needs to know about this machine: a trait, so that tests and the
-//! simulator can pretend. The real one is `shell::host`.
+//! The information about the local host that the configuration depends on. It is a trait so that
+//! tests can fake it; the real implementation is in `corosync::daemon`.
 
 use std::net::IpAddr;
 
@@ -8,33 +8,26 @@ use base::NodeId;
 /// One address of one local network interface.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LocalAddress {
-    /// The interface's name.
     pub interface: String,
-    /// Its kernel index.
     pub index: u32,
-    /// The address.
     pub ip: IpAddr,
-    /// The netmask.
     pub netmask: IpAddr,
-    /// Whether the interface is up.
     pub is_up: bool,
 }
 
-/// Which addresses a name may stand for (`totem.ip_version`).
+/// The address families used to resolve names (`totem.ip_version`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IpVersion {
-    /// Only IPv4.
     V4,
-    /// Only IPv6.
     V6,
-    /// IPv6, and if there is none IPv4.
+    /// Prefer IPv6.
     V6Then4,
-    /// IPv4, and if there is none IPv6.
+    /// Prefer IPv4.
     V4Then6,
 }
 
 impl IpVersion {
-    /// Reads the configuration's word.
+    /// Parses the name used in `corosync.conf`.
     pub fn parse(word: &str) -> Option<IpVersion> {
         Some(match word {
             "ipv4" => IpVersion::V4,
@@ -58,35 +51,27 @@ impl IpVersion {
     }
 }
 
-/// The machine.
 pub trait Host {
     /// `uname -n`.
     fn nodename(&self) -> String;
     /// All addresses of all interfaces, in the kernel's order.
     fn addresses(&self) -> Vec<LocalAddress>;
-    /// What a name or a numeric address resolves to.
     fn resolve(&self, name: &str) -> Vec<IpAddr>;
-    /// The content of a file (the shared key), at most this many bytes: it may be a device.
-    ///
-    /// # Errors
-    /// The system's.
+    /// Reads at most `most` bytes of the key file, which may be a device without an end.
     fn read_file(&self, path: &std::path::Path, most: usize) -> std::io::Result<Vec<u8>>;
-    /// The name of an address.
+    /// Reverse DNS lookup.
     fn reverse(&self, ip: IpAddr) -> Option<String>;
-    /// Whether the kernel speaks SCTP.
     fn has_sctp(&self) -> bool;
-    /// Who this node is already, when a running engine reads its file again.
+    /// This node's id, if the engine is already running and reloads its configuration.
     fn own_id(&self) -> Option<NodeId> {
         None
     }
 }
 
-/// A machine on which the engine runs: it knows who it is and asks no name server for that.
+/// A host whose engine is running. Its node id is known, so it needs no DNS lookup to find itself.
 #[derive(Debug)]
 pub struct Running<H> {
-    /// The machine.
     pub host: H,
-    /// This node.
     pub own: NodeId,
 }
 

@@ -1,5 +1,5 @@
-//! Who this node is: its entry in the nodelist, its id, its address; and the multicast group that
-//! a cluster's name stands for.
+//! Finds this node's nodelist entry, id and address, and derives the multicast address from the
+//! cluster name.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §4; for files without a nodelist, corosync 1.x/2.x:
 //! the interface whose network is `bindnetaddr`.
@@ -10,23 +10,21 @@ use base::NodeId;
 
 use super::host::{Host, LocalAddress, same_network};
 
-/// A node's entry as far as it matters for finding the local one.
+/// The fields of a nodelist entry that can identify the local node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// Position in the file, from 0.
     pub pos: u32,
-    /// `name`.
     pub name: Option<String>,
-    /// The address of its first link, `ring0_addr` as a rule.
+    /// The address of its first link, usually `ring0_addr`.
     pub addr: Option<String>,
-    /// `nodeid`.
     pub id: Option<u32>,
 }
 
 /// The position of the local node's entry.
 ///
-/// A running engine is not held up by a name server that does not answer: who has neither its
-/// name nor its address nor its id any more, in a list where all have ids, is not in the list.
+/// A running engine must not block on DNS. If all entries have ids and none matches its name,
+/// address or id, it has been removed from the list.
 pub fn find_local(entries: &[Entry], host: &dyn Host) -> Option<u32> {
     find_literal(entries, host).or_else(|| match host.own_id() {
         None => find_resolved(entries, host),
@@ -56,12 +54,12 @@ fn exact(words: &[(u32, &str)], wanted: &str) -> Option<u32> {
     words.iter().find(|(_, word)| *word == wanted).map(|(pos, _)| *pos)
 }
 
-/// What stands before the first dot.
+/// The first label of a host name.
 fn head(word: &str) -> &str {
     word.split('.').next().unwrap_or("")
 }
 
-/// By what is written in the entry: this node's name, or an address of it.
+/// Matches the entries literally against this host's name and addresses.
 fn find_literal(entries: &[Entry], host: &dyn Host) -> Option<u32> {
     let words = words(entries);
 
@@ -76,7 +74,7 @@ fn find_literal(entries: &[Entry], host: &dyn Host) -> Option<u32> {
             None => break,
         }
     }
-    // An address such as 10.0.0.1 has a first label too, but it is no host name.
+    // Do not treat the first number of an address such as 10.0.0.1 as a host name.
     let is_address = |word: &str| word.parse::<IpAddr>().is_ok();
     if let Some((pos, _)) =
         words.iter().find(|(_, word)| !is_address(word) && head(word) == shorter)
@@ -87,7 +85,7 @@ fn find_literal(entries: &[Entry], host: &dyn Host) -> Option<u32> {
     host.addresses().iter().find_map(|address| exact(&words, &address.ip.to_string()))
 }
 
-/// By what names and addresses stand for.
+/// Matches the entries using DNS lookups.
 fn find_resolved(entries: &[Entry], host: &dyn Host) -> Option<u32> {
     let words = words(entries);
     let local = host.addresses();
@@ -223,7 +221,7 @@ pub(super) mod tests {
         }
     }
 
-    /// A machine whose name server must not be asked.
+    /// A host on which DNS lookups fail the test.
     struct NoDns;
 
     impl Host for NoDns {

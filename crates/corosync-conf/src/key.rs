@@ -1,4 +1,4 @@
-//! The key that the nodes of a cluster share. Source: `spec/corosync-conf-and-tools.md` §6.5.
+//! Generates the cluster's shared key. Source: `spec/corosync-conf-and-tools.md` §6.5.
 
 use std::fs::{File, OpenOptions, Permissions};
 use std::io::{self, Read, Write};
@@ -7,15 +7,16 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
 pub use base::paths::COROSYNC_KEY as PATH;
-/// How many bytes it may have.
+/// Valid key sizes in bytes.
 pub const SIZES: RangeInclusive<usize> = 128..=4096;
-/// How many it has unless somebody wants another number.
+/// The default key size in bytes.
 pub const SIZE: usize = 256;
 
-/// Reads a key from a random source. A slow one makes `wait` hear how many bytes are to come.
+/// Reads a key from a random source. After a short read, calls `wait` with the number of missing
+/// bytes.
 ///
 /// # Errors
-/// What the source says; it has ended, or cannot be read.
+/// The source cannot be read or ends early.
 pub fn gather(
     source: &mut dyn Read,
     size: usize,
@@ -25,7 +26,7 @@ pub fn gather(
     let mut filled = 0;
     while filled < size {
         match source.read(&mut key[filled..]) {
-            // Upstream asks for more for ever; a source that ended has no more.
+            // Upstream retries indefinitely at end of file.
             Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
             Ok(got) => filled += got,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
@@ -38,28 +39,21 @@ pub fn gather(
     Ok(key)
 }
 
-/// Why there is no whole key in the file.
+/// The step that failed while writing the key file.
 #[derive(Debug)]
 pub enum KeyError {
-    /// The file cannot be made.
     Create(io::Error),
-    /// It cannot be made private.
     Mode(io::Error),
-    /// The key cannot be written.
     Write(io::Error),
-    /// It may not be on the disk.
     Sync(io::Error),
 }
 
-/// A file for a key that only its owner may read.
+/// A key file that only its owner can read.
 #[derive(Debug)]
 pub struct KeyFile(File);
 
 impl KeyFile {
-    /// Makes the file, or empties the one that is there.
-    ///
-    /// # Errors
-    /// [`KeyError::Create`], [`KeyError::Mode`].
+    /// Creates or truncates the file.
     pub fn create(path: &Path) -> Result<KeyFile, KeyError> {
         let mut options = OpenOptions::new();
         options.write(true).create(true).truncate(true).mode(0o600);
@@ -68,13 +62,9 @@ impl KeyFile {
         Ok(KeyFile(file))
     }
 
-    /// Writes the key.
-    ///
-    /// # Errors
-    /// [`KeyError::Write`], [`KeyError::Sync`].
     pub fn write(mut self, key: &[u8]) -> Result<(), KeyError> {
         self.0.write_all(key).map_err(KeyError::Write)?;
-        // What close() would report late. (Pipes and terminals have nothing to sync.)
+        // Catch write errors that only close() would report. Pipes and terminals cannot be synced.
         self.0.sync_all().or_else(|error| match error.kind() {
             io::ErrorKind::InvalidInput => Ok(()),
             _ => Err(KeyError::Sync(error)),

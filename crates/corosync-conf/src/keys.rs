@@ -1,5 +1,4 @@
-//! What is known about the keys of `corosync.conf`: their types, their allowed words, and which
-//! of them are survivors of old generations that no longer do anything.
+//! The keys of `corosync.conf`: their types, their allowed values, and which ones are obsolete.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §3 and §5.
 
@@ -8,15 +7,10 @@ use crate::cmap::Value;
 /// Types of numeric keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Unsigned 8 bits.
     U8,
-    /// Unsigned 16 bits.
     U16,
-    /// Unsigned 32 bits.
     U32,
-    /// Unsigned 64 bits.
     U64,
-    /// Signed 32 bits.
     I32,
 }
 
@@ -168,7 +162,7 @@ const WORDS: &[(&str, &str, &[&str], &str)] = &[
     ),
 ];
 
-/// The text that refuses `value` for a key with a closed list of words.
+/// The error message if `value` is not among the key's allowed values.
 pub fn invalid_choice_error(section: &str, key: &str, value: &str) -> Option<&'static str> {
     WORDS
         .iter()
@@ -176,8 +170,7 @@ pub fn invalid_choice_error(section: &str, key: &str, value: &str) -> Option<&'s
         .map(|(_, _, _, text)| *text)
 }
 
-/// Keys that are switched by `yes` and `no`. As Corosync does, the engine takes any other word for the
-/// default.
+/// Keys that take `yes` or `no`. As in Corosync, any other value selects the default.
 const SWITCHES: &[(&str, &str)] = &[
     ("totem", "clear_node_high_bit"),
     ("totem", "block_unlisted_ips"),
@@ -185,12 +178,12 @@ const SWITCHES: &[(&str, &str)] = &[
     ("totem.interface", "broadcast"),
 ];
 
-/// Whether `value` is a word that a key with `yes` and `no` does not know.
+/// Whether a yes/no key has some other value.
 pub fn is_ignored_switch(section: &str, key: &str, value: &str) -> bool {
     SWITCHES.contains(&(section, key)) && !matches!(value, "yes" | "no")
 }
 
-/// Text keys that do something, beside the numeric ones. `*` stands for any key.
+/// The supported string keys. `*` matches any key.
 const TEXTS: &[(&str, &[&str])] = &[
     (
         "totem",
@@ -205,7 +198,7 @@ const TEXTS: &[(&str, &[&str])] = &[
             "secauth",
             "keyfile",
             "key",
-            // An id that pcs writes, for itself.
+            // Written and used only by pcs.
             "cluster_uuid",
             "ip_dscp",
             "link_mode",
@@ -254,22 +247,21 @@ const TEXTS: &[(&str, &[&str])] = &[
     ),
     ("resources", &["*"]),
     ("nozzle", &["*"]),
-    // Texts: upstream reads them when the load test begins.
+    // Stored as strings: upstream parses them when the load test starts.
     ("pload", &["count", "size"]),
 ];
 
-/// What a key is to us.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// Read and obeyed (or left to a program that reads it from cmap).
+    /// Used by the engine, or by a program that reads it from cmap.
     Known,
-    /// Meant something to an older corosync; accepted without effect.
+    /// Used by older Corosync versions; accepted and ignored.
     Legacy,
-    /// Nobody knows it; accepted without effect, probably misspelt.
+    /// Probably misspelt; accepted and ignored.
     Unknown,
 }
 
-/// Old keys and whole old sections.
+/// Obsolete keys and sections.
 const LEGACY: &[(&str, &[&str])] = &[
     (
         "totem",
@@ -302,7 +294,6 @@ fn lists(table: &[(&str, &[&str])], section: &str, key: &str) -> bool {
     })
 }
 
-/// What a key of a section is to us.
 pub fn standing(section: &str, key: &str) -> Standing {
     if lists(LEGACY, section, key) {
         Standing::Legacy
@@ -313,10 +304,10 @@ pub fn standing(section: &str, key: &str) -> Standing {
     }
 }
 
-/// Keys of a node that mean something to us; others may be there for other programs.
+/// The node keys that the engine uses. Other programs may add their own.
 const NODE: &[&str] = &["name", "nodeid", "quorum_votes", "ring0_addr", "ring1_addr"];
 
-/// The key that was probably meant by one that is not known, or that nobody needs to know.
+/// Suggests a known key for one that is probably misspelt.
 pub fn suggestion(section: &str, key: &str) -> Option<&'static str> {
     let numbers = NUMBERS.iter().filter(|(_, of, _)| *of == section).flat_map(|(.., keys)| *keys);
     let texts = TEXTS.iter().filter(|(of, _)| *of == section).flat_map(|(_, keys)| *keys);
@@ -334,8 +325,8 @@ pub fn suggestion(section: &str, key: &str) -> Option<&'static str> {
         .map(|(_, name)| name)
 }
 
-/// Names of the settings of `totem` and `quorum` that do something, as they stand in the map; of
-/// links, those of the first.
+/// The cmap keys of the supported `totem` and `quorum` settings. Link settings are listed for link
+/// 0 only.
 pub fn names() -> impl Iterator<Item = String> {
     let numbers = NUMBERS.iter().map(|(_, section, keys)| (*section, *keys));
     let all = numbers.chain(TEXTS.iter().copied());

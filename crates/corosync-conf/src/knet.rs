@@ -1,4 +1,4 @@
-//! What the knet transport needs to know: links, their timers, encryption, compression.
+//! The settings of the knet transport: links, timers, encryption and compression.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §3.1–§3.3; `spec/knet.md` §3.1, §6, §8.3.
 
@@ -13,61 +13,53 @@ use super::timing::Timing;
 use super::totem::{Node, parse_error};
 use crate::cmap::{Map, Value};
 
-/// The first link's port; the others follow.
+/// The default port of link 0. Other links add their number.
 const PORT: u16 = 5405;
 
 /// One link of this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
-    /// Its number, the same on all nodes.
+    /// The same on all nodes.
     pub number: u8,
     /// This node's address on it.
     pub local: IpAddr,
-    /// The port of all nodes.
+    /// The same on all nodes.
     pub port: u16,
-    /// What carries its packets.
     pub carrier: Carrier,
-    /// Its rank; higher is better.
+    /// With the passive policy, the link with the highest priority is used.
     pub priority: u8,
     /// Time between two pings, in milliseconds.
     pub ping_interval: u32,
-    /// Silence after which it is down, in milliseconds.
+    /// Milliseconds without a pong after which the link is down.
     pub ping_timeout: u32,
-    /// How many round trips the mean latency remembers.
+    /// The number of samples in the mean latency.
     pub ping_precision: u32,
-    /// Pongs needed before the one that brings it up.
+    /// The link comes up after `pong_count` + 1 pongs.
     pub pong_count: u32,
     /// The other nodes' addresses on it.
     pub peers: Vec<(NodeId, IpAddr)>,
 }
 
-/// The settings of the transport.
 #[derive(Clone, Debug)]
 pub struct KnetConfig {
     /// The links, ascending by number.
     pub links: Vec<Link>,
-    /// How several links are used.
     pub policy: Policy,
-    /// Encryption; `None` sends clear packets.
+    /// `None` disables encryption.
     pub crypto: Option<CryptoConfig>,
-    /// Compression.
     pub compression: Compression,
-    /// Seconds between two explorations of a path.
+    /// The interval of path MTU discovery, in seconds.
     pub pmtud_interval: u32,
-    /// Size of packets instead of exploring; 0 to explore.
+    /// A fixed MTU; 0 enables discovery.
     pub mtu: u32,
 }
 
-/// The settings of encryption.
 #[derive(Clone, PartialEq, Eq)]
 pub struct CryptoConfig {
-    /// Upstream's library: makes no difference to the bytes.
+    /// Selects upstream's crypto library. It does not affect the wire format.
     pub model: String,
-    /// The cipher.
     pub cipher: Cipher,
-    /// The hash.
     pub hash: Hash,
-    /// The shared key.
     pub key: Vec<u8>,
 }
 
@@ -78,19 +70,12 @@ impl std::fmt::Debug for CryptoConfig {
 }
 
 impl CryptoConfig {
-    /// The keys, prepared.
-    ///
-    /// # Errors
-    /// The text for the log.
     pub fn prepare(&self) -> Result<Option<Crypto>, String> {
         Crypto::new(self.cipher, self.hash, &self.key).map_err(|error| error.to_string())
     }
 }
 
-/// Reads the settings of encryption, key included.
-///
-/// # Errors
-/// The line to log.
+/// Reads the crypto settings and the key.
 pub fn read_crypto(map: &Map, host: &dyn Host) -> Result<Option<CryptoConfig>, String> {
     let secauth = map.get_text("totem.secauth").as_deref() == Some("on");
     let word = |key: &str, secure: &str| {
@@ -115,7 +100,7 @@ fn read_key(map: &Map, host: &dyn Host) -> Result<Vec<u8>, String> {
     if file.is_none()
         && let Some(text) = map.get_text("totem.key")
     {
-        // As upstream stores it: with the byte that ends a C string.
+        // Upstream includes the terminating NUL in the key.
         let mut key = text.into_bytes();
         key.push(0);
         return match key.len() {
@@ -138,10 +123,7 @@ fn read_key(map: &Map, host: &dyn Host) -> Result<Vec<u8>, String> {
     Ok(key)
 }
 
-/// Addresses of a listed node on all links: link number, what is written, what it resolves to.
-///
-/// # Errors
-/// The line to log.
+/// A node's address on each link: link number, configured text, resolved address.
 pub fn addresses(
     map: &Map,
     host: &dyn Host,
@@ -164,10 +146,7 @@ pub fn addresses(
     Ok(found)
 }
 
-/// Reads the rest, once nodes and timing are known, and publishes what was derived.
-///
-/// # Errors
-/// The line to log.
+/// Reads the settings that depend on the nodes and timers, and publishes the derived values.
 pub fn read(
     map: &mut Map,
     host: &dyn Host,
@@ -225,8 +204,7 @@ pub fn read(
     })
 }
 
-/// The numbers that may also be changed in the map: seconds between explorations of a path, and
-/// the size of packets.
+/// The discovery interval in seconds and the fixed MTU. Both can be changed through cmap.
 pub fn link_numbers(map: &Map) -> (u32, u32) {
     let number = |key: &str| map.get_u32(key).unwrap_or(0);
     let interval = number("totem.knet_pmtud_interval");
@@ -272,10 +250,7 @@ fn read_link(
     })
 }
 
-/// Whether all nodes have the same links, and names where several links need them.
-///
-/// # Errors
-/// The line to log.
+/// Checks that all nodes have the same links, and that they have names if there are several links.
 pub fn check_nodes(nodes: &[Node], need_names: bool) -> Result<(), String> {
     let Some(first) = nodes.first() else { return Ok(()) };
     let is_multi = nodes.iter().any(|node| node.addrs.len() > 1);
@@ -301,7 +276,7 @@ pub fn check_nodes(nodes: &[Node], need_names: bool) -> Result<(), String> {
     Ok(())
 }
 
-/// Why the links of a new configuration cannot replace the present ones while they run.
+/// The reason, if any, why the new links cannot be applied at run time.
 pub fn refuse_change(old: &KnetConfig, new: &KnetConfig) -> Option<String> {
     let moved = |link: &Link| {
         let same = new.links.iter().find(|other| other.number == link.number);

@@ -1,16 +1,15 @@
-//! Lines of `corosync.conf`: section start, section end, key and value, or nothing.
+//! Classifies the lines of `corosync.conf`: section start, section end, key and value, or blank.
 //!
-//! One line holds one thing; there is no quoting. The order of the tests matters (a line with
-//! both `{` and `:` is a section), it is upstream's. One liberty is taken: old tutorials annotate
-//! lines with ` # …` or ` // …` behind the value. Such a tail is dropped (and reported), where
-//! upstream would make it part of the value and usually fail.
+//! Each line has one element, and there is no quoting. The checks run in upstream's order: a line
+//! with both `{` and `:` starts a section. There is one difference. Old tutorials put ` # …` or
+//! ` // …` after a value. Such a comment is dropped with a warning, whereas upstream makes it part
+//! of the value and usually fails.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §1.
 
 /// Longest line in bytes, without its newline.
 pub const LINE_MAX: usize = 510;
 
-/// What a line says.
 #[derive(Debug, PartialEq, Eq, Clone)]
 pub enum Line {
     /// Empty or a comment.
@@ -29,16 +28,14 @@ pub enum LineError {
     /// More than 510 bytes.
     #[error("Line too long")]
     TooLong,
-    /// NUL bytes: text of two bytes a character.
+    /// The line contains NUL bytes, which suggests UTF-16.
     #[error("the file is saved as UTF-16, or is not a text file; save it as UTF-8")]
     NotText,
     /// `{` without a name.
     #[error("Missing section name before opening bracket '{{'")]
     NoSectionName,
-    /// Text behind `{`.
     #[error("Extra characters after opening bracket '{{'")]
     ExtraAfterOpen,
-    /// Text beside `}`.
     #[error("Extra characters before or after closing bracket '}}'")]
     ExtraAtClose,
     /// None of the three forms.
@@ -46,12 +43,12 @@ pub enum LineError {
     Unknown,
 }
 
-/// A line and whether an annotation was dropped from it.
+/// Classifies a line, and returns whether a trailing comment was dropped.
 pub fn lex(raw: &[u8]) -> Result<(Line, bool), LineError> {
     if raw.contains(&0) {
         return Err(LineError::NotText);
     }
-    // The mark with which some editors begin a file of UTF-8.
+    // Skip the byte order mark that some editors write.
     let raw = raw.strip_prefix("\u{feff}".as_bytes()).unwrap_or(raw);
     if raw.len() > LINE_MAX {
         return Err(LineError::TooLong);

@@ -1,10 +1,9 @@
-//! `corosync.conf`, of all generations: from text to the keys of the map ([`parse`], [`cmap`]), from
-//! the keys to the ring's settings ([`totem`], [`timing`], [`identity`]) and to the log's
-//! ([`logging`]). [`text`] changes a file and keeps what people wrote in it; [`file`](mod@file) puts it in the
-//! place of the old one; [`key`] makes the cluster's key.
+//! Reads `corosync.conf` in the formats of Corosync 1, 2 and 3. [`parse`] turns the text into
+//! [`cmap`] keys. [`totem`], [`timing`], [`identity`] and [`logging`] turn the keys into settings.
+//! [`text`] edits a file while preserving comments and layout, [`file`](mod@file) replaces it, and
+//! [`key`] generates the cluster key.
 //!
-//! What reads the configuration opens no file and asks no system: both come in through traits and
-//! arguments.
+//! The reading code does no I/O. It gets files and host information through traits and arguments.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §1–§5.
 
@@ -29,10 +28,11 @@ use cmap::Map;
 use host::Host;
 use parse::Parsed;
 
-/// Whether the engine would start with a configuration on this machine; what it would warn of.
+/// Checks whether the engine would start on this host with a configuration, and returns the
+/// warnings.
 ///
 /// # Errors
-/// What it would say before it ends.
+/// The message with which the engine would exit.
 pub fn check(parsed: Parsed, host: &dyn Host) -> Result<Vec<String>, String> {
     let Parsed { keys, mut warnings } = parsed;
     let mut map = Map::new();

@@ -1,4 +1,4 @@
-//! The `logging {}` section: where records go, from which priority on, in which form.
+//! The `logging {}` section: destinations, priorities and line format.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §3.6.
 
@@ -8,44 +8,35 @@ use base::log::Priority;
 
 use crate::cmap::Map;
 
-/// The time stamp of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Timestamp {
-    /// None.
     Off,
-    /// Seconds.
     Seconds,
     /// Milliseconds.
     Hires,
 }
 
-/// How much a destination or subsystem says beyond its priority.
+/// The `debug` setting, which overrides the configured priorities.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verbosity {
-    /// As its priority says.
+    /// No override.
     Normal,
     /// Debug and up, everywhere.
     Debug,
-    /// Everything.
     Trace,
 }
 
-/// Settings that a subsystem may have of its own.
+/// Settings that a subsystem can override.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Filter {
-    /// Goes to stderr.
     pub to_stderr: bool,
-    /// Goes to syslog.
     pub to_syslog: bool,
-    /// Goes to the log file.
     pub to_logfile: bool,
-    /// The file.
     pub logfile: Option<String>,
     /// Least important priority for the file and stderr.
     pub logfile_priority: Priority,
     /// Least important priority for syslog.
     pub syslog_priority: Priority,
-    /// More than that.
     pub verbosity: Verbosity,
 }
 
@@ -69,22 +60,18 @@ impl Filter {
     }
 }
 
-/// The whole section.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogConfig {
     /// The time stamp of stderr and file lines.
     pub timestamp: Timestamp,
-    /// File and line of the source.
+    /// Whether to log the source file and line.
     pub fileline: bool,
-    /// Name of the function.
     pub function_name: bool,
     /// Whether the flight recorder is on.
     pub blackbox: bool,
-    /// Syslog's facility.
     pub syslog_facility: &'static str,
-    /// For all subsystems.
+    /// The defaults for all subsystems.
     pub all: Filter,
-    /// For single ones.
     pub subsystems: BTreeMap<String, Filter>,
     /// Advice about obsolete keys.
     pub warnings: Vec<String>,
@@ -121,7 +108,7 @@ impl Default for LogConfig {
 /// Reads the section.
 ///
 /// # Errors
-/// What is wrong, without `parse error in config: ` and without full stop.
+/// The reason, without the prefix `parse error in config: ` or a full stop.
 pub fn read(map: &Map) -> Result<LogConfig, String> {
     let mut config = LogConfig::default();
     let word = |key: &str| map.get_text(&format!("logging.{key}"));
@@ -185,7 +172,7 @@ fn read_filter(
     if let Some(file) = word("logfile") {
         filter.logfile = Some(file);
     }
-    // "off" for trace and "on" for debug are words of one key here.
+    // This one key controls both debug and trace output.
     filter.verbosity = match word("debug").as_deref() {
         None => filter.verbosity,
         Some("off") => Verbosity::Normal,
@@ -214,7 +201,7 @@ fn obsolete(old: &str, new: &str) -> String {
 }
 
 fn priority(name: &str) -> Option<Priority> {
-    // The file knows fewer words than the logging facade.
+    // The file format allows fewer priority names than `base::log`.
     let known = ["alert", "crit", "debug", "emerg", "err", "error", "info", "notice", "warning"];
     known.iter().any(|word| name.eq_ignore_ascii_case(word)).then(|| Priority::parse(name))?
 }

@@ -1,7 +1,7 @@
-//! The nozzle: a network device on each node whose frames travel over the knet links, beside the
-//! ring. All nodes have the same section; each puts its own number into the addresses.
+//! The settings of the nozzle, a virtual network device whose frames travel over the knet links.
+//! All nodes have the same section, and each inserts its node id into the addresses.
 //!
-//! Source: `spec/knet.md` §9; `corosync.conf(5)`; what Debian's engine makes of the same keys.
+//! Source: `spec/knet.md` §9, `corosync.conf(5)`, and the behaviour of Debian's corosync.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -9,28 +9,26 @@ use base::NodeId;
 
 use crate::cmap::Map;
 
-/// Where the addresses of nozzles begin when nothing else is said.
+/// The default base MAC address.
 const MAC: &str = "54:54:01:00:00:00";
-/// The longest name that the kernel takes.
+/// The kernel's limit for interface names.
 const NAME_MAX: usize = 15;
 
 /// The device of this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NozzleConfig {
-    /// Its name.
     pub name: String,
     /// Its hardware address; the last two bytes are the node's id.
     pub mac: [u8; 6],
-    /// Its address.
     pub ip: IpAddr,
-    /// How many bits of the address are the network.
+    /// The prefix length in bits.
     pub prefix: u8,
 }
 
-/// Reads the section; `None` when no device is wanted.
+/// Reads the section. Returns `None` if no device is configured.
 ///
 /// # Errors
-/// The line to log. Whatever is wrong here never stops an engine.
+/// The message to log. An error in this section never stops the engine.
 pub fn read(map: &Map, me: NodeId) -> Result<Option<NozzleConfig>, String> {
     let Some(name) = map.get_text("nozzle.name") else { return Ok(None) };
     let ip = map.get_text("nozzle.ipaddr").ok_or("No IP address supplied for Nozzle device")?;
@@ -39,7 +37,7 @@ pub fn read(map: &Map, me: NodeId) -> Result<Option<NozzleConfig>, String> {
     let mac = map.get_text("nozzle.macaddr").unwrap_or_else(|| MAC.into());
     let mac = own_mac(&mac, me)
         .ok_or_else(|| format!("macaddr for nozzle device is not in the correct format '{mac}'"))?;
-    // It also names scripts.
+    // The name is also used in the paths of scripts.
     if name.is_empty()
         || name.len() > NAME_MAX
         || name.starts_with('.')
@@ -67,7 +65,7 @@ fn own_mac(text: &str, me: NodeId) -> Option<[u8; 6]> {
 fn own_ip(text: &str, prefix: &str, me: NodeId) -> Result<(IpAddr, u8), String> {
     let network = text.split_once("::").map(|(network, _)| network);
     let max = if network.is_some() { 64 } else { 30 };
-    // What is no number counts as 0, as it does for upstream.
+    // As upstream, treat an invalid number as 0.
     let wanted: i64 = prefix.parse().unwrap_or(0);
     let prefix =
         u8::try_from(wanted).ok().filter(|bits| (8..=max).contains(bits)).ok_or_else(|| {
@@ -92,7 +90,7 @@ fn own_ip(text: &str, prefix: &str, me: NodeId) -> Result<(IpAddr, u8), String> 
 mod tests {
     use super::*;
 
-    /// Name, address, prefix and hardware address as they stand in the file (`-`: they do not).
+    /// `words` are the configured name, address, prefix and MAC address; `-` omits one.
     fn device(words: [&str; 4], me: u32) -> Result<Option<NozzleConfig>, String> {
         let mut map = Map::new();
         for (key, word) in ["name", "ipaddr", "ipprefix", "macaddr"].iter().zip(words) {

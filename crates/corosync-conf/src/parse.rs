@@ -1,8 +1,8 @@
-//! From the lines of `corosync.conf` and `uidgid.d/*` to the keys of the configuration map.
+//! Parses `corosync.conf` and `uidgid.d/*` into cmap keys.
 //!
-//! Sections become the path before the key; a few sections are renumbered or renamed on the way
-//! (interfaces, nodes, logging subsystems, uidgid). Any mistake ends the reading with its place;
-//! unknown and old keys are kept and reported as warnings.
+//! Section names become key prefixes. Interfaces, nodes, logging subsystems and uidgid are
+//! renumbered or renamed. Parsing stops at the first error. Unknown and obsolete keys are kept and
+//! reported as warnings.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §1, §1.1.
 
@@ -15,11 +15,10 @@ use super::keys::{self, Standing};
 use super::lexer::{self, LINE_MAX, Line, LineError};
 use crate::cmap::{self, Value};
 
-/// A mistake in a file, with its place. Prints as upstream's `parser error: FILE:LINE: TEXT`.
+/// An error and its location. Prints as upstream's `parser error: FILE:LINE: TEXT`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("parser error: {file}:{line}: {what}")]
 pub struct ParseError {
-    /// The file.
     pub file: String,
     /// The line, from 1.
     pub line: usize,
@@ -27,24 +26,20 @@ pub struct ParseError {
     pub what: String,
 }
 
-/// Names of users and groups, for `uidgid {}`.
+/// Resolves user and group names for `uidgid {}`.
 pub trait Accounts {
-    /// The id of a user.
     fn uid(&self, name: &str) -> Option<u32>;
-    /// The id of a group.
     fn gid(&self, name: &str) -> Option<u32>;
 }
 
-/// The result of reading: keys of the map, and what is worth a warning.
 #[derive(Debug, Default, Clone, PartialEq)]
 pub struct Parsed {
-    /// Keys and values, as they go into the map.
     pub keys: BTreeMap<String, Value>,
-    /// One sentence for each odd key, each once.
+    /// At most one warning per key.
     pub warnings: Vec<String>,
 }
 
-/// What the innermost section is.
+/// The kind of the innermost open section.
 #[derive(Debug, Clone, PartialEq)]
 enum Section {
     Plain,
@@ -59,7 +54,7 @@ enum Section {
 #[derive(Debug, Clone, PartialEq, Default)]
 struct Interface {
     link: u8,
-    /// The number it had in the generations of redundant rings, if that is its only one.
+    /// The legacy `ringnumber`, if the section has no `linknumber`.
     ring: Option<u8>,
     keys: BTreeMap<&'static str, Value>,
     members: Vec<Vec<u8>>,
@@ -82,7 +77,7 @@ const INTERFACE_KEYS: &[&str] = &[
 /// Reads `corosync.conf`.
 ///
 /// # Errors
-/// The first mistake. Nothing of `into` is to be used then.
+/// The first error. `into` is then incomplete and must not be used.
 pub fn parse(
     file: &str,
     content: &[u8],
@@ -95,7 +90,7 @@ pub fn parse(
 /// Reads one file of `uidgid.d`.
 ///
 /// # Errors
-/// As [`parse`]; any other section than `uidgid` is a mistake here.
+/// As [`parse`]. Sections other than `uidgid` are an error.
 pub fn parse_uidgid_file(
     file: &str,
     content: &[u8],
@@ -113,7 +108,7 @@ struct Parser<'a> {
     line: usize,
     stack: Vec<(String, Section)>,
     nodes: usize,
-    /// Second rings: what they mean depends on the rest of the file.
+    /// Interfaces of legacy redundant rings. Their meaning depends on the rest of the file.
     rings: Vec<Interface>,
     warned: BTreeSet<String>,
 }
@@ -170,9 +165,9 @@ impl<'a> Parser<'a> {
         self.place_rings()
     }
 
-    /// With a node list (corosync 3) `ringnumber` means nothing, and such a section speaks of link
-    /// 0. A file of the generations before means a second ring; its settings must not replace those
-    /// of the first.
+    /// With a nodelist (Corosync 3), `ringnumber` is ignored and the section applies to link 0.
+    /// In older files it describes a second ring, whose settings must not replace those of the
+    /// first.
     fn place_rings(&mut self) -> Result<(), ParseError> {
         for mut interface in std::mem::take(&mut self.rings) {
             if let Some(ring) = interface.ring
@@ -320,14 +315,14 @@ impl<'a> Parser<'a> {
     fn warn_about_key(&mut self, path: &str, key: &str, full: &str) {
         let suggestion = keys::suggestion(path, key).map(|name| format!(": is `{name}` meant?"));
         match keys::standing(path, key) {
-            // The key of a section where others may have theirs.
+            // Other programs may add keys to this section, so only warn about likely typos.
             Standing::Known => {
                 if let Some(suggestion) = suggestion {
                     self.warn(full.to_owned(), format!("key `{full}` is not known{suggestion}"));
                 }
             }
             Standing::Legacy if path == "service" => {}
-            // Whether it has one depends on the rings: `totem::read` tells.
+            // Whether it has an effect depends on the rings; `totem::read` reports that.
             Standing::Legacy if full == "totem.rrp_mode" => {
                 self.warn(full.to_owned(), format!("key `{full}` belongs to an older corosync"));
             }
@@ -343,7 +338,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// A key as complaints name it: a node's with its number.
+    /// The key as shown in error messages; node keys include the node's index.
     fn shown(&self, path: &str, key: &str, full: &str) -> String {
         match path {
             "nodelist.node" => format!("{path}.{}.{key}", self.nodes),
@@ -351,7 +346,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// The value in its key's type, its word checked.
+    /// Validates a value and converts it to the key's type.
     fn typed(&self, path: &str, key: &str, full: &str, value: &[u8]) -> Result<Value, ParseError> {
         let text = String::from_utf8_lossy(value);
         if let Some(kind) = keys::number_kind(path, key) {
@@ -468,13 +463,13 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// Whether a key or section below `path` is refused for its length. Upstream counts the dot and
-/// the end of the string even where there is no path (tried with Debian's 3.1.7).
+/// Whether a key or section name below `path` is too long. Upstream counts the dot and the NUL even
+/// if the path is empty (tested with Debian's 3.1.7).
 fn is_too_long(path: &str, name: &str) -> bool {
     path.len() + name.len() + 2 > cmap::KEY_MAX
 }
 
-/// Upstream's words for a line that cannot be read, then what would be one, and what it is.
+/// Upstream's message for an invalid line, followed by what was expected and what was found.
 fn describe_line_error(bad: LineError, raw: &[u8]) -> String {
     const SHOWN_MAX: usize = 60;
     if bad == LineError::TooLong {

@@ -1,4 +1,4 @@
-//! Files that are there for a moment.
+//! Temporary files.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write};
@@ -6,8 +6,8 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// A file that only its owner may read (configurations hold passwords) and that was not there; it
-/// goes when this does.
+/// A newly created file that is deleted on drop. Only its owner can read it, because configurations
+/// contain passwords.
 #[derive(Debug)]
 pub struct Scratch {
     path: PathBuf,
@@ -17,12 +17,12 @@ impl Scratch {
     /// A file in `dir` whose name begins with `name`.
     ///
     /// # Errors
-    /// What the system says; there is no file then.
+    /// On error, no file is left behind.
     pub fn new(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<Scratch> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let count = COUNT.fetch_add(1, Ordering::Relaxed);
         let path = dir.join(format!("{name}-{}-{count}.txt", std::process::id()));
-        // One of a process that was killed and had our number.
+        // A killed process with the same pid may have left this file.
         let _ = std::fs::remove_file(&path);
         let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
         let scratch = Scratch { path };
@@ -31,13 +31,12 @@ impl Scratch {
         Ok(scratch)
     }
 
-    /// Where it is.
     pub fn path(&self) -> &Path {
         &self.path
     }
 }
 
-/// Removes the files of this name whose process was killed before it could.
+/// Removes temporary files with this name that killed processes left behind.
 pub fn remove_leftovers(dir: &Path, name: &str) {
     let Ok(entries) = std::fs::read_dir(dir) else { return };
     for entry in entries.flatten() {
@@ -70,7 +69,7 @@ mod tests {
     fn files_of_killed_processes_are_removed() {
         let dir = std::env::temp_dir().join(format!("scratch-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
-        // No process has this number: it is above the kernel's limit.
+        // This pid is above the kernel's limit.
         let names =
             ["key-4194305-0.txt", "key-4194305-0.old", "key-x-0.txt", "key-4194305.txt", "key"];
         for name in names {

@@ -1,6 +1,6 @@
-//! `corosync.conf` as text with what its lines say. Pure.
+//! `corosync.conf` as text, with the position of each section and key. No I/O.
 //!
-//! What a line says is the engine's to decide, so its own lexer is asked.
+//! It uses the engine's lexer, so both always interpret a line in the same way.
 
 mod edit;
 
@@ -8,13 +8,12 @@ pub use edit::EditError;
 
 use crate::lexer::{Line, LineError, lex};
 
-/// The last number that a link can have.
+/// The highest link number.
 const LINK_MAX: u8 = 7;
 
 /// Why a file cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConfError {
-    /// A line that says nothing the engine knows.
     #[error("line {0}: {1}")]
     Line(usize, LineError),
     /// `}` without a `{`.
@@ -36,7 +35,7 @@ struct Pair {
     value: Vec<u8>,
 }
 
-/// A section with the lines of its brackets.
+/// A section with the line numbers of its braces.
 #[derive(Debug, Default)]
 struct Section {
     name: String,
@@ -47,7 +46,7 @@ struct Section {
 }
 
 impl Section {
-    /// The sections below that have this path; several may.
+    /// All subsections with this path.
     fn below<'a>(&'a self, path: &[&str]) -> Vec<&'a Section> {
         let Some((first, rest)) = path.split_first() else { return vec![self] };
         self.sections.iter().filter(|s| s.name == *first).flat_map(|s| s.below(rest)).collect()
@@ -59,18 +58,16 @@ impl Section {
     }
 }
 
-/// A node of the list.
+/// A nodelist entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
-    /// Its name, if the file gives one.
     pub name: Option<String>,
-    /// Its id, if the file gives one.
     pub id: Option<String>,
     /// Its address on each link, by the link's number.
     pub addresses: Vec<(u8, String)>,
 }
 
-/// A file: its lines, each with its line feed, and what they say.
+/// A file's lines, including their line feeds, and its section tree.
 #[derive(Debug)]
 pub struct Conf {
     lines: Vec<Vec<u8>>,
@@ -81,7 +78,7 @@ impl Conf {
     /// Reads a file.
     ///
     /// # Errors
-    /// When a line says nothing or brackets do not match.
+    /// A line is invalid or the braces do not match.
     pub fn parse(text: &[u8]) -> Result<Conf, ConfError> {
         let lines: Vec<Vec<u8>> =
             text.split_inclusive(|c| *c == b'\n').map(<[u8]>::to_vec).collect();
@@ -111,9 +108,6 @@ impl Conf {
     }
 
     /// All values at a path such as `nodelist.node.ring0_addr`.
-    ///
-    /// # Errors
-    /// When the path names no value.
     pub fn get(&self, path: &str) -> Result<Vec<String>, ConfError> {
         let (sections, key) = split(path)?;
         let found = self.root.below(&sections).into_iter().flat_map(|section| &section.pairs);
@@ -123,7 +117,6 @@ impl Conf {
             .collect())
     }
 
-    /// The nodes of the list.
     pub fn nodes(&self) -> Vec<Node> {
         let nodes = self.root.below(&["nodelist", "node"]);
         let node = |n: &&Section| Node {

@@ -8,7 +8,7 @@ use totem::Config;
 
 use crate::cmap::{Map, Value};
 
-/// Shortest timer, from the days of a 100 Hz clock.
+/// Upstream's minimum for most timers: three ticks of a 100 Hz clock.
 const MIN_MS: u32 = 30;
 /// Shortest hold time.
 const HOLD_MIN_MS: u32 = 14;
@@ -35,7 +35,7 @@ pub struct Timing {
     pub miss_count_const: u32,
     pub block_unlisted_ips: bool,
     pub cancel_token_hold_on_retransmit: bool,
-    /// Whether `token_retransmit` was derived from the token, for the wording of its refusal.
+    /// Whether `token_retransmit` was derived from `token`; this selects the error message.
     retransmit_is_derived: bool,
 }
 
@@ -51,7 +51,8 @@ impl Timing {
                 Some("no") => false,
                 _ => default,
             };
-        // The coefficient 0 is a wish (no growth with the ring), not "the default".
+        // Unlike most keys, 0 does not select the default: it keeps the timeout independent of the
+        // ring size.
         let coefficient = given("token_coefficient").unwrap_or(650);
         let token = Config::token_ms(or("token", 3000), coefficient, nodes);
         let retransmits = or("token_retransmits_before_loss_const", 4);
@@ -106,10 +107,7 @@ impl Timing {
         }
     }
 
-    /// The first limit that is broken, worded as upstream does (without `parse error in config: `).
-    ///
-    /// # Errors
-    /// The text.
+    /// Checks the limits. The error is upstream's message without `parse error in config: `.
     pub fn validate(&self) -> Result<(), String> {
         let at_least = |what: &str, value: u32, min: u32| {
             if value < min {

@@ -1,9 +1,9 @@
-//! From the map's `totem.` and `nodelist.` keys to what the ring needs: transport, addresses,
-//! ids, timers. Reading also writes back what was derived, as upstream does.
+//! Builds the ring's settings (transport, addresses, ids, timers) from the `totem.` and `nodelist.`
+//! keys. Like upstream, it writes derived values back to the map.
 //!
-//! Files of all generations work. With a nodelist this is corosync 3; without one it is corosync
-//! 1/2: `bindnetaddr` selects the interface, ids come from addresses, and the default transport is
-//! `udp` (with `member {}` entries `udpu`).
+//! A file with a nodelist follows the rules of Corosync 3. A file without one follows Corosync 1
+//! and 2: `bindnetaddr` selects the interface, ids are derived from addresses, and the default
+//! transport is `udp`, or `udpu` if there are `member {}` entries.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §3.1–3.3, §4; `spec/totem.md` §10, §12.
 
@@ -17,7 +17,6 @@ use super::knet::{self, KnetConfig};
 use super::timing::Timing;
 use crate::cmap::{Map, Value};
 
-/// How messages travel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Transport {
     /// Redundant, encrypted links: the default since corosync 3.
@@ -29,7 +28,7 @@ pub enum Transport {
 }
 
 impl Transport {
-    /// The word in `corosync.conf`.
+    /// The name used in `corosync.conf`.
     pub fn as_str(self) -> &'static str {
         match self {
             Transport::Knet => "knet",
@@ -39,25 +38,21 @@ impl Transport {
     }
 }
 
-/// A listed node.
+/// A nodelist entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
-    /// Its id.
     pub id: NodeId,
     /// Its address on the first link.
     pub addr: IpAddr,
     /// Its addresses on all links, ascending by link.
     pub addrs: Vec<(u8, IpAddr)>,
-    /// Its name, if it has one.
     pub name: Option<String>,
 }
 
-/// What the ring needs to know.
+/// The validated settings of the ring and its transport.
 #[derive(Clone, Debug)]
 pub struct TotemConfig {
-    /// How messages travel.
     pub transport: Transport,
-    /// This node's id.
     pub node_id: NodeId,
     /// The address to bind to.
     pub bind: IpAddr,
@@ -88,8 +83,8 @@ pub struct TotemConfig {
 }
 
 impl TotemConfig {
-    /// The address of a node: listed, or what its id was generated from. (Of nodes with an id of
-    /// their own choice in a ring without a list, only the transport knows it.)
+    /// A node's address, from the nodelist or derived from its id. If a node has an explicit id but
+    /// there is no nodelist, only the transport has its address.
     pub fn address_of(&self, id: NodeId) -> Option<IpAddr> {
         match self.nodes.iter().find(|node| node.id == id) {
             Some(node) => Some(node.addr),
@@ -108,12 +103,12 @@ impl TotemConfig {
     }
 }
 
-/// Messages of the reading: warnings to log even when it succeeds.
+/// Warnings to log, even if reading succeeds.
 pub type Warnings = Vec<String>;
 
-/// MTU of an Ethernet without its IP headers taken off, as upstream counts.
+/// The Ethernet MTU. As upstream, IP headers are not subtracted.
 const MTU_DEFAULT: u32 = 1500;
-/// knet cuts messages itself.
+/// knet fragments messages itself.
 const MTU_KNET: u32 = 65_536;
 /// Two MCAST headers: an encapsulated message carries a second one.
 const MTU_OVERHEAD: u32 = 90;
@@ -125,7 +120,7 @@ pub(super) fn parse_error(text: impl std::fmt::Display) -> String {
 /// Reads and validates. Derived values are written into the map.
 ///
 /// # Errors
-/// The line to log; the map is then not to be used.
+/// The message to log. The map is then incomplete and must not be used.
 pub fn read(
     map: &mut Map,
     host: &dyn Host,
@@ -181,7 +176,7 @@ pub fn read(
     }
     let group = multicast_group(map, transport, &ring)?;
 
-    // The links of knet write theirs.
+    // With knet, this key is set per link.
     if !listed.is_empty() && transport != Transport::Knet {
         map.put("totem.interface.0.bindnetaddr", Value::text(ring.local.ip.to_string()));
     }
@@ -190,12 +185,12 @@ pub fn read(
     timing.publish(map);
     let knet = match transport {
         Transport::Knet => {
-            // Nodes of old files have no names; their first link tells them apart.
+            // Legacy files have no node names; the first address identifies a node.
             knet::check_nodes(&ring.nodes, !has_old_rings)?;
             Some(knet::read(map, host, ring.node_id, &ring.nodes, &timing, crypto)?)
         }
         Transport::Udp | Transport::Udpu => {
-            // Nobody pings, but the keys are there.
+            // These keys are published even though only knet sends pings.
             let base = "runtime.config.totem.interface.0";
             map.put(&format!("{base}.knet_ping_interval"), Value::U32(timing.token / 4));
             map.put(&format!("{base}.knet_ping_timeout"), Value::U32(timing.token / 2));
@@ -236,7 +231,7 @@ fn transport(map: &mut Map, listed: &[u32]) -> Result<Transport, String> {
     let has_members = map.iter("totem.interface.0.member.").next().is_some();
     let word = match map.get_text("totem.transport") {
         Some(word) => word,
-        // The default was `udp` in the generations whose files have no nodelist.
+        // Files without a nodelist date from versions whose default was `udp`.
         None if listed.is_empty() => {
             let word = if has_members { "udpu" } else { "udp" };
             map.put("totem.transport", word.into());
@@ -252,9 +247,9 @@ fn transport(map: &mut Map, listed: &[u32]) -> Result<Transport, String> {
     }
 }
 
-/// Corosync 2 had redundant rings (`rrp_mode`) over udp and udpu. Corosync 3 has links of knet
-/// instead, and refuses such files; here their rings become links. The bytes on the wire are other
-/// ones anyway: no node of corosync 2 can take part.
+/// Converts Corosync 2's redundant rings (`rrp_mode` over udp or udpu) to knet links. Corosync 3
+/// rejects such files. The conversion breaks no compatibility, because Corosync 2 nodes use a
+/// different wire format anyway.
 fn convert_legacy_rings(
     map: &mut Map,
     host: &dyn Host,
@@ -266,7 +261,7 @@ fn convert_legacy_rings(
     let has_second = |pos: &u32| map.get(&format!("nodelist.node.{pos}.ring1_addr")).is_some();
     let is_old = match map.get_text("totem.transport").as_deref() {
         Some("udp" | "udpu") => true,
-        // At a reload, the transport is the one in use.
+        // On a reload, the map already has the converted transport.
         Some("knet") => host.own_id().is_some(),
         _ => false,
     };
@@ -285,7 +280,8 @@ fn convert_legacy_rings(
     true
 }
 
-/// Encryption that a file asks for and cannot have, or had without asking.
+/// Warns if the transport cannot provide the requested encryption, or if a legacy file relied on
+/// encryption being the default.
 fn warn_about_encryption(map: &Map, transport: Transport, is_old: bool, warnings: &mut Warnings) {
     let asked: Vec<&str> = ["secauth", "crypto_cipher", "crypto_hash"]
         .into_iter()
@@ -313,10 +309,10 @@ fn warn_about_encryption(map: &Map, transport: Transport, is_old: bool, warnings
     }
 }
 
-/// Addresses that `ip_version` rules out: the refusal that follows names no reason.
+/// Warns about addresses that `ip_version` excludes, because the later error gives no reason.
 fn warn_about_family(map: &Map, ip_version: IpVersion, listed: &[u32], warnings: &mut Warnings) {
     let ruled_out = |text: &String| {
-        // Names are left to those who resolve them anyway: a name server may be slow.
+        // Skip host names to avoid an extra, possibly slow, DNS lookup.
         let Ok(ip) = text.parse::<IpAddr>() else { return false };
         ip_version.choose(&[ip]).is_none()
     };
@@ -464,8 +460,8 @@ fn from_nodelist(
     Ok(Ring { nodes, node_id, local, links })
 }
 
-/// Refuses a `node {}` section that was copied and not changed completely. Nodes with one name are one
-/// node to the resource manager, and of two with one address only one can be reached.
+/// Rejects duplicate names and addresses, typically from a copied `node {}` section. Pacemaker
+/// would treat two nodes with the same name as one, and only one node per address is reachable.
 fn check_unique(node: &Node, others: &[Node]) -> Result<(), String> {
     let shares_name = |other: &&Node| match (&node.name, &other.name) {
         (Some(name), Some(taken)) => name.eq_ignore_ascii_case(taken),
@@ -489,14 +485,13 @@ fn check_unique(node: &Node, others: &[Node]) -> Result<(), String> {
     Ok(())
 }
 
-/// A node's address on its first link. That is mostly link 0, but links may have been taken out of
-/// a running cluster, in any order.
+/// A node's address on its lowest link. This is not link 0 if that link was removed.
 fn first_address(map: &Map, pos: u32) -> Option<String> {
     (0..::knet::LINKS)
         .find_map(|link| map.get_text(&format!("nodelist.node.{pos}.ring{link}_addr")))
 }
 
-/// The netmask that makes an address a network of its own.
+/// The /32 or /128 netmask.
 fn host_mask(ip: IpAddr) -> IpAddr {
     match ip {
         IpAddr::V4(_) => IpAddr::V4(std::net::Ipv4Addr::BROADCAST),
@@ -549,7 +544,8 @@ fn unlisted(
             )
         })
     };
-    // Multicasts tell where a node is, whatever its id. Elsewhere the address must follow from it.
+    // With multicast, addresses are learned from packets, so any id works. Otherwise the address
+    // must be derivable from the id.
     let own = map.get_u32("totem.nodeid").filter(|_| transport == Transport::Udp);
     let node_id = match own.and_then(NodeId::from_wire) {
         Some(id) => id,

@@ -68,7 +68,7 @@ fn the_handbooks_file_of_corosync_2_makes_a_multicast_ring() {
     assert_eq!(warnings, Vec::<String>::new());
 }
 
-/// As with corosync 1 and 2, where IPv6 wanted it; 3.1.7 refuses files without a node list.
+/// Corosync 1 and 2 required an explicit id for IPv6; 3.1.7 rejects files without a nodelist.
 #[test]
 fn a_multicast_ring_without_a_list_takes_the_id_it_is_given() {
     let six = Machine { name: "pacemaker01", ips: &["fd66::1"] };
@@ -216,8 +216,8 @@ fn crypto_words_override_secauth() {
     assert!(read_text(&totem(keys)).1.is_ok());
 }
 
-/// Files of old tutorials, as they stand there: with annotations behind the values, no-break
-/// spaces, keys and sections of corosync 1.x.
+/// Verbatim files from old tutorials, with trailing comments, no-break spaces and Corosync 1.x
+/// keys.
 #[test]
 fn files_of_old_tutorials_start_an_engine() {
     const NEAR: Machine = Machine { name: "one", ips: &["192.168.1.7", "192.168.100.10"] };
@@ -374,7 +374,7 @@ fn a_legacy_second_ring_does_not_replace_the_first() {
     let config = config.unwrap();
     assert_eq!((config.bind.to_string().as_str(), config.port), ("192.168.100.10", 5405));
     assert_eq!(map.get_text("totem.interface.1.bindnetaddr").as_deref(), Some("10.0.42.0"));
-    // With a node list it is as with corosync 3: the number does not select the link.
+    // With a nodelist, `ringnumber` does not select the link, as in Corosync 3.
     let (map, config, _) = read_text(&format!(
         "{}{TWO_LINKS}",
         totem("interface {\n ringnumber: 1\n mcastport: 5415\n}")
@@ -408,7 +408,7 @@ fn redundant_rings_of_corosync_2_are_links_of_knet() {
     assert_eq!((knet.links.len(), knet.crypto.is_some()), (2, true));
     assert_eq!(map.get_text("totem.transport").as_deref(), Some("knet"));
     assert!(warnings[0].contains("links of transport knet"), "{warnings:?}");
-    // Without `rrp_mode` it is no old file.
+    // Without `rrp_mode`, the file is not treated as a legacy file.
     let (_, config, _) = read_text(&format!("{}{TWO_LINKS}", totem("transport: udpu")));
     assert!(config.unwrap_err().contains("2 is too many configured interfaces"));
 }

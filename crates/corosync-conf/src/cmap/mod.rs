@@ -1,6 +1,6 @@
-//! The configuration map: typed values under dotted names, shared by configuration, statistics
-//! and run-time state. A core: changes are recorded and drained by the engine, which tells
-//! trackers and services.
+//! The configuration map (cmap): typed values under dotted keys, for configuration, statistics and
+//! run-time state. The map records its changes; the engine drains them and notifies trackers and
+//! services.
 //!
 //! Source: `spec/corosync-services.md` §7.2, `spec/corosync-conf-and-tools.md` §8.2.
 
@@ -11,22 +11,19 @@ use std::ops::Bound;
 
 pub use value::Value;
 
-/// Why the map is as it was.
+/// Why a change was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MapError {
-    /// The name is too short, too long or has other characters than names have.
+    /// The key is too short, too long or contains invalid characters.
     Name,
-    /// The value is too long, or of a kind that does not fit.
+    /// The value is too long or has the wrong type.
     Value,
     /// There is no such key.
     Absent,
 }
 
-/// Shortest key.
 pub const KEY_MIN: usize = 3;
-/// Longest key.
 pub const KEY_MAX: usize = 255;
-/// Longest value.
 pub const VALUE_MAX: usize = 16_384;
 
 /// Prefixes that clients cannot change.
@@ -62,9 +59,9 @@ const READ_ONLY_KEYS: &[&str] = &[
     "config.totemconfig_reload_in_progress",
 ];
 
-/// Whether only root may give a key this value, or delete it (`None`). The engine is root: it opens
-/// the log files, and restarts the machine or switches it off when a resource fails. And who else
-/// may use the engine is not for those to say who may. 3.1.7 does what any client says.
+/// Whether only root may set this key to `value`, or delete it (`None`). The engine runs as root:
+/// it opens log files, and reboots or powers off the host when a resource fails. Unprivileged
+/// clients must not grant access to other users either. Corosync 3.1.7 has no such restriction.
 ///
 /// Programs watched through libsam write below `resources.process.`; their recovery is `quit` or
 /// `restart`.
@@ -80,7 +77,6 @@ pub fn is_for_root(key: &str, value: Option<&Value>) -> bool {
 /// One change of the map, as trackers see it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Change {
-    /// The key.
     pub key: String,
     /// The former value; `None` when the key is new.
     pub old: Option<Value>,
@@ -88,7 +84,6 @@ pub struct Change {
     pub new: Option<Value>,
 }
 
-/// The map.
 #[derive(Clone, Default, Debug)]
 pub struct Map {
     entries: BTreeMap<String, Value>,
@@ -105,22 +100,18 @@ pub fn is_valid_key(key: &[u8]) -> bool {
 }
 
 impl Map {
-    /// An empty map.
     pub fn new() -> Map {
         Map::default()
     }
 
-    /// The value of a key.
     pub fn get(&self, key: &str) -> Option<&Value> {
         self.entries.get(key)
     }
 
-    /// The text of a key, if it is text.
     pub fn get_text(&self, key: &str) -> Option<String> {
         self.get(key)?.as_text().map(std::borrow::Cow::into_owned)
     }
 
-    /// The number of a key, if it is a u32.
     pub fn get_u32(&self, key: &str) -> Option<u32> {
         match self.get(key)? {
             Value::U32(v) => Some(*v),
@@ -128,7 +119,6 @@ impl Map {
         }
     }
 
-    /// The number of a key, if it is a u8.
     pub fn get_u8(&self, key: &str) -> Option<u8> {
         match self.get(key)? {
             Value::U8(v) => Some(*v),
@@ -136,7 +126,6 @@ impl Map {
         }
     }
 
-    /// The number of a key, if it is a u64.
     pub fn get_u64(&self, key: &str) -> Option<u64> {
         match self.get(key)? {
             Value::U64(v) => Some(*v),
@@ -144,10 +133,10 @@ impl Map {
         }
     }
 
-    /// Sets a key. Setting an equal value changes nothing and tells nobody.
+    /// Sets a key. Setting the same value again records no change.
     ///
     /// # Errors
-    /// `NameTooLong` for an illegal new key, `InvalidParam` for a value beyond [`VALUE_MAX`].
+    /// A new key is invalid, or the value is longer than [`VALUE_MAX`].
     pub fn set(&mut self, key: &str, value: Value) -> Result<(), MapError> {
         let old = self.entries.get(key);
         if old == Some(&value) {
@@ -170,16 +159,12 @@ impl Map {
         Ok(())
     }
 
-    /// Sets a key whose name and value the program itself chose, so they are known to be legal.
+    /// Sets a key and value that are known to be valid.
     pub fn put(&mut self, key: &str, value: Value) {
         let done = self.set(key, value);
         debug_assert!(done.is_ok(), "the program's own key `{key}` is illegal");
     }
 
-    /// Deletes a key.
-    ///
-    /// # Errors
-    /// `NotExist`.
     pub fn delete(&mut self, key: &str) -> Result<(), MapError> {
         let old = self.entries.remove(key).ok_or(MapError::Absent)?;
         self.changes.push(Change { key: key.to_owned(), old: Some(old), new: None });
@@ -189,7 +174,7 @@ impl Map {
     /// Adds `step` to an integer.
     ///
     /// # Errors
-    /// `NotExist`; `InvalidParam` when the value is no integer.
+    /// The key does not exist or is not an integer.
     pub fn adjust(&mut self, key: &str, step: i32) -> Result<(), MapError> {
         let new = self.get(key).ok_or(MapError::Absent)?.adjusted(step);
         self.set(key, new.ok_or(MapError::Value)?)
@@ -202,7 +187,6 @@ impl Map {
             || READ_ONLY_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
     }
 
-    /// Closes one more key for clients.
     pub fn make_read_only(&mut self, key: &'static str) {
         if !self.extra_read_only.contains(&key) {
             self.extra_read_only.push(key);
@@ -217,8 +201,8 @@ impl Map {
             .map(|(key, value)| (key.as_str(), value))
     }
 
-    /// The entry after `last` (or the first one) among those with a prefix. Iterations of clients
-    /// go on from the last key, so the map may change meanwhile.
+    /// The first entry with this prefix after `last`. Clients iterate by key, so the map may change
+    /// between calls.
     pub fn next_after(&self, prefix: &str, last: Option<&str>) -> Option<(&str, &Value)> {
         let start = match last {
             Some(last) => Bound::Excluded(last),
@@ -236,7 +220,6 @@ impl Map {
         std::mem::take(&mut self.changes)
     }
 
-    /// Whether changes wait to be taken.
     pub fn has_changes(&self) -> bool {
         !self.changes.is_empty()
     }

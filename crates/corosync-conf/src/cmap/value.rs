@@ -5,32 +5,20 @@
 use std::borrow::Cow;
 use std::fmt;
 
-/// A value of the map.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
-    /// Signed 8 bits.
     I8(i8),
-    /// Unsigned 8 bits.
     U8(u8),
-    /// Signed 16 bits.
     I16(i16),
-    /// Unsigned 16 bits.
     U16(u16),
-    /// Signed 32 bits.
     I32(i32),
-    /// Unsigned 32 bits.
     U32(u32),
-    /// Signed 64 bits.
     I64(i64),
-    /// Unsigned 64 bits.
     U64(u64),
-    /// Single precision.
     F32(f32),
-    /// Double precision.
     F64(f64),
-    /// Text without its NUL. Not necessarily UTF-8: it is whatever the file or a client says.
+    /// Text without its NUL. Files and clients may supply invalid UTF-8, which is preserved.
     Str(Vec<u8>),
-    /// Any bytes.
     Bin(Vec<u8>),
 }
 
@@ -75,8 +63,8 @@ impl Value {
         }
     }
 
-    /// Reads a value as a client sends it: fixed-size types have exactly their length, text may
-    /// lack its NUL. `None` when type and length do not fit.
+    /// Decodes a value from a client. Returns `None` if the length is wrong for the type. The NUL
+    /// after a string is optional.
     pub fn from_bytes(type_code: u8, bytes: &[u8]) -> Option<Value> {
         macro_rules! int {
             ($variant:ident, $type:ty) => {
@@ -96,7 +84,7 @@ impl Value {
             10 => int!(F64, f64),
             11 => {
                 let end = bytes.iter().position(|byte| *byte == 0).unwrap_or(bytes.len());
-                // A length beyond the text and its NUL is a mistake of the client.
+                // Reject bytes after the NUL.
                 if bytes.len() > end + 1 {
                     return None;
                 }
@@ -107,12 +95,11 @@ impl Value {
         })
     }
 
-    /// Text from a `&str`.
     pub fn text(text: impl Into<String>) -> Value {
         Value::Str(text.into().into_bytes())
     }
 
-    /// The text of a `Str`, with replacement characters where it is no UTF-8.
+    /// The text of a `Str`, with invalid UTF-8 replaced.
     pub fn as_text(&self) -> Option<Cow<'_, str>> {
         match self {
             Value::Str(text) => Some(String::from_utf8_lossy(text)),
@@ -122,7 +109,7 @@ impl Value {
 
     /// This integer plus `step`, wrapping around in its own width; `None` for other types.
     pub fn adjusted(&self, step: i32) -> Option<Value> {
-        // Truncating casts are the wrap-around wanted here.
+        // The truncating casts provide the wraparound.
         Some(match self {
             Value::I8(v) => Value::I8(v.wrapping_add(step as i8)),
             Value::U8(v) => Value::U8(v.wrapping_add(step as u8)),

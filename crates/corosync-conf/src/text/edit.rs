@@ -1,6 +1,6 @@
-//! Edits of `corosync.conf`. Pure.
+//! Edits the text of `corosync.conf`. No I/O.
 //!
-//! Only the lines that change are touched: comments, order, blanks and bytes of any encoding stay.
+//! Only the affected lines change. Comments, order, whitespace and encoding are preserved.
 
 use crate::lexer::{Line, lex};
 
@@ -9,38 +9,30 @@ use super::{Conf, ConfError, Pair, Section, split};
 /// Why a file cannot be edited.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EditError {
-    /// It cannot be read, or the path is none.
+    /// The file or the path is invalid.
     #[error(transparent)]
     Conf(#[from] ConfError),
     /// The section of a value to be set is missing.
     #[error("there is no section `{0}` to put it in; `crm corosync edit` can add one")]
     NoSection(String),
-    /// More than one place fits.
+    /// The path matches more than one location.
     #[error(
         "`{path}` is ambiguous: it matches {places} places (lines {lines}); change the right one with \
          `crm corosync edit`"
     )]
-    Several {
-        /// What was asked for.
-        path: String,
-        /// How many places there are.
-        places: usize,
-        /// Their lines.
-        lines: String,
-    },
+    Several { path: String, places: usize, lines: String },
     /// A value that cannot be written on one line.
     #[error("`{0}` is not a valid value: corosync would parse it differently")]
     Value(String),
     /// The node is there already.
     #[error("a node with `{0}` is on line {1} already")]
     Known(String, usize),
-    /// No such node.
     #[error("no node has the address or name `{0}`; known nodes: {1}")]
     NoNode(String, String),
 }
 
 impl Section {
-    /// What a node is called by: its addresses, then its name.
+    /// The strings that identify a node: its addresses, then its name.
     fn names(&self) -> impl Iterator<Item = (usize, String)> + '_ {
         let is_address = |key: &str| key.starts_with("ring") && key.ends_with("_addr");
         let pairs = move |wanted: bool| {
@@ -56,7 +48,6 @@ impl Section {
 }
 
 impl Conf {
-    /// The file's bytes.
     pub fn text(&self) -> Vec<u8> {
         self.lines.concat()
     }
@@ -64,7 +55,7 @@ impl Conf {
     /// Sets the value at a path; a missing one is added to its section.
     ///
     /// # Errors
-    /// When the section is missing or several places fit.
+    /// The section is missing or the path is ambiguous.
     pub fn set(&mut self, path: &str, value: &str) -> Result<(), EditError> {
         let (names, key) = split(path)?;
         let sections = self.root.below(&names);
@@ -96,18 +87,15 @@ impl Conf {
         self.splice(at, vec![line])
     }
 
-    /// Adds a node with one link behind the last one, with the next free id, which is returned.
+    /// Appends a node with one link. It gets the next free id, which is returned.
     ///
     /// # Errors
-    /// When there is no node list or the node is in it.
+    /// The nodelist is missing or already contains the node.
     pub fn add_node(&mut self, address: &str, name: Option<&str>) -> Result<u32, EditError> {
         self.add_linked_node(&[(0, address.to_owned())], name)
     }
 
     /// As [`Conf::add_node`], with an address for each link.
-    ///
-    /// # Errors
-    /// As [`Conf::add_node`].
     pub fn add_linked_node(
         &mut self,
         addresses: &[(u8, String)],
@@ -159,9 +147,6 @@ impl Conf {
     }
 
     /// Removes the node with this address or name.
-    ///
-    /// # Errors
-    /// When there is none.
     pub fn delete_node(&mut self, word: &str) -> Result<(), EditError> {
         let nodes = self.root.below(&["nodelist", "node"]);
         let Some(node) = nodes.iter().find(|node| node.names().any(|(_, known)| known == word))
@@ -171,7 +156,7 @@ impl Conf {
             return Err(EditError::NoNode(word.to_owned(), known.join(" ")));
         };
         let (mut lines, old_count) = (node.open..node.close + 1, nodes.len());
-        // The empty line that set it apart from the next one goes with it.
+        // Also remove the blank line after the node.
         let is_empty = |line: &Vec<u8>| line.trim_ascii().is_empty();
         if self.lines.get(lines.end).is_some_and(is_empty) {
             lines.end += 1;
@@ -180,8 +165,8 @@ impl Conf {
         self.update_quorum_settings(old_count)
     }
 
-    /// Two nodes need `two_node` (unless a device votes), other numbers must not have it; an
-    /// `expected_votes` that counted the nodes counts them again.
+    /// Sets `two_node` if there are exactly two nodes and no quorum device, and clears it
+    /// otherwise. Updates `expected_votes` if it equalled the old number of nodes.
     fn update_quorum_settings(&mut self, old_count: usize) -> Result<(), EditError> {
         let new_count = self.nodes().len();
         let first = |conf: &Conf, path| conf.get(path).map(|values| values.first().cloned());
@@ -214,12 +199,11 @@ impl Conf {
     }
 }
 
-/// The blanks a line begins with.
 fn indent(line: &[u8]) -> Vec<u8> {
     line.iter().take_while(|c| matches!(c, b' ' | b'\t')).copied().collect()
 }
 
-/// The line with another value; what stands before and behind it stays.
+/// Replaces the value in a line and keeps the text around it.
 fn replaced(line: &[u8], pair: &Pair, value: &str) -> Vec<u8> {
     let colon = line.iter().position(|c| *c == b':').map_or(line.len(), |at| at + 1);
     let (head, tail) = line.split_at(colon);
@@ -228,7 +212,8 @@ fn replaced(line: &[u8], pair: &Pair, value: &str) -> Vec<u8> {
     }
     match tail.windows(pair.value.len()).position(|part| part == pair.value) {
         Some(at) => [head, &tail[..at], value.as_bytes(), &tail[at + pair.value.len()..]].concat(),
-        // The lexer took it from there; if it ever did not, the caller finds the line unchanged.
+        // Cannot happen, since the lexer found the value in this line. The caller would see no
+        // change.
         None => line.to_vec(),
     }
 }
