@@ -1,5 +1,5 @@
-//! The engine's configuration file: its text, the settings of ring, links and log that it adds up to,
-//! and services that start with it and read it again.
+//! Fuzzes `corosync.conf`: parsing, the derived ring, link and log settings, and loading the
+//! services.
 #![no_main]
 
 use std::net::IpAddr;
@@ -53,7 +53,7 @@ impl Host for Machine {
     }
 }
 
-/// A file that works; what follows it may change everything.
+/// A valid prefix, which the fuzzed text may override.
 const GOOD: &[u8] = b"totem {\n version: 2\n cluster_name: c\n transport: knet\n}\nnodelist {\n node {\n \
 nodeid: 1\n name: one\n ring0_addr: 10.0.0.1\n ring1_addr: 10.1.0.1\n }\n node {\n nodeid: 2\n name: two\n \
 ring0_addr: 10.0.0.2\n ring1_addr: 10.1.0.2\n }\n}\nquorum {\n provider: corosync_votequorum\n}\n";

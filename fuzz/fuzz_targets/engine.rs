@@ -1,8 +1,8 @@
-//! Engines on a pretended ring: clients of every service that ask for anything in any order,
-//! members that come and go, and messages of a peer that does not keep to the rules.
+//! Fuzzes engines on a fake ring with arbitrary client requests, membership changes and forged peer
+//! messages.
 //!
-//! Every request is answered once at most (those of `cmap` and `quorum` exactly once), every
-//! message says how long it is, and when all clients are gone nothing of them is left anywhere.
+//! Invariants: a request gets at most one response (exactly one for `cmap` and `quorum`), every
+//! message has a correct length field, and disconnected clients leave no state behind.
 #![no_main]
 
 mod script;
@@ -28,7 +28,7 @@ const DELIVERIES_MAX: usize = 6000;
 const SERVICES: [ServiceId; 5] =
     [ServiceId::Cmap, ServiceId::Cfg, ServiceId::Cpg, ServiceId::Quorum, ServiceId::Votequorum];
 const GROUPS: [&[u8]; 4] = [b"crmd", b"a", b"", b"\0\xff"];
-/// Keys that something follows from, and a few others.
+/// Mostly keys whose changes have side effects.
 const KEYS: [&str; 24] = [
     "quorum.expected_votes",
     "quorum.two_node",
@@ -86,11 +86,11 @@ struct World {
     parts: Vec<Vec<NodeId>>,
     seq: u64,
     queue: VecDeque<(u32, &'static [u8], Vec<u8>)>,
-    /// Which service each connection of each node is to.
+    /// The service of each connection, per node.
     clients: Vec<[Option<ServiceId>; CONNS as usize]>,
     replies: usize,
     deliveries: usize,
-    /// A peer said what no engine says, so the nodes need not agree any more.
+    /// A peer message was forged, so the nodes need not agree any more.
     is_forged: bool,
 }
 
@@ -172,7 +172,7 @@ impl World {
         self.run(usize::MAX);
     }
 
-    /// Delivers so many messages, or all there are.
+    /// Delivers up to `most` messages.
     fn run(&mut self, most: usize) {
         for _ in 0..most {
             for at in 0..self.engines.len() {
@@ -201,7 +201,7 @@ impl World {
             let Some((from, group, payload)) = self.queue.pop_front() else { return };
             self.deliveries += 1;
             if self.deliveries > DELIVERIES_MAX {
-                // A load test may have been begun.
+                // A forged message may have started the load test.
                 assert!(self.is_forged, "messages without end");
                 self.queue.clear();
                 return;
@@ -265,7 +265,7 @@ impl World {
         let answers = self.replies - before;
         match service {
             ServiceId::Cmap | ServiceId::Quorum => assert_eq!(answers, 1, "{service:?}"),
-            // The end of a vote answers who asked for it, too.
+            // The last shutdown vote also triggers the response to the requester.
             ServiceId::Cfg => assert!(answers <= 2),
             _ => assert!(answers <= 1, "{service:?}"),
         }
@@ -314,7 +314,7 @@ impl World {
         self.run(usize::MAX);
     }
 
-    /// After the last client nothing is left of them.
+    /// Disconnects all clients and checks that no group members remain.
     fn end(&mut self) {
         for at in 0..self.engines.len() {
             for slot in 0..CONNS as usize {
@@ -326,7 +326,7 @@ impl World {
         if self.is_forged {
             return;
         }
-        // A quorum device that was registered may be waited for.
+        // The synchronisation may be waiting for a registered quorum device.
         for _ in 0..3 {
             self.pass(40_000);
         }
@@ -367,7 +367,7 @@ fn check(message: &[u8]) {
     assert!(message.len() < 1 << 20, "larger than any client can take");
 }
 
-/// A message of some length with numbers at some places.
+/// A message of arbitrary length with arbitrary numbers at a few offsets.
 fn poked(script: &mut Script<'_>, id: i32, most: usize) -> Vec<u8> {
     let mut message = Message::request(id, 16 + script.below(most)).into_bytes();
     for _ in 0..script.below(8) {

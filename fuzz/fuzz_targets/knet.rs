@@ -1,8 +1,8 @@
-//! Two hosts with two links: one talks, the other gets its datagrams in any order, twice, damaged,
-//! cut short, of another key or made up.
+//! Fuzzes two hosts with two links. The receiver gets the sender's datagrams reordered, duplicated,
+//! corrupted, truncated, forged or encrypted with another key.
 //!
-//! As long as nobody with the key forges anything, a message arrives as it was sent, and once. So does
-//! an Ethernet frame of the nozzle device, at the host it is for.
+//! Invariant: unless a packet is forged with the right key, each message and nozzle frame arrives
+//! unchanged, at most once, and at the right host.
 #![no_main]
 
 mod script;
@@ -20,10 +20,10 @@ use libfuzzer_sys::fuzz_target;
 use script::Script;
 
 const LINKS: u8 = 2;
-/// Channels: what this file makes up, and frames of the nozzle device.
+/// The channels for test messages and for nozzle frames.
 const WORDS: i8 = 3;
 const FRAMES: i8 = 1;
-/// What a message may have become by compression and back, see `knet::compress`.
+/// The maximum decompressed size; see `knet::compress`.
 const LARGEST: usize = 65_536 + 1024;
 
 fn address(host: u16, link: u8) -> SocketAddr {
@@ -41,19 +41,19 @@ struct Datagram {
 
 struct World {
     now: Time,
-    /// It listens.
+    /// The receiver.
     one: Knet,
-    /// It talks.
+    /// The sender.
     two: Knet,
     crypto: Option<Crypto>,
-    /// Datagrams with data that wait for delivery, and what else was ever sent.
+    /// Data packets waiting for delivery, and all control packets sent so far.
     data: Vec<Datagram>,
     control: Vec<Datagram>,
-    /// What the talker said, and how often that was heard.
+    /// Each sent message and how often it was received.
     sent_messages: Vec<(Vec<u8>, u32)>,
-    /// Frames that are on their way to the listener.
+    /// Frames in flight to the receiver.
     frames: Vec<Vec<u8>>,
-    /// Somebody with the key forged something, or the listener had reason to forget.
+    /// A packet was forged with the right key, or the receiver's duplicate detection was reset.
     is_tainted: bool,
 }
 
@@ -119,7 +119,7 @@ impl World {
         self.exchange_control();
     }
 
-    /// Carries everything but the talker's data, until there is nothing more.
+    /// Delivers all pending packets except the sender's data.
     fn exchange_control(&mut self) {
         for _ in 0..200 {
             let mut is_quiet = true;
@@ -178,7 +178,7 @@ impl World {
         self.take_data();
     }
 
-    /// The talker's host sends a frame: any bytes, or with addresses and perhaps a VLAN's tag.
+    /// Sends a frame: arbitrary bytes, or valid addresses with an optional VLAN tag.
     fn send_frame(&mut self, script: &mut Script<'_>) {
         let mut frame = Vec::new();
         if script.flag() {
@@ -216,7 +216,7 @@ impl World {
         }
     }
 
-    /// Hands a datagram to the listener. What comes of it must be something the talker said.
+    /// Passes a datagram to the receiver, and checks that any resulting message was really sent.
     fn receive(&mut self, link: u8, bytes: &[u8], is_genuine: bool) {
         self.is_tainted |= self.crypto.is_none() && !is_genuine;
         let before = self.one.stats().rx_crypt_failures;
@@ -260,7 +260,7 @@ impl World {
                     self.receive(link, &bytes, true);
                 }
             }
-            // Out of turn; it stays, so it may come again.
+            // Deliver out of order, and keep the packet so that it can be duplicated.
             4 | 5 if !self.data.is_empty() => {
                 let at = script.below(self.data.len());
                 let (link, bytes) = (self.data[at].link, self.data[at].bytes.clone());
@@ -284,7 +284,7 @@ impl World {
                 let link = script.byte() % LINKS;
                 self.receive(link, script.bytes(len), false);
             }
-            // Forged by somebody who has the key: it gets as far as clear packets do.
+            // Forged with the right key, so it passes authentication.
             9 | 10 => {
                 self.is_tainted = true;
                 let mut bytes = vec![1, script.pick(&[0, 0, 0x81, 0x82, 0x83, 0x84]), 0, 2, 0, 0];
@@ -295,7 +295,7 @@ impl World {
                 }
                 self.receive(script.byte() % LINKS, &bytes, true);
             }
-            // An old ping can say that its sender began anew.
+            // A replayed ping can look like a restart of its sender.
             11 if !self.control.is_empty() => {
                 self.is_tainted = true;
                 let at = script.below(self.control.len());
@@ -330,7 +330,7 @@ fuzz_target!(|data: &[u8]| {
         }
         world.act(&mut script);
     }
-    // Whatever came, the next word of an honest peer is heard once time has passed.
+    // After any input, the links must recover and deliver a genuine message.
     for _ in 0..30 {
         world.pass(500);
     }

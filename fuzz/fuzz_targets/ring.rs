@@ -1,8 +1,8 @@
-//! Three nodes in a ring whose packets are lost, doubled and delayed, or forged by a stranger who
-//! knows the ring: damaged copies of real packets, and messages made up of plausible numbers.
+//! Fuzzes a three-node ring with lost, duplicated, delayed and forged packets. Forged packets are
+//! mutated copies of real ones, or are built from plausible numbers.
 //!
-//! Without a forger all nodes hear the same messages in the same order, and none that nobody sent.
-//! After one they are in one ring again.
+//! Invariants: without forgery, all nodes deliver only sent messages, in the same order. After
+//! forgery, the nodes form one ring again.
 #![no_main]
 
 mod script;
@@ -20,21 +20,20 @@ use totem::{Bytes, Config, ConfigKind, Guarantee, Output, RingId, Srp, State};
 const NODES: usize = 3;
 /// How long a packet travels.
 const HOP: Duration = Duration::from_micros(100);
-/// More than any sound reaction to one packet.
+/// More outputs than one packet can legitimately cause.
 const OUTPUTS_MAX: usize = 100_000;
 
 struct World {
     now: Time,
     nodes: Vec<Srp>,
-    /// Packets under way: to which node.
+    /// Packets in flight, with their destination.
     in_flight: VecDeque<(usize, Bytes)>,
-    /// The last ones there were, for the forger.
+    /// Recent packets, as material for forgery.
     seen: VecDeque<Bytes>,
-    /// What each node heard in the ring it is in.
+    /// The messages that each node delivered in its current ring.
     received: Vec<(RingId, Vec<Vec<u8>>)>,
     sent: u32,
     is_forged: bool,
-    /// Whether packets do not all take equally long.
     has_jitter: bool,
     steps: u32,
 }
@@ -98,7 +97,7 @@ impl World {
         self.seen.push_back(packet);
     }
 
-    /// Carries one packet, or lets time pass until something is due.
+    /// Delivers one packet, or advances the clock to the next deadline.
     fn step(&mut self) {
         if self.has_jitter {
             // Packets of different nodes overtake each other at times.
@@ -113,7 +112,7 @@ impl World {
             self.pass(HOP);
         }
         if let Some((to, packet)) = self.in_flight.pop_front() {
-            // A stranger's packet may be no packet.
+            // A forged packet may fail to decode.
             let _ = self.nodes[to].handle_packet(self.now, &packet);
             return self.drain(to);
         }
@@ -131,7 +130,7 @@ impl World {
         }
     }
 
-    /// Goes on until all are in one ring and have said everything.
+    /// Runs until all nodes are in one ring and have sent all their messages.
     fn settle(&mut self) -> bool {
         for _ in 0..20_000 {
             let is_done = self.nodes.iter().all(|node| {
@@ -173,7 +172,6 @@ impl World {
         }
     }
 
-    /// What a stranger could send.
     fn forge(&self, script: &mut Script<'_>) -> Vec<u8> {
         let node = |script: &mut Script<'_>| match script.byte() {
             small @ 0..230 => NodeId(u32::from(small % 5)),
@@ -304,7 +302,7 @@ fuzz_target!(|data: &[u8]| {
             world.check();
         }
     }
-    // Whatever was forged, it must not last.
+    // The ring must recover from any forgery.
     assert!(world.settle(), "the ring does not come together again");
     if !world.is_forged {
         world.check();

@@ -1,4 +1,4 @@
-//! Packets of the ring: decoding, and a machine that gets them.
+//! Fuzzes the Totem decoders and the state machine's packet handling.
 #![no_main]
 
 use std::time::Duration;

@@ -1,22 +1,22 @@
 //! The cluster engine: the daemon `corosync` and the `corosync-*` tools.
 //!
-//! What comes in: `corosync.conf`, packets of other nodes, requests of local programs. What goes
-//! out: one membership and one order of messages for all nodes, and the answer whether this
-//! partition may act. The ring itself is the crate `totem`; this one puts services on it.
+//! The engine reads `corosync.conf` and handles packets from other nodes and requests from local
+//! clients. It provides an agreed membership, totally ordered messages and quorum. The `totem`
+//! crate implements the ring; this crate adds the services.
 //!
 //! | module | what it is | kind |
 //! |---|---|---|
-//! | [`config`] | `corosync.conf` of all generations: a crate of its own | pure |
-//! | [`cmap`] | the map of typed keys that everything reads and clients can watch: there, too | pure |
+//! | [`config`] | reads `corosync.conf` (the `corosync-conf` crate) | pure |
+//! | [`cmap`] | the map of typed keys that clients can track (also `corosync-conf`) | pure |
 //! | [`engine`] | routing, synchronisation after a membership change, reload | core |
 //! | [`services`] | cmap, cfg, cpg, quorum, votequorum: one state machine each | core |
 //! | [`wire`] | the C structs of IPC and cluster messages, read and written at offsets | pure |
-//! | [`transport`] | UDP multicast and unicast sockets | shell |
+//! | [`transport`] | sockets for knet, UDP multicast and UDP unicast | shell |
 //! | [`daemon`] | the daemon: files, sockets, clients, the loop | shell |
 //! | [`tools`] | `corosync-cfgtool`, `-cmapctl`, `-quorumtool`, `-cpgtool`, `-keygen` | tools |
 //!
-//! Start reading at [`engine`]: its tests run several engines on a pretended ring and show what
-//! the services do.
+//! Start reading at [`engine`]. Its tests run several engines on a fake ring and show what the
+//! services do.
 
 use base::Applet;
 pub use corosync_conf::{self as config, cmap};

@@ -1,3 +1,3 @@
-//! The ring's name, as the totem core defines it.
+//! Re-exports Totem's ring id.
 
 pub use totem::RingId;

@@ -1,4 +1,4 @@
-//! Fields at offsets: how the fixed C structs of IPC and cluster messages are read and written.
+//! Reads and writes the fixed C structs of IPC and cluster messages by offset.
 //!
 //! The tables of the specification give every member's offset; code that uses [`Fields`] and
 //! [`Message`] repeats exactly those numbers, so the two can be compared side by side. Integers
@@ -53,12 +53,10 @@ impl<'a> Fields<'a> {
         self.bytes
     }
 
-    /// Length in bytes.
     pub fn len(&self) -> usize {
         self.bytes.len()
     }
 
-    /// Whether there is nothing in it.
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
@@ -112,7 +110,7 @@ impl Message {
         Message::request_with(id, size, &[])
     }
 
-    /// The same with a body behind its `fields` bytes.
+    /// The same, with `body` appended after `fields` bytes.
     pub fn request_with(id: i32, fields: usize, body: &[u8]) -> Message {
         Message::new(id, fields.max(REQUEST_HEADER), body)
     }
@@ -122,14 +120,14 @@ impl Message {
         Message::response_with(id, size, error, &[])
     }
 
-    /// The same with a body behind its `fields` bytes.
+    /// The same, with `body` appended after `fields` bytes.
     pub fn response_with(id: i32, fields: usize, error: CsError, body: &[u8]) -> Message {
         let mut message = Message::new(id, fields.max(RESPONSE_HEADER), body);
         message.put(16, &(error as i32).to_ne_bytes());
         message
     }
 
-    /// Bodies can be large: they are not written twice, as zeros first.
+    /// Only the fields are zeroed, to avoid writing a large body twice.
     fn new(id: i32, fields: usize, body: &[u8]) -> Message {
         let size = fields + body.len();
         let mut bytes = Vec::with_capacity(size);
@@ -141,8 +139,8 @@ impl Message {
         message
     }
 
-    /// Writes bytes at an offset. What would lie beyond the message's end is cut off: sizes are
-    /// computed by the caller from the same numbers, so that would be a mistake a test shows.
+    /// Writes bytes at an offset. Writing past the end is a bug: debug builds panic, and release
+    /// builds drop the excess.
     pub fn put(&mut self, offset: usize, bytes: &[u8]) {
         debug_assert!(offset + bytes.len() <= self.0.len(), "field beyond the message's end");
         if let Some(field) = self.0.get_mut(offset..) {
@@ -151,72 +149,55 @@ impl Message {
         }
     }
 
-    /// Writes an unsigned 8-bit field.
     pub fn put_u8(&mut self, offset: usize, value: u8) {
         self.put(offset, &[value]);
     }
 
-    /// Writes an unsigned 16-bit field.
     pub fn put_u16(&mut self, offset: usize, value: u16) {
         self.put(offset, &value.to_ne_bytes());
     }
 
-    /// Writes an unsigned 32-bit field.
     pub fn put_u32(&mut self, offset: usize, value: u32) {
         self.put(offset, &value.to_ne_bytes());
     }
 
-    /// Writes an unsigned 64-bit field.
     pub fn put_u64(&mut self, offset: usize, value: u64) {
         self.put(offset, &value.to_ne_bytes());
     }
 
-    /// Writes a `mar_name_t`; what is longer than 256 bytes is cut.
+    /// Writes a `mar_name_t`, truncated to 256 bytes.
     pub fn put_name(&mut self, offset: usize, name: &[u8]) {
         let name = &name[..name.len().min(256)];
         self.put_u16(offset, name.len() as u16);
         self.put(offset + 8, name);
     }
 
-    /// The finished bytes.
     pub fn into_bytes(self) -> Vec<u8> {
         self.0
     }
 }
 
-/// What a library call answers. Source: `spec/corosync-services.md` §2.2.
+/// The status of a response (`cs_error_t`). Source: `spec/corosync-services.md` §2.2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(i32)]
 pub enum CsError {
-    /// Fine.
     Ok = 1,
-    /// Timed out.
     Timeout = 5,
-    /// Not now.
     TryAgain = 6,
-    /// An argument is wrong.
     InvalidParam = 7,
-    /// No such handle.
     BadHandle = 9,
-    /// In use.
     Busy = 10,
-    /// Not permitted.
     Access = 11,
-    /// No such thing.
     NotExist = 12,
     /// A name is too long or has illegal characters.
     NameTooLong = 13,
-    /// Is there already.
     Exist = 14,
     /// Interrupted by a membership change.
     Interrupt = 16,
-    /// No such name.
     NameNotFound = 17,
     /// Could not be sent.
     NoResources = 18,
-    /// Not offered.
     NotSupported = 19,
-    /// Did not work.
     FailedOperation = 21,
     /// Belongs to another ring.
     MessageError = 22,

@@ -1,4 +1,5 @@
-//! Clients: who may connect, what they ask, and what waits until the ring has room.
+//! Accepts client connections and passes their requests to the engine. Multicasts are parked while
+//! the ring's queue is full.
 
 use std::cell::RefCell;
 
@@ -16,17 +17,17 @@ use crate::wire::{CsError, Fields};
 
 /// CPG's multicast request.
 const CPG_MCAST: i32 = 2;
-/// Its request with a part of a large message; where the kind of part is, and that of the last.
+/// CPG's request for one fragment, the offset of its type field, and the type of the last fragment.
 const CPG_PART: i32 = 12;
 const PART_KIND: usize = 48;
 const PART_LAST: u32 = 3;
-/// Requests taken in passing while the token waits. (`quorate bench engine knet:3`: a twentieth less
-/// latency, a tenth more in floods of short messages.)
+/// Maximum number of requests read on the fast path, ahead of the token.
+/// (`quorate bench engine knet:3`: 5 % lower latency, 10 % more throughput with short messages.)
 const FAST_PATH_MAX: usize = 8;
 
 impl Daemon {
-    /// Takes the requests of a service's clients; with `hurry` only as many as the ring can take
-    /// at once.
+    /// Handles the requests of a service's clients. If `token_waits`, stops once a full batch is
+    /// queued.
     pub(super) fn serve(&mut self, index: usize, token_waits: bool) {
         let mut request = std::mem::take(&mut self.request);
         while let Some(endpoint) = self.ipc.endpoints.get_mut(index) {
@@ -52,8 +53,8 @@ impl Daemon {
         self.request = request;
     }
 
-    /// What the clients of process groups have said by now, before anything else: it goes with the
-    /// token if that waits, and is on its way before the system calls for their wakeups are made.
+    /// Fast path: reads pending CPG requests before the system calls for their wakeups, so that the
+    /// messages can leave with a token that has just arrived.
     pub(super) fn serve_fast_path(&mut self) {
         let found = self.ipc.endpoints.iter().position(|one| one.service == ServiceId::Cpg);
         let Some(index) = found else { return };
@@ -73,7 +74,8 @@ impl Daemon {
         own: qb::ipc::ConnId,
         credentials: qb::ipc::Credentials,
     ) {
-        // Root on an installed host; whoever started the node where it is a folder of the machine.
+        // The engine's own user: root on an installed host, or the user who started a node in a
+        // test directory.
         let is_own = credentials.uid == rustix::process::geteuid().as_raw();
         let errno = if !self.engine.is_ipc_allowed() {
             libc::EAGAIN
@@ -100,7 +102,7 @@ impl Daemon {
         self.notify_stats(conn, true);
     }
 
-    /// Tells those who watch the statistics that a client came or is about to go.
+    /// Notifies trackers of the statistics map that a client has connected or is disconnecting.
     fn notify_stats(&mut self, conn: ConnId, is_new: bool) {
         let Some(base) = self.ipc.stats_base(conn) else { return };
         let Some(client) = self.ipc.clients.get(&conn) else { return };
@@ -139,7 +141,8 @@ impl Daemon {
             self.ipc.note_whole(conn);
             let full = self.admission(bytes.len()) == Admission::Full;
             if full || self.engine.is_syncing() || !self.parked.is_empty() {
-                // There is no answer that could say "later": it waits here, and its client stops.
+                // This request has no response that could say "try again". Park it and block the
+                // client.
                 self.parked.push_back((conn, bytes.to_vec()));
                 self.ipc.hold(conn);
                 return;
@@ -150,8 +153,9 @@ impl Daemon {
             self.ipc.note_part(conn, is_last);
             let full = self.admission(bytes.len()) == Admission::Full;
             if (full || !self.parked.is_empty()) && !self.engine.is_syncing() {
-                // Its client waits for the answer. To be told "later" would cost it 10 ms and a line
-                // on its standard error each time, and after a second the message.
+                // Delay the response instead of returning "try again". That would make the client
+                // sleep 10 ms and print a line to stderr each time, and drop the message after one
+                // second.
                 self.parked.push_back((conn, bytes.to_vec()));
                 return;
             }
@@ -178,12 +182,12 @@ impl Daemon {
         });
     }
 
-    /// Looks at the statistics that clients track.
     pub(super) fn poll_stats(&mut self, now: Time) {
         self.with_view(now, |engine, view| engine.handle_input(now, Input::Stats(view)));
     }
 
-    /// Lets the engine do something with the statistics before it; clears what it wants cleared.
+    /// Calls the engine with a view of the daemon, then clears any statistics that it asked to
+    /// clear.
     fn with_view(&mut self, now: Time, act: impl FnOnce(&mut Engine, &View<'_>)) {
         let view = View {
             now,

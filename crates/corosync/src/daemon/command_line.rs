@@ -7,7 +7,7 @@ use std::path::PathBuf;
 /// Longest path of the configuration file.
 const PATH_LEN_MAX: usize = 4096;
 
-/// What to do about real-time scheduling, when the command line says so.
+/// The scheduling policy requested on the command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Scheduling {
     /// SCHED_RR (`-r`).
@@ -18,7 +18,6 @@ pub(super) enum Scheduling {
     Nice(String),
 }
 
-/// The command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Options {
     pub(super) config: PathBuf,
@@ -52,7 +51,7 @@ pub(super) fn parse(args: &[String]) -> Result<Options, String> {
     let mut words = args.iter().skip(1);
     while let Some(word) = words.next() {
         let Some(letters) = word.strip_prefix('-').filter(|letters| !letters.is_empty()) else {
-            // Upstream's getopt skips what is no option.
+            // Upstream ignores arguments that are not options.
             continue;
         };
         for (at, letter) in letters.char_indices() {

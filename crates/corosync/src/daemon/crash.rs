@@ -1,4 +1,4 @@
-//! The flight recorder's last words: its file is written when the process crashes.
+//! Writes the flight recorder to disk when the process crashes.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §2.3 (signals), §7.
 #![allow(unsafe_code)]
@@ -13,15 +13,15 @@ use qb::log::{Logger, blackbox};
 struct Prepared {
     logger: Logger,
     path: PathBuf,
-    /// For the symbolic link, in the form the system calls want.
+    /// The paths for the symlink, as C strings.
     target: CString,
     link: CString,
 }
 
-/// Made beforehand: a crashing process should not allocate.
+/// Prepared in advance, because a crashing process should not allocate.
 static PREPARED: OnceLock<Prepared> = OnceLock::new();
 
-/// From now on a crash leaves flight data in this directory.
+/// Installs the handlers that write the flight recorder to `dir` on a crash.
 pub(super) fn prepare(logger: &Logger, dir: &Path) {
     let path = blackbox::file_name(dir);
     let c_string = |path: &Path| CString::new(path.as_os_str().as_bytes()).unwrap_or_default();
@@ -34,8 +34,8 @@ pub(super) fn prepare(logger: &Logger, dir: &Path) {
         std::process::abort();
     }));
     for signal in [libc::SIGSEGV, libc::SIGBUS, libc::SIGABRT, libc::SIGFPE, libc::SIGILL] {
-        // SAFETY: the handler is a function of the right type that lives for ever; the structure
-        // is plain data, valid as zeros. With SA_RESETHAND the second signal ends the process.
+        // SAFETY: the handler is a static function of the right type, and an all-zero `sigaction`
+        // is valid. With SA_RESETHAND, a second signal terminates the process.
         unsafe {
             let mut action = std::mem::zeroed::<libc::sigaction>();
             action.sa_sigaction = on_fatal_signal as *const () as usize;
@@ -50,7 +50,7 @@ extern "C" fn on_fatal_signal(signal: libc::c_int) {
         && let Some(recorder) = prepared.logger.recorder()
         && recorder.dump(&prepared.path).is_ok()
     {
-        // SAFETY: both are NUL-terminated strings that live for ever.
+        // SAFETY: both are NUL-terminated strings with static lifetime.
         unsafe {
             libc::unlink(prepared.link.as_ptr());
             libc::symlink(prepared.target.as_ptr(), prepared.link.as_ptr());

@@ -1,15 +1,15 @@
-//! File descriptors are finite: before they run out, new clients are refused, and it is said once
-//! that they are, and once that it is over. What the engine itself needs (its log, shared memory
-//! of a client that is there already) must still be possible then.
+//! Rejects new clients before file descriptors run out, so that the engine can still open its log
+//! and the shared memory of existing clients. The start and the end of a shortage are each logged
+//! once.
 //!
-//! Source: `spec/libqb-ipc.md` §9 (texts). Upstream's limit is its event library's, and once
-//! reached clients are refused for good; here they are welcome again when there is room.
+//! Source: `spec/libqb-ipc.md` §9 (log lines). Upstream rejects clients permanently once it reaches
+//! its event library's limit; we accept them again when descriptors are free.
 
 use std::os::fd::{AsFd, AsRawFd};
 
-/// So many are kept for the engine.
+/// Descriptors reserved for the engine.
 const RESERVED: u64 = 16;
-/// So many must be free again before clients are welcome.
+/// Clients are accepted again when this many are free.
 const RESUME_AT: u64 = 24;
 
 /// Whether clients are refused.
@@ -18,17 +18,13 @@ pub(super) struct Descriptors {
     is_short: bool,
 }
 
-/// What is to be said.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Transition {
-    /// From now on clients are refused.
     Refusing,
-    /// From now on they are welcome.
     Allowing,
 }
 
 impl Descriptors {
-    /// Takes in how many are free.
     pub(super) fn update(&mut self, available: u64) -> Option<Transition> {
         match self.is_short {
             false if available < RESERVED => {
@@ -43,7 +39,7 @@ impl Descriptors {
         }
     }
 
-    /// Looks how many are free, says what has to be said; whether a client may come.
+    /// Returns whether a new client can be accepted, and logs when that changes.
     pub(super) fn admit(&mut self, any: impl AsFd) -> bool {
         let available = available(any);
         match self.update(available) {
@@ -64,21 +60,20 @@ impl Descriptors {
         !self.is_short
     }
 
-    /// Whether it is worth looking again.
     pub(super) fn is_short(&self) -> bool {
         self.is_short
     }
 }
 
-/// How many more descriptors can be had. The kernel gives the lowest number that is free: all
-/// below are used, few above.
+/// Estimates the number of free descriptors. The kernel allocates the lowest free number, so all
+/// below it are in use and few above it are.
 fn available(any: impl AsFd) -> u64 {
     let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
     let Some(limit) = limit else { return u64::MAX };
     match rustix::io::fcntl_dupfd_cloexec(any, 0) {
         Ok(lowest) => limit.saturating_sub(u64::try_from(lowest.as_raw_fd()).unwrap_or(0)),
         Err(rustix::io::Errno::MFILE) => 0,
-        // Not the question.
+        // Other errors do not indicate a shortage.
         Err(_) => u64::MAX,
     }
 }

@@ -1,5 +1,5 @@
-//! The loop: what comes from sockets, clients, signals and the clock goes into the ring and the
-//! engine; what they put out is done, until nothing is left; then it waits again.
+//! The event loop. It passes packets, client requests, signals and timeouts to the ring and the
+//! engine, and performs all their outputs before it waits again.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -26,21 +26,20 @@ const RING: Token = Token(0);
 const SIGNALS: Token = Token(1);
 const FIRST_IPC: u64 = 16;
 
-/// Gatherings in a row, and refused datagrams in a row, that are a fault of the network.
+/// More consecutive gather rounds or send failures than this indicate a network fault.
 const GATHERS_MAX: u32 = 3;
 const SEND_FAILURES_MAX: u32 = 30;
 const NETWORK_WARNING_EVERY: Duration = Duration::from_millis(1500);
-/// Batches of packets taken before clients and timers have their turn.
+/// Maximum number of packet batches per loop iteration.
 const BATCHES_MAX: usize = 8;
-/// How often the ring's port is tried; before each next time the wait is longer by [`BIND_WAIT`].
+/// Attempts to bind the ring's port. The pause grows by [`BIND_WAIT`] each time.
 const BIND_ATTEMPTS: u32 = 10;
 const BIND_WAIT: Duration = Duration::from_millis(100);
-/// Times not scheduled that are kept for the statistics.
+/// The number of scheduling pauses kept for the statistics.
 const SCHED_MISSES_MAX: usize = 10;
-/// Complaints about packets that are none of ours, at most.
 const BAD_PACKET_LOG_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a daemon is made of.
+/// The arguments of [`Daemon::new`].
 pub(super) struct Parts {
     pub(super) map: Map,
     pub(super) config: TotemConfig,
@@ -50,7 +49,6 @@ pub(super) struct Parts {
     pub(super) logger: Logger,
 }
 
-/// The running daemon.
 pub(super) struct Daemon {
     pub(super) lp: Loop,
     pub(super) signals: Signals,
@@ -63,11 +61,11 @@ pub(super) struct Daemon {
     pub(super) state_dir: PathBuf,
     pub(super) config_path: PathBuf,
     pub(super) logger: Logger,
-    /// Messages of services that found no room in the ring's queue.
+    /// Service messages that did not fit into the ring's queue.
     pub(super) overflow: VecDeque<(&'static [u8], Vec<u8>)>,
-    /// Multicasts of clients that found no room, or came during a synchronisation.
+    /// Client multicasts that did not fit, or that arrived during a synchronisation.
     pub(super) parked: VecDeque<(ConnId, Vec<u8>)>,
-    /// Datagrams in a row that the kernel refused.
+    /// Consecutive datagrams that the kernel rejected.
     pub(super) send_failures: u32,
     pub(super) is_alone: bool,
     pub(super) downcheck_at: Time,
@@ -86,7 +84,7 @@ pub(super) struct Daemon {
 }
 
 impl Daemon {
-    /// Opens the sockets; the error is text and exit status.
+    /// Opens the sockets. The error is a message and an exit status.
     pub(super) fn new(parts: Parts) -> Result<Daemon, (String, i32)> {
         let Parts { map, config, stored_ring_seq, state_dir, config_path, logger } = parts;
         let fatal = |what: &str, error: std::io::Error| {
@@ -152,7 +150,7 @@ impl Daemon {
         Ok(daemon)
     }
 
-    /// Runs until the end; gives the exit status.
+    /// Runs until shutdown and returns the exit status.
     pub(super) fn run(&mut self) -> i32 {
         if let Err(error) = self.engine.load(now(), self.barrier) {
             self.pump(now());
@@ -171,7 +169,8 @@ impl Daemon {
             }
             let woken = now();
             self.watch_schedule(deadline, woken);
-            // Requests first: what they bring goes with the token that may be waiting.
+            // Read requests first, so that their messages can leave with a token that has just
+            // arrived.
             let ring_waits = events.iter().any(|event| event.token == RING);
             let is_flooded = self.srp.is_flooded(woken);
             if !is_flooded && (ring_waits || self.ipc.has_client_events(&events)) {
@@ -229,13 +228,13 @@ impl Daemon {
         self.is_alone || self.transport.link() == Link::Down
     }
 
-    /// The kernel let us sleep longer than the ring can bear: administrators must know.
+    /// Warns if the process woke up late enough to risk a token timeout.
     fn watch_schedule(&mut self, deadline: Option<Time>, woken: Time) {
         let Some(late) = deadline.filter(|at| *at > Time::ZERO).map(|at| woken.since(at)) else {
             return;
         };
         let token = Duration::from_millis(self.config.timing.token.into());
-        // Asked at every turn, so without fractions.
+        // Integer arithmetic, because this runs on every iteration.
         let threshold = token * 4 / 5;
         if late > threshold {
             let epoch = std::time::SystemTime::now()
@@ -254,7 +253,7 @@ impl Daemon {
         }
     }
 
-    /// A ring that cannot form is nearly always a packet filter: say so.
+    /// Warns if the ring cannot form. The cause is nearly always a firewall.
     fn watch_network(&mut self, now: Time) {
         let is_gathering = self.srp.state() == totem::State::Gather;
         let reason = if is_gathering && self.srp.stats(now).continuous_gather > GATHERS_MAX {
@@ -290,7 +289,7 @@ impl Daemon {
         self.watchdog.handle_timeout(now);
         self.watch_network(now);
         if self.wants_downcheck() && self.downcheck_at <= now {
-            // While the token comes round, an address that is away for a moment does no harm.
+            // While the token circulates, a temporarily missing address is harmless.
             if self.is_cut_off() || self.transport.has_lost_group() {
                 self.check_interface(now);
             } else {
@@ -333,7 +332,7 @@ impl Daemon {
     }
 
     fn receive(&mut self) {
-        // A flood must not keep clients and timers waiting: the loop comes back here.
+        // Bounded, so that a flood cannot starve clients and timers.
         for _ in 0..BATCHES_MAX {
             let count = self.transport.recv_batch();
             if let Some(knet) = self.transport.knet() {
@@ -349,7 +348,7 @@ impl Daemon {
         }
     }
 
-    /// Hands the packets of the last batch to the ring, and does what comes of it.
+    /// Passes the last batch of packets to the ring and performs the outputs.
     fn process_batch(&mut self, count: usize) {
         let now = now();
         if self.srp.next_deadline().is_some_and(|at| at <= now) {
@@ -393,7 +392,7 @@ impl Daemon {
         );
     }
 
-    /// Leaves the ring in order.
+    /// Unloads the services and leaves the ring cleanly.
     pub(super) fn shut_down(&mut self) {
         if self.is_leaving {
             return;
@@ -418,8 +417,8 @@ impl Daemon {
         self.exit = Some(status::OK);
     }
 
-    /// What was said last waits for the token like everything else: with `allow_downscale` it tells
-    /// the others to need fewer votes. A token's timeout is enough, or there is no ring.
+    /// Waits until the final messages are sent; with `allow_downscale`, they lower the other nodes'
+    /// expected votes. Gives up after one token timeout, since the ring is then broken.
     fn flush_unsent(&mut self, since: Time) {
         let until = since + Duration::from_millis(self.config.timing.token.into());
         while self.srp.has_unsent() && now() < until {
@@ -436,8 +435,8 @@ pub(super) fn members(config: &TotemConfig) -> Vec<Member> {
     config.nodes.iter().map(|node| Member { node: node.id, addr: node.addr }).collect()
 }
 
-/// Opens the transport; while another program has the port (a doctor that answers, an engine that is
-/// about to end) tries again for some seconds, as upstream does.
+/// Opens the transport. As upstream, retries for a few seconds while the port is in use, for
+/// example by `quorate doctor` or by an engine that is exiting.
 fn open_when_free(config: &TotemConfig) -> std::io::Result<Transport> {
     for attempt in 1..BIND_ATTEMPTS {
         match open_transport(config) {
@@ -455,7 +454,6 @@ fn open_when_free(config: &TotemConfig) -> std::io::Result<Transport> {
     open_transport(config)
 }
 
-/// The sockets that the configuration asks for.
 fn open_transport(config: &TotemConfig) -> std::io::Result<Transport> {
     if let Some(knet) = &config.knet {
         base::notice!(sub: "TOTEM", "Initializing transport (Kronosnet).");

@@ -14,10 +14,7 @@ use super::status;
 use crate::config::host::strerror;
 use crate::config::parse::{self, Parsed};
 
-/// Reads the configuration file and `uidgid.d` beside it.
-///
-/// # Errors
-/// The text for stderr and log.
+/// Reads the configuration file and the `uidgid.d` directory next to it.
 pub fn read_config(path: &Path) -> Result<Parsed, String> {
     let shown = path.display().to_string();
     let content =
@@ -53,7 +50,6 @@ pub(super) fn load_ring_seq(dir: &Path, node: NodeId) -> io::Result<u64> {
     }
 }
 
-/// Stores the number of the ring.
 pub(super) fn store_ring_seq(dir: &Path, node: NodeId, seq: u64) -> io::Result<()> {
     write(&ring_file(dir, node), 0o600, &seq.to_ne_bytes())
 }
@@ -68,13 +64,12 @@ pub(super) fn load_barrier(dir: &Path) -> u32 {
     bytes.try_into().map_or(0, u32::from_ne_bytes)
 }
 
-/// Stores that barrier.
 pub(super) fn store_barrier(dir: &Path, votes: u32) -> io::Result<()> {
     write(&dir.join("ev_tracking"), 0o700, &votes.to_ne_bytes())
 }
 
-/// Writes over what is there. An emptied file would need a new block, which a full disk may give to
-/// somebody else first: the node would fall out of the ring, and forget which one it was.
+/// Overwrites the file in place. Truncating it first would free its block, and on a full disk the
+/// write could then fail: the node would leave the ring and lose its ring sequence number.
 fn write(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
     let mut file =
         OpenOptions::new().write(true).create(true).truncate(false).mode(mode).open(path)?;
@@ -83,7 +78,7 @@ fn write(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
     if file.metadata()?.len() > length { file.set_len(length) } else { Ok(()) }
 }
 
-/// The pid file, locked while this exists and removed at the end.
+/// The pid file. It stays locked until this value is dropped, and is then removed.
 #[derive(Debug)]
 pub(super) struct PidFile {
     /// Holds the lock.
@@ -91,7 +86,7 @@ pub(super) struct PidFile {
 }
 
 impl PidFile {
-    /// Locks and writes the file; the error is text and exit status.
+    /// Locks and writes the file. The error is a message and an exit status.
     pub(super) fn create() -> Result<PidFile, (String, i32)> {
         let failed = |what: &str, error: &io::Error| {
             (
@@ -127,12 +122,12 @@ impl PidFile {
 
 impl Drop for PidFile {
     fn drop(&mut self) {
-        // It is only a hint for people once the lock is gone.
+        // A leftover file is harmless once it is unlocked.
         let _ = fs::remove_file(&paths::COROSYNC_PID);
     }
 }
 
-/// A seed for numbers that nobody may guess.
+/// A cryptographically secure seed.
 ///
 /// # Errors
 /// The system has no random source.
@@ -147,7 +142,7 @@ pub(super) fn seed() -> u64 {
     let mut bytes = [0; 8];
     match File::open("/dev/urandom").and_then(|mut file| file.read_exact(&mut bytes)) {
         Ok(()) => u64::from_ne_bytes(bytes),
-        // Any number that differs between nodes serves.
+        // Any number that differs between nodes will do.
         Err(_) => u64::from(std::process::id()),
     }
 }
@@ -157,7 +152,7 @@ mod tests {
     use super::*;
     use std::sync::atomic::{AtomicBool, Ordering};
 
-    /// Whoever looks at any moment, also after a power cut, finds a number.
+    /// The file must contain a number at all times, even after a power failure.
     #[test]
     fn the_ring_seq_is_overwritten_in_place() {
         let dir = std::env::temp_dir().join(format!("quorate-ringid-{}", std::process::id()));
@@ -177,7 +172,7 @@ mod tests {
             is_over.store(true, Ordering::Relaxed);
         });
         assert_eq!(load_ring_seq(&dir, node).unwrap(), 4999);
-        // What was longer is cut.
+        // A longer file is truncated.
         fs::write(dir.join("ev_tracking"), [9; 20]).unwrap();
         store_barrier(&dir, 7).unwrap();
         assert_eq!(load_barrier(&dir), 7);

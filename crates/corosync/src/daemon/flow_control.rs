@@ -1,43 +1,42 @@
-//! How long the ring stops at every round for programs that do not keep up with their events.
+//! Computes how long to delay the token for clients that cannot keep up with their events.
 //!
-//! Three things slow it down, each for its own reason: so many bytes wait for a program that it would
-//! soon be disconnected; the engines keep the processors from it; or it drowns in short messages and
-//! comes to say nothing itself. The ring keeps the stop: `totem::Srp::set_brake`.
+//! There are three reasons for a delay: a client's queue is so large that it would soon be
+//! disconnected; the engines are starving it of CPU time; or it is too busy receiving short
+//! messages to send its own. `totem::Srp::set_token_delay` applies the result.
 
 use std::time::Duration;
 
 use base::Time;
 use qb::ipc::ConnStats;
 
-/// From so many bytes on the whole ring is slowed down for a client, as others send, too; with so many
-/// as much as possible. (`quorate bench engine udpu:3`, the flood without a bound.)
+/// The delay grows from zero to its maximum between these two queue sizes. The whole ring must slow
+/// down, because other nodes send too. (`quorate bench engine udpu:3`, unlimited flood.)
 const DELAY_START_BYTES: usize = 16 << 20;
 const DELAY_FULL_BYTES: usize = 48 << 20;
-/// With so many events before it, a client that takes none for a moment is waiting for a processor:
-/// the engines have them, each with a token to pass on. The ring then leaves it some time. (`quorate
-/// bench engine udpu:8 ordinary`, 64 B: a fifth more messages for two thirds of the processor time.)
+/// A client with this many unread events that reads none for `STARVED_AFTER` is probably waiting
+/// for a CPU that the engines occupy. The token is then delayed by `STARVED_DELAY`.
+/// (`quorate bench engine udpu:8 ordinary`, 64 B: 20 % more messages for two thirds of the CPU
+/// time.)
 const BEHIND_EVENTS: u32 = 256;
 const STARVED_AFTER: Duration = Duration::from_micros(200);
 const STARVED_DELAY: Duration = Duration::from_millis(8);
-/// One that takes none for so long has something else to do.
+/// A client that reads nothing for this long is busy with other work, not starved.
 const BUSY_AFTER: Duration = Duration::from_millis(100);
-/// So many events that do not even fit before it are a good part of a second's work, in which it says
-/// nothing itself, however short they are: it gets its turn although it is running. The ring waits
-/// the longer the more there are, with twice as many for so long. (`quorate bench engine udpu:8`, 64 B:
-/// without it some programs send nothing for seconds.)
+/// This many events queued outside a client's ring buffer take most of a second to process, during
+/// which the client sends nothing. The delay starts here and reaches `BACKLOG_DELAY` at twice as
+/// many. (`quorate bench engine udpu:8`, 64 B: without it, some clients send nothing for seconds.)
 const BACKLOG_EVENTS: usize = 3500;
 const BACKLOG_DELAY: Duration = Duration::from_millis(25);
-/// A client that took nothing for so long is not slow but stuck: the ring does not wait for it.
+/// The ring does not wait for a client that has read nothing for this long.
 const STUCK_AFTER: Duration = Duration::from_secs(2);
-/// The longest the ring is stopped at a time.
 const DELAY_MAX: Duration = Duration::from_millis(500);
-/// How often the ring's stop is thought over: all may have caught up.
+/// How often an active delay is recomputed, since the clients may have caught up.
 pub(super) const RECHECK_INTERVAL: Duration = Duration::from_millis(1);
 
-/// How far a client that lags has come.
+/// The progress of a lagging client.
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct Progress {
-    /// Events it has taken, and when that number changed.
+    /// The number of events it has read, and when that number last changed.
     taken: u64,
     at: Option<Time>,
     /// It may not multicast.
@@ -45,7 +44,7 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// How long the ring should stop at every round for this client.
+    /// The token delay that this client needs.
     pub(super) fn token_delay(&mut self, now: Time, stats: &ConnStats) -> Duration {
         let taken = stats.events.saturating_sub(u64::from(stats.event_q_length));
         if self.taken != taken {
@@ -55,18 +54,18 @@ impl Progress {
     }
 }
 
-/// Whether so many events lie before a client that the ring looks after it. (Of long ones there is
-/// not room for so many: they are work for the processors that no token's rest would spare.)
+/// Whether a client has enough unread events to be tracked as lagging. Large events never reach
+/// this count, and delaying the token would not reduce their CPU cost.
 pub(super) fn is_behind(stats: &ConnStats) -> bool {
     stats.event_q_length >= BEHIND_EVENTS
 }
 
-/// Whether a client that has not taken its events for so long is waiting for a processor.
+/// Whether a client that has read nothing for `idle` is probably waiting for a CPU.
 fn is_starved(idle: Duration) -> bool {
     (STARVED_AFTER..BUSY_AFTER).contains(&idle)
 }
 
-/// How long the ring stops at every round for a client that has taken nothing for so long.
+/// The token delay for a client that has read nothing for `idle`.
 fn delay_for(stats: &ConnStats, idle: Duration) -> Duration {
     if idle >= STUCK_AFTER {
         return Duration::ZERO;
@@ -85,7 +84,7 @@ fn delay_for(stats: &ConnStats, idle: Duration) -> Duration {
 mod tests {
     use super::*;
 
-    /// Milliseconds, for what waits and what lies before the client, idle for so many microseconds.
+    /// The delay in milliseconds. `idle` is in microseconds.
     fn token_delay(queued: usize, queued_bytes: usize, event_q_length: u32, idle: u64) -> u128 {
         let stats = ConnStats { queued, queued_bytes, event_q_length, ..ConnStats::default() };
         delay_for(&stats, Duration::from_micros(idle)).as_millis()

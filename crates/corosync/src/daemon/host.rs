@@ -1,4 +1,4 @@
-//! This machine, as the configuration asks about it: names, addresses, accounts.
+//! Provides the real host's names, addresses and accounts to the configuration reader.
 #![allow(unsafe_code)]
 
 use std::ffi::CString;
@@ -9,7 +9,6 @@ use crate::config::host::{Host, LocalAddress};
 use crate::config::parse::Accounts;
 use crate::transport;
 
-/// The real machine.
 #[derive(Clone, Copy, Debug)]
 pub struct Machine;
 

@@ -1,4 +1,4 @@
-//! The servers of the services, and the numbers of their clients.
+//! The IPC servers of the services, with connection ids and flow control for their clients.
 //!
 //! Source: `spec/libqb-ipc.md` §9, §11; `spec/corosync-services.md` §2.1.
 
@@ -15,13 +15,14 @@ use super::descriptors::Descriptors;
 use super::flow_control::{Progress, RECHECK_INTERVAL, is_behind};
 use crate::engine::{ConnId, ServiceId};
 
-/// Bits of the engine's connection number that are the server's own number.
+/// A `ConnId` has the server's own connection id in this many low bits, and the endpoint index
+/// above them.
 const SERVER_SHIFT: u32 = 48;
-/// Flow control: stop requests altogether / stop multicasts only.
+/// Values of the flow control word: allow or block multicasts.
 const WORD_OPEN: u32 = 0;
 const WORD_OFF: u32 = 2;
-/// A client of process groups for which so many bytes wait may not multicast: it could fill its
-/// own queue and be disconnected. It may again when so many are left.
+/// A CPG client with this many bytes queued may not multicast, since it could overflow its own
+/// queue and be disconnected. It is unblocked at `CAUGHT_UP`.
 const LAGGING: usize = 12 << 20;
 const CAUGHT_UP: usize = 4 << 20;
 
@@ -44,14 +45,13 @@ pub(super) struct ClientStats {
 /// Whether clients of process groups may multicast.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Flow {
-    /// They may.
     #[default]
     Open,
-    /// The ring's queue is full: only messages that have begun may go on. A client in the midst of
-    /// one waits for our answer to each part, so it is held back all the same; but were it told so
-    /// it would sleep, complain on its standard error, and soon give the message up.
+    /// The ring's queue is full: only fragmented messages in progress may continue. Their senders
+    /// are throttled anyway, because they wait for our response to each fragment. If blocked, they
+    /// would sleep, print errors and soon abandon the message.
     Full,
-    /// The services are synchronised: nobody may.
+    /// The services are synchronising: all multicasts are blocked.
     Syncing,
 }
 
@@ -63,31 +63,31 @@ pub(super) struct Ipc {
     transport: Transport,
     first_token: u64,
     flow: Flow,
-    /// Clients stopped because one of their messages waits for room.
+    /// Clients that are blocked because one of their messages is parked.
     pub(super) held: BTreeSet<ConnId>,
     /// Clients that do not keep up with their events: the ring slows down for them, and some may not
     /// multicast.
     lagging: BTreeMap<ConnId, Progress>,
     /// Clients that have sent the first part of a message and not the last.
     mid_message: BTreeSet<ConnId>,
-    /// Bytes that waited for clients when they last sent a part of a large message: until all of it
-    /// is sent they cannot read, so nobody holds that against them.
+    /// Bytes queued for each client when it last sent a fragment. A client cannot read while it
+    /// sends a large message, so these bytes do not count as lag.
     exempt_bytes: BTreeMap<ConnId, usize>,
-    /// The ring is stopped for somebody, who may have caught up by then.
+    /// When to recompute the token delay.
     pub(super) recheck_at: Option<Time>,
-    /// A client for which much waited has caught up: that memory is free.
+    /// A client with a large queue has caught up, so memory can be released.
     has_spare_memory: bool,
     pub(super) descriptors: Descriptors,
 }
 
-/// Which endpoint a client belongs to, and its number there.
+/// Splits a `ConnId` into the endpoint index and the server's connection id.
 fn split_id(conn: ConnId) -> Option<(usize, qb::ipc::ConnId)> {
     let own = qb::ipc::ConnId(conn.0 & ((1 << SERVER_SHIFT) - 1));
     Some((usize::try_from(conn.0 >> SERVER_SHIFT).ok()?, own))
 }
 
 impl Flow {
-    /// The flow-control word of a client, which is in the midst of a message or not.
+    /// The flow control word for a client.
     fn word(self, is_mid_message: bool) -> u32 {
         match self {
             Flow::Open => WORD_OPEN,
@@ -140,12 +140,12 @@ impl Ipc {
         (index < self.endpoints.len()).then_some(index)
     }
 
-    /// Whether clients are among what the loop found ready.
+    /// Whether any of the events is for an IPC server.
     pub(super) fn has_client_events(&self, events: &[Event]) -> bool {
         events.iter().any(|event| self.index_of(event.token).is_some())
     }
 
-    /// The engine's number of a client.
+    /// Combines an endpoint index and the server's connection id.
     pub(super) fn conn(index: usize, conn: qb::ipc::ConnId) -> ConnId {
         ConnId(((index as u64) << SERVER_SHIFT) | conn.0)
     }
@@ -161,7 +161,6 @@ impl Ipc {
         self.endpoints.get(index)?.server.credentials(own).map(|credentials| credentials.uid)
     }
 
-    /// Sends an answer.
     pub(super) fn respond(&mut self, conn: ConnId, bytes: &[u8]) {
         if let Some((endpoint, own)) = self.split(conn) {
             // False means the client is gone; its disconnection will be reported.
@@ -169,7 +168,6 @@ impl Ipc {
         }
     }
 
-    /// Sends an event.
     pub(super) fn event(&mut self, conn: ConnId, bytes: Vec<u8>) {
         let is_busy = self.mid_message.contains(&conn);
         let is_excused = self.exempt_bytes.contains_key(&conn);
@@ -195,7 +193,7 @@ impl Ipc {
         }
     }
 
-    /// Lets clients multicast again that have caught up with their events.
+    /// Unblocks clients that have caught up with their events.
     fn unblock_caught_up(&mut self) {
         if self.lagging.is_empty() {
             return;
@@ -217,13 +215,13 @@ impl Ipc {
         });
     }
 
-    /// Whether clients that lagged have caught up since this was last asked.
+    /// Whether a lagging client has caught up since the last call.
     pub(super) fn take_spare_memory(&mut self) -> bool {
         std::mem::take(&mut self.has_spare_memory)
     }
 
-    /// A part of a message came. Once begun it must be finished before its client reads again, so
-    /// one that lags is not stopped in its midst.
+    /// Records a fragment. A client reads no events until it has sent the whole message, so it must
+    /// not be blocked for lagging in between.
     pub(super) fn note_part(&mut self, conn: ConnId, is_last: bool) {
         if let Some((endpoint, own)) = self.split(conn) {
             let unread = endpoint.server.queued_bytes(own);
@@ -250,8 +248,8 @@ impl Ipc {
         }
     }
 
-    /// A message came that is no part. If its client was in the midst of a large one, that is given up:
-    /// the group has changed meanwhile.
+    /// Records an unfragmented message. If the client was sending a fragmented one, it has
+    /// abandoned it after a membership change.
     pub(super) fn note_whole(&mut self, conn: ConnId) {
         if self.mid_message.contains(&conn) {
             self.note_part(conn, true);
@@ -263,7 +261,6 @@ impl Ipc {
         self.lagging.get(&conn).is_some_and(|progress| progress.is_muted)
     }
 
-    /// A client is gone.
     pub(super) fn remove_client(&mut self, conn: ConnId) {
         self.clients.remove(&conn);
         self.held.remove(&conn);
@@ -271,7 +268,7 @@ impl Ipc {
         self.exempt_bytes.remove(&conn);
     }
 
-    /// How long the ring should stop at every round for the client that lags most.
+    /// The token delay needed by the slowest client.
     pub(super) fn token_delay(&mut self, now: Time) -> Duration {
         let mut token_delay = Duration::ZERO;
         for (conn, progress) in &mut self.lagging {
@@ -286,7 +283,7 @@ impl Ipc {
         token_delay
     }
 
-    /// Events that follow wake their clients only at [`pay_wakeups`](Self::pay_wakeups).
+    /// Defers waking clients until [`flush_wakeups`](Self::flush_wakeups).
     pub(super) fn defer_wakeups(&mut self) {
         for endpoint in &mut self.endpoints {
             endpoint.server.put_off_wakeups();
@@ -309,7 +306,7 @@ impl Ipc {
         Some(format!("stats.ipcs.service{service}.{pid}.{conn}"))
     }
 
-    /// Stops or lets go the multicasts of all clients of process groups.
+    /// Blocks or unblocks multicasts for all CPG clients.
     pub(super) fn set_flow(&mut self, flow: Flow) {
         if self.flow == flow {
             return;
@@ -318,7 +315,7 @@ impl Ipc {
         self.apply_flow();
     }
 
-    /// Stops one client until its message found room.
+    /// Blocks a client until its parked message is queued.
     pub(super) fn hold(&mut self, conn: ConnId) {
         self.held.insert(conn);
         if let Some((endpoint, own)) = self.split(conn) {
@@ -326,7 +323,7 @@ impl Ipc {
         }
     }
 
-    /// Lets the stopped clients go, as far as the ring's state allows.
+    /// Unblocks the held clients, unless they are blocked for another reason.
     pub(super) fn release_held(&mut self) {
         self.held.clear();
         self.apply_flow();
@@ -353,7 +350,7 @@ impl Ipc {
         }
     }
 
-    /// The flow control of a client that just connected.
+    /// Registers a new client and sets its flow control.
     pub(super) fn add_client(&mut self, conn: ConnId, pid: u32) {
         let stats = ClientStats { pid, procname: process_name(pid), ..ClientStats::default() };
         self.clients.insert(conn, stats);

@@ -1,9 +1,8 @@
-//! The knet transport of a running daemon: opened from the configuration, changed by a reload,
-//! shown by `corosync-cfgtool` and the statistics map.
+//! Opens and reconfigures the knet transport, and reports its status and statistics.
 //!
-//! A change of key takes three steps, so that no packet is lost: every node loads the new key at
-//! the reload's place in the total order; when its announcement of that comes back it sends with
-//! it; and when the next one comes back it forgets the old key.
+//! A key change has three steps, so that no packet is lost. Every node loads the new key when the
+//! reload message is delivered. It sends with the new key once its own "activate" message is
+//! delivered, and drops the old key once its "clean up" message is delivered.
 //!
 //! Source: `spec/knet.md` §6.1, §8.3; `spec/corosync-services.md` §6.1, §7.3.
 
@@ -26,7 +25,7 @@ use crate::config::totem::TotemConfig;
 use crate::engine::{CryptoPhase, Input, LinkStatus, NodeStatus};
 use crate::transport::{Knet, KnetLink};
 
-/// A node's number on the links. The configuration refuses larger ones.
+/// A node's 16-bit knet host id. The configuration rejects larger node ids.
 fn host_id(node: NodeId) -> u16 {
     u16::try_from(node.0).unwrap_or(0)
 }
@@ -59,7 +58,6 @@ fn links(config: &KnetConfig, dscp: Option<u8>) -> Vec<KnetLink> {
     each.collect()
 }
 
-/// Opens the transport.
 pub(super) fn open(config: &TotemConfig, settings: &KnetConfig) -> std::io::Result<Knet> {
     let crypto = match &settings.crypto {
         Some(crypto) => crypto.prepare().map_err(std::io::Error::other)?,
@@ -84,7 +82,7 @@ pub(super) fn open(config: &TotemConfig, settings: &KnetConfig) -> std::io::Resu
         stopwatch: Some(now),
     };
     let mut knet = Knet::new(core, &links(settings, config.dscp), crypto)?;
-    // The loop begins with all of them.
+    // The event loop registers all sockets at startup anyway.
     knet.take_opened();
     base::info!(sub: "TOTEM", "totemknet initialized");
     Ok(knet)
@@ -108,7 +106,7 @@ pub(super) fn check_change(current: &TotemConfig, new: &TotemConfig) -> Result<(
 }
 
 impl Daemon {
-    /// Makes the nozzle device what the configuration says: at the start and at each reload.
+    /// Applies the nozzle settings, at startup and after each reload.
     pub(super) fn configure_nozzle(&mut self) {
         if self.transport.knet().is_some() {
             let wanted = nozzle::read(self.engine.map(), self.config.node_id);
@@ -116,7 +114,7 @@ impl Daemon {
         }
     }
 
-    /// Takes over what a reload changed.
+    /// Applies the link settings after a reload.
     pub(super) fn change_links(&mut self, now: Time, new: KnetConfig) {
         let block = self.config.timing.block_unlisted_ips;
         let Some(knet) = self.transport.knet_mut() else { return };
@@ -131,7 +129,7 @@ impl Daemon {
         }
         let opened = knet.take_opened();
         let keys_after = link_stats(knet);
-        // Unlike other statistics, links come and go: who watches them is told.
+        // Notify trackers of the statistics keys of added and removed links.
         for (key, value) in keys_before.iter().filter(|(key, _)| !keys_after.contains_key(*key)) {
             self.engine.handle_input(now, Input::StatsKey { key, value, is_new: false });
         }
@@ -145,7 +143,7 @@ impl Daemon {
         if before == wanted {
             return;
         }
-        // Checked before anything was changed.
+        // The key was validated before the reload was applied.
         let crypto = wanted.as_ref().and_then(|crypto| crypto.prepare().ok().flatten());
         let words = wanted.as_ref().map_or(("nss", "none", "none"), |crypto| {
             (crypto.model.as_str(), crypto.cipher.as_str(), crypto.hash.as_str())
@@ -161,7 +159,7 @@ impl Daemon {
         self.engine.handle_input(now, Input::CryptoLoaded);
     }
 
-    /// Takes over what may be changed in the map while running.
+    /// Applies the settings that can be changed through cmap.
     pub(super) fn tune_links(&mut self, now: Time) {
         let (interval, mtu) = link_numbers(self.engine.map());
         let block = self.config.timing.block_unlisted_ips;
@@ -173,7 +171,7 @@ impl Daemon {
         knet.apply_outputs();
     }
 
-    /// Goes on with a change of key.
+    /// Performs the next step of a key change.
     pub(super) fn change_crypto(&mut self, phase: CryptoPhase) {
         let is_encrypted = self.config.knet.as_ref().is_some_and(|knet| knet.crypto.is_some());
         let Some(knet) = self.transport.knet_mut() else { return };
@@ -184,7 +182,7 @@ impl Daemon {
     }
 }
 
-/// An address as upstream prints it: IPv6 ones with the scope it always gives them.
+/// Formats an address as upstream does: IPv6 addresses always have a scope.
 fn shown(ip: IpAddr) -> String {
     match ip {
         IpAddr::V4(v4) => v4.to_string(),
@@ -192,7 +190,7 @@ fn shown(ip: IpAddr) -> String {
     }
 }
 
-/// A node's links as `cfg` tells them.
+/// The status of a node's links, for the cfg service.
 pub(super) fn node_status(
     knet: &Knet,
     config: &KnetConfig,
@@ -201,7 +199,7 @@ pub(super) fn node_status(
 ) -> Option<NodeStatus> {
     let core = knet.core();
     let host = host_id(node);
-    // The way to oneself has no limit but that of a packet's length.
+    // The loopback link is limited only by the maximum packet size.
     let small = |mtu: usize| u32::try_from(mtu).unwrap_or(u32::MAX).min(65_535);
     let links = config.links.iter().filter_map(|link| {
         let status = core.link(host, link.number)?;
@@ -217,7 +215,7 @@ pub(super) fn node_status(
     });
     let mut links: Vec<LinkStatus> = links.collect();
     if links.is_empty() && node == me {
-        // The way to oneself is a link 0, which the configuration need not have.
+        // The loopback link is always link 0, even if no link 0 is configured.
         let source = config.links.first().map(|link| shown(link.local)).unwrap_or_default();
         links.push(LinkStatus {
             number: 0,
@@ -232,7 +230,7 @@ pub(super) fn node_status(
     (!links.is_empty()).then_some(NodeStatus { is_reachable, links })
 }
 
-/// Name of each link and, for each node, a character: `n` oneself, `3` up, `1` down.
+/// Each link's name and one status character per node: `n` local, `3` up, `1` down.
 pub(super) fn ring_status(
     knet: &Knet,
     config: &KnetConfig,
@@ -286,7 +284,7 @@ pub(super) fn stats(knet: &Knet, all: &mut Vec<(String, Value)>) {
         let errors = stats.tx_errors;
         let sum = [errors.data, errors.ping, errors.pong, errors.pmtu];
         put("tx_total_errors", Value::U64(sum.iter().copied().map(u64::from).sum()));
-        // A datagram is tried again at once or given up: nothing is counted as a retry.
+        // Datagrams are resent immediately or dropped, so the retry counters stay 0.
         put("rx_total_retries", Value::U64(0));
         for (kind, count) in [
             ("pmtu", errors.pmtu),

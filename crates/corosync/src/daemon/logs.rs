@@ -1,4 +1,4 @@
-//! From the settings of `logging {}` to log targets.
+//! Converts the `logging {}` settings to log targets.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §3.6.
 
@@ -19,7 +19,7 @@ pub(super) fn config(settings: &LogConfig, mute_stderr: bool) -> Config {
         .subsystems
         .iter()
         .map(|(name, filter)| {
-            // stderr and syslog are switched for all subsystems together.
+            // stderr and syslog cannot be enabled per subsystem.
             let filter = Filter {
                 to_stderr: settings.all.to_stderr,
                 to_syslog: settings.all.to_syslog,

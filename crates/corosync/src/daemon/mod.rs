@@ -1,10 +1,9 @@
-//! The daemon `corosync`: reads its files, opens sockets, and drives the cores: the ring
-//! ([`totem::Srp`]) over a [`transport`](crate::transport), the engine ([`crate::engine`]) above
-//! it, clients through libqb-compatible IPC. One thread, one epoll loop, no timer that has nothing
-//! to do.
+//! The `corosync` daemon. It reads the configuration, opens the sockets and drives two state
+//! machines: the ring ([`totem::Srp`]) on a [`transport`](crate::transport), and the engine
+//! ([`crate::engine`]) above it. Clients connect through libqb-compatible IPC. There is one thread
+//! with one epoll loop and no periodic polling.
 //!
-//! Reading order: [`start`] (from arguments to a running daemon), [`daemon`] (the loop),
-//! [`perform`] (what the cores put out), [`clients`]; the rest are their tools.
+//! Reading order: [`start`], [`event_loop`], [`perform`] (outputs), [`clients`].
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §2.
 
@@ -36,7 +35,6 @@ pub use files::read_config;
 pub use host::Machine;
 pub use process::notify_ready;
 
-/// The daemon's command.
 pub const COROSYNC: Applet = Applet { name: "corosync", dir: "sbin", run: start::run };
 
 /// Exit statuses. Source: `spec/corosync-conf-and-tools.md` §2.2.

@@ -1,11 +1,10 @@
-//! The nozzle device of a running daemon: made, changed and removed step by step, with an
-//! administrator's scripts in between.
+//! Creates, changes and removes the nozzle device, running the administrator's scripts between the
+//! steps.
 //!
-//! A script may take its time, and the token does not wait: it runs beside the loop, and the next
-//! step is done when it ends. (Upstream's engine stands still meanwhile.) Nothing that goes wrong
-//! here ends the engine.
+//! Scripts run asynchronously so that they cannot delay the token; upstream blocks instead. The
+//! next step starts when a script exits. Errors here never stop the engine.
 //!
-//! Source: `spec/knet.md` §9; Debian's engine, traced: which scripts run when, and how.
+//! Source: `spec/knet.md` §9, and traces of Debian's corosync for the order of the scripts.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -26,12 +25,12 @@ pub(super) const DEVICE: Token = Token(2);
 /// A script ended.
 pub(super) const SCRIPT: Token = Token(3);
 
-/// Frames taken from the device before the ring has its turn.
+/// Maximum number of frames read per loop iteration.
 const FRAMES_MAX: usize = 64;
-/// As much of a script's words is logged.
+/// Maximum bytes of a script's output to log.
 const OUTPUT_MAX: u64 = 4096;
 
-/// When a script runs: what the log calls it, and the directory it is in.
+/// A script hook: its name in the log, and its directory.
 type Hook = (&'static str, &'static str);
 const PRE_UP: Hook = ("pre-up", "pre-up.d");
 const UP: Hook = ("up", "up.d");
@@ -50,14 +49,14 @@ enum Step {
 struct Script {
     hook: Hook,
     watch: ChildWatch,
-    /// What it says, on both ways.
+    /// The script's stdout and stderr.
     output: File,
 }
 
-/// The device, if there is one, and what is still to be done.
+/// The device and the pending configuration steps.
 #[derive(Debug)]
 pub(super) struct Nozzle {
-    /// Where the directories of scripts are.
+    /// The directory with one subdirectory per hook.
     scripts: PathBuf,
     wanted: Option<NozzleConfig>,
     steps: VecDeque<Step>,
@@ -67,13 +66,12 @@ pub(super) struct Nozzle {
 }
 
 impl Nozzle {
-    /// No device yet. `scripts` has a directory for each moment.
     pub(super) fn new(scripts: PathBuf) -> Nozzle {
         let (steps, buffer) = (VecDeque::new(), Vec::new());
         Nozzle { scripts, wanted: None, steps, script: None, tap: None, buffer }
     }
 
-    /// Makes, changes or removes the device, as the configuration says now.
+    /// Creates, changes or removes the device to match the configuration.
     pub(super) fn configure(&mut self, lp: &Loop, wanted: Result<Option<NozzleConfig>, String>) {
         let wanted = match wanted {
             Ok(wanted) => wanted,
@@ -101,7 +99,7 @@ impl Nozzle {
         self.run_steps(lp);
     }
 
-    /// Does what can be done now.
+    /// Runs steps until one has to wait for a script.
     fn run_steps(&mut self, lp: &Loop) {
         while self.script.is_none()
             && let Some(step) = self.steps.pop_front()
@@ -114,7 +112,7 @@ impl Nozzle {
                         base::error!(sub: "TOTEM", "Unable to {what} nozzle device {name}: {error}");
                     }
                 },
-                // It could not be made: nothing of all this is needed.
+                // The device could not be created, so skip the step.
                 (_, None) => {}
                 (Step::Run(hook), Some(tap)) => {
                     let path = self.scripts.join(hook.1).join(tap.name());
@@ -153,7 +151,7 @@ impl Nozzle {
         Ok(tap)
     }
 
-    /// A script may have ended.
+    /// Continues with the next step if the script has exited.
     pub(super) fn reap(&mut self, lp: &Loop) {
         let Some(script) = &mut self.script else { return };
         let end = match script.watch.try_reap() {
@@ -168,7 +166,7 @@ impl Nozzle {
             base::info!(sub: "TOTEM", "nozzle {} script failed", script.hook.0);
             let mut output = Vec::new();
             let read = script.output.rewind();
-            // Without its words the failure is known all the same.
+            // The failure is logged even if the output cannot be read.
             let _ = read.and_then(|()| (&script.output).take(OUTPUT_MAX).read_to_end(&mut output));
             for line in String::from_utf8_lossy(&output).lines() {
                 base::info!(sub: "TOTEM", "{line}");
@@ -178,7 +176,7 @@ impl Nozzle {
         self.run_steps(lp);
     }
 
-    /// Hands what the host sends to the links.
+    /// Forwards frames from the device to the links.
     pub(super) fn send(&mut self, knet: &mut Knet) {
         let Some(tap) = &self.tap else { return };
         self.buffer.resize(knet::wire::MESSAGE_MAX, 0);
@@ -187,7 +185,7 @@ impl Nozzle {
                 Ok(Some(frame)) => knet.send_frame(frame),
                 Ok(None) => return,
                 Err(error) => {
-                    // Somebody deleted it; the next reload makes it again.
+                    // The device was deleted externally; the next reload recreates it.
                     let (name, error) = (tap.name(), strerror(&error));
                     base::error!(sub: "TOTEM", "The nozzle device {name} is gone: {error}");
                     self.tap = None;
@@ -197,7 +195,7 @@ impl Nozzle {
         }
     }
 
-    /// Gives the host what came over the links.
+    /// Forwards frames from the links to the device.
     pub(super) fn receive(&self, knet: &Knet) {
         if let Some(tap) = &self.tap {
             knet.frames().for_each(|frame| tap.write(frame));
@@ -209,7 +207,7 @@ impl Nozzle {
 fn start(lp: &Loop, hook: Hook, path: &std::path::Path) -> io::Result<Option<Script>> {
     let output = File::from(rustix::fs::memfd_create(c"nozzle", rustix::fs::MemfdFlags::CLOEXEC)?);
     let mut command = Command::new("/bin/sh");
-    // By the shell, which also runs what has no `#!` line.
+    // Use the shell so that scripts without a `#!` line work.
     command.arg("-c").arg("\"$0\"").arg(path);
     command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?);
     let mut child = command.spawn()?;
@@ -221,7 +219,7 @@ fn start(lp: &Loop, hook: Hook, path: &std::path::Path) -> io::Result<Option<Scr
     match borrow_fd {
         Ok(watch) => Ok(Some(Script { hook, watch, output })),
         Err(error) => {
-            // An old kernel: there is nothing left but to wait.
+            // An old kernel without pidfd: wait synchronously.
             child.wait()?;
             Err(error)
         }

@@ -1,4 +1,4 @@
-//! Doing what the cores ask for: their outputs become packets, answers, files and log lines.
+//! Performs the outputs of the ring and the engine: packets, responses, files and log lines.
 
 use std::cell::RefCell;
 
@@ -22,19 +22,18 @@ use crate::engine::{
     Admission, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Input, Membership, Output, ServiceId, info,
 };
 
-/// What is kept of the buffer for clients' requests while nothing happens.
+/// The request buffer shrinks to this size when the ring is idle.
 const REQUEST_KEPT: usize = 64 * 1024;
 
-/// A few short messages reach our programs before the token goes on: waking a program takes less
-/// time than sending a datagram, which besides wakes an engine that the scheduler prefers to
-/// programs. With more than this (bytes) the ring does not wait. (`quorate bench engine knet:3`: a tenth
-/// more in floods of short messages.)
+/// Up to this many bytes are delivered to local clients before the token is sent on. Waking a
+/// client is faster than sending a datagram, and the datagram wakes an engine with a higher
+/// scheduling priority. (`quorate bench engine knet:3`: 10 % more throughput with short messages.)
 ///
-/// A program may so hear its own word microseconds before the others can. The word has its place in
-/// the order by then and is kept for whoever misses it; only this node's death can still silence
-/// it, as it could on the wire.
+/// A client may therefore receive its own message microseconds before it is sent. The message is
+/// already ordered and stored for retransmission. It is lost only if this node dies, which is
+/// equally possible after sending.
 const EARLY_DELIVERY_BYTES: usize = 4096;
-/// What delivering a message costs beside its bytes, in bytes.
+/// The fixed cost of one delivery, expressed in bytes.
 const DELIVERY_COST: usize = 500;
 
 impl Daemon {
@@ -55,7 +54,7 @@ impl Daemon {
         self.ipc.flush_wakeups();
         self.flush_ring();
         self.srp.set_brake(self.ipc.token_delay(now));
-        // While there is traffic the memory is needed again at once; see `totem::Output::Quiet`.
+        // Under load the memory would be needed again immediately; see `totem::Output::Idle`.
         if self.ipc.take_spare_memory() && self.srp.is_idle() {
             process::release_memory();
         }
@@ -68,7 +67,7 @@ impl Daemon {
         });
     }
 
-    /// Hands what the ring sends to the kernel.
+    /// Sends the transport's queued packets.
     fn flush_ring(&mut self) {
         if self.transport.is_flushed() {
             return;
@@ -114,7 +113,7 @@ impl Daemon {
                 }
                 other => base::debug!(sub: "TOTEM", "nothing to do for {other:?}"),
             }
-            // Deliveries can be many; what the engine says about them must not pile up.
+            // Drain after each delivery so that the engine's outputs do not pile up.
             self.drain_engine(now);
         }
         busy
@@ -141,7 +140,7 @@ impl Daemon {
             if all.is_empty() {
                 return format!("r(0) ip({node}) ");
             }
-            // Counted, whatever the links' numbers: so does upstream.
+            // As upstream, number the addresses consecutively instead of by link.
             all.iter().enumerate().map(|(nth, ip)| format!("r({nth}) ip({ip}) ")).collect()
         };
         self.engine.handle_input(now, Input::Membership { change: &change, ip_text: &ip_text });
@@ -198,7 +197,7 @@ impl Daemon {
         }
     }
 
-    /// Writes the flight recorder beside the other state.
+    /// Writes the flight recorder to the state directory.
     fn dump_recorder(&self) {
         let Some(recorder) = self.logger.recorder() else {
             base::warning!(sub: "MAIN", "Can't write flight data: logging.blackbox is off");
@@ -242,7 +241,7 @@ impl Daemon {
         }
     }
 
-    /// Sends what had found no room.
+    /// Retries the messages that did not fit into the ring's queue.
     fn refill(&mut self, now: Time) {
         while let Some((group, mut payload)) = self.overflow.pop_front() {
             if !self.send(now, group, &mut payload) {
@@ -264,7 +263,7 @@ impl Daemon {
         self.ipc.release_held();
     }
 
-    /// Things that need doing once, however often they were asked for.
+    /// Applies pending configuration changes once, however many keys changed.
     fn apply_changes(&mut self, now: Time) {
         if std::mem::take(&mut self.log_changed) {
             match logging::read(self.engine.map()) {
@@ -321,7 +320,7 @@ impl Daemon {
             for warning in warnings {
                 base::warning!(sub: "MAIN", "{warning}");
             }
-            // The links of knet come and go, the first one too.
+            // With knet, any link may be added or removed, including the first.
             let has_moved = current.knet.is_none() && read.bind != current.bind;
             if read.node_id != current.node_id || has_moved {
                 let text = "The local node's id and address cannot be changed at run-time";
@@ -349,10 +348,10 @@ impl Daemon {
     }
 }
 
-/// A node that stays keeps its address: it goes in one reload and comes in another.
+/// Rejects a changed node address. The node must be removed in one reload and added in another.
 fn check_addresses(current: &TotemConfig, new: &TotemConfig) -> Result<(), String> {
     if current.knet.is_some() {
-        // Those are compared link by link.
+        // knet addresses are checked per link elsewhere.
         return Ok(());
     }
     let moved = current.nodes.iter().find_map(|old| {

@@ -1,4 +1,4 @@
-//! What the process does to itself: background, scheduling, memory, systemd.
+//! Process setup: daemonising, scheduling, memory and systemd notification.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §2, §2.3, §3.5.
 #![allow(unsafe_code)]
@@ -13,14 +13,11 @@ use super::command_line::Scheduling;
 use crate::cmap::Map;
 use crate::config::host::strerror;
 
-/// Forks; the parent ends with status 0. The child is its own session without terminal.
-///
-/// # Errors
-/// When there is no second process.
+/// Forks. The parent exits with status 0, and the child starts a new session.
 pub(crate) fn go_to_background() -> io::Result<()> {
     base::log::flush();
-    // SAFETY: this process has one thread (another one, if the log daemon is stuck, holds no lock
-    // while it waits for it), so the child may go on as if nothing happened.
+    // SAFETY: this process has one thread, so the child can continue normally. If the log daemon is
+    // stuck there is a second thread, but it holds no lock while it waits.
     match unsafe { libc::fork() } {
         -1 => return Err(io::Error::last_os_error()),
         0 => {}
@@ -34,7 +31,7 @@ pub(crate) fn go_to_background() -> io::Result<()> {
     Ok(())
 }
 
-/// Real-time scheduling or a nice value, by command line and `system {}`.
+/// Applies real-time scheduling or a nice value from the command line and `system {}`.
 pub(super) fn set_scheduling(wanted: Option<&Scheduling>, map: &Map) -> Result<(), String> {
     let text = |key: &str| map.get_text(&format!("system.{key}"));
     let cgroup = text("move_to_root_cgroup").unwrap_or_else(|| "auto".into());
@@ -92,10 +89,10 @@ fn round_robin() -> Result<(), (i32, io::Error)> {
     }
 }
 
-/// Takes real-time scheduling from a child: only the ring needs it.
+/// Resets a child to normal scheduling; only the ring needs real-time priority.
 pub(super) fn reset_scheduling(child: u32) {
     let Ok(child) = libc::pid_t::try_from(child) else { return };
-    // SAFETY: the call only reads its arguments; all-zero bytes are what this policy wants.
+    // SAFETY: the call only reads its arguments, and this policy requires an all-zero parameter.
     let done = unsafe {
         let param = std::mem::zeroed::<libc::sched_param>();
         libc::sched_setscheduler(child, libc::SCHED_OTHER, &param)
@@ -119,7 +116,8 @@ fn set_nice(value: i32) {
 
 fn move_to_root_cgroup() {
     if base::paths::is_moved() {
-        // The group that a node was started in holds all its processes together.
+        // A node that shares its machine must keep all its processes in the cgroup it was started
+        // in.
         return;
     }
     let root = Path::new("/sys/fs/cgroup");
@@ -167,7 +165,7 @@ pub(super) fn lock_memory() {
     }
 }
 
-/// As many descriptors as the system allows: each client needs a few.
+/// Raises the limit of open files to the maximum, since each client needs several.
 pub(super) fn raise_file_limit() {
     use rustix::process::{Resource, getrlimit, setrlimit};
     let mut limit = getrlimit(Resource::Nofile);
@@ -177,7 +175,7 @@ pub(super) fn raise_file_limit() {
     }
 }
 
-/// Tells systemd that the service is ready, if systemd wants to know.
+/// Reports readiness to systemd if `NOTIFY_SOCKET` is set.
 pub fn notify_ready() {
     let Some(path) = std::env::var_os("NOTIFY_SOCKET") else { return };
     let Some(text) = path.to_str() else { return };
@@ -194,11 +192,10 @@ pub fn notify_ready() {
     }
 }
 
-/// Has the C library keep memory for the next large message. It would otherwise ask the kernel
-/// for each one anew and touch every page of it for the first time; [`release_memory`] gives it
-/// back when the ring is quiet.
+/// Makes malloc keep freed memory. Otherwise every large message needs a new mapping and a fault
+/// for each page. [`release_memory`] returns it when the ring is idle.
 pub(super) fn keep_memory() {
-    // SAFETY: changes numbers that later calls of malloc and free look at, nothing else.
+    // SAFETY: this only sets tuning parameters of malloc and free.
     #[cfg(target_env = "gnu")]
     unsafe {
         libc::mallopt(libc::M_MMAP_THRESHOLD, 8 << 20);
@@ -206,16 +203,16 @@ pub(super) fn keep_memory() {
     }
 }
 
-/// Gives memory that was needed for a while, and in small pieces, back to the kernel.
+/// Returns free heap memory to the kernel.
 pub(super) fn release_memory() {
-    // SAFETY: takes a number, and touches nothing that is in use.
+    // SAFETY: the call takes no pointers and only releases unused memory.
     #[cfg(target_env = "gnu")]
     unsafe {
         libc::malloc_trim(0);
     }
 }
 
-/// A descriptor of a transport, to be watched by the loop.
+/// Borrows a transport's descriptor for polling.
 pub(super) fn borrow_fd(fd: std::os::fd::RawFd) -> std::os::fd::BorrowedFd<'static> {
     // SAFETY: the transport that just named the descriptor keeps it open; the result is used for
     // one call of epoll_ctl or poll and not kept. Closing a descriptor takes it out of the epoll set.

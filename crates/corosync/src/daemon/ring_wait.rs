@@ -1,5 +1,5 @@
-//! Waiting for the ring alone. When messages pour in, every one of them would wake the engine: for a
-//! moment only the ring may.
+//! Waits on the ring's sockets only. During a flood this batches client requests, each of which
+//! would otherwise wake the engine.
 
 use base::Time;
 use qb::mainloop::now;
@@ -9,12 +9,12 @@ use std::time::Duration;
 use super::event_loop::Daemon;
 use super::process;
 
-/// How long clients may wait while messages pour in, less than they would notice. (`quorate bench engine
-/// udpu:3`, 64 B: 1.7 times the messages.)
+/// How long clients are ignored during a flood. (`quorate bench engine udpu:3`, 64 B: 1.7 times the
+/// throughput.)
 const RING_ONLY_WAIT: Duration = Duration::from_micros(100);
 
 impl Daemon {
-    /// Under a flood, leaves the clients alone for a moment.
+    /// During a flood, ignores clients for up to [`RING_ONLY_WAIT`].
     pub(super) fn wait_for_ring_only(&self, deadline: Option<Time>) {
         let now = now();
         if !self.srp.is_flooded(now) {
@@ -37,7 +37,7 @@ impl Daemon {
             PollFd::from_borrowed_fd(process::borrow_fd(*fd), PollFlags::IN)
         };
         let mut borrow_fd: Vec<PollFd<'_>> = fds.iter().map(watch).collect();
-        // Whatever ended it: the loop looks at everything now.
+        // The result does not matter: the caller polls its sockets next.
         let _ = poll(&mut borrow_fd, Some(&limit));
     }
 }

@@ -1,5 +1,5 @@
-//! From the command line to a running daemon: options, files, log, ring, loop; and the texts and
-//! statuses of everything that can go wrong on the way.
+//! Daemon startup: options, configuration, logging and the event loop, with the message and exit
+//! status of each failure.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §2.
 
@@ -17,7 +17,7 @@ use crate::config::logging;
 use crate::config::parse::Parsed;
 use crate::config::totem;
 
-/// The corosync we are compatible with; tools ask for it.
+/// The Corosync version that we report to tools.
 const COMPATIBLE: &str = "3.1.7";
 const FEATURES: &str = "dbus monitoring watchdog systemd xmlconf vqsim nozzle snmp knet udp udpu";
 
@@ -84,7 +84,8 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     let state_dir =
         map.get_text("system.state_dir").unwrap_or_else(|| paths::COROSYNC_STATE.to_owned());
     let state_dir = absolute(&paths::named(&state_dir));
-    // A core file is to be found there, and a reload must find its file whatever the directory is.
+    // Change to the state directory so that core files go there. Reloads then need an absolute
+    // path.
     let config_path = absolute(&options.config);
     if let Err(error) = std::env::set_current_dir(&state_dir) {
         base::error!(
@@ -144,7 +145,7 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     }
 }
 
-/// The ring's numbers, for those who look for the reason of a late token.
+/// Logs the ring's timers to help diagnose token timeouts.
 fn log_timing(config: &totem::TotemConfig) {
     let t = &config.timing;
     base::debug!(sub: "TOTEM", "Token Timeout ({} ms) retransmit timeout ({} ms)", t.token, t.token_retransmit);
@@ -206,7 +207,7 @@ fn set_up_log(map: &Map) -> Result<qb::log::Logger, i32> {
     Ok(logger)
 }
 
-/// Before the log is configured: stderr already has the line, and syslog gets the same.
+/// Copies a line that was printed to stderr to syslog, before logging is configured.
 fn to_syslog_only(text: &str) {
     qb::log::SyslogLine::new("corosync", qb::log::Facility::DAEMON)
         .send(base::log::Priority::Error, text);

@@ -1,4 +1,4 @@
-//! What the engine asks about the ring and the clients while it answers a request.
+//! Provides the statistics and link status that the engine needs to answer requests.
 //!
 //! Source: `spec/corosync-services.md` §6.1, §7.3.
 
@@ -15,7 +15,7 @@ use crate::config::totem::TotemConfig;
 use crate::engine::{ConnId, Environment, LinkStatus, NodeStatus};
 use crate::transport::{Link, Transport};
 
-/// The daemon, as far as a request may look at it.
+/// A read-only view of the daemon.
 pub(super) struct View<'a> {
     pub(super) now: Time,
     pub(super) srp: &'a Srp,
@@ -29,7 +29,8 @@ pub(super) struct View<'a> {
     pub(super) cleared: RefCell<Vec<String>>,
 }
 
-/// A node's addresses, one for each link. Without a node list, an id need not tell the address.
+/// A node's addresses, one per link. Without a nodelist, the address learned by the transport takes
+/// precedence.
 pub(super) fn addresses(config: &TotemConfig, transport: &Transport, node: NodeId) -> Vec<IpAddr> {
     match transport.learnt(node).filter(|_| config.nodes.is_empty()) {
         Some(ip) => vec![ip],
@@ -69,7 +70,7 @@ impl Environment for View<'_> {
         let addresses = addresses(self.config, self.transport, node);
         let address = match addresses.first().filter(|_| known) {
             Some(address) => address,
-            // Other transports know nothing of nodes they have not heard of, and say so politely.
+            // Transports other than knet report an unknown node as unreachable instead of failing.
             None => return Some(NodeStatus::default()),
         };
         let is_reachable = self.srp.processors().contains(&node);

@@ -13,7 +13,7 @@ use std::os::unix::fs::OpenOptionsExt;
 
 use socket2::{Domain, Socket, Type};
 
-/// The device. It is gone when this is dropped.
+/// The kernel removes the device when this is dropped.
 #[derive(Debug)]
 pub(super) struct Tap {
     file: File,
@@ -21,7 +21,6 @@ pub(super) struct Tap {
 }
 
 impl Tap {
-    /// Makes the device.
     pub(super) fn open(name: &str) -> io::Result<Tap> {
         let mut options = OpenOptions::new();
         let options = options.read(true).write(true).custom_flags(libc::O_NONBLOCK);
@@ -33,15 +32,13 @@ impl Tap {
         Ok(tap)
     }
 
-    /// Its name.
     pub(super) fn name(&self) -> &str {
         &self.name
     }
 
-    /// Sets the hardware address.
     pub(super) fn set_mac(&self, mac: [u8; 6]) -> io::Result<()> {
         let mut request = self.request();
-        // SAFETY: all-zero bytes are a `sockaddr`.
+        // SAFETY: an all-zero `sockaddr` is valid.
         let mut address: libc::sockaddr = unsafe { zeroed() };
         address.sa_family = libc::ARPHRD_ETHER;
         for (to, byte) in address.sa_data.iter_mut().zip(mac) {
@@ -53,7 +50,7 @@ impl Tap {
         unsafe { call(&socket, libc::SIOCSIFHWADDR as _, &mut request) }
     }
 
-    /// Gives it an address in a network of so many bits.
+    /// Sets the address and prefix length.
     pub(super) fn set_ip(&self, ip: IpAddr, prefix: u8) -> io::Result<()> {
         let mut request = self.request();
         match ip {
@@ -83,7 +80,7 @@ impl Tap {
         }
     }
 
-    /// Switches it on or off.
+    /// Brings the interface up or down.
     pub(super) fn set_up(&self, is_up: bool) -> io::Result<()> {
         let mut request = self.request();
         let socket = Socket::new(Domain::IPV4, Type::DGRAM, None)?;
@@ -97,7 +94,7 @@ impl Tap {
         unsafe { call(&socket, libc::SIOCSIFFLAGS as _, &mut request) }
     }
 
-    /// Takes a frame that the host sends; `None` when there is none.
+    /// Reads a frame without blocking.
     pub(super) fn read<'a>(&self, buffer: &'a mut [u8]) -> io::Result<Option<&'a [u8]>> {
         loop {
             return match (&self.file).read(buffer) {
@@ -109,15 +106,15 @@ impl Tap {
         }
     }
 
-    /// Gives the host a frame. One that it does not take is lost, as on any cable.
+    /// Writes a frame. On error it is dropped, as on a real network.
     pub(super) fn write(&self, frame: &[u8]) {
         let _ = (&self.file).write(frame);
     }
 
     fn request(&self) -> libc::ifreq {
-        // SAFETY: all-zero bytes are an `ifreq`.
+        // SAFETY: an all-zero `ifreq` is valid.
         let mut request: libc::ifreq = unsafe { zeroed() };
-        // The last byte stays zero, as the kernel wants it.
+        // Keep the terminating NUL.
         let room = request.ifr_name.len() - 1;
         for (to, byte) in request.ifr_name.iter_mut().zip(self.name.bytes().take(room)) {
             *to = byte as libc::c_char;
@@ -133,10 +130,10 @@ impl AsFd for Tap {
 }
 
 fn sockaddr(ip: Ipv4Addr) -> libc::sockaddr {
-    // SAFETY: all-zero bytes are a `sockaddr`.
+    // SAFETY: an all-zero `sockaddr` is valid.
     let mut address: libc::sockaddr = unsafe { zeroed() };
     address.sa_family = libc::AF_INET as libc::sa_family_t;
-    // Behind the port, as in a `sockaddr_in`.
+    // The address follows the port, as in `sockaddr_in`.
     for (to, byte) in address.sa_data.iter_mut().skip(2).zip(ip.octets()) {
         *to = byte as libc::c_char;
     }
@@ -144,9 +141,9 @@ fn sockaddr(ip: Ipv4Addr) -> libc::sockaddr {
 }
 
 /// # Safety
-/// `argument` is what the request reads and writes on this kind of descriptor.
+/// `argument` must have the type that `request` expects on this kind of descriptor.
 unsafe fn call<T>(fd: &impl AsRawFd, request: libc::Ioctl, argument: &mut T) -> io::Result<()> {
-    // SAFETY: by the caller's promise; the reference is valid for the call.
+    // SAFETY: the caller guarantees the type, and the reference is valid during the call.
     match unsafe { libc::ioctl(fd.as_raw_fd(), request, std::ptr::from_mut(argument)) } {
         0.. => Ok(()),
         _ => Err(io::Error::last_os_error()),

@@ -1,5 +1,5 @@
-//! The hardware watchdog: a device that restarts the machine unless it is fed. The service
-//! [`wd`](crate::services::wd) decides; here the device is opened, fed and put to rest.
+//! Opens, feeds and closes the hardware watchdog, which reboots the host unless it is fed. The
+//! [`wd`](crate::services::wd) service makes the decisions.
 //!
 //! Source: `spec/corosync-services.md` §10; the kernel's `linux/watchdog.h`.
 #![allow(unsafe_code)]
@@ -15,28 +15,25 @@ use rustix::ioctl::opcode;
 use crate::config::host::strerror;
 use crate::engine::{Sample, Watchdog as Command};
 
-// Not the same on all machines: POWER has other bits for the direction than x86.
+// Computed, because POWER encodes the ioctl direction differently from x86.
 const WDIOC_KEEPALIVE: libc::c_ulong = opcode::read::<libc::c_int>(b'W', 5) as libc::c_ulong;
 const WDIOC_SETTIMEOUT: libc::c_ulong = opcode::read_write::<libc::c_int>(b'W', 6) as libc::c_ulong;
 const WDIOC_GETTIMEOUT: libc::c_ulong = opcode::read::<libc::c_int>(b'W', 7) as libc::c_ulong;
 
-/// The device, if there is one.
 #[derive(Debug, Default)]
 pub(super) struct Watchdog {
     device: Option<File>,
     every: Duration,
     next: Option<Time>,
-    /// Something failed for which the machine has to be restarted.
+    /// A resource failed, so the watchdog is left to expire.
     is_expiring: bool,
 }
 
 impl Watchdog {
-    /// When the device wants to be fed.
     pub(super) fn next_deadline(&self) -> Option<Time> {
         self.next
     }
 
-    /// Feeds it if it is time.
     pub(super) fn handle_timeout(&mut self, now: Time) {
         if self.next.is_none_or(|at| at > now) {
             return;
@@ -56,7 +53,6 @@ impl Watchdog {
         }
     }
 
-    /// Does what the service asks for.
     pub(super) fn perform(&mut self, now: Time, command: &Command) {
         match command {
             Command::Open { device, timeout } => self.open(now, device, *timeout),
@@ -71,7 +67,7 @@ impl Watchdog {
     }
 
     fn open(&mut self, now: Time, path: &str, timeout: u32) {
-        // The machine's device is not for a host that is one of several on it.
+        // A node that shares its machine must not use the machine's watchdog.
         if base::paths::is_moved() {
             return base::warning!(sub: "WD", "No watchdog {path}: this node shares its machine");
         }
@@ -96,7 +92,7 @@ impl Watchdog {
         if done < 0 {
             let error = std::io::Error::last_os_error();
             base::error!(sub: "WD", "Could not set the watchdog timeout: {}", strerror(&error));
-            // Then it has a time of its own.
+            // Query the timeout that the device uses instead.
             seconds = 0;
             // SAFETY: as above; this one only writes the int.
             unsafe { libc::ioctl(device.as_raw_fd(), WDIOC_GETTIMEOUT, &raw mut seconds) };
@@ -109,8 +105,8 @@ impl Watchdog {
         self.next = Some(now + self.every);
     }
 
-    /// At an orderly end: the device must not bite, even one that was left to starve (as with
-    /// 3.1.7): the node has left the cluster.
+    /// Disarms the watchdog on a clean shutdown. As in 3.1.7, this applies even if it was left to
+    /// expire, because the node has left the cluster.
     pub(super) fn close(&mut self) {
         let Some(mut device) = self.device.take() else { return };
         base::info!(sub: "WD", "magically closing the watchdog.");
@@ -120,26 +116,26 @@ impl Watchdog {
     }
 }
 
-/// How often to feed a device that was asked to wait `wanted` seconds and waits `real` (0 or less:
-/// it does not tell). Some devices know but a few timeouts, and take the nearest.
+/// The feeding interval for a requested timeout of `wanted` seconds and an actual one of `real` (0
+/// or less if unknown). Some devices round to one of a few supported timeouts.
 fn interval(wanted: u32, real: libc::c_int) -> Duration {
     let real = u32::try_from(real).ok().filter(|seconds| *seconds != 0);
     Duration::from_millis(u64::from(real.map_or(wanted, |real| real.min(wanted))) * 1000 / 2)
 }
 
-/// Ends the machine without ceremony: what failed may be what an orderly end needs.
+/// Reboots or powers off immediately, since a clean shutdown may depend on the failed resource.
 fn reboot_or_power_off(how: libc::c_int) {
     if base::paths::is_moved() {
         return base::processes::switch_off();
     }
-    // SAFETY: takes a number; it returns only when it is not allowed.
+    // SAFETY: the call takes no pointers. It returns only on failure.
     if unsafe { libc::reboot(how) } < 0 {
         let error = std::io::Error::last_os_error();
         base::error!(sub: "WD", "Could not reboot or power off the host: {}", strerror(&error));
     }
 }
 
-/// One look at the machine for `mon`.
+/// Measures memory use and load for the `mon` service.
 pub(super) fn sample() -> Sample {
     let memory = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
     let load = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();

@@ -1,7 +1,6 @@
-//! Buffers that a CPG client shares with us instead of copying its messages through the request
-//! ring. They are files in memory: reading them through the descriptor sees what the client
-//! wrote, so they are not even mapped here, and a client that truncates its file hurts only
-//! itself.
+//! Buffers that a CPG client shares with the engine instead of copying messages through the request
+//! ring. They are files in memory. The engine reads them without mapping them, so a client cannot
+//! crash it by truncating one.
 //!
 //! Source: `spec/corosync-services.md` §5.7.
 
@@ -16,15 +15,14 @@ use crate::wire::{CsError, Fields};
 
 /// The buffer's own header in front of the message.
 const HEADER: u64 = 16;
-/// Where in it our name for the buffer goes.
+/// The offset of the buffer's id in that header.
 const ADDRESS_AT: u64 = 8;
-/// Longest message: libcpg sends none that is longer than a mebibyte. (The buffer may be larger, it
-/// is the client's.)
+/// libcpg sends at most 1 MiB per message. The buffer itself may be larger.
 const MESSAGE_MAX: u64 = 1 << 20;
-/// Buffers of one client: each is a descriptor here.
+/// Limited because each buffer uses a descriptor.
 const PER_CLIENT_MAX: usize = 512;
 
-/// Requests about such buffers.
+/// The zero-copy request ids.
 pub(super) const ALLOC: i32 = 9;
 pub(super) const FREE: i32 = 10;
 pub(super) const EXECUTE: i32 = 11;
@@ -35,7 +33,7 @@ struct Buffer {
     size: u64,
 }
 
-/// All buffers, by connection and our name for them.
+/// All buffers, by connection and buffer id.
 #[derive(Debug, Default)]
 pub(super) struct Buffers {
     buffers: BTreeMap<(ConnId, u64), Buffer>,
@@ -50,14 +48,14 @@ impl Buffers {
         };
         let count = self.buffers.range((conn, 0)..=(conn, u64::MAX)).count();
         let path = Path::new(std::ffi::OsStr::from_bytes(path));
-        // Only files that libcpg makes: a client must not have us unlink anything else.
+        // Accept only libcpg's file names, so that a client cannot make us unlink other files.
         let is_ours =
             path.file_name().is_some_and(|name| name.as_bytes().starts_with(b"corosync_zerocopy-"));
         if size <= HEADER || count >= PER_CLIENT_MAX || !is_ours {
             return CsError::InvalidParam;
         }
         let Some(file) = open_as(path, uid) else { return CsError::InvalidParam };
-        // The client holds it by its own descriptor; the file is unlinked.
+        // Both sides have the file open, so the name is no longer needed.
         let _ = fs::remove_file(path);
         self.next += 1;
         let named = file
@@ -92,21 +90,21 @@ impl Buffers {
         Some(request)
     }
 
-    /// A client is gone.
     pub(super) fn disconnect(&mut self, conn: ConnId) {
         self.buffers.retain(|(owner, _), _| *owner != conn);
     }
 }
 
-/// Opens a client's file. The engine may write everywhere, the client may not: a link to somebody
-/// else's file, or a second name of one, would have us cut and overwrite it.
+/// Opens a client's file. The engine runs as root, so a symlink or hard link could trick it into
+/// truncating and overwriting another user's file.
 fn open_as(path: &Path, uid: u32) -> Option<File> {
-    // Nothing waits for the other end of a pipe, no terminal becomes ours.
+    // Do not block on a FIFO or acquire a controlling terminal.
     let flags = libc::O_NOFOLLOW | libc::O_NONBLOCK | libc::O_NOCTTY;
-    // Who connected as root and became somebody else since then may use what that user owns.
+    // A client that connected as root may have dropped privileges since, so allow any owner.
     let is_own = |file: &fs::Metadata| uid == 0 || file.uid() == uid;
     let is_plain = |file: fs::Metadata| file.is_file() && file.nlink() == 1 && is_own(&file);
-    // Looked at first, as opening a device already does something; what counts is the file we got.
+    // Check before opening, because opening a device has side effects. Check the opened file again
+    // to close the race.
     fs::symlink_metadata(path).ok().filter(|file| is_plain(file.clone()))?;
     let file = OpenOptions::new().read(true).write(true).custom_flags(flags).open(path).ok()?;
     file.metadata().is_ok_and(is_plain).then_some(file)
@@ -126,7 +124,7 @@ mod tests {
         request.into_bytes()
     }
 
-    /// A directory that goes with the test.
+    /// A temporary directory.
     struct Dir(std::path::PathBuf);
 
     impl Dir {

@@ -1,4 +1,4 @@
-//! What services get to work with, and what comes out of the engine.
+//! The engine's outputs, and the context through which services produce them.
 
 use std::collections::VecDeque;
 
@@ -31,40 +31,29 @@ pub enum CryptoPhase {
 pub enum Output {
     /// Send to all nodes, in total order.
     Send {
-        /// The process group.
         group: &'static [u8],
-        /// The message.
         payload: Vec<u8>,
     },
     /// Answer a request.
     Respond {
-        /// To whom.
         conn: ConnId,
-        /// The message.
         bytes: Vec<u8>,
     },
-    /// Tell a client something it did not ask for just now.
+    /// Send an event to a client.
     Notify {
-        /// To whom.
         conn: ConnId,
-        /// The message.
         bytes: Vec<u8>,
     },
     /// All services agree on the new membership: the ring may carry application messages again,
     /// clients may connect.
     SyncComplete,
-    /// A service is loaded: its socket, if it has one, can be made.
+    /// A service was loaded: open its socket, if it has one.
     Loaded {
-        /// Which.
         service: ServiceId,
     },
-    /// A line for the log.
     Log {
-        /// Its priority.
         priority: Priority,
-        /// Its subsystem.
         subsys: &'static str,
-        /// Its text.
         text: String,
     },
     /// Read the configuration files again and respond with `Input::Reload`.
@@ -73,7 +62,7 @@ pub enum Output {
     ReadStats,
     /// Measure memory use and load, and respond with `Input::Sample`.
     ReadLoad,
-    /// Go on with changing the transport's key.
+    /// Perform the next step of a key change.
     Crypto(CryptoPhase),
     /// The keys of `logging.` changed.
     LogConfigChanged,
@@ -81,7 +70,6 @@ pub enum Output {
     TotemConfigChanged,
     /// Close and open the log files, then respond with `Input::LogsReopened`.
     ReopenLogs {
-        /// Who asked.
         conn: ConnId,
     },
     /// Give up the ring and gather (a debugging aid).
@@ -90,37 +78,33 @@ pub enum Output {
     DumpBlackbox,
     /// Write the services' state to the log.
     DumpState,
-    /// Something about the hardware watchdog.
     Watchdog(Watchdog),
-    /// Leave the ring in order and end.
+    /// Leave the ring cleanly and exit.
     Shutdown,
-    /// End now with this status.
+    /// Exit immediately.
     Exit {
-        /// The exit status.
         status: i32,
     },
 }
 
-/// What the watchdog service wants done to the machine.
+/// A command from the watchdog service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Watchdog {
     /// Open the device and feed it from now on.
     Open {
-        /// Its path.
         device: String,
-        /// Seconds without food after which it bites.
+        /// In seconds.
         timeout: u32,
     },
-    /// Another time, if the device is open.
+    /// Change the timeout if the device is open.
     SetTimeout {
         /// In seconds.
         timeout: u32,
     },
-    /// Feed it no more.
+    /// Stop feeding the device, so that it reboots the host.
     StopFeeding,
     /// Restart the machine at once.
     Reboot,
-    /// Switch the machine off.
     PowerOff,
 }
 
@@ -135,15 +119,10 @@ pub struct Counters {
 
 /// The engine's parts that every service may use.
 pub struct Ctx<'a> {
-    /// The time.
     pub now: Time,
-    /// This node.
     pub me: NodeId,
-    /// The map.
     pub map: &'a mut Map,
-    /// What to do.
     pub out: &'a mut VecDeque<Output>,
-    /// Message counters.
     pub counters: &'a mut Counters,
 }
 
@@ -156,7 +135,6 @@ impl Ctx<'_> {
         self.out.push_back(Output::Send { group: GROUP_SERVICES, payload });
     }
 
-    /// Answers a request.
     pub fn reply(&mut self, conn: ConnId, message: Message) {
         self.out.push_back(Output::Respond { conn, bytes: message.into_bytes() });
     }
@@ -166,19 +144,17 @@ impl Ctx<'_> {
         self.reply(conn, Message::response(id, crate::wire::RESPONSE_HEADER, error));
     }
 
-    /// Sends an event.
     pub fn event(&mut self, conn: ConnId, message: Message) {
         self.out.push_back(Output::Notify { conn, bytes: message.into_bytes() });
     }
 
-    /// Logs a line. The text is only worded when somebody will read it.
+    /// Logs a line. Debug text is only formatted if that priority is enabled.
     pub fn log(&mut self, priority: Priority, subsys: &'static str, text: impl FnOnce() -> String) {
         if priority <= Priority::Info || base::log::enabled(priority, subsys) {
             self.out.push_back(Output::Log { priority, subsys, text: text() });
         }
     }
 
-    /// Logs what administrators should see.
     pub fn notice(&mut self, subsys: &'static str, text: impl Into<String>) {
         self.log(Priority::Notice, subsys, || text.into());
     }

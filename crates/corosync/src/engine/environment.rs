@@ -1,4 +1,4 @@
-//! What the core asks its shell while it answers a request.
+//! The information that the engine queries from its shell while answering a request.
 
 use std::net::IpAddr;
 
@@ -10,38 +10,32 @@ use crate::cmap::Value;
 /// The state of one link to a node.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct LinkStatus {
-    /// Its number.
     pub number: u8,
     /// The link is configured and bound.
     pub is_enabled: bool,
-    /// Packets get through.
     pub is_connected: bool,
     /// Largest payload.
     pub mtu: u32,
-    /// The address of this end (udp and udpu name the other).
+    /// The local address with knet; the peer's address with udp and udpu.
     pub source: String,
     /// The address of the other end (knet).
     pub destination: String,
 }
 
-/// The state of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct NodeStatus {
-    /// It takes part in the membership protocol, or is within reach of the links.
+    /// The node takes part in the membership protocol or, with knet, has a usable link.
     pub is_reachable: bool,
-    /// Its links.
     pub links: Vec<LinkStatus>,
 }
 
-/// What the core asks the shell while it answers a request.
 pub trait Environment {
-    /// Whether root runs a client.
+    /// Whether the client runs as root.
     fn is_root(&self, conn: ConnId) -> bool;
     /// The keys of the statistics map.
     fn stats(&self) -> Vec<(String, Value)>;
     /// Resets statistics: `knet`, `ipc`, `totem`, `schedmiss` or `all`.
     fn clear_stats(&self, what: &str);
-    /// A node's links.
     fn node_status(&self, node: NodeId) -> Option<NodeStatus>;
     /// A node's addresses, one per link; empty for an unknown node.
     fn addresses(&self, node: NodeId) -> Vec<IpAddr>;

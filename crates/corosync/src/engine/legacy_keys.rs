@@ -1,9 +1,8 @@
-//! The map's run-time keys under the names of corosync 2.x, for rings configured the old way.
+//! Publishes run-time keys under their Corosync 2.x names if the configuration has no nodelist.
 //!
-//! Corosync 3 renamed the members and moved statistics to a map of their own. Whoever runs a file
-//! without nodelist follows documents and scripts of that time, so such a ring has the old names,
-//! too: `runtime.totem.pg.…`, `runtime.connections.…`. They are brought up to date when somebody
-//! reads the map.
+//! Corosync 3 renamed the member keys and moved statistics to a separate map. A cluster without a
+//! nodelist probably still uses scripts that read `runtime.totem.pg.…` and `runtime.connections.…`.
+//! These keys are refreshed when a client accesses the map.
 
 use std::collections::BTreeMap;
 
@@ -39,12 +38,12 @@ pub(super) fn publish(map: &mut Map, stats: &[(String, Value)]) {
             .map(|(key, _)| key.to_owned())
             .collect();
         for key in gone {
-            // It was listed a moment ago.
+            // Cannot fail: the key was just listed.
             let _ = map.delete(&key);
         }
     }
     for (key, value) in wanted {
-        // A key that is too long for the map is one that a client made so; nobody misses it.
+        // A client's process name can make the key invalid; skip it in that case.
         let _ = map.set(&key, value);
     }
 }
@@ -78,7 +77,7 @@ fn connections(stats: &[(String, Value)]) -> Vec<(String, Value)> {
                 found.push((format!("{base}.service_id"), Value::U32(service)));
             }
             "queued" => found.push((format!("{base}.queue_size"), value.clone())),
-            // Not counted in those days.
+            // Corosync 2.x did not have these counters.
             "queueing" | "sent" => {}
             _ => found.push((format!("{base}.{field}"), value.clone())),
         }

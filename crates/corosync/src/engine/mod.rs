@@ -1,9 +1,7 @@
-//! The engine's core above the ring: services, synchronisation, the map. It takes memberships and
-//! messages from the ring, requests from clients, and time; it puts out [`Output`]s. No socket,
-//! file or clock.
+//! The state machine above the ring: the services, their synchronisation and the map. It takes
+//! [`Input`]s and the time, and returns [`Output`]s. It has no sockets, files or clock.
 //!
-//! Reading order: [`context`] (what services get and what comes out), [`sync`], then
-//! [`crate::services`].
+//! Reading order: [`Input`], [`context`], [`sync`], then [`crate::services`].
 //!
 //! Source: `spec/corosync-services.md` §1–§4.
 
@@ -47,7 +45,7 @@ use crate::services::ykd::{self, Ykd};
 use crate::wire::Fields;
 use sync::{Step, Sync};
 
-/// A list of outputs longer than this is not kept for the next ones.
+/// The output queue shrinks to this capacity when it is drained.
 const OUTPUTS_KEPT: usize = 64;
 
 /// One client connection.
@@ -63,21 +61,18 @@ impl fmt::Display for ConnId {
 /// A membership change from the ring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Membership {
-    /// The new ring.
     pub ring: RingId,
-    /// Its members.
     pub members: Vec<NodeId>,
-    /// Who left since the last regular one.
+    /// Nodes that left since the last regular membership.
     pub left: Vec<NodeId>,
-    /// Who joined.
     pub joined: Vec<NodeId>,
-    /// Whether this is the transitional step: the members that come along from the old ring.
+    /// A transitional membership contains only the survivors of the old ring.
     pub is_transitional: bool,
 }
 
 impl Membership {
-    /// What Totem tells a node that comes to a ring from one of `before`, of whom `along` come with
-    /// it: first who comes along, then who is there. For engines without a network.
+    /// The transitional and regular changes that Totem would deliver when `survivors` move from a
+    /// ring of `before` to a ring of `members`. Used by simulations.
     pub fn changes(
         ring: RingId,
         before: &[NodeId],
@@ -100,17 +95,13 @@ impl Membership {
     }
 }
 
-/// Why a service could not be loaded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("Service engine '{service}' failed to load for reason '{reason}'")]
 pub struct LoadError {
-    /// The service.
     pub service: &'static str,
-    /// The reason.
     pub reason: String,
 }
 
-/// The engine.
 pub struct Engine {
     me: NodeId,
     map: Map,
@@ -133,7 +124,7 @@ pub struct Engine {
     legacy_keys_at: Option<Time>,
 }
 
-/// Builds the context of one call; a macro because it borrows single fields.
+/// Builds a [`Ctx`]. This is a macro so that it borrows individual fields only.
 macro_rules! ctx {
     ($engine:expr, $now:expr) => {
         &mut Ctx {
@@ -148,7 +139,6 @@ macro_rules! ctx {
 pub(crate) use ctx;
 
 impl Engine {
-    /// An engine for this node with its configuration.
     pub fn new(me: NodeId, map: Map) -> Engine {
         Engine {
             me,
@@ -173,7 +163,6 @@ impl Engine {
         }
     }
 
-    /// The map.
     pub fn map(&self) -> &Map {
         &self.map
     }
@@ -217,17 +206,15 @@ impl Engine {
         output
     }
 
-    /// Whether clients may connect: from the first completed synchronisation on.
+    /// Clients may connect once the first synchronisation is complete.
     pub fn is_ipc_allowed(&self) -> bool {
         self.is_ipc_allowed
     }
 
-    /// Whether a synchronisation is running.
     pub fn is_syncing(&self) -> bool {
         self.is_syncing
     }
 
-    /// Whether this partition may act.
     pub fn is_quorate(&self) -> bool {
         self.quorum.is_quorate()
     }
@@ -245,7 +232,7 @@ impl Engine {
     /// Loads all services.
     ///
     /// # Errors
-    /// The one that refuses; the engine is then of no use.
+    /// A service failed to load. The engine must not be used afterwards.
     pub fn load(&mut self, now: Time, tracking_barrier: u32) -> Result<(), LoadError> {
         for key in ["runtime.blackbox.dump_flight_data", "runtime.blackbox.dump_state"] {
             self.map.put(key, "no".into());
@@ -267,7 +254,8 @@ impl Engine {
             self.announce(now, id);
         }
         self.load_quorum(now, tracking_barrier)?;
-        // The services have read the map as it is; nothing of it is news to them or to anybody.
+        // Discard the initial changes: the services have just read the map, and there are no
+        // trackers yet.
         self.map.take_changes();
         self.propagate(now);
         Ok(())
@@ -319,7 +307,6 @@ impl Engine {
         ctx.out.push_back(Output::Loaded { service: id });
     }
 
-    /// Whether a service is loaded.
     pub fn is_loaded(&self, id: ServiceId) -> bool {
         id != ServiceId::Votequorum || self.votequorum.is_some()
     }
@@ -469,7 +456,6 @@ impl Engine {
         }
     }
 
-    /// Does what the synchronisation asks for.
     fn run_sync_steps(&mut self, now: Time, steps: Vec<Step>) {
         for step in steps {
             match step {

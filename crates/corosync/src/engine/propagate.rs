@@ -1,5 +1,5 @@
-//! What follows from an input, and from time: verdicts are told, changes of the map are followed
-//! up, a synchronisation that waits goes on.
+//! Handles timeouts, and propagates the effects of each input: quorum updates, map changes and a
+//! pending synchronisation step.
 
 use base::Time;
 use base::log::Priority;
@@ -9,8 +9,6 @@ use crate::cmap::Change;
 use crate::services::votequorum::Votequorum;
 
 impl Engine {
-    // --- Time ---
-
     /// When to call [`Engine::handle_timeout`].
     pub fn next_deadline(&self) -> Option<Time> {
         let votes = self.votequorum.as_ref().and_then(Votequorum::next_deadline);
@@ -26,7 +24,6 @@ impl Engine {
         .min()
     }
 
-    /// Time has passed.
     pub fn handle_timeout(&mut self, now: Time) {
         self.cfg.handle_timeout(ctx!(self, now));
         self.wd.handle_timeout(ctx!(self, now));
@@ -55,15 +52,13 @@ impl Engine {
         self.cpg.handle_exit(ctx!(self, now));
     }
 
-    // --- What follows from every input ---
-
-    /// Follows up an input: verdicts, changes of the map, a synchronisation that waits.
+    /// Publishes quorum updates, dispatches map changes and resumes a waiting synchronisation.
     pub(super) fn propagate(&mut self, now: Time) {
         self.publish_quorum(now);
         if self.cmap.are_counters_tracked() {
             self.publish_counters();
         }
-        // A reaction may change the map again; each round handles what the last one did.
+        // Handling a change may change the map again.
         while self.map.has_changes() {
             for change in self.map.take_changes() {
                 self.cmap.notify(ctx!(self, now), &change);
@@ -81,7 +76,8 @@ impl Engine {
         if key.starts_with("logging.") && !self.is_reloading {
             self.out.push_back(Output::LogConfigChanged);
         } else if key == "totem.config_version" {
-            // The others keep the last one they heard until the next synchronisation.
+            // If the key is deleted, other nodes keep the old version until the next
+            // synchronisation.
             if change.new.is_some() {
                 self.cmap.version_changed(ctx!(self, now));
             }
@@ -90,7 +86,7 @@ impl Engine {
                 self.out.push_back(Output::TotemConfigChanged);
             }
         } else if key.starts_with("quorum.") || key.starts_with("nodelist.") {
-            // A key that goes changes nothing until another one is set, as with upstream.
+            // As upstream, deleting a key has no effect until another key is set.
             if !self.is_reloading
                 && change.new.is_some()
                 && let Some(votequorum) = &mut self.votequorum
@@ -116,7 +112,7 @@ impl Engine {
     }
 }
 
-/// A key that asks for something by getting any value but "no".
+/// Trigger keys fire when they are set to any value but "no".
 fn is_request(change: &Change) -> bool {
     change.new.as_ref().is_some_and(|value| *value != "no".into())
 }

@@ -1,5 +1,4 @@
-//! Reading the configuration anew while everything runs: what changed is taken over, what cannot
-//! change is reported.
+//! Reloads the configuration at run time, and reports changed keys that need a restart.
 //!
 //! Source: `spec/corosync-services.md` §6.4.
 
@@ -127,7 +126,7 @@ impl Engine {
                 .map(|(key, _)| key.to_owned())
                 .collect();
             for key in gone {
-                // It was listed a moment ago.
+                // Cannot fail: the key was just listed.
                 let _ = self.map.delete(&key);
             }
         }

@@ -1,4 +1,4 @@
-//! Clients: which requests are let in, and where they go.
+//! Admits client requests and routes them to the services.
 //!
 //! Source: `spec/corosync-services.md` §2.1, `spec/libqb-ipc.md` §9.
 
@@ -14,18 +14,16 @@ use super::{ConnId, Ctx, Engine, Environment, Output, SERVICES, ServiceId, ctx, 
 use crate::cmap::{Change, Value};
 use crate::wire::{CsError, Fields, REQUEST_HEADER};
 
-/// Whether the ring can take what a request may multicast.
+/// Whether the ring's queue has room for the message that a request may send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Admission {
-    /// There is room.
     Room,
-    /// Not now.
     Full,
-    /// Never: it is bigger than the ring's queue.
+    /// The message is larger than the whole queue.
     TooBig,
 }
 
-/// How old the copies under old names may get.
+/// Maximum age of the Corosync 2.x keys.
 const LEGACY_KEYS_AGE: Duration = Duration::from_millis(100);
 
 /// How many requests each service has, and which of them need no room in the ring.
@@ -121,7 +119,7 @@ impl Engine {
             ServiceId::Pload | ServiceId::Mon | ServiceId::Wd => {}
         }
         if self.map.has_changes() {
-            // Trackers hear of a change before the one who made it gets its answer.
+            // Notify trackers of a change before responding to the client that made it.
             let answers = self.out.split_off(before);
             self.propagate(now);
             self.out.extend(answers);
@@ -207,8 +205,8 @@ impl Engine {
         self.cfg.handle_logs_reopened(ctx, conn, succeeded);
     }
 
-    /// Brings into the map what changes all the time. Its readers are rare: so it is done when one
-    /// of them asks. (Who tracks the counters hears of each change, see [`Engine::propagate`].)
+    /// Copies frequently changing values into the map on demand, since they are rarely read.
+    /// Tracked counters are updated on every change by [`Engine::propagate`].
     fn refresh_runtime_keys(&mut self, now: Time, env: &dyn Environment) {
         let tracked = self.cmap.is_tracked("runtime.");
         self.publish_counters();
@@ -219,7 +217,7 @@ impl Engine {
             legacy_keys::publish(&mut self.map, &env.stats());
         }
         if !tracked {
-            // Nobody tracks these keys; other changes cannot be pending between two inputs.
+            // These keys are not tracked, and no other changes can be pending between two inputs.
             self.map.take_changes();
         }
     }

@@ -1,7 +1,7 @@
 //! Synchronisation: after each membership change all nodes walk through their services together,
 //! one barrier per service, before application messages flow again.
 //!
-//! A core of its own: the engine asks it what to do next ([`Step`]) and does it.
+//! This state machine returns [`Step`]s, which the engine performs.
 //!
 //! Source: `spec/corosync-services.md` §4.
 
@@ -12,19 +12,16 @@ use base::NodeId;
 use crate::ring::RingId;
 use crate::wire::{Fields, Message};
 
-/// Size of a SERVICE_BUILD message.
 const SERVICE_BUILD_SIZE: usize = 552;
-/// Size of a BARRIER message.
 const BARRIER_SIZE: usize = 32;
-/// Most services in a list.
 const SERVICES_MAX: usize = 128;
 
 /// What the engine has to do next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
-    /// Let this service send what the others need; then call [`Sync::processed`].
+    /// Let this service send its state, then call [`Sync::processed`].
     Process(u32),
-    /// All nodes processed this service: it takes the new state over.
+    /// All nodes have processed this service: activate its new state.
     Activate(u32),
     /// Everything is synchronised.
     Complete,
@@ -34,11 +31,11 @@ pub enum Step {
 enum Phase {
     /// Between synchronisations.
     Idle,
-    /// Waiting for everybody's list of services.
+    /// Waiting for every member's list of services.
     Building,
-    /// Waiting for the own service to finish sending.
+    /// Waiting for the local service to finish sending.
     Processing,
-    /// Waiting for everybody's barrier.
+    /// Waiting for every member's barrier.
     Barrier,
 }
 
@@ -69,7 +66,7 @@ impl Default for Sync {
 }
 
 impl Sync {
-    /// Any membership change began. Gives the service whose processing it interrupts.
+    /// Aborts on a membership change. Returns the service that was being processed.
     pub fn interrupt(&mut self) -> Option<u32> {
         let interrupted = match self.phase {
             Phase::Processing | Phase::Barrier => self.services.get(self.index).copied(),
@@ -86,7 +83,7 @@ impl Sync {
         self.trans = members.to_vec();
     }
 
-    /// Starts over with a new membership. Gives the message to multicast.
+    /// Starts synchronising a new membership. Returns the message to multicast.
     pub fn start(&mut self, members: &[NodeId], ring: RingId, services: &[u32]) -> Vec<u8> {
         self.phase = Phase::Building;
         self.ring = ring;
@@ -119,12 +116,12 @@ impl Sync {
         self.ring
     }
 
-    /// Whether a service has to be asked again whether it is done.
+    /// The service that is still processing and must be polled again.
     pub fn unfinished(&self) -> Option<u32> {
         (self.phase == Phase::Processing).then(|| self.services.get(self.index).copied())?
     }
 
-    /// The current service sent everything. Gives the BARRIER to multicast.
+    /// Marks the current service as done. Returns the BARRIER to multicast.
     pub fn processed(&mut self) -> Vec<u8> {
         self.phase = Phase::Barrier;
         let mut message = Message::request(0, BARRIER_SIZE);
@@ -132,9 +129,10 @@ impl Sync {
         message.into_bytes()
     }
 
-    /// A message of the group `sync`. What belongs to another ring is dropped.
+    /// Handles a message of the `sync` group. Messages from other rings are dropped.
     pub fn handle_delivery(&mut self, from: NodeId, message: &Fields<'_>) -> Vec<Step> {
-        // A peer of the other byte order cannot take part: nothing is converted, ids differ.
+        // These messages are not byte-swapped, so a peer with the other byte order cannot take
+        // part.
         if message.is_swapped() || ring_of(message) != Some(self.ring) {
             return Vec::new();
         }

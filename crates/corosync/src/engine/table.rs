@@ -1,4 +1,4 @@
-//! The services: numbers, names, what each takes part in.
+//! The table of services with their ids, names and properties.
 //!
 //! Source: `spec/corosync-services.md` §1.
 
@@ -12,11 +12,9 @@ pub enum ServiceId {
     Cfg = 1,
     /// Process groups.
     Cpg = 2,
-    /// Quorum.
     Quorum = 3,
     /// Load test.
     Pload = 4,
-    /// Votes.
     Votequorum = 5,
     /// Resource monitoring.
     Mon = 6,
@@ -24,10 +22,8 @@ pub enum ServiceId {
     Wd = 7,
 }
 
-/// Facts about a service.
 #[derive(Debug)]
 pub struct ServiceInfo {
-    /// Which.
     pub id: ServiceId,
     /// Its name in the map.
     pub name: &'static str,
@@ -35,7 +31,7 @@ pub struct ServiceInfo {
     pub title: &'static str,
     /// Its socket, if it has clients.
     pub ipc: Option<&'static str>,
-    /// How many cluster messages it has.
+    /// The number of its cluster message types.
     pub functions: u16,
     /// Whether it takes part in synchronisations.
     pub syncs: bool,
@@ -109,7 +105,6 @@ pub const SERVICES: &[ServiceInfo] = &[
     },
 ];
 
-/// The facts about one service.
 pub fn info(id: ServiceId) -> Option<&'static ServiceInfo> {
     SERVICES.iter().find(|service| service.id == id)
 }

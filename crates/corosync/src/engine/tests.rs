@@ -1,4 +1,4 @@
-//! Engines on a pretended ring: one queue carries all multicasts to all members in one order.
+//! Engine tests on a fake ring: one queue delivers all multicasts to all members in order.
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -9,10 +9,9 @@ use super::*;
 use crate::config::parse::Parsed;
 use crate::wire::Message;
 
-/// The client that another user runs; all others are root's.
+/// The only client that does not run as root.
 pub(crate) const NOT_ROOT: ConnId = ConnId(1000);
 
-/// Nothing around the engine.
 struct FakeEnvironment;
 impl Environment for FakeEnvironment {
     fn is_root(&self, conn: ConnId) -> bool {
@@ -33,13 +32,13 @@ impl Environment for FakeEnvironment {
     }
 }
 
-/// Some engines and the ring between those that are together.
+/// Several engines, with one fake ring per partition.
 pub(crate) struct Cluster {
     pub(crate) now: Time,
     engines: Vec<Engine>,
     parts: Vec<Vec<NodeId>>,
     seq: u64,
-    /// What came out for clients and the shell, per node.
+    /// Each node's outputs other than multicasts.
     pub(crate) seen: Vec<Vec<Output>>,
     queue: VecDeque<(NodeId, &'static [u8], Vec<u8>)>,
 }
@@ -81,7 +80,7 @@ impl Cluster {
         &mut self.engines[node as usize - 1]
     }
 
-    /// New rings: each list is one. Nodes in none of them are dead.
+    /// Forms one ring per list. Nodes in no list are down.
     pub(crate) fn form(&mut self, rings: &[&[u32]]) {
         self.seq += 4;
         let old = std::mem::take(&mut self.parts);
@@ -105,7 +104,7 @@ impl Cluster {
         self.run();
     }
 
-    /// Delivers until nothing is under way.
+    /// Delivers messages until none is left.
     pub(crate) fn run(&mut self) {
         loop {
             for (nth, engine) in self.engines.iter_mut().enumerate() {
@@ -139,7 +138,7 @@ impl Cluster {
         self.run();
     }
 
-    /// Sends a request and gives what the client got, answers first.
+    /// Sends a request and returns the responses.
     pub(crate) fn ask(&mut self, node: u32, conn: u64, request: Vec<u8>) -> Vec<Vec<u8>> {
         let now = self.now;
         let input = Input::Request {
@@ -188,7 +187,6 @@ pub(crate) fn error(answers: &[Vec<u8>]) -> i32 {
     Fields::new(&answers[0]).i32(16).unwrap()
 }
 
-/// The id of a message.
 pub(crate) fn id(message: &[u8]) -> i32 {
     Fields::new(message).i32(0).unwrap()
 }
@@ -268,7 +266,7 @@ fn rejected_requests_get_a_bare_header() {
     }
     assert_eq!(error(&cluster.ask(1, 9, Message::request(99, 16).into_bytes())), 7);
     assert_eq!(error(&cluster.ask(1, 9, vec![0; 3])), 7);
-    // The one request without answer gets none for being refused either.
+    // MCAST has no response, even when it is rejected.
     let mcast = Message::request(2, 40).into_bytes();
     let input = Input::Request {
         env: &FakeEnvironment,
@@ -320,7 +318,7 @@ fn a_reload_replaces_keys_and_reports_what_it_cannot() {
     assert_eq!(map.get_text("totem.transport").as_deref(), Some("udpu"));
     assert_eq!((map.get_u32("totem.join"), map.get_u32("totem.token")), (Some(77), None));
     assert_eq!(map.get("config.reload_status"), Some(&Value::I32(1)));
-    // Five expected, one here.
+    // One of five expected votes is present.
     assert!(!cluster.engine(1).is_quorate());
 
     cluster.ask(1, 9, Message::request(7, 16).into_bytes());
@@ -353,7 +351,7 @@ fn random_messages_from_clients_and_peers_never_panic() {
         cluster.ask(1, conn, bytes.clone());
         let mut exec = ((random() % 8) << 16) | (random() % 8);
         if exec >> 16 == ServiceId::Pload as u32 {
-            // Not its start (function 0): a load test of random size would outlast this one.
+            // Avoid function 0 of pload, which would start a load test of random size.
             exec |= 1;
         }
         bytes[..4].copy_from_slice(&exec.to_ne_bytes());

@@ -1,5 +1,5 @@
-//! Administration: state of the links and nodes, orderly shutdown by agreement, killing a node,
-//! reloading the configuration.
+//! The cfg service: link and node status, shutdown with a client vote, killing a node, and
+//! configuration reload.
 //!
 //! Source: `spec/corosync-services.md` §6.
 
@@ -57,17 +57,15 @@ struct Tracker {
     ballot: Ballot,
 }
 
-/// The service.
 #[derive(Debug, Default)]
 pub struct Cfg {
     trackers: Vec<Tracker>,
     vote: Option<Vote>,
-    /// Who waits for the end of a reload on this node.
+    /// The client that is waiting for the reload to finish.
     reloading: Option<ConnId>,
 }
 
 impl Cfg {
-    /// A client is gone.
     pub fn handle_disconnect(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
         if self.vote.as_ref().is_some_and(|vote| vote.requester == conn) {
             self.vote = None;
@@ -83,7 +81,6 @@ impl Cfg {
         self.vote.as_ref().map(|vote| vote.deadline)
     }
 
-    /// Time has passed.
     pub fn handle_timeout(&mut self, ctx: &mut Ctx<'_>) {
         let Some(vote) = &mut self.vote else { return };
         if ctx.now < vote.deadline {
@@ -93,7 +90,6 @@ impl Cfg {
         self.evaluate(ctx);
     }
 
-    /// A request of a client.
     pub fn handle_request(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -151,18 +147,16 @@ impl Cfg {
         }
     }
 
-    /// The log files were opened again, or not.
     pub fn handle_logs_reopened(&self, ctx: &mut Ctx<'_>, conn: ConnId, succeeded: bool) {
         let error = if succeeded { CsError::Ok } else { CsError::FailedOperation };
         ctx.reply_status(conn, 15, error);
     }
 
-    /// A new key was loaded: from the place in the order where this comes back, it is used.
+    /// Announces a newly loaded key. It is activated when the announcement is delivered.
     pub fn handle_crypto_loaded(&self, ctx: &mut Ctx<'_>) {
         announce_crypto(ctx, PHASE_ACTIVATE);
     }
 
-    /// The reload on this node ended.
     pub fn handle_reload(&mut self, ctx: &mut Ctx<'_>, error: CsError) {
         if let Some(conn) = self.reloading.take() {
             ctx.reply_status(conn, 14, error);
@@ -279,7 +273,7 @@ impl Cfg {
         }
     }
 
-    /// One that stops listening does not stand in the way.
+    /// A client that stops tracking counts as agreeing to a pending shutdown.
     fn remove_tracker(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
         let Some(at) = self.trackers.iter().position(|tracker| tracker.conn == conn) else {
             return;
@@ -361,7 +355,6 @@ impl Cfg {
         Some(())
     }
 
-    /// A cluster message.
     pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -398,7 +391,8 @@ impl Cfg {
                 }
                 ctx.out.push_back(Output::ReadConfig);
             }
-            // Each node follows its own announcements: they come behind what it sent before.
+            // A node acts only on its own announcements, which are ordered after its earlier
+            // messages.
             function::CRYPTO_RECONFIG if from == ctx.me => {
                 let phase = message.u32(16).unwrap_or(0);
                 ctx.log(Priority::Debug, SUBSYS, || {
@@ -419,7 +413,7 @@ impl Cfg {
     }
 }
 
-/// What fits a 256-byte C string.
+/// Truncates text to fit a 256-byte C string.
 fn cut(text: &str) -> &[u8] {
     &text.as_bytes()[..text.len().min(255)]
 }

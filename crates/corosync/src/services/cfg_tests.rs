@@ -11,7 +11,7 @@ fn bare(id: i32) -> Vec<u8> {
     Message::request(id, 16).into_bytes()
 }
 
-/// Two nodes; on node 1 the clients 7, 8 and 9.
+/// Two nodes, with clients 7, 8 and 9 on node 1.
 fn two() -> Cluster {
     let mut cluster = Cluster::new(2, &[]);
     cluster.form(&[&[1, 2]]);

@@ -1,5 +1,5 @@
-//! Access to the configuration map for clients, and the agreement on one version of the
-//! configuration among the nodes.
+//! The cmap service: client access to the map, and the check that all nodes have the same
+//! `config_version`.
 //!
 //! Source: `spec/corosync-services.md` §7.
 
@@ -19,12 +19,12 @@ const SUBSYS: &str = "CMAP";
 const VERSION_KEY: &str = "totem.config_version";
 /// How old the snapshot of the statistics may get.
 const STATS_AGE_MS: u64 = 100;
-/// How often single statistics that somebody tracks are looked at.
+/// The polling interval for tracked statistics.
 const STATS_POLL: Duration = Duration::from_millis(1500);
-/// What of the statistics can be cleared, by writing to keys that are not listed.
+/// The statistics that can be reset by writing to the hidden keys `stats.clear.*`.
 const CLEARABLE: &[&str] = &["knet", "ipc", "totem", "schedmiss", "all"];
 
-/// The keys that count the services' messages begin so.
+/// The prefix of the services' message counters.
 const COUNTERS: &str = "runtime.services.";
 
 const TRACK_DELETE: i32 = 1;
@@ -53,12 +53,12 @@ struct Tracker {
     key: String,
     kind: i32,
     instance: u64,
-    /// The value of a single statistic when it was last looked at.
+    /// The tracked statistic's value at the last poll.
     seen: Option<Value>,
 }
 
 impl Tracker {
-    /// Whether it must be asked for a change: statistics change without telling.
+    /// Statistics produce no change events, so their trackers must be polled.
     fn is_polled(&self) -> bool {
         self.map == MapKind::Stats && self.kind & TRACK_PREFIX == 0 && self.kind & TRACK_MODIFY != 0
     }
@@ -82,13 +82,13 @@ fn event_of(change: &Change) -> i32 {
     }
 }
 
-/// The service.
 #[derive(Debug, Default)]
 pub struct Cmap {
     on_stats: Vec<ConnId>,
     iterators: BTreeMap<u64, Iterator>,
     trackers: BTreeMap<u64, Tracker>,
-    /// Somebody tracks the counters of the services: asked with every message.
+    /// Whether a client tracks the message counters. Cached because it is checked for every
+    /// message.
     are_counters_tracked: bool,
     next_handle: u64,
     stats: Map,
@@ -100,14 +100,13 @@ pub struct Cmap {
 }
 
 impl Tracker {
-    /// Whether keys below this prefix may be among what is tracked.
+    /// Whether this tracker can match keys with this prefix.
     fn overlaps(&self, prefix: &str) -> bool {
         self.key.starts_with(prefix) || prefix.starts_with(&self.key)
     }
 }
 
 impl Cmap {
-    /// A client is gone.
     pub fn handle_disconnect(&mut self, conn: ConnId) {
         self.on_stats.retain(|other| *other != conn);
         self.iterators.retain(|_, iterator| iterator.conn != conn);
@@ -115,12 +114,11 @@ impl Cmap {
         self.note_watchers();
     }
 
-    /// Whether somebody tracks keys below this prefix.
+    /// Whether any client tracks keys with this prefix.
     pub fn is_tracked(&self, prefix: &str) -> bool {
         self.trackers.values().any(|tracker| tracker.overlaps(prefix))
     }
 
-    /// Whether somebody wants to hear of each message that a service sends or gets.
     pub fn are_counters_tracked(&self) -> bool {
         self.are_counters_tracked
     }
@@ -133,12 +131,12 @@ impl Cmap {
         });
     }
 
-    /// A change of the map: tells those who track it.
+    /// Notifies the trackers of a changed key.
     pub fn notify(&self, ctx: &mut Ctx<'_>, change: &Change) {
         self.notify_trackers(ctx, MapKind::Config, change);
     }
 
-    /// A key of the statistics came or went.
+    /// Notifies the trackers of an added or removed statistics key.
     pub fn notify_stats(&self, ctx: &mut Ctx<'_>, change: &Change) {
         self.notify_trackers(ctx, MapKind::Stats, change);
     }
@@ -146,8 +144,8 @@ impl Cmap {
     fn notify_trackers(&self, ctx: &mut Ctx<'_>, map: MapKind, change: &Change) {
         let mut matching: Vec<(&u64, &Tracker)> =
             self.trackers.iter().filter(|(_, tracker)| tracker.wants(map, change)).collect();
-        // The longest key first; trackers of one key: exact ones from the newest to the oldest,
-        // then those of the prefix from the oldest to the newest.
+        // Longest key first. For the same key: exact trackers from newest to oldest, then prefix
+        // trackers from oldest to newest.
         matching.sort_by_key(|(handle, tracker)| {
             let is_prefix = tracker.kind & TRACK_PREFIX != 0;
             let age = if is_prefix { **handle } else { u64::MAX - **handle };
@@ -158,7 +156,6 @@ impl Cmap {
         }
     }
 
-    /// A request of a client.
     pub fn handle_request(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -187,14 +184,14 @@ impl Cmap {
         ctx.reply(conn, answer.unwrap_or_else(failed));
     }
 
-    /// When tracked statistics are to be looked at ([`Cmap::handle_stats`]).
+    /// When to call [`Cmap::handle_stats`].
     pub fn next_deadline(&self) -> Option<Time> {
         let polls = self.trackers.values().any(Tracker::is_polled);
         polls.then(|| self.polled_at + STATS_POLL)
     }
 
-    /// Looks whether tracked statistics changed. The event has the new value for both: the old
-    /// one is not kept by upstream either.
+    /// Notifies trackers of changed statistics. As upstream, the event has the new value in both
+    /// the old and the new field.
     pub fn handle_stats(&mut self, ctx: &mut Ctx<'_>, env: &dyn Environment) {
         self.polled_at = ctx.now;
         self.refresh_stats(ctx.now, env);
@@ -237,7 +234,7 @@ impl Cmap {
         let key = key_at(message, 16)?;
         let len = usize::try_from(message.u64(280)?).ok()?;
         let kind = message.u8(288)?;
-        // The end of the message is the end of a text.
+        // A string also ends at the end of the message.
         let available = message.tail(296)?;
         let bytes =
             if kind == 11 && len > available.len() { available } else { available.get(..len)? };
@@ -293,7 +290,7 @@ impl Cmap {
         if room != 0 && room < bytes.len() {
             return Some(Message::response(2, 40, CsError::InvalidParam));
         }
-        // A client may claim any buffer; what it gets is bounded by what a value can be.
+        // Limit the buffer size claimed by the client to the largest possible value.
         let room = room.min(crate::cmap::VALUE_MAX + 1);
         let mut answer = Message::response(2, 40 + room, CsError::Ok);
         answer.put_u64(24, bytes.len() as u64);
@@ -425,20 +422,19 @@ impl Cmap {
         Some(status(10, error))
     }
 
-    // --- The agreement on the configuration's version ---
+    // --- Checking `config_version` ---
 
-    /// A synchronisation begins.
     pub fn sync_init(&mut self, map: &Map) {
         self.my_version = map.get_u64(VERSION_KEY).unwrap_or(0);
         self.highest_version = self.my_version;
     }
 
-    /// Tells the others the own version.
+    /// Sends this node's version.
     pub fn sync_process(&mut self, ctx: &mut Ctx<'_>) {
         self.send_version(ctx, 0);
     }
 
-    /// The own version changed at run time.
+    /// Announces a version that was changed at run time.
     pub fn version_changed(&mut self, ctx: &mut Ctx<'_>) {
         self.send_version(ctx, 1);
     }
@@ -467,7 +463,7 @@ impl Cmap {
         }
     }
 
-    /// Everybody has sent: a node whose version is not the newest must not go on.
+    /// Shuts down a newly started node whose version is not the highest.
     pub fn sync_activate(&mut self, ctx: &mut Ctx<'_>, trans: &[NodeId]) {
         let debug = |ctx: &mut Ctx<'_>, text: &str| {
             ctx.log(Priority::Debug, SUBSYS, || text.to_owned());
@@ -495,7 +491,7 @@ impl Cmap {
     }
 }
 
-/// Whether a client may give a key of the configuration this value, or another one (`None`).
+/// Whether a client may set a key to this value. `None` means any other kind of change.
 fn may_change(
     ctx: &mut Ctx<'_>,
     env: &dyn Environment,
@@ -531,7 +527,7 @@ fn version_in(message: &Fields<'_>) -> Option<u64> {
 }
 
 fn notification(instance: u64, change: &Change) -> Message {
-    // What a counter was before is not told: programs print it when it is.
+    // Omit a counter's old value, because tools would print it.
     let before = change.old.as_ref().filter(|_| !change.key.starts_with(COUNTERS));
     let bytes = |value: Option<&Value>| value.map_or(Vec::new(), Value::to_bytes);
     let (new, old) = (bytes(change.new.as_ref()), bytes(before));
@@ -548,7 +544,7 @@ fn notification(instance: u64, change: &Change) -> Message {
     event
 }
 
-/// A key in a request, without the NULs a client may count in.
+/// Reads a key from a request, without any NULs included in its length.
 fn key_at(message: &Fields<'_>, offset: usize) -> Option<String> {
     let name = message.name(offset)?;
     let end = name.iter().position(|byte| *byte == 0).unwrap_or(name.len());

@@ -54,7 +54,7 @@ fn values_are_set_and_got() {
     assert_eq!(error(&cluster.ask(1, 9, set("my.key", 6, &[0; 3]))), 7);
 }
 
-/// It opens log files and ends the machine: whoever else may use the map must not say which or when.
+/// The engine opens log files and reboots the host as root, so other users must not control that.
 #[test]
 fn privileged_keys_need_root() {
     let mut cluster = one();
@@ -198,7 +198,7 @@ fn added_and_removed_stats_keys_are_notified() {
     let kinds: Vec<_> = events.iter().map(|event| Fields::new(event).u32(296)).collect();
     assert_eq!(kinds, [Some(4), Some(1)]);
     assert_eq!(&events[0][336..], b"crm_mon\0");
-    // The configuration's trackers have nothing to do with it.
+    // The main map's trackers are not affected.
     cluster.ask(1, 9, set("stats.clear.all", 2, &[1]));
     assert_eq!(cluster.events(1, 9).len(), 0);
 }
@@ -216,7 +216,7 @@ fn counter_trackers_see_every_message() {
     let event = cluster.events(1, 9).remove(0);
     let fields = Fields::new(&event);
     assert_eq!((fields.u32(296), fields.u64(336)), (Some(2), Some(2)));
-    // What it was before is left out.
+    // The old value is omitted.
     assert_eq!((fields.u8(312), fields.u64(328), event.len()), (Some(0), Some(0), 344));
     cluster.ask(1, 9, with_handle(8, handle));
     cluster.ask(1, 8, reload());

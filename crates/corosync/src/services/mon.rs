@@ -1,12 +1,11 @@
-//! `mon`: watches the machine's memory and load, as far as somebody set a maximum.
+//! The `mon` service: monitors memory use and load if a maximum is configured.
 //!
-//! For each of `memory_used` (percent) and `load_15min` there are keys under
-//! `resources.system.<name>.`: with `max` set the value is measured every `poll_period` and
-//! written to `current`; beyond the maximum the `state` becomes `failed`, for `wd` and everybody
-//! else to see.
+//! `memory_used` (percent) and `load_15min` each have keys under `resources.system.<name>.`. If
+//! `max` is set, the value is measured every `poll_period` and written to `current`. Above the
+//! maximum, `state` becomes `failed`, which `wd` acts on.
 //!
-//! Source: `spec/corosync-services.md` §10, and what Debian's engine was seen to do. It overlooks a
-//! `max` that is added at run time until it changes once more; here it counts at once.
+//! Source: `spec/corosync-services.md` §10, and the behaviour of Debian's corosync. It ignores a
+//! `max` added at run time until it changes again; here it applies immediately.
 
 use base::Time;
 use base::log::Priority;
@@ -18,12 +17,11 @@ use crate::engine::Ctx;
 const SUBSYS: &str = "MON";
 const PREFIX: &str = "resources.system.";
 
-/// One look at the machine.
+/// One measurement of the host.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Sample {
-    /// Memory in use that is no cache, in percent.
+    /// Memory in use, excluding caches, in percent.
     pub memory_used: u32,
-    /// The load average of a quarter of an hour.
     pub load_15min: f64,
 }
 
@@ -34,7 +32,6 @@ struct Resource {
     next: Option<Time>,
 }
 
-/// The service.
 #[derive(Debug)]
 pub struct Mon {
     resources: [Resource; 2],
@@ -48,7 +45,7 @@ impl Default for Mon {
 }
 
 impl Mon {
-    /// Writes the keys; a maximum in the configuration counts from now on.
+    /// Creates the keys and starts monitoring the resources that have a maximum.
     pub fn load(&mut self, ctx: &mut Ctx<'_>) {
         for (name, current) in [("memory_used", Value::I32(0)), ("load_15min", Value::F64(0.0))] {
             let base = format!("{PREFIX}{name}");
@@ -64,12 +61,11 @@ impl Mon {
         }
     }
 
-    /// When the machine is to be looked at.
+    /// When the next sample is due.
     pub fn next_deadline(&self) -> Option<Time> {
         self.resources.iter().filter_map(|resource| resource.next).min()
     }
 
-    /// A key changed.
     pub fn handle_change(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
         let Some((name, field)) =
             change.key.strip_prefix(PREFIX).and_then(|rest| rest.split_once('.'))
@@ -104,7 +100,7 @@ impl Mon {
         let has_max = ctx.map.get(&format!("{PREFIX}{name}.max")).is_some();
         match (has_max, resource.state) {
             (true, _) => {
-                // Measured at once, whatever it was before.
+                // Take a sample immediately, regardless of the previous state.
                 let (state, event) = (&mut resource.state, "config_changed");
                 if *state != State::Running {
                     resource::enter(ctx, SUBSYS, name, state, event, State::Running);
@@ -124,7 +120,6 @@ impl Mon {
         }
     }
 
-    /// The machine was looked at.
     pub fn handle_sample(&mut self, ctx: &mut Ctx<'_>, sample: &Sample) {
         for resource in &mut self.resources {
             if resource.next.is_none_or(|at| at > ctx.now) {

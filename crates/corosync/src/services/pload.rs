@@ -1,11 +1,10 @@
-//! The load test: every node sends so many messages at once, and each engine ends, the hard way,
-//! as soon as it has that many. It measures a ring that nobody needs any more; `quorate cpg-load`
-//! measures one that lives on.
+//! The `pload` load test: every node sends `pload.count` messages, and each engine exits abruptly
+//! after receiving that many. It destroys the cluster; `quorate cpg-load` does not.
 //!
-//! Whoever may write the map can begin it, with a phrase that nobody writes by accident. The other
-//! nodes are told through the ring and trust it, as with everything else.
+//! Any client with write access to the map can start it by setting a confirmation phrase. The other
+//! nodes obey the start message without further checks, like any cluster message.
 //!
-//! Source: `spec/corosync-services.md` §10; runs of Debian's engine, alone and beside ours.
+//! Source: `spec/corosync-services.md` §10, and runs of Debian's corosync, also in mixed clusters.
 
 use base::log::Priority;
 use base::{NodeId, Time};
@@ -14,9 +13,9 @@ use crate::cmap::{Change, Map, Value};
 use crate::engine::{Ctx, Output, ServiceId, exec_id};
 use crate::wire::{Fields, Message};
 
-/// What `pload.start` has to be.
+/// The value of `pload.start` that starts the test.
 const PHRASE: &str = "i_totally_understand_pload_will_crash_my_cluster_and_kill_corosync_on_exit";
-/// The exit status that says it was this.
+/// The exit status at the end of the test.
 const STATUS: i32 = 99;
 
 const START: u16 = 0;
@@ -25,10 +24,9 @@ const MCAST: u16 = 1;
 const COUNT: u32 = 1_500_000;
 const SIZE: u32 = 300;
 const SIZE_MAX: u32 = 1 << 20;
-/// Own messages that may be on their way: enough to fill the ring, not the memory.
+/// Limits the data in flight: enough to saturate the ring without exhausting memory.
 const IN_FLIGHT_MAX: u32 = 1 << 20;
 
-/// The service.
 #[derive(Debug, Default)]
 pub struct Pload {
     run: Option<Run>,
@@ -37,7 +35,7 @@ pub struct Pload {
 #[derive(Debug)]
 struct Run {
     since: Time,
-    /// Messages that each node sends, and after which each ends. With 0 they go on for ever.
+    /// Messages to send, and to receive before exiting. 0 means unlimited.
     count: u32,
     size: u32,
     sent: u64,
@@ -70,7 +68,6 @@ impl Pload {
         ctx.mcast(ServiceId::Pload, START, message.into_bytes());
     }
 
-    /// A message of the test.
     pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,

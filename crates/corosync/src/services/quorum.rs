@@ -1,5 +1,5 @@
-//! The quorum service: whether this partition may act, told to clients; the question itself is
-//! answered by a provider (votequorum).
+//! The quorum service: reports to clients whether this partition is quorate. A provider, usually
+//! votequorum, makes that decision.
 //!
 //! Source: `spec/corosync-services.md` §8.
 
@@ -25,7 +25,6 @@ struct Client {
     is_tracking: bool,
 }
 
-/// The service.
 #[derive(Debug)]
 pub struct Quorum {
     clients: Vec<Client>,
@@ -41,7 +40,7 @@ pub struct Quorum {
 }
 
 impl Quorum {
-    /// With or without a provider. Without one everything is quorate.
+    /// Without a provider, every partition is quorate.
     pub fn new(has_provider: bool) -> Quorum {
         Quorum {
             clients: Vec::new(),
@@ -57,22 +56,19 @@ impl Quorum {
         }
     }
 
-    /// Whether this partition may act.
     pub fn is_quorate(&self) -> bool {
         self.is_quorate
     }
 
-    /// A client connected.
     pub fn handle_connect(&mut self, conn: ConnId) {
         self.clients.push(Client { conn, model: 0, is_tracking: false });
     }
 
-    /// A client is gone.
     pub fn handle_disconnect(&mut self, conn: ConnId) {
         self.clients.retain(|client| client.conn != conn);
     }
 
-    /// The provider's verdict.
+    /// Applies the provider's decision.
     pub fn set_quorum(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -99,7 +95,6 @@ impl Quorum {
         }
     }
 
-    /// A synchronisation begins.
     pub fn sync_init(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -126,7 +121,7 @@ impl Quorum {
         }
     }
 
-    /// Everybody is synchronised: tells the clients of model 1 who came and went.
+    /// Notifies model 1 clients of the nodes that joined and left.
     pub fn sync_activate(&mut self, ctx: &mut Ctx<'_>) {
         self.old_members.clone_from(&self.sync_members);
         if !self.has_provider {
@@ -139,7 +134,6 @@ impl Quorum {
         }
     }
 
-    /// A request of a client.
     pub fn handle_request(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) {
         match message.i32(0) {
             Some(request::GET_QUORATE) => {

@@ -1,4 +1,4 @@
-//! What `mon` and `wd` have in common: a resource in the map and its little state machine.
+//! The resource state and poll period, shared by `mon` and `wd`.
 //!
 //! Source: `spec/corosync-services.md` §10.
 
@@ -9,12 +9,10 @@ use base::log::Priority;
 use crate::cmap::{Map, Value};
 use crate::engine::Ctx;
 
-/// Longest and shortest time between two looks.
+/// The valid range of `poll_period`.
 const PERIOD_MS: std::ops::RangeInclusive<u64> = 500..=120_000;
-/// The time when nothing is said.
 pub(super) const PERIOD_DEFAULT_MS: u64 = 3000;
 
-/// Where a resource stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
     Stopped,
@@ -32,7 +30,7 @@ impl State {
     }
 }
 
-/// Changes a state, and says so.
+/// Changes a resource's state and logs the transition.
 pub(super) fn enter(
     ctx: &mut Ctx<'_>,
     subsys: &'static str,
@@ -47,8 +45,7 @@ pub(super) fn enter(
     });
 }
 
-/// The time between two looks: a u64, or text of a configuration file. `Err` is a number out of
-/// range.
+/// Reads `poll_period`, which is a u64 or a string. The error is the value if it is out of range.
 pub(super) fn period(map: &Map, base: &str) -> Result<Duration, u64> {
     let key = format!("{base}.poll_period");
     let wanted = match map.get(&key) {
@@ -62,7 +59,6 @@ pub(super) fn period(map: &Map, base: &str) -> Result<Duration, u64> {
     if PERIOD_MS.contains(&wanted) { Ok(Duration::from_millis(wanted)) } else { Err(wanted) }
 }
 
-/// Says that a time cannot be used.
 pub(super) fn warn_invalid_period(
     ctx: &mut Ctx<'_>,
     subsys: &'static str,

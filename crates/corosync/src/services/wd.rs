@@ -1,10 +1,9 @@
-//! `wd`: the hardware watchdog, and what is done about failing resources.
+//! The `wd` service: controls the hardware watchdog and recovers from failed resources.
 //!
-//! The device (`resources.watchdog_device`) is opened and fed by the shell; this core says when to
-//! stop feeding it. A resource is whatever has a `state` under `resources.process.<name>.` (libsam
-//! makes them) or `resources.system.<name>.` (mon makes them) and a `recovery`. While its state
-//! is `running` it is looked at every `poll_period`: it fails when its state says so, or when its
-//! `last_updated` is too old.
+//! The shell opens and feeds `resources.watchdog_device`; this service decides when to stop. A
+//! resource has `state` and `recovery` keys under `resources.process.<name>.` (from libsam) or
+//! `resources.system.<name>.` (from `mon`). A running resource is checked every `poll_period`. It
+//! has failed if its state says so or its `last_updated` is too old.
 //!
 //! Source: `spec/corosync-services.md` §10.
 
@@ -29,10 +28,9 @@ struct Resource {
     next: Option<Time>,
 }
 
-/// The service.
 #[derive(Debug, Default)]
 pub struct Wd {
-    /// By the keys' common part, `resources.process.77`.
+    /// Indexed by key prefix, such as `resources.process.77`.
     resources: BTreeMap<String, Resource>,
     timeout: u32,
     is_running: bool,
@@ -75,12 +73,11 @@ impl Wd {
         self.is_running = true;
     }
 
-    /// When a resource is to be looked at.
+    /// When the next resource check is due.
     pub fn next_deadline(&self) -> Option<Time> {
         self.resources.values().filter_map(|resource| resource.next).min()
     }
 
-    /// A key changed.
     pub fn handle_change(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
         if !self.is_running {
             return;
@@ -102,8 +99,8 @@ impl Wd {
         }
     }
 
-    /// What cannot be is taken back, so that the map tells what the device does; a key that goes
-    /// changes nothing. (Both as observed with 3.1.7.)
+    /// Reverts an invalid timeout so that the map matches the device. Deleting the key has no
+    /// effect. (Both as observed with 3.1.7.)
     fn timeout_changed(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
         if change.new.is_none() {
             return;
@@ -126,7 +123,7 @@ impl Wd {
             if self.resources.remove(base).is_some() {
                 warning(ctx, &format!("resource \"{name}\" deleted from cmap!"));
             } else if recovery.is_some() && self.is_running {
-                // Its maker writes one key after the other.
+                // This is normal while a client creates the keys one by one.
                 ctx.log(Priority::Debug, SUBSYS, || {
                     format!("resource {name} missing a state key.")
                 });
@@ -151,7 +148,8 @@ impl Wd {
         });
         resource.recovery = recovery;
         match (word.as_str(), resource.state) {
-            // What is not stopped is looked at; a failure is met at the first look.
+            // Monitor every resource that is not stopped. A failed one is handled at the first
+            // check.
             ("running", State::Stopped | State::Failed) | (_, State::Stopped)
                 if word != "stopped" =>
             {
@@ -172,7 +170,6 @@ impl Wd {
         }
     }
 
-    /// Time has passed.
     pub fn handle_timeout(&mut self, ctx: &mut Ctx<'_>) {
         let due: Vec<String> = self
             .resources
@@ -234,7 +231,7 @@ fn name_of(base: &str) -> &str {
     base.rsplit('.').next().unwrap_or(base)
 }
 
-/// The configured timeout, or the default if there is none. `None`, with a warning, if it cannot be.
+/// The configured or default timeout. Logs a warning and returns `None` if it is invalid.
 fn read_timeout(ctx: &mut Ctx<'_>) -> Option<u32> {
     let timeout = match ctx.map.get(TIMEOUT) {
         None => return Some(TIMEOUT_DEFAULT),

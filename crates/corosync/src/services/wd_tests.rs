@@ -1,4 +1,4 @@
-//! `mon` and `wd` over an engine in time travel.
+//! Tests of `mon` and `wd` with a virtual clock.
 
 use std::time::Duration;
 

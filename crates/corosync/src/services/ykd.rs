@@ -1,15 +1,15 @@
-//! The quorum provider `corosync_ykd`: no votes are counted. The partition that holds at least
-//! half of the last primary component, and of every one that was tried since, is the next primary
-//! component; so a majority of the last members suffices, however few they have become.
+//! The quorum provider `corosync_ykd`, which counts no votes. A partition becomes the primary
+//! component if it has at least half of the last primary component and of every one attempted
+//! since. The primary component can therefore shrink step by step.
 //!
-//! Pure: a configuration or a message in, a message to multicast or the verdict out.
-//! Source: `spec/corosync-services.md` §8.3.
+//! It takes memberships and messages, and returns messages to multicast or its decision. Source:
+//! `spec/corosync-services.md` §8.3.
 
 use base::NodeId;
 
 use crate::wire::Fields;
 
-/// Members of a session, and sessions of a list, that the format has room for.
+/// The wire format's limit for members per session and sessions per list.
 const LIST_MAX: usize = 32;
 const SESSION: usize = 136;
 const STATE: usize = 8852;
@@ -17,14 +17,14 @@ const STATE: usize = 8852;
 const SEND_STATE: u32 = 0;
 const ATTEMPT: u32 = 1;
 
-/// A primary component, formed or tried.
+/// A primary component that was formed or attempted.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Session {
     members: Vec<NodeId>,
     id: i32,
 }
 
-/// What a node knows of the past.
+/// A node's session history.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct State {
     last_primary: Session,
@@ -40,7 +40,6 @@ enum Mode {
     Attempts,
 }
 
-/// What follows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
     /// Multicast this.
@@ -49,18 +48,16 @@ pub enum Output {
     Primary,
 }
 
-/// The provider.
 #[derive(Debug)]
 pub struct Ykd {
     state: State,
     view: Vec<NodeId>,
     mode: Mode,
-    /// Who was heard in this mode, and what its state is.
+    /// The nodes whose message has arrived in this phase, with their states.
     received: Vec<(NodeId, State)>,
 }
 
 impl Ykd {
-    /// A node that knows of nothing but itself.
     pub fn new(me: NodeId) -> Ykd {
         let last_primary = Session { members: vec![me], id: 0 };
         Ykd {
@@ -71,12 +68,11 @@ impl Ykd {
         }
     }
 
-    /// Who is in the current configuration.
     pub fn view(&self) -> &[NodeId] {
         &self.view
     }
 
-    /// A new configuration, which is no primary component yet. Gives the message to multicast.
+    /// Starts a round for a new membership. Returns the message to multicast.
     pub fn configuration(&mut self, members: &[NodeId]) -> Vec<u8> {
         self.view = members.to_vec();
         self.mode = Mode::States;
@@ -87,7 +83,6 @@ impl Ykd {
         message
     }
 
-    /// A message of the group `ykd`.
     pub fn handle_delivery(&mut self, from: NodeId, message: &Fields<'_>) -> Option<Output> {
         if !self.view.contains(&from) {
             return None;
@@ -95,8 +90,8 @@ impl Ykd {
         let state = match (message.u32(0)?, self.mode) {
             (SEND_STATE, Mode::States) => State::read(message, 4)?,
             (ATTEMPT, Mode::Attempts) => State::default(),
-            // A word about an earlier configuration that was sent late: everybody sends another
-            // one for this. (Upstream counts it.)
+            // Ignore a late message for an earlier membership; its sender will send a new one.
+            // (Upstream counts it.)
             _ => return None,
         };
         self.received.retain(|(node, _)| *node != from);
@@ -121,7 +116,7 @@ impl Ykd {
         }
     }
 
-    /// All states are here: whether this partition may become primary.
+    /// Decides from all members' states whether this partition may become primary.
     fn decide(&mut self) -> bool {
         let states = || self.received.iter().map(|(_, state)| state);
         let session = states().map(|state| state.session).max().unwrap_or(0);
@@ -140,7 +135,8 @@ impl Ykd {
         if may {
             self.state.session = session.wrapping_add(1);
             let session = Session { members: self.view.clone(), id: self.state.session };
-            // More than the format has room for are more than anybody can have tried in vain.
+            // The format has no room for more. That many failed attempts are not expected in
+            // practice.
             if self.state.ambiguous.len() >= LIST_MAX {
                 self.state.ambiguous.remove(0);
             }
@@ -201,7 +197,6 @@ mod tests {
     use super::*;
     use std::collections::BTreeMap;
 
-    /// Some nodes; those of one part hear each other.
     struct Nodes(BTreeMap<u32, Ykd>);
 
     impl Nodes {
@@ -209,7 +204,7 @@ mod tests {
             Nodes((1..=n).map(|id| (id, Ykd::new(NodeId(id)))).collect())
         }
 
-        /// A new configuration; whether it is primary. At most `limit` messages get through.
+        /// Forms a partition, delivers at most `limit` messages, and returns whether it is primary.
         fn form(&mut self, ids: &[u32], limit: usize) -> bool {
             let view: Vec<NodeId> = ids.iter().copied().map(NodeId).collect();
             let mut queue: Vec<(NodeId, Vec<u8>)> = Vec::new();
@@ -245,7 +240,7 @@ mod tests {
         assert!(!nodes.form(&[4, 5], all));
         assert!(nodes.form(&[1, 2, 3], all));
         assert!(nodes.form(&[2, 3], all));
-        // Two of five, and yet the others were not asked for more.
+        // The primary component now has two of the five nodes.
         assert!(!nodes.form(&[1, 4, 5], all));
         assert!(nodes.form(&[1, 2, 3, 4, 5], all));
     }
@@ -258,7 +253,7 @@ mod tests {
         assert!(nodes.form(&[1, 2], usize::MAX));
     }
 
-    /// An attempt that nobody saw succeed counts until it is known what came of it.
+    /// An unconfirmed attempt counts until its outcome is known.
     #[test]
     fn unconfirmed_attempts_are_remembered() {
         let mut nodes = Nodes::new(5);

@@ -1,10 +1,10 @@
-//! `quorate bare-ring`: what a ring takes that does nothing but pass messages on.
+//! `quorate bare-ring`: measures the latency of a minimal token ring.
 //!
-//! A token goes round over UDP; who holds it sends what its program gave it to everyone and passes
-//! the token on; programs get all messages. No order is kept across losses, nothing is checked,
-//! stored or counted, and no other source is watched: fewer system calls do not do. What remains
-//! is the kernel's part (datagrams, wakeups, changes of process), below which no engine with a
-//! token gets on the same machine. `quorate bench engine` puts it beside the engines' latency.
+//! A token circulates over UDP. Its holder sends its client's messages to all nodes and forwards
+//! the token. There is no retransmission, validation or bookkeeping, and no avoidable system call.
+//! What remains is the kernel's cost (datagrams, wakeups, context switches), a lower bound for any
+//! token-based engine on this machine. `quorate bench engine` shows it next to the engines'
+//! latency.
 
 use super::cpg_load::{Histogram, nanos, send_time};
 use super::{getopt, print_error, print_out};
@@ -27,16 +27,15 @@ With a single address, messages are echoed locally.
   -d S   seconds (default 2)
 ";
 
-/// As the smallest messages of `cpg-load`.
+/// The same size as the smallest messages of `cpg-load`.
 const MESSAGE: usize = 64;
-/// After so long without the token it is sent again.
+/// The token retransmission timeout.
 const TOKEN_TIMEOUT: Duration = Duration::from_millis(50);
-/// Before that the token may not have found everybody: no latency is noted.
+/// Latency is not recorded during this warm-up, while nodes may still be starting.
 const WARM_UP: Duration = Duration::from_millis(300);
-/// What the program side is called with instead of a number.
+/// Passed instead of a node number to run the client side.
 const PROGRAM: &str = "program";
 
-/// Runs `bare-ring`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("bare-ring", String::as_str);
     let known = ['i', 'r', 'd'].map(|letter| getopt::short(letter, true));
@@ -74,13 +73,14 @@ pub(super) fn run(args: &[String]) -> i32 {
     }
 }
 
-/// The engine's side: datagrams of eight bytes are the token with its number, others messages.
+/// The engine side. An eight-byte datagram is the token with its sequence number; all others are
+/// messages.
 fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Result<()> {
     let socket = UdpSocket::bind(all[me])?;
     socket.set_read_timeout(Some(TOKEN_TIMEOUT))?;
     let (programs, theirs) = UnixDatagram::pair()?;
     programs.set_nonblocking(true)?;
-    // Below the engine, as the programs of the other measurements.
+    // The client runs at a lower priority than the engine, as in the other benchmarks.
     let mut child = Command::new("chrt")
         .args(["-r", "1"])
         .arg(std::env::current_exe()?)
@@ -98,7 +98,7 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
     let (mut token, mut buffer) = (0u64, [0; 2048]);
     let mut own = Vec::new();
     while child.try_wait()?.is_none() {
-        // Looking after the child costs a call; the token comes often.
+        // Check on the child only occasionally, because that costs a system call.
         for _ in 0..1000 {
             let is_mine = match socket.recv(&mut buffer) {
                 Ok(8) => {
@@ -108,12 +108,12 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
                     is_new
                 }
                 Ok(count) => {
-                    // A program that does not listen loses messages; it is not what is measured.
+                    // Messages are dropped if the client is not reading.
                     let _ = programs.send(&buffer[..count]);
                     false
                 }
                 Err(_) => {
-                    // The first one, or one that was lost.
+                    // Send the first token, or replace a lost one.
                     let _ = socket.send_to(&(token + 1).to_ne_bytes(), next);
                     break;
                 }
@@ -121,7 +121,7 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
             if !is_mine {
                 continue;
             }
-            // The program is woken first, as by our engine: that is the fastest order.
+            // Wake the client first, as our engine does; this order is fastest.
             own.clear();
             while let Ok(count) = programs.recv(&mut buffer) {
                 own.push(buffer[..count].to_vec());
@@ -140,7 +140,7 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
     Ok(())
 }
 
-/// An engine without others: its program is told what it says.
+/// A single-node ring just echoes its client's messages.
 fn echo(program: &UnixDatagram, child: &mut Child) -> io::Result<()> {
     let mut buffer = [0; 2048];
     loop {
@@ -154,7 +154,7 @@ fn echo(program: &UnixDatagram, child: &mut Child) -> io::Result<()> {
     }
 }
 
-/// The program's side: standard input is the socket to its engine.
+/// The client side. Standard input is the socket to its engine.
 fn run_client(rate: f64, length: Duration) -> io::Result<()> {
     let engine = UnixDatagram::from(io::stdin().as_fd().try_clone_to_owned()?);
     engine.set_nonblocking(true)?;

@@ -1,5 +1,5 @@
-//! `corosync-blackbox`: has the engine write its flight recorder, and shows it. Without options the
-//! output is that of `qb-blackbox`; with options it is filtered, or one JSON object a line.
+//! `corosync-blackbox`: makes the engine dump its flight recorder, and prints it. The default
+//! format is that of `qb-blackbox`; options add filters and JSON lines.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.7, §7.
 
@@ -61,7 +61,6 @@ impl Filter {
     }
 }
 
-/// Runs `corosync-blackbox`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-blackbox", String::as_str);
     let long = |short, long, has_arg| getopt::Opt { short, long, has_arg };
@@ -200,8 +199,8 @@ fn quote(text: &mut String, value: &str) {
     text.push('"');
 }
 
-/// The file an engine wrote that cannot be asked now; most likely because it crashed, and then this
-/// is what one wants to see.
+/// Falls back to the last dump if the engine is unreachable. It has most likely crashed, and the
+/// dump shows why.
 fn last_dump(dir: &Path, why: String) -> Result<PathBuf, String> {
     let link = dir.join("fdata");
     if !link.exists() {
@@ -212,7 +211,7 @@ fn last_dump(dir: &Path, why: String) -> Result<PathBuf, String> {
     Ok(link)
 }
 
-/// Has the daemon write its file, and finds it.
+/// Triggers a dump and returns the file's path.
 fn dump() -> Result<PathBuf, String> {
     let failed = |error: corosync_client::CsError| {
         format!("Failed to initialize the cmap API. Error {error}")
@@ -225,7 +224,7 @@ fn dump() -> Result<PathBuf, String> {
     let before = std::fs::read_link(&link).ok();
     let epoch = Value::Str(now.as_secs().to_string());
     for key in ["runtime.blackbox.dump_state", "runtime.blackbox.dump_flight_data"] {
-        // Twice in a second the value would be no change.
+        // A second request within one second needs a different value to count as a change.
         let value = match cmap.get(key) {
             Ok(old) if old == epoch => {
                 Value::Str(format!("{}.{}", now.as_secs(), now.subsec_nanos()))
@@ -234,7 +233,7 @@ fn dump() -> Result<PathBuf, String> {
         };
         cmap.set(key, &value).map_err(|error| format!("Failed to set key {key}. Error {error}"))?;
     }
-    // The daemon writes it before it takes the next request, but a Debian one may be slower.
+    // Our engine writes the file before the next request, but Debian's may take longer.
     let end = Instant::now() + Duration::from_secs(2);
     while std::fs::read_link(&link).ok() == before && Instant::now() < end {
         let fresh = link.metadata().and_then(|file| file.modified());

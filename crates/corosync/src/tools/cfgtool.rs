@@ -1,7 +1,7 @@
 //! `corosync-cfgtool`: status of links and nodes, reload, shutdown.
 //!
-//! When `-a` is typed behind it without a node, as older documentation does, `-s` prints the layout
-//! of corosync 2 (`RING ID 0`), which that documentation shows.
+//! Older documentation uses `-s -a` without a node. That combination prints the Corosync 2 layout
+//! (`RING ID 0`) shown there.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.1.
 
@@ -65,7 +65,6 @@ enum Action {
     Shutdown { force: bool },
 }
 
-/// Runs `corosync-cfgtool`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-cfgtool", String::as_str);
     let action = match read_args(program, args.get(1..).unwrap_or_default()) {
@@ -84,7 +83,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     match Cfg::connect() {
         Ok(mut cfg) => perform(action, &mut cfg),
         Err(error) => {
-            // These two name the error, the others number it.
+            // These two actions print the error's name; the others print its number.
             let error = match action {
                 Action::Reload | Action::Reopen => error.to_string(),
                 _ => error.0.to_string(),
@@ -100,7 +99,7 @@ pub(super) fn run(args: &[String]) -> i32 {
 fn read_args(program: &str, args: &[String]) -> Result<Action, i32> {
     let parsed = getopt::parse(args, &OPTIONS);
     let status_wanted = parsed.options.iter().any(|(letter, _)| *letter == 's');
-    // What seventy pages of tutorials type; upstream's tool only complains about it.
+    // Many tutorials use `-s -a`, which upstream rejects.
     let old_layout = status_wanted && parsed.missing == Some('a') && parsed.errors.len() == 1;
     let (mut brief, mut force) = (false, false);
     let mut action = Action::Usage;
@@ -187,7 +186,7 @@ fn perform(action: Action, cfg: &mut Cfg) -> i32 {
     }
 }
 
-/// What the map knows that the status calls do not tell.
+/// Information from cmap that the status calls do not return.
 struct Cluster {
     transport: String,
     nodes: Vec<NodeId>,
@@ -224,7 +223,7 @@ fn connect_cmap() -> Option<Cmap> {
         .ok()
 }
 
-/// The word for what a link runs over; knet's only.
+/// The name of a link's protocol (knet only).
 fn link_word(cmap: &mut Cmap, transport: &str, link: usize) -> String {
     if transport != "knet" {
         return String::new();
@@ -266,8 +265,8 @@ fn status(cfg: &mut Cfg, brief: bool, old_layout: bool) -> i32 {
     }
 }
 
-/// The status whose links have this node's own addresses: with knet every other node's (upstream
-/// takes the last one's), else its own.
+/// Finds a status that contains the local addresses. With knet, any other node's does, and upstream
+/// uses the last. Otherwise it is the local node's.
 fn with_own_addresses<'a>(
     statuses: &'a [NodeStatus],
     local: NodeId,
@@ -312,12 +311,12 @@ fn write_link(
     }
 }
 
-/// Corosync 2's layout, from the one call it had.
+/// Formats the status in the layout of Corosync 2.
 fn ring_status(cfg: &mut Cfg, local: NodeId) -> Result<String, CsError> {
     let mut text = format!("Printing ring status.\nLocal node ID {local}\n");
     for (number, ring) in cfg.ring_status()?.into_iter().enumerate() {
         let address = ring.name.split_once(' ').map_or(ring.name.as_str(), |(_, address)| address);
-        // Transports without redundancy say only that all is well.
+        // Transports without redundancy only report "OK".
         let status = match ring.status.as_str() {
             "" | "OK" => format!("ring {number} active with no faults"),
             status => status.to_owned(),

@@ -1,27 +1,20 @@
-//! What `corosync-cmapctl` reads: values as they are typed, and the file of `-p`. Pure.
+//! Parses the input of `corosync-cmapctl`: typed values and the file given with `-p`.
 //!
-//! Source: `spec/corosync-conf-and-tools.md` §6.2; Debian's command, given such files.
+//! Source: `spec/corosync-conf-and-tools.md` §6.2, and the behaviour of Debian's command.
 
 use corosync_client::cmap::{Value, ValueType};
 
-/// What C takes for a blank. In UTF-8 there are more, and they belong to the text.
+/// C's whitespace characters. Other Unicode whitespace is part of the text.
 const BLANKS: [char; 6] = [' ', '\t', '\n', '\x0b', '\x0c', '\r'];
 
 /// What a line of the file asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change<'a> {
-    /// `KEY TYPE VALUE`: as [`read_value`] takes the last two.
-    Set {
-        /// The key.
-        key: &'a str,
-        /// The word for its type.
-        kind: &'a str,
-        /// The value's text.
-        value: &'a str,
-    },
+    /// `KEY TYPE VALUE`. [`read_value`] parses the last two.
+    Set { key: &'a str, kind: &'a str, value: &'a str },
     /// `^KEY`.
     Delete(&'a str),
-    /// `^^PREFIX`: all keys that begin so.
+    /// `^^PREFIX`: delete all keys with this prefix.
     DeletePrefix(&'a str),
 }
 
@@ -50,11 +43,11 @@ pub fn read_line(line: &str) -> Option<Result<Change<'_>, String>> {
     })
 }
 
-/// Reads a value as it is typed behind its type. That of a binary one is the name of a file, which
-/// `read_file` reads.
+/// Parses a value of the type named `word`. A binary value is given as a file name, which is passed
+/// to `read_file`.
 ///
 /// # Errors
-/// A type there is not; a text that is no such value; what `read_file` says.
+/// The type is unknown, the value is invalid, or `read_file` fails.
 pub fn read_value(
     word: &str,
     text: &str,
@@ -110,7 +103,7 @@ fn scan_unsigned(text: &str) -> Option<u64> {
     Some(if negative { number.wrapping_neg() } else { number })
 }
 
-/// The longest beginning that is a number, decimal or as C writes hexadecimal ones.
+/// Parses the longest prefix that is a decimal or hexadecimal floating-point number.
 fn scan_float(text: &str) -> Option<f64> {
     let text = text.trim_start_matches(BLANKS);
     let (sign, digits) = match text.strip_prefix('-') {
@@ -123,7 +116,7 @@ fn scan_float(text: &str) -> Option<f64> {
     (1..=text.len()).rev().filter_map(|end| text.get(..end)).find_map(|prefix| prefix.parse().ok())
 }
 
-/// What follows `0x` in `0x1.8p3`: digits, perhaps a fraction, perhaps a power of two.
+/// Parses the part after `0x` in `0x1.8p3`. The fraction and the exponent are optional.
 fn scan_hexadecimal(text: &str) -> Option<f64> {
     let (mut number, mut unit, mut has_digit, mut end) = (0.0, None, false, text.len());
     for (at, letter) in text.char_indices() {

@@ -36,7 +36,6 @@ struct Style {
     quiet: bool,
 }
 
-/// Runs `corosync-cmapctl`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-cmapctl", String::as_str);
     let flag = |letter| getopt::short(letter, false);
@@ -191,7 +190,7 @@ fn line(key: &str, value: &Value, style: Style) -> String {
     let mut text = match (style.quiet, value) {
         (false, Value::Bin(_)) => format!("{key} ({kind})"),
         (false, _) => format!("{key} ({kind}) = "),
-        // Upstream's quiet mode leaves this of it.
+        // Upstream prints this remnant in quiet mode.
         (true, Value::Bin(_)) => "bin)".to_owned(),
         (true, _) => String::new(),
     };
@@ -265,7 +264,7 @@ fn delete(cmap: &mut Cmap, key: &str) -> Result<(), String> {
     cmap.delete(key).map_err(|error| format!("Can't delete key {key}. Error {error}"))
 }
 
-/// Deletes what can be deleted and complains of the rest.
+/// Deletes all keys with a prefix, and reports failures without stopping.
 fn delete_prefix(cmap: &mut Cmap, prefix: &str) {
     match cmap.keys(prefix) {
         Ok(keys) => {
@@ -284,7 +283,7 @@ fn load(cmap: &mut Cmap, path: &str) -> Result<i32, String> {
         Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
         Err(error) => {
             print_error(format_args!("Couldn't open file.: {}", strerror(&error)));
-            // So does upstream.
+            // Upstream also exits with status 0 here.
             return Ok(0);
         }
     };
@@ -323,7 +322,7 @@ fn track(cmap: &mut Cmap, keys: &[String], prefix: u32, style: Style) -> Result<
                     TRACK_DELETE_EVENTS => ("delete", event.old),
                     _ => ("modify", event.new),
                 };
-                // A counter's notification may come without a value: then it is what it is now.
+                // A counter's notification may lack the value; fetch the current one.
                 let value = match value {
                     Some(value) => Some(value),
                     None => cmap.get(&event.key).ok(),
@@ -335,7 +334,7 @@ fn track(cmap: &mut Cmap, keys: &[String], prefix: u32, style: Style) -> Result<
         }
         if input_came {
             let mut typed = String::new();
-            // An input that cannot be read ended, too.
+            // Treat a read error as end of input.
             let got = input.read_line(&mut typed).unwrap_or(0);
             if got == 0 || typed.starts_with('q') {
                 break;
@@ -356,7 +355,7 @@ fn wait(cmap: &Cmap, input: &std::io::StdinLock<'_>) -> (bool, bool) {
         PollFd::from_borrowed_fd(cmap.fd(), PollFlags::IN),
         PollFd::from_borrowed_fd(input.as_fd(), PollFlags::IN),
     ];
-    // Interrupted: nothing came, and we are asked again.
+    // If interrupted, report nothing; the caller retries.
     match poll(&mut fds, None) {
         Ok(_) => (!fds[0].revents().is_empty(), !fds[1].revents().is_empty()),
         Err(_) => (false, false),

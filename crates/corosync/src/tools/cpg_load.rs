@@ -1,4 +1,5 @@
-//! `quorate cpg-load`: load on a process group, with order check and latency.
+//! `quorate cpg-load`: generates load on a process group, checks the message order and measures
+//! latency.
 //!
 //! Run one on each node at about the same time. Works on our engine and on Debian's, and its
 //! one line of JSON is comparable between them.
@@ -31,7 +32,7 @@ the same machine, because the processes compare monotonic clocks.
 
 const MAGIC: u32 = 0x6371_6c64;
 const HEAD: usize = 48;
-/// So many messages are sent, or taken, before the other gets its turn.
+/// Sending and receiving alternate in batches of this size.
 const BATCH: usize = 512;
 const READY: u32 = 1;
 const DATA: u32 = 2;
@@ -50,7 +51,6 @@ struct Options {
     group: String,
 }
 
-/// Runs `cpg-load`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("cpg-load", String::as_str);
     let with = |letter| getopt::short(letter, true);
@@ -118,9 +118,9 @@ struct Load {
     pid: u64,
     body: Vec<u8>,
     present: usize,
-    /// Who has said that it is ready (node and process), and whether it will send.
+    /// The members (node and pid) that are ready, and whether each will send.
     ready: BTreeMap<(u32, u32), bool>,
-    /// Somebody has joined since we last said that we are ready.
+    /// A member has joined since our last READY message.
     has_joined: bool,
     done: usize,
     /// The next number of every sender (node and process).
@@ -147,17 +147,15 @@ pub(super) fn nanos() -> u64 {
     now().as_nanos()
 }
 
-/// When the message of this number in a steady stream is sent, after the start: each at a moment
-/// of its own within its share of the second. Programs of different nodes know nothing of each
-/// other; with one and the same beat, all would speak at the same instant.
+/// The send time of message `number`, relative to the start. Each message gets a pseudo-random
+/// offset within its interval, so that senders on different nodes do not all send at once.
 pub(super) fn send_time(sender: u32, number: u64, rate: f64) -> Duration {
     let seed = hash(hash(FNV_START, &number.to_ne_bytes()), &sender.to_ne_bytes());
     let within = (seed >> 32) as f64 / f64::from(u32::MAX);
     Duration::from_secs_f64((number as f64 + within) / rate)
 }
 
-/// When a program speaks that shares the time with others: in one of so many turns, by the clock that
-/// all processes of the machine share.
+/// A sender's time slot, for senders that take turns using the machine's shared clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct TimeSlot {
     /// Counted from 0.
@@ -168,11 +166,10 @@ struct TimeSlot {
 impl TimeSlot {
     const ALWAYS: TimeSlot = TimeSlot { mine: 0, of: 1 };
     const NANOS: u64 = 250_000_000;
-    /// At the beginning of a turn the ring wakes up, and on a virtual machine the processors, too.
-    /// Both are another matter than the latency of a ring in use.
+    /// Latency is not recorded at the start of a slot, while the ring and any virtual CPUs wake up.
     const WARM_UP: u64 = 10_000_000;
 
-    /// Of `2/3`, say.
+    /// Parses a slot such as `2/3`.
     fn parse(text: &str) -> Option<TimeSlot> {
         let (mine, of) = text.split_once('/')?;
         let (mine, of) = (mine.parse::<u64>().ok()?, of.parse::<u64>().ok()?);
@@ -180,7 +177,7 @@ impl TimeSlot {
         is_right.then(|| TimeSlot { mine: mine - 1, of })
     }
 
-    /// How much of the time before this moment was ours.
+    /// The total time in our slots before `now`.
     fn own_time(self, now: u64) -> u64 {
         let (rounds, within) =
             (now / (self.of * TimeSlot::NANOS), now % (self.of * TimeSlot::NANOS));
@@ -193,7 +190,7 @@ impl TimeSlot {
         self.of == 1 || self.own_time(sent) % TimeSlot::NANOS >= TimeSlot::WARM_UP
     }
 
-    /// The moment at which that much of the time will have been ours.
+    /// The inverse of `own_time`.
     fn when(self, own_time: u64) -> u64 {
         let (rounds, within) = (own_time / TimeSlot::NANOS, own_time % TimeSlot::NANOS);
         (rounds * self.of + self.mine).saturating_mul(TimeSlot::NANOS).saturating_add(within)
@@ -236,8 +233,8 @@ impl Load {
         corosync_client::retry(10_000, pause, || self.cpg.join(group.as_bytes(), 0))
             .map_err(failed("join"))?;
         self.wait_for("full group", 30, |load| load.present >= load.options.members)?;
-        // Members of an earlier run may still be leaving, so the group can look full too early. Who
-        // joins after that has not heard us and is told again.
+        // Members of an earlier run may still be leaving, so the group can look complete too early.
+        // Repeat READY for members that join later.
         while !self.is_running() {
             if std::mem::take(&mut self.has_joined) {
                 self.send_now(READY)?;
@@ -268,7 +265,7 @@ impl Load {
         self.ready.values().filter(|sends| **sends).count()
     }
 
-    /// Sends while nothing speaks against it, then takes what was delivered.
+    /// Sends as much as the limits allow, then receives.
     fn send_batch(&mut self, start: u64) -> Result<(), String> {
         let slot = self.options.slot;
         let mut wait = Duration::from_micros(20);
@@ -313,7 +310,7 @@ impl Load {
         Ok(())
     }
 
-    /// False: try again.
+    /// Returns false if the message must be retried.
     fn send(&mut self, kind: u32) -> Result<bool, String> {
         let body: &mut [u8] = if kind == DATA { &mut self.body } else { &mut [] };
         if let Some(number) = body.first_chunk_mut::<8>() {
@@ -355,7 +352,7 @@ impl Load {
         Ok(())
     }
 
-    /// Takes what was delivered, but not so long that sending stops.
+    /// Receives a bounded number of messages, so that sending is not starved.
     fn take(&mut self) -> Result<(), String> {
         // Each member sends a batch in the time we send ours.
         for _ in 0..BATCH * (self.options.members + 1) {
@@ -485,7 +482,6 @@ impl Histogram {
         *self.buckets.entry(bucket).or_default() += 1;
     }
 
-    /// How many there are.
     pub(super) fn count(&self) -> u64 {
         self.count
     }

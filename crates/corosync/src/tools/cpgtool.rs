@@ -18,7 +18,6 @@ options:
 	-h	Display this help.
 ";
 
-/// Runs `corosync-cpgtool`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-cpgtool", String::as_str);
     let known = [

@@ -1,31 +1,27 @@
-//! Command lines as the C library's `getopt_long` reads them: options anywhere, clustered short
-//! ones, abbreviated long ones, `--`; and the same complaints.
+//! Parses command lines like `getopt_long`, with the same error messages: options in any position,
+//! clustered short options, abbreviated long options and `--`.
 
-/// What an option looks like.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Opt {
-    /// The short letter; for long-only options any character that is no letter of a short one.
+    /// The option letter. A long-only option uses any otherwise unused character.
     pub(super) short: char,
     /// The long name, or empty.
     pub(super) long: &'static str,
-    /// Whether it takes an argument.
     pub(super) has_arg: bool,
 }
 
-/// A short option.
 pub(super) const fn short(short: char, has_arg: bool) -> Opt {
     Opt { short, long: "", has_arg }
 }
 
-/// A command line, read.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Parsed {
     /// The options in order, each with its argument.
     pub(super) options: Vec<(char, Option<String>)>,
     /// Everything else, in order.
     pub(super) words: Vec<String>,
-    /// What the C library would print on stderr for unknown or incomplete options, without the
-    /// program's name; and after how many of the options it came.
+    /// The C library's error messages without the program name, each with the number of options
+    /// before it.
     pub(super) errors: Vec<(usize, String)>,
     /// The letter of an option whose argument is missing.
     pub(super) missing: Option<char>,
@@ -35,7 +31,7 @@ pub(super) struct Parsed {
 pub(super) fn parse(args: &[String], known: &[Opt]) -> Parsed {
     let mut parsed = Parsed::default();
     let mut rest = args.iter();
-    // A program without long options is refused the second dash.
+    // Without long options, the second dash is reported as an invalid option.
     let has_long = known.iter().any(|opt| !opt.long.is_empty());
     while let Some(arg) = rest.next() {
         if arg == "--" {
@@ -99,7 +95,7 @@ impl Parsed {
         self.errors.push((self.options.len(), message));
     }
 
-    /// Prints the first complaint. True if there was one. (Upstream's tools stop at the first.)
+    /// Prints the first error, like upstream's tools. Returns whether there was one.
     pub(super) fn print_error(&self, program: &str) -> bool {
         if let Some((_, error)) = self.errors.first() {
             super::print_error(format_args!("{program}: {error}"));
@@ -108,7 +104,7 @@ impl Parsed {
     }
 }
 
-/// The option of a long name or an unambiguous beginning; else all it could be.
+/// Finds a long option by name or unique prefix. The error lists the candidates.
 fn find_long(known: &[Opt], name: &str) -> Result<Opt, Vec<&'static str>> {
     let long = || known.iter().filter(|opt| !opt.long.is_empty());
     if let Some(exact) = long().find(|opt| opt.long == name) {

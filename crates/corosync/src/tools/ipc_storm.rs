@@ -1,10 +1,10 @@
-//! `quorate ipc-storm`: random bytes at the IPC sockets of running daemons, on purpose.
+//! `quorate ipc-storm`: a robustness test that sends random data to the IPC sockets of running
+//! daemons.
 //!
-//! It plays clients that are wrong in every way a client can be: garbage instead of a handshake,
-//! requests with random fields and lengths, broken frames and documents, garbage written into the
-//! shared rings, files truncated under the server, connections dropped at any point. Between the
-//! storms it looks whether the server still answers a handshake. For laboratories only: the
-//! requests are random, and what they do when they happen to be right is done.
+//! It simulates misbehaving clients: invalid handshakes, random fields and lengths, corrupt frames
+//! and documents, corrupt or truncated shared rings, and dropped connections. After each burst it
+//! checks that the server still accepts a handshake. Use it on test clusters only: a random request
+//! that happens to be valid is executed.
 //!
 //! Exit status: 0 all services survived, 1 one did not, 64 usage.
 
@@ -23,7 +23,6 @@ on test clusters only. Default: 10 seconds, seed 1.
 
 const MESSAGE_MAX: u32 = 1 << 20;
 
-/// Runs `ipc-storm`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("ipc-storm", String::as_str);
     let known = [getopt::short('d', true), getopt::short('s', true), getopt::short('h', false)];
@@ -64,7 +63,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     0
 }
 
-/// Whether the service lets somebody in. A busy one gets some time.
+/// Whether the service accepts a connection within 10 s.
 fn is_alive(service: &str) -> bool {
     (0..100).any(|attempt| {
         if attempt > 0 {
@@ -74,7 +73,8 @@ fn is_alive(service: &str) -> bool {
     })
 }
 
-/// xorshift: the same storm for the same seed.
+/// xorshift rather than `rand`, so that a seed given with `-s` replays the same requests in every
+/// release.
 struct Random(u64);
 
 impl Random {
@@ -93,7 +93,7 @@ impl Random {
         (0..length).map(|_| self.next() as u8).collect()
     }
 
-    /// Words that mean something, among others.
+    /// A random number, biased towards boundary values.
     fn word(&mut self) -> u32 {
         match self.below(8) {
             0 => 0,
@@ -158,7 +158,7 @@ impl Storm {
         }
     }
 
-    /// A request that gets past the transport: a true size and an id, and nonsense inside.
+    /// A request with a valid header and a random body.
     fn request(&mut self, service: &str) -> Vec<u8> {
         let is_engine = ["cpg", "cmap", "cfg", "quorum", "votequorum"].contains(&service);
         if !is_engine {
@@ -170,7 +170,7 @@ impl Storm {
         };
         let id = loop {
             let id = self.random.below(14) as i32;
-            // Killing and stopping nodes on request is right, and would end the storm.
+            // Skip the kill and shutdown requests, which would legitimately stop the daemon.
             if service != "cfg" || ![2, 3].contains(&id) {
                 break id;
             }
@@ -182,7 +182,7 @@ impl Storm {
                 wire::put_u32(&mut request, at, word);
             }
         }
-        // A plausible name where names are.
+        // Put a plausible name at the usual offset.
         if self.random.below(2) == 0 && request.len() > 60 {
             let length = 3 + self.random.below(30) as u32;
             wire::put_u32(&mut request, 16, length);
@@ -193,7 +193,7 @@ impl Storm {
         request
     }
 
-    /// A request of pacemaker's clients: their header, and a document with some bytes wrong.
+    /// A Pacemaker request: its header and a slightly corrupted document.
     fn framed(&mut self) -> Vec<u8> {
         const DOCUMENTS: [&str; 6] = [
             r#"<cib_command t="cib" cib_op="cib_query" cib_callid="1" cib_callopt="256"/>"#,
@@ -232,7 +232,7 @@ impl Storm {
         request
     }
 
-    /// Writes garbage into the files of a connection of ours and rings the bell.
+    /// Corrupts the shared memory files of our own connection and wakes the server.
     fn bad_rings(&mut self, service: &str) {
         let Ok(mut client) = Client::connect(service, MESSAGE_MAX) else { return };
         let stem = format!("qb-{}-{}-", client.server().pid, std::process::id());
@@ -252,14 +252,14 @@ impl Storm {
                     4 * self.random.below(64)
                 };
                 let word = self.random.word();
-                // Best effort: this is a storm.
+                // Write errors do not matter here.
                 let _ = opened.write_all_at(&word.to_ne_bytes(), at);
             }
             if self.random.below(10) == 0 {
                 let _ = opened.set_len(self.random.below(9000));
             }
         }
-        // The mapping may be gone under us, too; the library survives that.
+        // Our own mapping may be truncated too; the client library handles that.
         for _ in 0..self.random.below(5) {
             let request = self.request(service);
             let _ = client.send(&[&request]);

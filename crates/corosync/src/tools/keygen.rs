@@ -24,7 +24,6 @@ Usage: corosync-keygen [-k <keyfile>] [-s size] [-m <randomfile>] [-l] [-h]
 
 ";
 
-/// Runs `corosync-keygen`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-keygen", String::as_str);
     let opt = |short, long, has_arg| Opt { short, long, has_arg };

@@ -1,8 +1,8 @@
 //! The `corosync-*` commands: clients of the engine, with upstream's options, output and exit
 //! statuses.
 //!
-//! Each is a module with a `run`; [`getopt`] reads command lines as the C library does, down to
-//! its complaints. They work on any corosync 3: ours or Debian's.
+//! Each is a module with a `run` function, and [`getopt`] parses the command lines. They work with
+//! our engine and with any Corosync 3.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.
 
@@ -44,7 +44,7 @@ pub fn applets() -> Vec<Applet> {
     ]
 }
 
-/// Writes to stdout. A reader that went away (`| head`) is no reason to complain.
+/// Writes to stdout, ignoring a closed pipe (`| head`).
 fn print_out(text: &str) {
     let mut stdout = std::io::stdout().lock();
     let _ = stdout.write_all(text.as_bytes());
@@ -56,7 +56,7 @@ fn print_error(text: impl std::fmt::Display) {
     let _ = writeln!(std::io::stderr().lock(), "{text}");
 }
 
-/// A positive number, as upstream's tools read them: all of the word, decimal.
+/// Parses a positive decimal number. As upstream, trailing characters are rejected.
 fn positive(word: &str) -> Option<u32> {
     word.parse().ok().filter(|number| *number > 0)
 }

@@ -20,7 +20,7 @@ fn usage(program: &str) {
     print_out(&format!("usage: \n{program} <options>\n{USAGE}"));
 }
 
-/// The version whose behaviour this is.
+/// The upstream version that this tool matches.
 const VERSION: &str = "3.1.7";
 const EXIT_NOT_QUORATE: i32 = 2;
 
@@ -50,7 +50,7 @@ struct Style {
     order: Order,
 }
 
-/// What the options say; `Err` is an exit status.
+/// Parses the options. The error is an exit status.
 fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
     let program = args.first().map_or("corosync-quorumtool", String::as_str);
     let flag = |letter| getopt::short(letter, false);
@@ -165,7 +165,6 @@ fn connect() -> Result<Services, &'static str> {
     Ok(Services { cmap, quorum, cfg, votequorum, provider })
 }
 
-/// Runs `corosync-quorumtool`.
 pub(super) fn run(args: &[String]) -> i32 {
     let (action, style, node) = match read_args(args) {
         Ok(read) => read,
@@ -185,7 +184,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     })
 }
 
-/// What the quorum service told.
+/// The state reported by the quorum service.
 struct View {
     quorate: bool,
     seq: u64,
@@ -193,7 +192,7 @@ struct View {
 }
 
 impl Services {
-    /// Whether somebody else than votequorum is asked for quorum.
+    /// Whether a provider other than votequorum is configured.
     fn has_other_provider(&self) -> bool {
         self.votequorum.is_none() && self.provider.is_some()
     }
@@ -202,7 +201,7 @@ impl Services {
     fn own_id(&mut self) -> Result<NodeId, String> {
         let id = match &self.votequorum {
             Some(_) => self.cmap.get_u32("runtime.votequorum.this_node_id").ok().flatten(),
-            // Upstream's tool knows its own id from votequorum alone.
+            // Upstream gets the local id only from votequorum.
             None if self.has_other_provider() => Some(0),
             None => self.cfg.local_get().ok().map(|node| node.0),
         };
@@ -301,7 +300,7 @@ impl Services {
         Ok(0)
     }
 
-    /// The ring as votequorum names it, with its representative.
+    /// The full ring id from votequorum, including the representative.
     fn ring(&mut self) -> Result<Option<RingId>, CsError> {
         if self.has_other_provider() {
             return Ok(None);
@@ -411,7 +410,7 @@ impl Services {
         text
     }
 
-    /// A node's name or addresses, as the style wants them.
+    /// A node's name or addresses, depending on `style`.
     fn name(&mut self, node: NodeId, style: Style) -> String {
         let addresses = self.cfg.node_addrs(node).unwrap_or_default();
         let shown = |address: &std::net::IpAddr| {

@@ -1,10 +1,10 @@
-//! How `corosync-quorumtool` words votes and the quorum device.
+//! Formats votes and the quorum device for `corosync-quorumtool`.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.3.
 
 use corosync_client::votequorum::{self, Info};
 
-/// A node's quorum device in one word.
+/// The Qdevice column for a node.
 pub(super) fn device_state(info: &Info) -> String {
     let flag = |bit| info.flags & bit != 0;
     if !flag(votequorum::FLAG_QDEVICE_REGISTERED) {
@@ -19,8 +19,8 @@ pub(super) fn device_state(info: &Info) -> String {
     )
 }
 
-/// The device's line below the members, as far as `own` node knows of one: other nodes may have
-/// it while this one does not.
+/// The device's line below the members. It is shown if `own` has a device name, even if the device
+/// runs only on other nodes.
 pub(super) fn device_line(own: &Info, hex: bool) -> Option<String> {
     if own.qdevice_name.is_empty() {
         return None;
@@ -35,7 +35,7 @@ pub(super) fn device_line(own: &Info, hex: bool) -> Option<String> {
     Some(line)
 }
 
-/// The block on votes.
+/// The "Votequorum information" section.
 pub(super) fn votes(info: &Info) -> String {
     const WORDS: [(u32, &str); 7] = [
         (votequorum::FLAG_TWO_NODE, "2Node "),
@@ -102,7 +102,7 @@ mod tests {
     fn the_device_has_a_line_where_it_is_known() {
         let registered = votequorum::FLAG_QDEVICE_REGISTERED;
         let casts = registered | votequorum::FLAG_QDEVICE_CAST_VOTE;
-        // A node whose device program does not run (flags 0) shows that of the others.
+        // A node without a running device client (flags 0) still shows the cluster's device.
         for (flags, hex, line) in [
             (0, false, "         0          0            Qdevice (votes 1)\n"),
             (registered, false, "         0          0            Qdevice (votes 1)\n"),

@@ -1,7 +1,7 @@
-//! `corosync-xmlproc`: a configuration written in XML, as `corosync.conf`.
+//! `corosync-xmlproc`: converts an XML configuration to `corosync.conf`.
 //!
-//! Elements become sections, attributes become keys; text is ignored. Upstream's command is a
-//! wrapper of an XSLT processor, whose exit statuses these are.
+//! Elements become sections, attributes become keys, and text is ignored. The exit statuses are
+//! those of the XSLT processor that upstream's command wraps.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.8.
 
@@ -13,7 +13,6 @@ use xml::Element;
 const EXIT_USAGE: i32 = 1;
 const EXIT_UNPARSABLE: i32 = 6;
 
-/// Runs `corosync-xmlproc`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-xmlproc", String::as_str);
     let Some(input) = args.get(1) else {

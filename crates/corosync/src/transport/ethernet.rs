@@ -1,11 +1,11 @@
-//! Whom an Ethernet frame of the nozzle device is for. The devices' hardware addresses end in their
-//! nodes' ids, so nobody has to learn who is where.
+//! Routes Ethernet frames of the nozzle device. Each MAC address ends in a node id, so no address
+//! learning is needed.
 //!
 //! Source: `spec/knet.md` §9; frames of Debian's engine, captured.
 
 use knet::To;
 
-/// The nodes a frame goes to; `None` for what is no frame or has no destination.
+/// A frame's recipients; `None` if it is too short or has no destination.
 pub fn destination(frame: &[u8]) -> Option<To> {
     let [first, rest @ .., high, low] = frame.first_chunk::<6>()?;
     // Source and type follow.

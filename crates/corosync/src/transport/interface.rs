@@ -1,4 +1,4 @@
-//! Which local address a ring uses. Source: `spec/totem.md` §10.2.
+//! Finds the local interface for a ring. Source: `spec/totem.md` §10.2.
 
 use super::sys;
 use base::paths;
@@ -8,15 +8,10 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 /// An address of a local interface.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct InterfaceAddr {
-    /// The interface's name.
     pub name: String,
-    /// Its index.
     pub index: u32,
-    /// The address.
     pub addr: IpAddr,
-    /// Its network mask, of the same family.
     pub netmask: IpAddr,
-    /// Whether the interface is up.
     pub up: bool,
 }
 
@@ -27,8 +22,8 @@ pub fn interfaces() -> io::Result<Vec<InterfaceAddr>> {
     Ok(if own.is_empty() { all } else { shared(&all, &own) })
 }
 
-/// The addresses `own` on the interfaces of a machine that has several hosts: each address of a
-/// loopback network is the machine's without being an interface's.
+/// Assigns the addresses `own` to interfaces when several nodes share a machine. Every address in a
+/// loopback network is local even if no interface has it.
 fn shared(all: &[InterfaceAddr], own: &[IpAddr]) -> Vec<InterfaceAddr> {
     let on_interface = |addr: &IpAddr| {
         let found = find_interface(all, *addr)?;
@@ -49,8 +44,7 @@ fn masked(addr: IpAddr, mask: IpAddr) -> Option<IpAddr> {
     }
 }
 
-/// The local address that `bindnet` means: that very address if an interface has it, otherwise
-/// the first one in the same network.
+/// Finds the address `bindnet`, or else the first local address in the same network.
 pub fn find_interface(list: &[InterfaceAddr], bindnet: IpAddr) -> Option<&InterfaceAddr> {
     let exact = list.iter().find(|i| i.addr == bindnet);
     exact.or_else(|| {

@@ -1,13 +1,12 @@
-//! The knet transport: sockets for the links of a [`knet::Knet`] core, one for each link over UDP;
-//! those over SCTP are in [`sctp`](super::sctp).
+//! The knet transport: one UDP socket for each link of a [`knet::Knet`]. SCTP links are in
+//! [`sctp`](super::sctp).
 //!
-//! Totem's packets are its messages; the token's destination is written into totem's header, as
-//! receivers look there whether a message is for them. What the ring sends goes into a queue for
-//! each socket, so that many datagrams leave in one call; the core's own packets (pings, probes)
-//! go the same way.
+//! Each Totem packet is one knet message. The token's destination is also written into the Totem
+//! header, where receivers check it. Outgoing packets, including pings and probes, are queued per
+//! socket so that one system call sends many.
 //!
-//! Frames of the nozzle device travel on a channel of their own, past the ring: what the links are
-//! for (redundancy, encryption) they get as well.
+//! Frames of the nozzle device bypass the ring on a separate channel, with the same redundancy and
+//! encryption.
 //!
 //! Source: `spec/knet.md` §8, §9.
 
@@ -29,28 +28,25 @@ use std::ops::Range;
 use std::os::fd::{AsFd, AsRawFd, RawFd};
 use totem::Bytes;
 
-/// Where totem's header has the destination, and the end of it.
+/// The destination field, which ends the Totem header.
 const TARGET: Range<usize> = 9..13;
-/// Buffers asked for, as upstream does.
+/// The socket buffer size that upstream requests.
 const SOCKET_BUFFER: usize = 8_388_608;
 /// Channels: totem's packets, and frames of the nozzle device.
 const RING: i8 = 0;
 const FRAMES: i8 = 1;
-/// Batches of packets for the links alone (pings, fragments) before the loop has its turn.
+/// Maximum number of batches without a complete message (pings, fragments) per loop iteration.
 const FILLS_MAX: usize = 16;
 
-/// A link of this node and whom it leads to.
+/// A local link and its peers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct KnetLink {
-    /// Its number.
     pub number: u8,
     /// The address to send from and to listen at.
     pub local: SocketAddr,
-    /// What carries its packets.
     pub carrier: Carrier,
-    /// The class of service of its UDP packets, if not the system's.
+    /// The DSCP value; `None` keeps the system default.
     pub dscp: Option<u8>,
-    /// The peers on it.
     pub peers: BTreeMap<u16, LinkConfig>,
 }
 
@@ -62,17 +58,16 @@ struct LinkSocket {
     outbox: Outbox<Packet>,
 }
 
-/// What the last batch brought.
+/// The messages from the last batch.
 #[derive(Debug, Default)]
 struct Inbox {
-    /// Its messages, one behind the other.
+    /// The bytes of all messages, concatenated.
     arena: Vec<u8>,
     messages: Vec<(Range<usize>, IpAddr)>,
-    /// Frames of the nozzle device, in the same place.
+    /// The ranges of nozzle frames in `arena`.
     frames: Vec<Range<usize>>,
 }
 
-/// The transport.
 #[derive(Debug)]
 pub struct Knet {
     core: Core,
@@ -85,11 +80,11 @@ pub struct Knet {
     inbox: Inbox,
     reports: Vec<(u8, Report)>,
     scratch: Vec<u8>,
-    /// The last look found no socket with more than it took.
+    /// The last read emptied all sockets.
     is_drained: bool,
-    /// Descriptors that nobody polls yet.
+    /// Descriptors not yet registered with the event loop.
     opened: Vec<RawFd>,
-    /// Packets that associations did not take since the last flush.
+    /// Packets that SCTP failed to send since the last flush.
     refused: usize,
 }
 
@@ -97,7 +92,7 @@ impl Knet {
     /// Opens the links' sockets.
     ///
     /// # Errors
-    /// The system's; addresses need not exist yet.
+    /// A socket cannot be opened. A local address that does not exist yet is not an error.
     pub fn new(config: Config, links: &[KnetLink], crypto: Option<Crypto>) -> io::Result<Knet> {
         let now = now();
         let mut core = Core::new(config);
@@ -123,26 +118,24 @@ impl Knet {
         Ok(knet)
     }
 
-    /// The core, to look at.
     pub fn core(&self) -> &Core {
         &self.core
     }
 
-    /// The core, to change settings; call [`apply_outputs`](Self::settle) afterwards.
+    /// Call [`apply_outputs`](Self::apply_outputs) after changing settings through this.
     pub fn core_mut(&mut self) -> &mut Core {
         &mut self.core
     }
 
-    /// Does what the core asks for.
     pub fn apply_outputs(&mut self) {
         self.drain();
         self.flush();
     }
 
-    /// The links as they shall be: missing ones are opened, others closed, timers taken over.
+    /// Opens, closes and updates links to match `links`.
     ///
     /// # Errors
-    /// The system's, for a socket that cannot be opened; the other links are as wanted.
+    /// A socket cannot be opened. The other links are still configured.
     pub fn set_links(&mut self, links: &[KnetLink]) -> io::Result<()> {
         let now = now();
         let mut result = Ok(());
@@ -172,7 +165,7 @@ impl Knet {
             self.sctp = None;
         }
         for link in links {
-            // Said at every reload, for links that stay too.
+            // Logged on every reload, even for unchanged links.
             base::info!(sub: "TOTEM", "Configuring link {}", link.number);
             if let Err(error) = self.open_link(now, link) {
                 result = Err(error);
@@ -227,12 +220,12 @@ impl Knet {
         Ok(())
     }
 
-    /// Descriptors opened since this was last asked: they want to be polled.
+    /// Returns the descriptors opened since the last call, which the caller must poll.
     pub fn take_opened(&mut self) -> Vec<RawFd> {
         std::mem::take(&mut self.opened)
     }
 
-    /// Loads the encryption to come: it serves for receiving at once. Gives its number, 1 or 2.
+    /// Loads the next crypto configuration, for receiving only. Returns its slot, 1 or 2.
     pub fn prepare_crypto(&mut self, crypto: Option<Crypto>) -> u8 {
         self.slot = self.slot.other();
         if crypto.is_none() {
@@ -246,13 +239,13 @@ impl Knet {
         }
     }
 
-    /// Sends with the encryption that was loaded last.
+    /// Starts sending with the most recently loaded crypto configuration.
     pub fn activate_crypto(&mut self) {
         self.core.use_crypto(now(), Some(self.slot));
         self.apply_outputs();
     }
 
-    /// Forgets the encryption before.
+    /// Drops the previous crypto configuration.
     pub fn clean_up_crypto(&mut self, is_encrypted: bool) {
         self.core.set_crypto(now(), self.slot.other(), None);
         if is_encrypted {
@@ -262,7 +255,7 @@ impl Knet {
     }
 
     pub(super) fn send_mcast(&mut self, packet: &Bytes) {
-        // Totem writes the destination "everybody" itself.
+        // Totem has already set the destination field to 0 (all nodes).
         self.core.send(now(), To::All, RING, packet);
         self.drain();
     }
@@ -278,7 +271,7 @@ impl Knet {
         self.drain();
     }
 
-    /// Queues a frame of the nozzle device to those it is for.
+    /// Queues a frame from the nozzle device.
     pub fn send_frame(&mut self, frame: &[u8]) {
         let Some(to) = destination(frame) else { return };
         self.core.send(now(), to, FRAMES, frame);
@@ -304,7 +297,7 @@ impl Knet {
                     }
                 }
                 Output::Probe { host, link, to, packet } => self.probe(host, link, to, &packet),
-                // The ring hears itself without our help.
+                // The ring loops its own packets back itself.
                 Output::Own { .. } => {}
                 Output::Event(event) => {
                     if let knet::Event::LinkDown { host, link } = event
@@ -322,7 +315,7 @@ impl Knet {
         }
     }
 
-    /// Sends a packet that may be too large, behind what was queued before it.
+    /// Sends an MTU probe after the packets already queued.
     fn probe(&mut self, host: u16, link: u8, to: SocketAddr, packet: &Packet) {
         if let Some(sctp) = &mut self.sctp
             && let Err(error) = sctp.send(now(), link, host, packet.as_ref())
@@ -349,7 +342,7 @@ impl Knet {
                             self.core.handle_refused(now(), host, link, mtu);
                             return;
                         }
-                        // An error of an earlier datagram, or no room: again.
+                        // The error belongs to an earlier datagram: retry.
                         Some(libc::ECONNREFUSED | libc::EHOSTUNREACH | libc::ENETUNREACH) => {}
                         _ => return,
                     }
@@ -382,7 +375,7 @@ impl Knet {
         failures
     }
 
-    /// Acts on what the kernel said about earlier datagrams.
+    /// Handles the errors that the kernel reported for earlier datagrams.
     fn handle_reports(&mut self) {
         if self.reports.is_empty() {
             return;
@@ -423,9 +416,9 @@ impl Knet {
                 any |= count > 0;
                 self.is_drained &= !self.batch.is_full() && !self.batch.is_failed();
                 if self.batch.is_failed() || (count == 0 && round == 0) {
-                    // Reports lie in a queue of their own, and a socket with one is ready for
-                    // ever. The error that announces them may have been taken by a send: nothing
-                    // to read is reason enough to look.
+                    // A socket stays ready until its error queue is read. A send may already have
+                    // consumed the pending error code, so also check the queue when there is
+                    // nothing to receive.
                     any |= collect(&open.socket, open.number, &mut self.reports) > 0;
                 }
                 let at = now();
@@ -444,7 +437,6 @@ impl Knet {
         self.inbox.messages.len()
     }
 
-    /// A turn for the associations.
     fn receive_sctp(&mut self) -> bool {
         let Some(sctp) = &mut self.sctp else { return false };
         let now = now();
@@ -522,7 +514,7 @@ impl Inbox {
     }
 }
 
-/// The way from associations to the core.
+/// Passes packets from SCTP associations to the core.
 struct SctpReceiver<'a> {
     core: &'a mut Core,
     inbox: &'a mut Inbox,
@@ -539,7 +531,7 @@ impl Receiver for SctpReceiver<'_> {
     }
 }
 
-/// Whether a message of a peer is for this node: for all, or for it alone. Pure.
+/// Whether a message is a broadcast or is addressed to this node.
 pub fn is_for(message: &Message<'_>, me: u16) -> bool {
     match message.channel {
         RING => {}
@@ -550,7 +542,7 @@ pub fn is_for(message: &Message<'_>, me: u16) -> bool {
         _ => return false,
     }
     let Ok(header) = totem::wire::Header::decode(message.data) else {
-        // The ring says what is wrong with it.
+        // Pass it on so that the ring logs the error.
         return true;
     };
     header.target == 0 || header.target == u32::from(me)
@@ -558,7 +550,7 @@ pub fn is_for(message: &Message<'_>, me: u16) -> bool {
 
 fn collect(socket: &Socket, number: u8, reports: &mut Vec<(u8, Report)>) -> usize {
     let before = reports.len();
-    // The kernel keeps as many as fit its buffer; more than a few at a time are repetitions.
+    // Bounded: a long error queue holds mostly duplicates.
     for _ in 0..64 {
         match sys_errors::next_report(socket.as_fd()) {
             Some(report) => reports.push((number, report)),

@@ -40,7 +40,7 @@ fn links_over(
     let at = |node: u16, number: u8| {
         SocketAddr::from(([127, 0, 1 + number, node as u8], port + u16::from(number)))
     };
-    // The kernels that speak SCTP may be emulated, and slow.
+    // The SCTP tests may run in a slow emulator.
     let pace = if carrier == Carrier::Sctp { 10 } else { 1 };
     let heartbeat = Heartbeat {
         interval: Duration::from_millis(10) * pace,
@@ -60,7 +60,7 @@ fn links_over(
         .collect()
 }
 
-/// Lets both run until `done`, but not for ever; gives what the second one received.
+/// Runs both nodes until `done` or a timeout. Returns what the second one received.
 fn run(
     one: &mut Knet,
     two: &mut Knet,
@@ -135,8 +135,8 @@ fn links_come_and_go() {
     assert_eq!(one.link(), Link::Down);
 }
 
-/// Two datagrams are refused and a send takes the error: the reports must not stay and keep the
-/// socket ready.
+/// If a send consumes the pending error code, the error queue must still be drained, or the socket
+/// stays ready.
 #[test]
 fn reports_do_not_keep_a_socket_ready() {
     use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -150,7 +150,7 @@ fn reports_do_not_keep_a_socket_ready() {
         poll(&mut fds, Some(&zero)).unwrap() > 0
     };
     for _ in 0..4 {
-        // One of two is told the error of the one before it.
+        // Every second send fails with the error of the one before it.
         let _ = one.links[0].socket.send_to(b"x", &closed);
     }
     assert!(is_ready(&one), "the loopback reports refusals at once");
@@ -170,7 +170,7 @@ fn frames_of_the_nozzle_go_past_the_ring() {
         frame
     };
     let (to_two, to_all) = (frame([0x54, 0x54, 1, 0, 0, 2]), frame([0xff; 6]));
-    // The third is for somebody who is not there.
+    // The third frame is for an unknown node.
     for frame in [&to_two, &to_all, &frame([0x54, 0x54, 1, 0, 0, 3])] {
         one.send_frame(frame);
     }
@@ -186,7 +186,7 @@ fn frames_of_the_nozzle_go_past_the_ring() {
     assert_eq!((messages, frames), (1, vec![to_two, to_all]));
 }
 
-/// These want a kernel that speaks SCTP; `crates/lab/guest/sctp` runs them.
+/// These tests need a kernel with SCTP; `crates/lab/guest/sctp` runs them.
 mod sctp {
     use super::*;
     use socket2::{Domain, Protocol, Socket, Type};
@@ -200,7 +200,7 @@ mod sctp {
         (one, two)
     }
 
-    /// An association to node 1 from such an address, as anybody could open it.
+    /// Opens a plain association to node 1 from this address.
     fn connect_from(from: [u8; 4], port: u16) -> Socket {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::SCTP)).unwrap();
         socket.bind(&SocketAddr::from((from, 0)).into()).unwrap();
@@ -273,14 +273,14 @@ mod sctp {
         run(&mut one, &mut two, |one, _, _| one.core().stats().rx_dropped >= dropped + 20);
         assert_eq!(incoming(&one), 1);
         drop(unlisted);
-        // From a peer's address, but they are not the peer's engine.
+        // These come from a peer's address, but not from its engine.
         let crowd: Vec<Socket> = (0..20).map(|_| connect_from([127, 0, 1, 2], 45_625)).collect();
         run(&mut one, &mut two, |one, _, _| incoming(one) == 2);
         assert!(crowd[19].send(&[7; 100]).is_ok());
         run(&mut one, &mut two, |one, two, _| {
             one.core().is_reachable(2) && two.core().is_reachable(1)
         });
-        // Without access lists anybody may come, but not all at once.
+        // Without access lists any address may connect, up to a limit.
         one.core_mut().set_access_lists(false);
         let mut unlisted: Vec<Socket> = Vec::new();
         for most in [22, 34, 34] {

@@ -1,11 +1,11 @@
-//! How totem packets travel: redundant, encrypted links ([`Knet`]), UDP multicast ([`Udp`]) and
-//! UDP unicast ([`Udpu`]).
+//! The transports for Totem packets: redundant, encrypted links ([`Knet`]), UDP multicast ([`Udp`])
+//! and UDP unicast ([`Udpu`]).
 //!
-//! A transport is a thin shell around sockets. It takes plain structs, knows nothing of
-//! configuration files, and never looks into packets beyond their sender. The engine queues what
-//! the ring puts out, calls [`Transport::flush`], and polls the descriptors.
+//! A transport is a thin layer over sockets. It is configured with plain structs and reads no more
+//! of a packet than its header. The daemon queues the ring's packets, calls [`Transport::flush`]
+//! and polls the descriptors.
 //!
-//! Packets to oneself are not its business: the ring hears itself ([`totem::Output::Multicast`]).
+//! Transports need not loop packets back; the ring does that itself ([`totem::Output::Multicast`]).
 //!
 //! Source: `spec/totem.md` §10.
 
@@ -40,18 +40,15 @@ use totem::Bytes;
 pub(crate) const MAX_DATAGRAM: usize = 65536;
 /// Datagrams taken from the kernel in one call.
 pub(crate) const BATCH: usize = 32;
-/// Batches of strangers' datagrams only that are thrown away in a row. Whoever floods the port must
-/// not keep the engine from its clients and timers.
+/// Maximum number of consecutive batches with only rejected datagrams. A flood on the port must not
+/// starve clients and timers.
 pub(crate) const REJECTED_BATCHES_MAX: usize = 64;
 /// Receive and send buffers asked for: upstream's 16 × 136192 bytes.
 pub(crate) const SOCKET_BUFFER: usize = 16 * 136_192;
 
-/// A node of the ring and where it is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Member {
-    /// Its id.
     pub node: NodeId,
-    /// Its address.
     pub addr: IpAddr,
 }
 
@@ -60,7 +57,7 @@ pub struct Member {
 pub enum Link {
     /// The address is configured on an interface that is up.
     Up(IpAddr),
-    /// It is not: the node is alone until it comes back.
+    /// The address is missing or its interface is down, so the node is isolated.
     Down,
 }
 
@@ -82,12 +79,10 @@ impl Link {
     }
 }
 
-/// One of the transports.
-// There is one of it in a process, and it is not moved about.
+// The size of the variants does not matter: there is one value per process.
 #[allow(clippy::large_enum_variant)]
 #[derive(Debug)]
 pub enum Transport {
-    /// Links.
     Knet(Knet),
     /// UDP multicast.
     Udp(Udp),
@@ -115,8 +110,8 @@ impl Transport {
         }
     }
 
-    /// Hands everything queued to the kernel, in order. Returns how many datagrams it refused:
-    /// they are lost, as the network might have lost them.
+    /// Sends all queued datagrams in order. Returns how many the kernel rejected; these count as
+    /// packet loss.
     pub fn flush(&mut self) -> usize {
         match self {
             Transport::Knet(knet) => knet.flush(),
@@ -134,8 +129,8 @@ impl Transport {
         }
     }
 
-    /// Takes a batch of datagrams from the kernel, without blocking; then [`packet`](Self::packet)
-    /// gives each. Call until it returns 0.
+    /// Receives a batch without blocking; [`packet`](Self::packet) returns each datagram. Call
+    /// until it returns 0.
     pub fn recv_batch(&mut self) -> usize {
         match self {
             Transport::Knet(knet) => knet.recv_batch(),
@@ -144,11 +139,12 @@ impl Transport {
         }
     }
 
-    /// Whether the last batch was all there was. What came since makes the descriptors readable.
+    /// Whether the last batch emptied the sockets. Later packets make the descriptors readable
+    /// again.
     pub fn is_drained(&self) -> bool {
         match self {
             Transport::Knet(knet) => knet.is_drained(),
-            // Two sockets, in a certain order: seen only by asking again.
+            // Its two sockets are read in a fixed order, so only another read shows this.
             Transport::Udp(_) => false,
             Transport::Udpu(udpu) => udpu.is_drained(),
         }
@@ -173,20 +169,20 @@ impl Transport {
         }
     }
 
-    /// Looks whether the interface came or went, and follows. Call it every `downcheck`
-    /// milliseconds while alone or down, and when the token is lost. On `Some`, poll the new
-    /// [`fds`](Self::fds) and tell the ring (`interface_changed`).
+    /// Reopens the sockets if the interface went up or down. Call it every `downcheck` milliseconds
+    /// while alone or down, and when the token is lost. On `Some`, poll the new [`fds`](Self::fds)
+    /// and call the ring's `interface_changed`.
     pub fn check_interface(&mut self) -> io::Result<Option<Link>> {
         match self {
-            // Links watch themselves, and addresses may come late.
+            // knet has its own heartbeats and can bind to addresses that appear later.
             Transport::Knet(_) => Ok(None),
             Transport::Udp(udp) => udp.check_interface(),
             Transport::Udpu(udpu) => udpu.check_interface(),
         }
     }
 
-    /// Whether the interface was made anew, so that multicasts do not arrive any more. The token
-    /// still does: nothing is noticed until somebody says something.
+    /// Whether the interface was recreated, which drops the multicast membership. The token still
+    /// arrives, so the ring would not notice until a node sends a message.
     pub fn has_lost_group(&self) -> bool {
         match self {
             Transport::Udp(udp) => udp.has_lost_group(),
@@ -203,8 +199,8 @@ impl Transport {
         }
     }
 
-    /// Replaces the list of nodes (own one included or not), and whether others are ignored
-    /// (`block_unlisted_ips`). Links are set one by one instead: [`Knet::set_links`].
+    /// Replaces the nodelist, which may include this node, and `block_unlisted_ips`. For knet, use
+    /// [`Knet::set_links`] instead.
     pub fn set_members(&mut self, members: &[Member], block_unlisted_ips: bool) {
         match self {
             Transport::Knet(_) => {}
@@ -221,7 +217,6 @@ impl Transport {
         }
     }
 
-    /// Time has passed.
     pub fn handle_timeout(&mut self, now: Time) {
         match self {
             Transport::Knet(knet) => knet.handle_timeout(now),
@@ -229,7 +224,7 @@ impl Transport {
         }
     }
 
-    /// Where a node was last heard, if the transport has to learn that.
+    /// A node's address as learned from its packets.
     pub fn learnt(&self, node: NodeId) -> Option<IpAddr> {
         match self {
             Transport::Udp(udp) => udp.learnt(node),
@@ -237,7 +232,6 @@ impl Transport {
         }
     }
 
-    /// The links, if that is what it is.
     pub fn knet(&self) -> Option<&Knet> {
         match self {
             Transport::Knet(knet) => Some(knet),
@@ -245,7 +239,6 @@ impl Transport {
         }
     }
 
-    /// The links, to be changed.
     pub fn knet_mut(&mut self) -> Option<&mut Knet> {
         match self {
             Transport::Knet(knet) => Some(knet),

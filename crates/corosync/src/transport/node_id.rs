@@ -3,8 +3,8 @@
 use base::NodeId;
 use std::net::IpAddr;
 
-/// The id of a node without a configured one: its IPv4 address as a number, on request without
-/// the highest bit (for programs that read it as signed). IPv6 addresses give none.
+/// Derives a node id from an IPv4 address, optionally clearing the high bit for programs that treat
+/// ids as signed. Returns `None` for IPv6.
 pub fn node_id_from_address(addr: IpAddr, clear_high_bit: bool) -> Option<NodeId> {
     let IpAddr::V4(v4) = addr else { return None };
     let number = u32::from(v4);

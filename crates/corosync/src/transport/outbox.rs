@@ -1,9 +1,9 @@
-//! Datagrams on their way out: queued in order, handed to the kernel in few calls.
+//! Queues outgoing datagrams and sends them with few system calls.
 //!
-//! Frames of one token visit are mostly of one size, and on udpu go to each node: they are sorted
-//! by destination, and each row of equal ones is handed over as a whole for the kernel to cut
-//! apart. A destination sees its datagrams in the order they were queued. The destination whose
-//! last datagram was queued last (the token's) comes last.
+//! The frames of one token visit mostly have the same size, and with udpu they go to every node.
+//! They are grouped by destination, and each run of equal sizes is sent with UDP segmentation
+//! offload (GSO). The order per destination is preserved. The destination of the last queued
+//! datagram, the token, is served last.
 
 use super::sys::{self, Run};
 use rustix::event::{PollFd, PollFlags, poll};
@@ -12,15 +12,15 @@ use std::io;
 use std::os::fd::AsFd;
 use totem::Bytes;
 
-/// How long to wait for room in a full socket buffer before giving the rest up.
+/// How long to wait for a full socket buffer before dropping the remaining datagrams.
 const FULL_WAIT_MS: i64 = 1;
-/// Most datagrams the kernel cuts from one row, and most bytes.
+/// Maximum datagrams and bytes per GSO send.
 const GSO_PACKETS_MAX: usize = 60;
 const GSO_BYTES_MAX: usize = 60_000;
-/// Rows refused before it is believed that the kernel or the device does not cut.
+/// GSO is considered unsupported after this many failures.
 const GSO_FAILURES_MAX: u32 = 3;
 
-/// How often an error may turn out to be about an earlier datagram, in one flush.
+/// Maximum retries per flush for errors that belong to an earlier datagram.
 const STALE_ERRORS_MAX: u32 = 16;
 
 /// A queue of datagrams for one socket.
@@ -28,7 +28,7 @@ const STALE_ERRORS_MAX: u32 = 16;
 pub(super) struct Outbox<P = Bytes> {
     queue: Vec<(SockAddr, P)>,
     gso_failures: u32,
-    /// Whose datagrams the last flush could not send, one entry for each.
+    /// The destination of each datagram that the last flush could not send.
     lost: Vec<SockAddr>,
 }
 
@@ -47,7 +47,7 @@ impl<P: AsRef<[u8]>> Outbox<P> {
         self.queue.is_empty()
     }
 
-    /// Whose datagrams the last flush could not send.
+    /// The destination of each datagram that the last flush could not send.
     pub(super) fn lost(&self) -> &[SockAddr] {
         &self.lost
     }
@@ -56,14 +56,14 @@ impl<P: AsRef<[u8]>> Outbox<P> {
         self.queue.clear();
     }
 
-    /// Sends all; returns how many were not taken. One refused datagram (say, `EPERM` of a
-    /// firewall or `ENETUNREACH`) does not hold up the others.
+    /// Sends all datagrams and returns how many failed. One failure, such as `EPERM` from a
+    /// firewall or `ENETUNREACH`, does not stop the others.
     pub(super) fn flush(&mut self, socket: &Socket) -> usize {
         self.flush_with(socket, &mut || false)
     }
 
-    /// The same for a socket that keeps reports about earlier datagrams: `reported` takes them,
-    /// and says whether the error may have been one of those.
+    /// Like `flush`, for a socket with an error queue. `reported` drains that queue and returns
+    /// whether the error may belong to an earlier datagram.
     pub(super) fn flush_with(
         &mut self,
         socket: &Socket,
@@ -88,7 +88,8 @@ impl<P: AsRef<[u8]>> Outbox<P> {
                     wait_writable(socket);
                 }
                 Err(error) if runs[from].packets.len() > 1 && is_gso_error(&error) => {
-                    // Larger than the path's MTU, or no such thing here: one by one, then.
+                    // The segments exceed the path MTU, or GSO is unsupported: send them one by
+                    // one.
                     self.gso_failures += 1;
                     let row = runs.remove(from);
                     let single = |packet| Run { to: row.to, packets: vec![packet] };
@@ -107,13 +108,13 @@ impl<P: AsRef<[u8]>> Outbox<P> {
         failures
     }
 
-    /// A quiet ring's token: one datagram, sent in the shortest way. Anything else, also what the
-    /// kernel did not take, is left to the long one.
+    /// Fast path for a single datagram, such as an idle ring's token. Returns false if the general
+    /// path is needed, including after an error.
     fn send_single(&mut self, socket: &Socket, reported: &mut dyn FnMut() -> bool) -> bool {
         let [(to, packet)] = self.queue.as_slice() else { return false };
         let flags = libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL;
         if socket.send_to_with_flags(packet.as_ref(), to, flags).is_err() {
-            // The error is gone with this call: what it was about must not stay unread.
+            // This call consumed the error code, so drain the error queue now.
             reported();
             return false;
         }
@@ -123,7 +124,7 @@ impl<P: AsRef<[u8]>> Outbox<P> {
     }
 }
 
-/// The queue as runs; every datagram is one of its own unless `rows`.
+/// Groups the queue into runs. Without `use_gso`, each datagram is its own run.
 fn group_into_runs<P: AsRef<[u8]>>(queue: &[(SockAddr, P)], use_gso: bool) -> Vec<Run<'_>> {
     let mut destinations: Vec<&SockAddr> = Vec::new();
     for (to, _) in queue.iter().rev() {
@@ -136,7 +137,7 @@ fn group_into_runs<P: AsRef<[u8]>>(queue: &[(SockAddr, P)], use_gso: bool) -> Ve
         let mut row: Option<(usize, usize)> = None;
         for (to, packet) in queue.iter().filter(|(to, _)| to == destination) {
             let packet = packet.as_ref();
-            // A row goes on while each is as long as the first; a shorter one ends it.
+            // All datagrams of a run have the same size, except that the last may be shorter.
             let fits = |(size, bytes): &(usize, usize)| {
                 packet.len() <= *size && bytes + packet.len() <= GSO_BYTES_MAX
             };
@@ -158,7 +159,7 @@ fn group_into_runs<P: AsRef<[u8]>>(queue: &[(SockAddr, P)], use_gso: bool) -> Ve
     runs
 }
 
-/// Whether an error is about the row and not about its datagrams.
+/// Whether an error is caused by GSO rather than by the datagrams.
 fn is_gso_error(error: &io::Error) -> bool {
     matches!(
         error.raw_os_error(),
@@ -168,7 +169,7 @@ fn is_gso_error(error: &io::Error) -> bool {
 
 fn wait_writable(socket: &Socket) {
     let limit = rustix::event::Timespec { tv_sec: 0, tv_nsec: FULL_WAIT_MS * 1_000_000 };
-    // Whether it became writable or not: the next attempt tells.
+    // The next send shows whether the wait succeeded.
     let _ = poll(&mut [PollFd::new(socket, PollFlags::OUT)], Some(&limit));
 }
 

@@ -1,13 +1,13 @@
-//! Links over SCTP (`knet_transport: sctp`): the kernel cuts packets to the path's size and repeats
-//! what the network loses.
+//! Links over SCTP (`knet_transport: sctp`), where the kernel does fragmentation and
+//! retransmission.
 //!
 //! For each link a node listens at its own address and port, and opens one association to each
 //! peer's. It sends on those it opened and receives on those it accepted: two for each pair of
 //! nodes. One packet is one message.
 //!
-//! Associations come and go, so their sockets are watched by an epoll instance of their own: the
-//! daemon's loop sees one descriptor that stays. Nothing here waits: a connection that is not there
-//! and a full buffer lose packets, as the network would, and the ring asks for them again.
+//! The sockets are in a nested epoll instance, so the daemon's loop sees one stable descriptor.
+//! Nothing blocks: packets are dropped if there is no association or the buffer is full, and the
+//! ring retransmits them.
 //!
 //! Source: `spec/knet.md` §8.5; RFC 6458; Debian's engine traced and captured.
 
@@ -23,25 +23,23 @@ use std::net::{IpAddr, SocketAddr};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::time::Duration;
 
-/// Time between two attempts to reach a peer, as upstream's.
+/// The reconnect interval, as upstream.
 const RETRY: Duration = Duration::from_secs(1);
-/// An attempt that takes longer is given up: the kernel would ask again ever more rarely, and find
-/// a network that came back late.
+/// The connect timeout. The kernel's own back-off would be slow to notice that the network is back.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// Sockets looked at, and associations accepted, before others have their turn.
+/// Maximum sockets served, and associations accepted, per loop iteration.
 const SOCKETS_MAX: usize = 32;
-/// Messages taken from one association before that.
+/// Maximum messages read per association and iteration.
 const MESSAGES: usize = 8;
-/// Associations from one peer's address. It needs one; the one before may not have ended here.
+/// Maximum associations per peer address: the current one and a stale one.
 const PER_PEER: usize = 2;
-/// Associations from addresses that no peer has, where those are let in at all.
+/// Maximum associations from unlisted addresses, if those are allowed.
 const UNLISTED_MAX: usize = 32;
 
-/// Who decides who may come in, and takes what they bring.
+/// Filters incoming associations and consumes their packets.
 pub(super) trait Receiver {
-    /// Whether packets from an address are taken on a link; says so if not.
+    /// Whether a link accepts packets from an address. Logs a rejection.
     fn admits(&mut self, link: u8, from: IpAddr) -> bool;
-    /// Takes a packet.
     fn take(&mut self, from: IpAddr, packet: &[u8]);
 }
 
@@ -50,10 +48,10 @@ pub(super) trait Receiver {
 pub(super) struct Sctp {
     watch: OwnedFd,
     links: Vec<SctpLink>,
-    /// Names of sockets in `watch`: never used twice, so a late event finds nobody.
+    /// The last epoll key. Keys are never reused, so a stale event matches no socket.
     last_key: u64,
     buffer: Vec<u8>,
-    /// Peers whose association ended since this was last asked.
+    /// Peers whose association has closed since the last `take_lost`.
     lost: Vec<SocketAddr>,
     is_drained: bool,
 }
@@ -70,22 +68,19 @@ struct SctpLink {
     incoming: Vec<Incoming>,
 }
 
-/// The way to a peer.
+/// The outgoing association to a peer.
 #[derive(Debug)]
 struct Outgoing {
     to: SocketAddr,
     state: State,
-    /// It was said that the peer cannot be reached.
+    /// The connection failure has been logged.
     is_logged: bool,
 }
 
 #[derive(Debug)]
 enum State {
-    /// Not connected; tried again then.
     Idle { retry_at: Time },
-    /// The kernel asks the peer.
     Connecting { key: u64, socket: Socket, until: Time },
-    /// Connected.
     Open { key: u64, socket: Socket },
 }
 
@@ -95,17 +90,14 @@ struct Incoming {
     key: u64,
     socket: Socket,
     from: IpAddr,
-    /// The beginning of a message that the kernel hands over in parts.
+    /// The start of a partially received message.
     part: Vec<u8>,
 }
 
-/// What an association has to say.
+/// The result of reading from an association.
 enum ReadResult {
-    /// Nothing more.
     Empty,
-    /// There may be more.
     More,
-    /// It ended.
     Ended,
 }
 
@@ -131,7 +123,7 @@ impl Sctp {
         self.links.iter().map(|link| (link.number, link.local))
     }
 
-    /// Closes the links that `keep` does not want.
+    /// Closes the links for which `keep` returns false.
     pub(super) fn retain(&mut self, keep: impl Fn(u8, SocketAddr) -> bool) {
         self.links.retain(|link| keep(link.number, link.local));
     }
@@ -139,7 +131,7 @@ impl Sctp {
     /// Listens on a link. Its address need not exist yet.
     pub(super) fn open(&mut self, number: u8, local: SocketAddr) -> io::Result<()> {
         let listener = sys_sctp::socket(local)?;
-        // The port may be held by associations of an engine that ended a moment ago.
+        // Associations of a previous engine process may still hold the port.
         listener.set_reuse_address(true)?;
         listener.bind(&local.into())?;
         listener.listen(SOCKETS_MAX as i32)?;
@@ -149,7 +141,8 @@ impl Sctp {
         Ok(())
     }
 
-    /// Whom a link leads to: associations to others end, missing ones are tried at once.
+    /// Sets a link's peers. Closes associations to removed peers and connects to new ones
+    /// immediately.
     pub(super) fn set_peers(&mut self, now: Time, number: u8, peers: &BTreeMap<u16, SocketAddr>) {
         let Some(link) = self.links.iter_mut().find(|link| link.number == number) else { return };
         let is_wanted = |ip: IpAddr| peers.values().any(|to| to.ip() == ip);
@@ -172,11 +165,11 @@ impl Sctp {
         Ok(self.last_key)
     }
 
-    /// Sends a packet to a peer. Without an association to it nothing is sent, and nothing is
-    /// wrong: the link is not up then, and this was a ping.
+    /// Sends a packet to a peer. Without an association it is silently dropped; the link is down
+    /// then, so it can only be a ping.
     ///
     /// # Errors
-    /// The kernel's: the packet is lost.
+    /// The kernel rejected the packet.
     pub(super) fn send(&mut self, now: Time, link: u8, host: u16, packet: &[u8]) -> io::Result<()> {
         let Some(dial) = self.dial(link, host) else { return Ok(()) };
         let State::Open { socket, .. } = &dial.state else { return Ok(()) };
@@ -203,8 +196,8 @@ impl Sctp {
         self.links.iter_mut().find(|open| open.number == link)?.outgoing.get_mut(&host)
     }
 
-    /// A link went silent. What waits in its association is old by now, and the kernel would try
-    /// it for long: begin anew.
+    /// Reconnects after a link timed out. The kernel would otherwise keep retransmitting stale
+    /// data.
     pub(super) fn reconnect(&mut self, now: Time, link: u8, host: u16) {
         if let Some(dial) = self.dial(link, host)
             && let State::Open { socket, .. } = &dial.state
@@ -219,12 +212,12 @@ impl Sctp {
         std::mem::take(&mut self.lost)
     }
 
-    /// Whether the last look found all there was.
+    /// Whether the last read emptied all sockets.
     pub(super) fn is_drained(&self) -> bool {
         self.is_drained
     }
 
-    /// Looks at all sockets that have something, and gives each a turn. True if packets came.
+    /// Serves each ready socket once. Returns whether any packets arrived.
     pub(super) fn receive(&mut self, now: Time, to: &mut impl Receiver) -> bool {
         self.is_drained = true;
         let mut any = false;
@@ -276,7 +269,7 @@ impl Sctp {
     fn accept(&mut self, index: usize, to: &mut impl Receiver) {
         for _ in 0..SOCKETS_MAX {
             let link = &self.links[index];
-            // Nothing there, or no descriptor left: the next look tries again.
+            // No connection is pending, or descriptors have run out. The next call retries.
             let Ok((socket, from)) = link.listener.accept() else { return };
             let Some(from) = from.as_socket().map(|from| from.ip()) else { continue };
             if !to.admits(link.number, from) || socket.set_nonblocking(true).is_err() {
@@ -299,7 +292,6 @@ impl Sctp {
         self.is_drained = false;
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) wants to be called.
     pub(super) fn next_deadline(&self) -> Option<Time> {
         let outgoing = self.links.iter().flat_map(|link| link.outgoing.values());
         outgoing
@@ -310,7 +302,7 @@ impl Sctp {
             .min()
     }
 
-    /// Tries to reach the peers whose turn it is.
+    /// Starts the connection attempts that are due.
     pub(super) fn handle_timeout(&mut self, now: Time) {
         for link in &mut self.links {
             for dial in link.outgoing.values_mut() {
@@ -322,14 +314,14 @@ impl Sctp {
                     continue;
                 }
                 if let State::Connecting { .. } = dial.state {
-                    // Often a firewall that lets UDP and TCP through.
+                    // The usual cause is a firewall that allows only UDP and TCP.
                     dial.log_failure(&ErrorKind::TimedOut.into());
                 }
                 self.last_key += 1;
                 let key = self.last_key;
                 dial.state = match connect(&self.watch, key, link.local, dial.to) {
                     Ok(socket) => State::Connecting { key, socket, until: now + CONNECT_TIMEOUT },
-                    // The own address is not there yet, or the network is down.
+                    // The local address does not exist yet, or the network is down.
                     Err(error) => {
                         dial.log_failure(&error);
                         State::Idle { retry_at: now + RETRY }
@@ -348,7 +340,7 @@ impl Outgoing {
         }
     }
 
-    /// Says why the peer cannot be reached, once until it can.
+    /// Logs a connection failure, once per outage.
     fn log_failure(&mut self, error: &io::Error) {
         if !std::mem::replace(&mut self.is_logged, true) {
             let (ip, port) = (self.to.ip(), self.to.port());
@@ -359,7 +351,7 @@ impl Outgoing {
         }
     }
 
-    /// Something happened on the socket: it is connected, or not any more (then gives to whom).
+    /// Handles a socket event. Returns the peer's address if the association has closed.
     fn proceed(&mut self, now: Time, watch: &OwnedFd, buffer: &mut [u8]) -> Option<SocketAddr> {
         let idle = State::Idle { retry_at: now + RETRY };
         match std::mem::replace(&mut self.state, idle) {
@@ -382,7 +374,7 @@ impl Outgoing {
                 None
             }
             State::Open { key, socket } => {
-                // Peers say nothing here; what is said is not kept, and the end is heard.
+                // Peers send nothing in this direction. Read only to detect the close.
                 match recv(&socket, buffer) {
                     Ok((1.., _)) => {}
                     Err(error) if error.kind() == ErrorKind::WouldBlock => {}
@@ -399,7 +391,7 @@ impl Outgoing {
 }
 
 impl Incoming {
-    /// Takes packets until there are none or others should have their turn.
+    /// Reads up to `MESSAGES` packets.
     fn read(&mut self, buffer: &mut [u8], mut take: impl FnMut(IpAddr, &[u8])) -> ReadResult {
         for _ in 0..MESSAGES {
             match recv(&self.socket, buffer) {
@@ -407,7 +399,7 @@ impl Incoming {
                 Ok((len, is_whole)) => {
                     let bytes = &buffer[..len];
                     if self.part.len() + len > MAX_DATAGRAM {
-                        // No packet is that long: whoever this is does not speak our language.
+                        // No valid packet is this long, so the peer is not speaking knet.
                         abort(&self.socket);
                         return ReadResult::Ended;
                     }
@@ -429,15 +421,15 @@ impl Incoming {
     }
 }
 
-/// Where those are that came from such addresses.
+/// The indices of the associations whose address matches.
 fn indices_of(incoming: &[Incoming], is_one: impl Fn(IpAddr) -> bool) -> Vec<usize> {
     let each = incoming.iter().enumerate();
     each.filter(|(_, incoming)| is_one(incoming.from)).map(|(place, _)| place).collect()
 }
 
-/// Ends an association at once, with all that waits in it.
+/// Aborts an association and discards its unsent data.
 fn abort(socket: &Socket) {
-    // Without it the end is only more polite.
+    // If this fails, the association is closed gracefully instead.
     let _ = socket.set_linger(Some(Duration::ZERO));
 }
 
@@ -454,7 +446,7 @@ fn connect(watch: &OwnedFd, key: u64, local: SocketAddr, to: SocketAddr) -> io::
     Ok(socket)
 }
 
-/// Reads a message or a part of it; tells whether its end is there.
+/// Reads all or part of a message. Returns the length and whether the message is complete.
 fn recv(socket: &Socket, buffer: &mut [u8]) -> io::Result<(usize, bool)> {
     let mut control = RecvAncillaryBuffer::default();
     let mut room = [IoSliceMut::new(buffer)];

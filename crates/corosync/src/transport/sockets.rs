@@ -1,4 +1,4 @@
-//! Making sockets with the options both transports share.
+//! Creates UDP sockets with the options that the transports share.
 
 use super::{SOCKET_BUFFER, sys};
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
@@ -39,7 +39,7 @@ pub(super) fn set_dscp(socket: &Socket, is_ipv6: bool, dscp: Option<u8>) -> io::
     }
 }
 
-/// The same, with buffers of a given size and options of one's own.
+/// Like `udp_socket`, with a custom buffer size and extra options.
 pub(super) fn udp_socket_with(
     addr: &SockAddr,
     reuse: bool,
@@ -52,7 +52,7 @@ pub(super) fn udp_socket_with(
     if domain == Domain::IPV6 {
         socket.set_only_v6(true)?;
     }
-    // The kernel caps these silently; more is only for the privileged.
+    // The kernel silently caps these sizes; exceeding the cap needs privileges.
     socket.set_recv_buffer_size(buffer)?;
     socket.set_send_buffer_size(buffer)?;
     sys::force_buffers(socket.as_fd(), buffer);

@@ -1,8 +1,8 @@
-//! Whose packets a ring over UDP reads: with a node list, those of listed addresses only.
+//! Filters incoming udp and udpu packets by source address and node id.
 //!
-//! Two clusters may share a multicast group by mistake. Upstream filters with `udpu` and `knet`
-//! only; with `udp`, an unlisted node stops its ring for good. A node under another one's id keeps a
-//! ring from ever coming to rest, whatever the transport. Both are told here, once for an address.
+//! Two clusters may share a multicast group by mistake. Upstream filters only with `udpu` and
+//! `knet`; with `udp`, an unlisted node blocks its ring permanently. On any transport, a node that
+//! uses another node's id keeps the ring from stabilising. Both cases are logged once per address.
 //!
 //! Source: `spec/totem.md` §10; two rings of Debian's corosync 3.1.7 in one group.
 
@@ -12,37 +12,35 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use totem::wire::{Header, Kind};
 
-/// Addresses remembered as told; anybody can make up more.
+/// Limits the remembered addresses, since source addresses can be forged.
 const LOGGED_MAX: usize = 32;
 
-/// Why a packet is not read.
+/// Why a packet is dropped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Refusal {
     /// Its sender is not in the node list.
     Unlisted,
-    /// Its sender calls itself by an id that is another node's.
+    /// Its sender uses another node's id.
     WrongId {
-        /// What it says.
         claimed: NodeId,
-        /// What the list says, or ours where there is none.
+        /// The id for that address in the nodelist; `None` if it is unlisted and uses our id.
         known: Option<NodeId>,
     },
 }
 
-/// How packets of `quorate doctor` begin: it tries the ring's own port, and is no intruder.
+/// The prefix of `quorate doctor` packets, which legitimately probe the ring's port.
 const DOCTOR: &[u8] = b"QDOC";
 
-/// The filter, and what it told already.
 #[derive(Debug, Default)]
 pub(super) struct SourceFilter {
     logged: BTreeSet<IpAddr>,
-    /// Who had a wrong id when it last said which.
+    /// Addresses whose last identifying packet had a wrong id.
     wrong: BTreeSet<IpAddr>,
     refused: u64,
 }
 
-/// Whether a packet may be read, and whether it tells who sent it. Without a list (`members`)
-/// everybody is a member.
+/// Checks a packet, and returns whether it identifies its sender. If `members` is empty, every
+/// address is allowed.
 fn check_source(
     me: Member,
     members: &[Member],
@@ -54,7 +52,8 @@ fn check_source(
     if listed.is_none() && block_unlisted && !members.is_empty() {
         return Err(Refusal::Unlisted);
     }
-    // Who sends these says who it is. The others are many, and follow from them.
+    // Only these two types are checked. They identify their sender, are rare, and precede all other
+    // traffic.
     if !matches!(data.get(3), Some(kind) if [Kind::Join as u8, Kind::MergeDetect as u8].contains(kind))
     {
         return Ok(false);
@@ -72,8 +71,8 @@ fn check_source(
 }
 
 impl SourceFilter {
-    /// Whether a packet may be read. All packets of a node with a wrong id are refused, or its own
-    /// ring would keep disturbing this one.
+    /// Whether to accept a packet. All packets of a node with a wrong id are dropped, or its ring
+    /// would keep disturbing this one.
     pub(super) fn admit(
         &mut self,
         me: Member,
@@ -86,8 +85,8 @@ impl SourceFilter {
             return false;
         }
         match check_source(me, members, block_unlisted, from, data) {
-            Ok(tells) => {
-                if tells {
+            Ok(has_valid_id) => {
+                if has_valid_id {
                     self.wrong.remove(&from);
                 }
                 let is_wrong = !self.wrong.is_empty() && self.wrong.contains(&from);
@@ -104,7 +103,7 @@ impl SourceFilter {
         }
     }
 
-    /// Counts a refusal, and tells of the first one of an address.
+    /// Counts a rejected packet, and logs the first one from each address.
     fn refuse(&mut self, from: IpAddr, refusal: Refusal) {
         self.refused += 1;
         if self.logged.len() >= LOGGED_MAX || !self.logged.insert(from) {
@@ -130,7 +129,7 @@ impl SourceFilter {
         }
     }
 
-    /// The list has changed: who is still refused is told anew.
+    /// Resets the state after a nodelist change, so that rejections are logged again.
     pub(super) fn reset(&mut self) {
         self.logged.clear();
         self.wrong.clear();
@@ -171,13 +170,13 @@ mod tests {
             (&list, false, 4, Kind::Join, 4, Ok(true)),
             (&list, false, 4, Kind::Join, 1, wrong(1, None)),
             (&list, true, 3, Kind::Join, 2, wrong(2, Some(3))),
-            // A leave message has no sender, and multicasts are sent again by others.
+            // A leave message has no sender id, and other nodes may retransmit multicasts.
             (&list, true, 3, Kind::Join, 0, Ok(false)),
             (&list, true, 3, Kind::Mcast, 2, Ok(false)),
-            // Nobody is listed: rings of corosync 1 and 2.
+            // No nodelist, as with Corosync 1 and 2.
             (&[], true, 2, Kind::Join, 2, Ok(true)),
             (&[], true, 2, Kind::MergeDetect, 1, wrong(1, None)),
-            // One's own broadcasts come back.
+            // Our own broadcasts are looped back.
             (&[], true, 1, Kind::Join, 1, Ok(true)),
         ] {
             let from = member(from).addr;

@@ -1,4 +1,4 @@
-//! The system calls the standard library lacks: many datagrams at once, and the list of interface
+//! System calls that the standard library lacks: batched datagram I/O and listing interface
 //! addresses.
 #![allow(unsafe_code)]
 
@@ -12,13 +12,13 @@ use std::net::IpAddr;
 use std::os::fd::{AsRawFd, BorrowedFd};
 use std::ptr;
 
-/// What most calls send, or less.
+/// A small batch size that is enough for most calls.
 const SMALL_BATCH: usize = 4;
 
-/// Room for control messages of one datagram, aligned as the kernel wants it.
+/// An aligned buffer for the control messages of one datagram.
 type Control = [u64; 4];
 
-/// Where a datagram lies in the buffer, and who sent it.
+/// A datagram's position in the buffer, and its sender.
 #[derive(Clone, Copy, Debug)]
 struct Datagram {
     start: usize,
@@ -26,13 +26,12 @@ struct Datagram {
     from: Option<IpAddr>,
 }
 
-/// Room for a batch of datagrams. Rows of equal ones from one sender may come in one piece
-/// (`UDP_GRO`) and are taken apart here.
+/// The buffers for a batch of datagrams. Datagrams coalesced by `UDP_GRO` are split again.
 #[derive(Debug)]
 pub(super) struct RecvBatch {
     buffer: Vec<u8>,
     got: Vec<Datagram>,
-    /// What the last call of the kernel gave.
+    /// The count returned by the last `recvmmsg`.
     taken: usize,
     is_full: bool,
     is_failed: bool,
@@ -52,7 +51,7 @@ impl RecvBatch {
     /// Fills the batch from a nonblocking socket; 0 when nothing is there (or the socket has an
     /// error pending, which reading has now cleared).
     pub(super) fn fill(&mut self, fd: BorrowedFd<'_>) -> usize {
-        // Every hop of the token comes here: room for a flood is prepared in a flood.
+        // This runs for every token, so set up a full batch of headers only under load.
         let flags = libc::MSG_DONTWAIT;
         if self.taken < SMALL_BATCH {
             self.take::<SMALL_BATCH>(fd, flags)
@@ -61,7 +60,7 @@ impl RecvBatch {
         }
     }
 
-    /// Up to `ROOM` pieces, which is at most [`BATCH`].
+    /// Receives into at most `SLOTS` buffers. `SLOTS` must not exceed [`BATCH`].
     fn take<const SLOTS: usize>(&mut self, fd: BorrowedFd<'_>, flags: libc::c_int) -> usize {
         self.got.clear();
         let mut controls = [const { MaybeUninit::<Control>::uninit() }; SLOTS];
@@ -81,8 +80,8 @@ impl RecvBatch {
             header.msg_control = controls[index].as_mut_ptr().cast();
             header.msg_controllen = size_of::<Control>() as _;
         }
-        // SAFETY: each header points to its own name, vector, control room and buffer, all of
-        // which outlive the call and have the sizes stated; no timeout is passed.
+        // SAFETY: each header points to its own name, iovec, control buffer and data buffer. All
+        // outlive the call and have the stated sizes. No timeout is passed.
         let count = unsafe {
             libc::recvmmsg(
                 fd.as_raw_fd(),
@@ -100,12 +99,12 @@ impl RecvBatch {
         for (index, mmsghdr { msg_hdr: header, msg_len }) in headers.iter().take(count).enumerate()
         {
             let total = (*msg_len as usize).min(MAX_DATAGRAM);
-            // SAFETY: the kernel says how long the address is that it wrote; those of families
-            // with addresses are whole.
+            // SAFETY: a nonzero length means that the kernel wrote a complete address for its
+            // family.
             let from = (header.msg_namelen > 0)
                 .then(|| unsafe { ip_at(header.msg_name.cast()) })
                 .flatten();
-            // SAFETY: the kernel filled this header, and its control room is still there.
+            // SAFETY: the kernel filled this header, and its control buffer is still valid.
             let segment = unsafe { segment_size(header) }.unwrap_or(total).max(1);
             let base = index * MAX_DATAGRAM;
             let mut at = 0;
@@ -138,12 +137,12 @@ impl RecvBatch {
     }
 }
 
-/// The size of the datagrams in a row that came as one; `None` for an ordinary one.
+/// The segment size of coalesced datagrams; `None` for a single datagram.
 ///
 /// # Safety
-/// `header` was filled by the kernel and its control room is alive.
+/// The kernel must have filled `header`, and its control buffer must still be valid.
 unsafe fn segment_size(header: &libc::msghdr) -> Option<usize> {
-    // SAFETY: by the caller's promise; the macros stay within the room the kernel used.
+    // SAFETY: guaranteed by the caller; the macros stay within the bytes that the kernel wrote.
     unsafe {
         let mut message = libc::CMSG_FIRSTHDR(header);
         while !message.is_null() {
@@ -157,7 +156,7 @@ unsafe fn segment_size(header: &libc::msghdr) -> Option<usize> {
     None
 }
 
-/// Asks for rows of datagrams in one piece. Kernels without this deliver them one by one.
+/// Enables `UDP_GRO`. Kernels without it deliver datagrams one by one.
 pub(super) fn enable_gro(fd: BorrowedFd<'_>) {
     let on: libc::c_int = 1;
     // SAFETY: the option value is an int that lives through the call.
@@ -172,8 +171,8 @@ pub(super) fn enable_gro(fd: BorrowedFd<'_>) {
     }
 }
 
-/// Datagrams to one address that one kernel call may carry: a single one, or several of which all
-/// but the last have the same size (the kernel cuts them apart again, `UDP_SEGMENT`).
+/// Datagrams to one address that can be sent together with `UDP_SEGMENT`: all but the last have the
+/// same size.
 #[derive(Debug)]
 pub(super) struct Run<'a> {
     pub(super) to: &'a SockAddr,
@@ -182,11 +181,11 @@ pub(super) struct Run<'a> {
 
 /// Sends runs in order, nonblocking; returns how many the kernel took.
 pub(super) fn send_runs(fd: BorrowedFd<'_>, runs: &[Run<'_>]) -> io::Result<usize> {
-    // A message and the token to a few nodes: no room is prepared for a flood.
+    // Avoid setting up a full batch of headers in the common case.
     if runs.len() <= SMALL_BATCH { send::<SMALL_BATCH>(fd, runs) } else { send::<BATCH>(fd, runs) }
 }
 
-/// The first `ROOM` of the runs.
+/// Sends the first `SLOTS` runs.
 fn send<const SLOTS: usize>(fd: BorrowedFd<'_>, runs: &[Run<'_>]) -> io::Result<usize> {
     let runs = &runs[..runs.len().min(SLOTS)];
     let mut vectors: Vec<libc::iovec> = runs
@@ -234,7 +233,7 @@ fn send<const SLOTS: usize>(fd: BorrowedFd<'_>, runs: &[Run<'_>]) -> io::Result<
     usize::try_from(sent).map_err(|_| io::Error::last_os_error())
 }
 
-/// Sets a buffer size beyond the limit for ordinary users, where we may.
+/// Raises the buffer sizes beyond the system limit if the process is privileged.
 pub(super) fn force_buffers(fd: BorrowedFd<'_>, bytes: usize) {
     let value = libc::c_int::try_from(bytes).unwrap_or(libc::c_int::MAX);
     for option in [libc::SO_RCVBUFFORCE, libc::SO_SNDBUFFORCE] {
@@ -255,7 +254,7 @@ pub(super) fn force_buffers(fd: BorrowedFd<'_>, bytes: usize) {
 /// All addresses of all interfaces, in the kernel's order.
 pub(super) fn interfaces() -> io::Result<Vec<InterfaceAddr>> {
     let mut head = MaybeUninit::<*mut libc::ifaddrs>::uninit();
-    // SAFETY: getifaddrs writes the list's head where told.
+    // SAFETY: `head` is valid for writing a pointer.
     if unsafe { libc::getifaddrs(head.as_mut_ptr()) } != 0 {
         return Err(io::Error::last_os_error());
     }
@@ -288,12 +287,12 @@ pub(super) fn interfaces() -> io::Result<Vec<InterfaceAddr>> {
 }
 
 /// # Safety
-/// `addr` is null or points to a socket address as long as its family demands.
+/// `addr` must be null or point to a complete socket address for its family.
 unsafe fn ip_at(addr: *const libc::sockaddr) -> Option<IpAddr> {
     if addr.is_null() {
         return None;
     }
-    // SAFETY: by the caller's promise, for each family read.
+    // SAFETY: the caller guarantees that the address is complete for its family.
     unsafe {
         match i32::from((*addr).sa_family) {
             libc::AF_INET => {

@@ -1,5 +1,5 @@
-//! What the kernel says about datagrams after the fact: refused by the network (ICMP), or larger
-//! than the interface carries. Source: `spec/knet.md` §8.4.
+//! Reads a socket's error queue: ICMP errors, and datagrams that exceed the MTU. Source:
+//! `spec/knet.md` §8.4.
 #![allow(unsafe_code)]
 
 use std::io;
@@ -7,22 +7,21 @@ use std::mem::zeroed;
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::{AsRawFd, BorrowedFd};
 
-/// Room for control messages: the error and the address of who reports it.
+/// A buffer for the control message: the error and the reporter's address.
 type Control = [u64; 32];
 
-/// One report.
+/// An entry of the error queue.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Report {
     /// Where the datagram was sent to.
     pub(super) to: Option<SocketAddr>,
-    /// The error.
     pub(super) errno: i32,
-    /// For `EMSGSIZE`, what would have fitted.
+    /// The MTU, for `EMSGSIZE`.
     pub(super) mtu: usize,
 }
 
-/// Asks for reports, for datagrams that are never cut by the network, for addresses that may come
-/// later, and for a place at the front of queues.
+/// Enables the error queue, "don't fragment", binding to addresses that do not exist yet, and
+/// low-delay service.
 pub(super) fn prepare(fd: BorrowedFd<'_>, is_ipv6: bool) -> io::Result<()> {
     let set = |level: i32, name: i32, value: i32| {
         // SAFETY: the option value is an int that lives through the call.
@@ -37,7 +36,7 @@ pub(super) fn prepare(fd: BorrowedFd<'_>, is_ipv6: bool) -> io::Result<()> {
         };
         if failed == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
     };
-    // IPTOS_LOWDELAY: a wish that the network may ignore, and so may the kernel.
+    // IPTOS_LOWDELAY is only a hint to the kernel and the network.
     if is_ipv6 {
         set(libc::SOL_IP, libc::IP_FREEBIND, 1)?;
         set(libc::SOL_IPV6, libc::IPV6_MTU_DISCOVER, libc::IPV6_PMTUDISC_PROBE)?;
@@ -66,8 +65,8 @@ pub(super) fn next_report(fd: BorrowedFd<'_>) -> Option<Report> {
     header.msg_iovlen = 1;
     header.msg_control = control.as_mut_ptr().cast();
     header.msg_controllen = size_of::<Control>() as _;
-    // SAFETY: the header points to a name, a vector and control room that outlive the call and
-    // have the sizes stated.
+    // SAFETY: the header points to a name, an iovec and a control buffer that outlive the call and
+    // have the stated sizes.
     let got = unsafe {
         libc::recvmsg(fd.as_raw_fd(), &raw mut header, libc::MSG_ERRQUEUE | libc::MSG_DONTWAIT)
     };
@@ -76,8 +75,8 @@ pub(super) fn next_report(fd: BorrowedFd<'_>) -> Option<Report> {
     }
     let to = address_of(&name);
     let mut report = Report { to, errno: 0, mtu: 0 };
-    // SAFETY: the kernel filled the header and its control room is alive; the macros stay within
-    // what the kernel used, and the data of these messages is a sock_extended_err.
+    // SAFETY: the kernel filled the header, and its control buffer is still valid. The macros stay
+    // within the bytes written, and the data of these messages is a sock_extended_err.
     unsafe {
         let mut message = libc::CMSG_FIRSTHDR(&raw const header);
         while !message.is_null() {

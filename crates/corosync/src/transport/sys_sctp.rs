@@ -1,4 +1,4 @@
-//! Sockets for SCTP, and what the standard library does not say to them.
+//! Creates SCTP sockets and sets the options that the standard library lacks.
 //!
 //! Source: RFC 6458; `linux/sctp.h`.
 #![allow(unsafe_code)]
@@ -9,7 +9,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd};
 
-/// Buffers asked for, as upstream does.
+/// The socket buffer size that upstream requests.
 const BUFFER: usize = 8_388_608;
 /// Priority of the ring's packets in the queues of this host.
 const PRIORITY: u32 = 6;
@@ -20,24 +20,23 @@ const SCTP_NODELAY: libc::c_int = 3;
 const SCTP_DEFAULT_SNDINFO: libc::c_int = 34;
 const SCTP_UNORDERED: u16 = 1;
 
-/// Milliseconds until the kernel repeats what was not acknowledged, at first and at most. By itself
-/// it would wait up to a minute, and find a network that came back late.
+/// The initial and maximum retransmission timeout in milliseconds. The default maximum of one
+/// minute would delay recovery after an outage.
 const RTO_MS: u32 = 1000;
 
-/// Whether the kernel speaks SCTP. Asking loads the module, where there is one and it is allowed.
+/// Whether the kernel supports SCTP. This may load the kernel module.
 pub(crate) fn is_supported() -> bool {
     Socket::new(Domain::IPV4, Type::STREAM.cloexec(), Some(Protocol::SCTP)).is_ok()
 }
 
-/// A nonblocking socket for one association, or to listen, with large buffers and high priority.
-/// Its address may come later.
+/// A nonblocking socket with large buffers and high priority. Its address need not exist yet.
 pub(super) fn socket(local: SocketAddr) -> io::Result<Socket> {
     let kind = Type::STREAM.nonblocking().cloexec();
     let socket = Socket::new(Domain::for_address(local), kind, Some(Protocol::SCTP))?;
     if local.is_ipv6() {
         socket.set_only_v6(true)?;
     }
-    // The kernel caps these silently; more is only for the privileged.
+    // The kernel silently caps these sizes; exceeding the cap needs privileges.
     socket.set_recv_buffer_size(BUFFER)?;
     socket.set_send_buffer_size(BUFFER)?;
     sys::force_buffers(socket.as_fd(), BUFFER);
@@ -45,14 +44,14 @@ pub(super) fn socket(local: SocketAddr) -> io::Result<Socket> {
     let _ = socket.set_priority(PRIORITY);
     set(&socket, libc::SOL_IP, libc::IP_FREEBIND, &[1])?;
     set(&socket, libc::IPPROTO_SCTP, SCTP_NODELAY, &[1])?;
-    // struct sctp_rtoinfo: association, first, longest, shortest (0 leaves it).
+    // struct sctp_rtoinfo: association, initial, maximum, minimum (0 keeps the current value).
     let timers = [0, RTO_MS, RTO_MS, 0];
     set(&socket, libc::IPPROTO_SCTP, SCTP_RTOINFO, &timers)?;
     Ok(socket)
 }
 
-/// Messages need not wait for those before them: the ring orders them itself, and its next token
-/// must not stand behind a lost one.
+/// Enables unordered delivery. The ring orders messages itself, and a lost packet must not block
+/// the next token.
 pub(super) fn send_as_datagrams(socket: &Socket) -> io::Result<()> {
     let [low, high] = SCTP_UNORDERED.to_ne_bytes();
     // struct sctp_sndinfo: stream and flags (16 bits each), payload's kind, context, association.

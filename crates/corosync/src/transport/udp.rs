@@ -1,12 +1,10 @@
-//! UDP multicast: one datagram reaches everybody; tokens go by unicast.
+//! The UDP multicast transport. Tokens are sent by unicast.
 //!
-//! Three sockets as upstream has them: one receives multicasts, one sends everything (source port
-//! one below the configured one), one receives tokens. Tokens and multicasts arrive on different
-//! sockets, so before a token is handed up the multicast socket is read until it is empty: what
-//! was sent before the token is seen before it.
+//! As upstream, there are three sockets: one receives multicasts, one receives tokens, and one
+//! sends everything from the configured port minus one. The multicast socket is drained before a
+//! token is passed on, so that the token cannot overtake earlier messages.
 //!
-//! Rings without a node list (configurations of the first generation) have no addresses for their
-//! node ids; these are learnt from the packets that each node sends by itself.
+//! Without a nodelist, node addresses are learned from the packets that each node originates.
 //!
 //! Source: `spec/totem.md` §10.1.
 
@@ -24,24 +22,22 @@ use std::os::fd::{AsFd, AsRawFd, RawFd};
 use totem::Bytes;
 use totem::wire::{Header, Kind};
 
-/// What the transport needs to know.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UdpConfig {
-    /// This node.
     pub me: NodeId,
-    /// Own address, or the network it is in.
+    /// The local address or its network.
     pub bindnet: IpAddr,
     /// The multicast group; 255.255.255.255 for broadcast.
     pub mcastaddr: IpAddr,
-    /// The class of service of its packets, if not the system's.
+    /// The DSCP value; `None` keeps the system default.
     pub dscp: Option<u8>,
-    /// The port of group and tokens.
+    /// The port for multicasts and tokens.
     pub port: u16,
     /// Hops a multicast may take.
     pub ttl: u32,
-    /// The nodes, where known.
+    /// Empty if there is no nodelist.
     pub members: Vec<Member>,
-    /// Whether packets of others are ignored, where the nodes are known.
+    /// Has no effect without a nodelist.
     pub block_unlisted_ips: bool,
 }
 
@@ -54,10 +50,9 @@ struct Sockets {
     index: u32,
 }
 
-/// Addresses of nodes that are remembered: more than a ring can have.
+/// Maximum number of learned addresses; more than any ring has.
 const LEARNT_MAX: usize = 2 * totem::wire::MAX_PROCESSORS;
 
-/// The transport.
 #[derive(Debug)]
 pub struct Udp {
     config: UdpConfig,
@@ -68,16 +63,16 @@ pub struct Udp {
     mcasts: RecvBatch,
     mcast_count: usize,
     tokens: RecvBatch,
-    /// Tokens read but not yet handed up.
+    /// Tokens that were received but not yet passed to the ring.
     token_count: usize,
-    /// Positions in the last batch, multicasts first, of what may be read.
+    /// Indices of the accepted packets in the last batch, multicasts first.
     accepted: Vec<usize>,
     source_filter: SourceFilter,
 }
 
 impl Udp {
-    /// Binds to the interface `bindnet` means. If there is none the link is down, and
-    /// [`check_interface`](Self::check_interface) will find it later.
+    /// Binds to the interface that matches `bindnet`. If there is none, the link stays down until
+    /// [`check_interface`](Self::check_interface) finds one.
     pub fn new(config: UdpConfig) -> io::Result<Udp> {
         let mut udp = Udp {
             config,
@@ -135,7 +130,7 @@ impl Udp {
         let list = interfaces()?;
         let found = find_interface(&list, self.config.bindnet).filter(|i| i.up);
         let link = found.map_or(Link::Down, |i| Link::Up(i.addr));
-        // An interface that was made anew has another index: the group was joined on the old one.
+        // A recreated interface has a new index, and the group must be joined again.
         let index = self.sockets.as_ref().map(|sockets| sockets.index);
         if link == self.link && index == found.map(|i| i.index) {
             return Ok(None);
@@ -181,7 +176,7 @@ impl Udp {
         }
     }
 
-    /// Where a node was last heard.
+    /// A node's address as learned from its packets.
     pub(super) fn learnt(&self, node: NodeId) -> Option<IpAddr> {
         self.learnt.get(&node).copied()
     }
@@ -201,7 +196,7 @@ impl Udp {
     }
 
     pub(super) fn recv_batch(&mut self) -> usize {
-        // A batch of strangers only must not look like empty sockets.
+        // A batch of rejected packets must not be reported as "nothing to read".
         for _ in 0..REJECTED_BATCHES_MAX {
             let count = self.read_batch();
             self.filter(count);
@@ -215,19 +210,19 @@ impl Udp {
     fn read_batch(&mut self) -> usize {
         let Some(sockets) = &self.sockets else { return 0 };
         if !self.mcasts.is_full() {
-            // The batch before this one emptied the multicast socket: its tokens are handed up.
+            // The previous batch drained the multicast socket, so its tokens were passed on.
             self.token_count = 0;
         }
         if self.token_count == 0 {
             self.token_count = self.tokens.fill(sockets.token.as_fd());
         }
         self.mcast_count = self.mcasts.fill(sockets.mcast_recv.as_fd());
-        // A full batch of multicasts may not be all: tokens wait for the rest.
+        // After a full batch there may be more multicasts, so hold the tokens back.
         let tokens = if self.mcasts.is_full() { 0 } else { self.token_count };
         self.mcast_count + tokens
     }
 
-    /// Finds out what may be read of a batch, and where nodes are that nobody listed.
+    /// Selects the accepted packets of a batch and learns their senders' addresses.
     fn filter(&mut self, count: usize) {
         // Taken out while packets are borrowed.
         let mut accepted = std::mem::take(&mut self.accepted);
@@ -249,7 +244,8 @@ impl Udp {
         for index in 0..self.accepted.len() {
             let (data, from) = self.packet(index);
             let Ok(header) = Header::decode(data) else { continue };
-            // Multicasts may be sent again by others; these kinds come from who they say.
+            // Other nodes may retransmit multicasts, but these types always come from the node in
+            // the header.
             if matches!(header.kind, Kind::Join | Kind::MergeDetect | Kind::Token | Kind::Commit)
                 && header.nodeid != 0
                 && header.nodeid != self.config.me.0
@@ -286,8 +282,8 @@ impl Udp {
     }
 }
 
-/// Notes where a node is. Anybody can claim to be any number of nodes: when there are more than can
-/// be true, all are forgotten, and those that exist are heard again soon.
+/// Records a node's address. Ids can be forged, so the table is cleared when it is full; real nodes
+/// are soon learned again.
 fn note(learnt: &mut BTreeMap<NodeId, IpAddr>, node: NodeId, from: IpAddr) {
     if learnt.len() >= LEARNT_MAX && !learnt.contains_key(&node) {
         learnt.clear();

@@ -16,24 +16,19 @@ use std::net::IpAddr;
 use std::os::fd::{AsFd, AsRawFd, RawFd};
 use totem::Bytes;
 
-/// What the transport needs to know.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UdpuConfig {
-    /// This node.
     pub me: NodeId,
-    /// Own address, or the network it is in.
+    /// The local address or its network.
     pub bindnet: IpAddr,
-    /// The class of service of its packets, if not the system's.
+    /// The DSCP value; `None` keeps the system default.
     pub dscp: Option<u8>,
     /// The port of all nodes (`mcastport`).
     pub port: u16,
-    /// The nodes.
     pub members: Vec<Member>,
-    /// Whether packets of strangers are dropped unread.
     pub block_unlisted_ips: bool,
 }
 
-/// The transport.
 #[derive(Debug)]
 pub struct Udpu {
     config: UdpuConfig,
@@ -49,8 +44,8 @@ pub struct Udpu {
 }
 
 impl Udpu {
-    /// Binds to the interface `bindnet` means. If there is none the link is down, and
-    /// [`check_interface`](Self::check_interface) will find it later.
+    /// Binds to the interface that matches `bindnet`. If there is none, the link stays down until
+    /// [`check_interface`](Self::check_interface) finds one.
     pub fn new(mut config: UdpuConfig) -> io::Result<Udpu> {
         let members = std::mem::take(&mut config.members);
         let mut udpu = Udpu {
@@ -74,7 +69,7 @@ impl Udpu {
         let list = interfaces()?;
         let found = find_interface(&list, self.config.bindnet).filter(|i| i.up);
         let link = found.map_or(Link::Down, |i| Link::Up(i.addr));
-        // Link-local addresses of the others go by the interface's index.
+        // Link-local peer addresses depend on the interface index.
         if link == self.link && found.is_none_or(|i| i.index == self.index) {
             return Ok(None);
         }
@@ -109,7 +104,7 @@ impl Udpu {
         self.update_destinations();
     }
 
-    /// Works out where the others are, seen from the present interface.
+    /// Computes the peers' socket addresses for the current interface.
     fn update_destinations(&mut self) {
         let (port, index, me) = (self.config.port, self.index, self.config.me);
         let others = self.config.members.iter().filter(|member| member.node != me);
@@ -144,7 +139,7 @@ impl Udpu {
     }
 
     pub(super) fn recv_batch(&mut self) -> usize {
-        // A batch of strangers only must not look like an empty socket.
+        // A batch of rejected packets must not be reported as "nothing to read".
         for _ in 0..REJECTED_BATCHES_MAX {
             let Some(socket) = &self.socket else { return 0 };
             let count = self.batch.fill(socket.as_fd());
@@ -196,7 +191,7 @@ impl Udpu {
 mod tests {
     use super::*;
 
-    /// "Node 2" lives at our own address and port: what we send to it comes back.
+    /// Node 2 has our own address and port, so we receive what we send to it.
     fn to_ourselves(port: u16, listed: bool) -> Udpu {
         let localhost: IpAddr = "127.0.0.1".parse().unwrap();
         let member = Member { node: NodeId(2), addr: localhost };

@@ -1,4 +1,4 @@
-//! What the cluster delivers: joins, leaves, messages, and the lists of a synchronisation.
+//! Handles CPG messages delivered by the ring: joins, leaves, multicasts and synchronisation lists.
 //!
 //! Source: `spec/corosync-services.md` §5.5.
 
@@ -11,7 +11,7 @@ use crate::engine::Ctx;
 use crate::wire::Fields;
 
 impl Cpg {
-    /// A cluster message. Malformed ones are dropped.
+    /// Handles a cluster message. Malformed messages are dropped.
     pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -19,7 +19,7 @@ impl Cpg {
         function: u16,
         message: &Fields<'_>,
     ) {
-        // `None`: the message is too short for what it claims to hold.
+        // `None` means that the message is truncated.
         let done = match function {
             function::PROCJOIN => self.process_joined(ctx, from, message),
             function::PROCLEAVE => self.process_left(ctx, from, message),
@@ -110,12 +110,12 @@ impl Cpg {
         Some(())
     }
 
-    /// Whether somebody here listens, and the sender's node is known in the group.
+    /// Whether the group has a local receiver and a member on the sender's node.
     fn is_deliverable(&self, ctx: &mut Ctx<'_>, from: NodeId, group: &[u8]) -> bool {
         if !self.clients.iter().any(|client| client.receives(group)) {
             return false;
         }
-        // Who was away is known again once the synchronisation is over.
+        // A node that left counts as a member again only after the synchronisation.
         let known = !self.left_nodes.contains(&from)
             && self.processes.iter().any(|p| p.node == from && p.group == group);
         if !known {
@@ -126,14 +126,15 @@ impl Cpg {
         known
     }
 
-    /// Adds a process behind its equals, so that the list is the same on all nodes.
+    /// Inserts a process after those with the same node and pid, so that all nodes have the same
+    /// order.
     pub(super) fn insert(&mut self, process: Process) {
         let key = (process.node, process.pid);
         let at = self.processes.partition_point(|known| (known.node, known.pid) <= key);
         self.processes.insert(at, process);
     }
 
-    /// Tells the local members of a group who left and joined. `processes` is the new state.
+    /// Notifies a group's local members of joins and leaves. `processes` must already be updated.
     pub(super) fn send_confchg(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -161,7 +162,6 @@ impl Cpg {
         }
     }
 
-    /// The members for the log.
     pub(super) fn log_joinlists(&self, ctx: &mut Ctx<'_>) {
         for (nth, process) in self.joinlists.iter().enumerate() {
             ctx.log(Priority::Debug, SUBSYS, || {

@@ -1,6 +1,6 @@
-//! Closed process groups: processes join named groups, see each other come and go, and multicast
-//! to the group in one order on all nodes. This file: the state and the requests of clients;
-//! [`exec`]: what the cluster delivers; [`sync`]: what a new membership changes.
+//! Closed process groups: processes join named groups, and receive the group's messages and
+//! membership changes in the same order on all nodes. This file has the state and the client
+//! requests. [`exec`] handles cluster messages, and [`sync`] handles ring changes.
 //!
 //! Source: `spec/corosync-services.md` §5.
 
@@ -21,17 +21,14 @@ use wire::{Fragment, Reason, function};
 
 const SUBSYS: &str = "CPG";
 
-/// Flag of a join: the client wants to hear of the ring at once.
+/// Join flag: send the current ring membership to the client.
 const FLAG_INITIAL_TOTEM_CONF: u32 = 1;
 
 /// A member of a group, anywhere in the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Process {
-    /// Its node.
     pub node: NodeId,
-    /// Its process id there.
     pub pid: u32,
-    /// The group.
     pub group: Vec<u8>,
 }
 
@@ -42,7 +39,7 @@ const ALL: u32 = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    // The numbers are in log lines.
+    // The numeric values appear in log lines.
     Unjoined = 0,
     LeaveStarted = 1,
     JoinStarted = 2,
@@ -57,12 +54,12 @@ struct Client {
     pid: u32,
     state: State,
     flags: u32,
-    /// Its own leave was sent. (A leave may name another process.)
+    /// A leave was sent for this client's own process. (A leave request may name another process.)
     has_left: bool,
     initial_sent: bool,
-    /// Membership changes told to it.
+    /// The number of membership changes sent to this client.
     transitions: u64,
-    /// That number when its current big message began.
+    /// The value of `transitions` when its current fragmented message started.
     first_fragment: u64,
 }
 
@@ -76,11 +73,10 @@ impl Client {
 struct Iteration {
     conn: ConnId,
     items: Vec<Process>,
-    /// The next one. After the end it begins anew, as upstream's does.
+    /// The next index. As upstream, the iteration restarts after its end.
     at: usize,
 }
 
-/// The service.
 #[derive(Debug, Default)]
 pub struct Cpg {
     /// Newest first: events go to the most recent connection first.
@@ -93,12 +89,11 @@ pub struct Cpg {
     old_members: Vec<NodeId>,
     last_ring: RingId,
     left_nodes: Vec<NodeId>,
-    /// Received at the running synchronisation, newest first.
+    /// Entries received during the current synchronisation, newest first.
     joinlists: VecDeque<Process>,
 }
 
 impl Cpg {
-    /// A client connected.
     pub fn handle_connect(&mut self, conn: ConnId) {
         self.clients.push_front(Client {
             conn,
@@ -113,8 +108,8 @@ impl Cpg {
         });
     }
 
-    /// A client is gone, and so is its membership. (Upstream leaves a ghost in the group until the
-    /// node goes down when the client's leave named another group, or its own has no name.)
+    /// Removes a disconnected client from its group. (Upstream keeps a stale member until the node
+    /// goes down if the client's leave named another group, or its group's name is empty.)
     pub fn handle_disconnect(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
         self.iterations.retain(|_, iteration| iteration.conn != conn);
         let Some(at) = self.clients.iter().position(|client| client.conn == conn) else { return };
@@ -124,20 +119,19 @@ impl Cpg {
         }
     }
 
-    /// The engine ends in order: the others hear that each process here is gone, the newest first,
-    /// before they hear that the node is. The processes themselves only see their connections end.
+    /// On a clean shutdown, sends a leave for each local process, newest first, before the node
+    /// leaves. The local processes only see their connections close.
     pub fn handle_exit(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(conn) = self.clients.front().map(|client| client.conn) {
             self.handle_disconnect(ctx, conn);
         }
     }
 
-    /// A request of a client.
     pub fn handle_request(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) {
         let done = match message.i32(0) {
             Some(request::JOIN) => self.join(ctx, conn, message),
             Some(request::LEAVE) => self.leave(ctx, conn, message),
-            // No answer to this one, whatever happens.
+            // MCAST never has a response.
             Some(request::MCAST) => {
                 self.mcast(ctx, conn, message);
                 Some(())
@@ -235,7 +229,7 @@ impl Cpg {
         ctx.mcast(ServiceId::Cpg, function::PROCLEAVE, leave);
     }
 
-    /// Sends an MCAST request's message; `Err` says why not.
+    /// Multicasts the message of an MCAST request.
     ///
     /// # Errors
     /// `NotExist` when the client is in no group, `InvalidParam` for a malformed request.
@@ -277,7 +271,7 @@ impl Cpg {
             _ if client.first_fragment != client.transitions => CsError::Interrupt,
             State::JoinStarted | State::JoinCompleted => CsError::Ok,
         };
-        // The answer goes first: while we send this part, the client writes the next.
+        // Respond first, so that the client can write the next fragment while we send this one.
         ctx.reply_status(conn, 18, error);
         if error == CsError::Ok {
             let fragment = Fragment { total, kind, body };
@@ -300,8 +294,8 @@ impl Cpg {
         members.map(|process| (process.node, process.pid, 0)).collect()
     }
 
-    /// All processes as iterations show them: the group met last first, and in a group the first
-    /// process, then the others from the last to the second. An odd order, but scripts see it.
+    /// All processes in iteration order, which scripts can see: groups in reverse order of
+    /// appearance; within a group, the first process and then the rest in reverse.
     fn by_group(&self) -> Vec<Process> {
         let mut all: Vec<Process> = Vec::new();
         for process in &self.processes {
@@ -325,7 +319,7 @@ impl Cpg {
                 all
             }
             ONE_GROUP => {
-                // For the other kinds clients leave anything in its place.
+                // For the other iteration types, clients leave the name uninitialised.
                 let wanted = wire::group_at(message, 16)?;
                 let mut all = self.by_group();
                 all.retain(|process| process.group == wanted);
@@ -384,7 +378,7 @@ impl Cpg {
         Some(())
     }
 
-    /// The client will hear nothing more. Its membership ends when it disconnects.
+    /// Treats the client as disconnected: it leaves its group and gets no more events.
     fn finalize(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
         ctx.log(Priority::Debug, SUBSYS, || format!("cpg finalize for conn={conn}"));
         self.handle_disconnect(ctx, conn);
@@ -392,7 +386,7 @@ impl Cpg {
     }
 }
 
-/// A group's name for the log: what is not printable as `\xNN`, the backslash doubled.
+/// Escapes a group name for the log: `\xNN` for unprintable bytes, and backslashes doubled.
 pub fn printable(name: &[u8]) -> String {
     let mut text = String::new();
     for byte in name {

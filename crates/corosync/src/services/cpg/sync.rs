@@ -1,4 +1,5 @@
-//! What a new membership changes: members on lost nodes are gone, members on found nodes appear.
+//! Synchronises the groups after a ring change: removes the members on nodes that left, and adds
+//! those on nodes that joined.
 //!
 //! Source: `spec/corosync-services.md` §5.8.
 
@@ -13,11 +14,9 @@ use crate::engine::{Ctx, ServiceId};
 use crate::ring::RingId;
 
 impl Cpg {
-    /// A synchronisation begins.
-    ///
-    /// Who was lost in one that was interrupted stays lost, though it may be with us again by now:
-    /// it has seen other things than we. (Upstream forgets it, and its processes go on as if
-    /// nothing had been missed.)
+    /// A node that left during an interrupted synchronisation still counts as having left even if
+    /// it is back, because it has missed messages. (Upstream drops that information, and the node's
+    /// processes continue as if they had missed nothing.)
     pub fn sync_init(&mut self, trans: &[NodeId], members: &[NodeId], ring: RingId) {
         self.members = members.to_vec();
         self.last_ring = ring;
@@ -27,7 +26,7 @@ impl Cpg {
         self.joinlists.clear();
     }
 
-    /// Sends what the others need.
+    /// Sends the down list and the local processes.
     pub fn sync_process(&mut self, ctx: &mut Ctx<'_>) {
         let downlist = wire::downlist(self.old_members.len(), &self.left_nodes);
         ctx.mcast(ServiceId::Cpg, function::DOWNLIST, downlist);
@@ -38,7 +37,7 @@ impl Cpg {
         }
     }
 
-    /// Everybody has sent: the new state is taken over.
+    /// Applies the lists received from all members.
     pub fn sync_activate(&mut self, ctx: &mut Ctx<'_>) {
         let old_count = self.old_members.len();
         self.old_members.clone_from(&self.members);
@@ -56,7 +55,6 @@ impl Cpg {
         }
     }
 
-    /// A synchronisation is interrupted.
     pub fn sync_abort(&mut self) {
         self.joinlists.clear();
     }
@@ -91,7 +89,7 @@ impl Cpg {
         }
     }
 
-    /// Processes that their own node no longer knows.
+    /// Removes processes that are missing from their node's join list.
     fn remove_zombies(&mut self, ctx: &mut Ctx<'_>) {
         let zombies: Vec<Process> = self
             .processes

@@ -87,7 +87,7 @@ fn members_see_each_other_come_and_go() {
     assert_eq!(first[1], [vec![(1, 101, 0), (2, 102, 0)], vec![], vec![(2, 102, 1)]]);
     assert_eq!(error(&cluster.ask(2, 9, leave(GROUP, 102))), 1);
     assert_eq!(confchg(&cluster.events(1, 9)[0]), [vec![(1, 101, 0)], vec![(2, 102, 2)], vec![]]);
-    // The one who left hears of it, and then cannot come back on the same connection.
+    // The leaving client is notified too, and cannot rejoin on the same connection.
     assert_eq!(cluster.events(2, 9).len(), 2);
     assert_eq!(error(&cluster.ask(2, 9, join(GROUP, 102, 0))), 14);
     assert_eq!(error(&cluster.ask(2, 9, join(b"other", 102, 0))), 10);
@@ -154,13 +154,12 @@ fn a_closed_connection_is_a_dead_process() {
     cluster.events(1, 9);
     cluster.disconnect(2, 9);
     assert_eq!(confchg(&cluster.events(1, 9)[0])[1], [(2, 102, 5)]);
-    // A finalised client leaves at once and hears nothing more.
+    // A finalised client leaves immediately and gets no more events.
     assert_eq!(id(&cluster.ask(1, 9, Message::request(8, 16).into_bytes())[0]), 12);
     assert_eq!(cluster.events(1, 9).len(), 0);
 }
 
-/// Each process by itself, the newest connection first, and before the node: so it is said by the
-/// engine that the others may run.
+/// As upstream: one leave per process, newest connection first, before the node leaves.
 #[test]
 fn a_clean_shutdown_sends_a_leave_per_process() {
     let mut cluster = group_of(2);
@@ -202,7 +201,8 @@ fn lost_nodes_leave_and_found_nodes_join() {
     assert!(joined.iter().all(|(_, _, reason)| *reason == 4));
 }
 
-/// Node 3 leaves and returns while synchronisations are interrupted: at the end it has been away.
+/// Node 3 leaves and returns during interrupted synchronisations. It must still be reported as
+/// having left.
 #[test]
 fn a_node_lost_during_an_interrupted_sync_has_left() {
     let nodes = |ids: &[u32]| -> Vec<NodeId> { ids.iter().copied().map(NodeId).collect() };

@@ -1,4 +1,4 @@
-//! Messages of the closed process groups, as bytes.
+//! The wire format of CPG messages.
 //!
 //! Source: `spec/corosync-services.md` §5.1–§5.3.
 
@@ -18,7 +18,7 @@ const MEMBERS_MAX: usize = 384;
 const ADDRESS_SIZE: usize = 24;
 const JOINLIST_ENTRY: usize = 144;
 
-/// Functions of the cluster messages.
+/// The cluster message types.
 pub mod function {
     /// A process joined.
     pub const PROCJOIN: u16 = 0;
@@ -31,7 +31,7 @@ pub mod function {
     // 4 was the down list of old versions.
     /// The nodes that left, at synchronisation.
     pub const DOWNLIST: u16 = 5;
-    /// A piece of a big message.
+    /// A fragment of a large message.
     pub const PARTIAL_MCAST: u16 = 6;
 }
 
@@ -39,9 +39,7 @@ pub mod function {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u32)]
 pub enum Reason {
-    /// It asked to.
     Join = 1,
-    /// It asked to.
     Leave = 2,
     /// Its node left the ring.
     NodeDown = 3,
@@ -86,7 +84,6 @@ pub fn read_proc_change(message: &Fields<'_>) -> Option<(Vec<u8>, u32, u32)> {
     Some((group_at(message, 16)?, message.u32(152)?, message.u32(160)?))
 }
 
-/// MCAST.
 pub fn mcast(group: &[u8], pid: u32, source: NodeId, body: &[u8]) -> Vec<u8> {
     let mut message = Message::request_with(exec_id(ServiceId::Cpg, function::MCAST), 184, body);
     put_group(&mut message, 16, group);
@@ -96,21 +93,19 @@ pub fn mcast(group: &[u8], pid: u32, source: NodeId, body: &[u8]) -> Vec<u8> {
     message.into_bytes()
 }
 
-/// A piece of a big message, as clients send it and as it travels.
+/// A fragment of a large message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fragment<'a> {
     /// Size of the whole message.
     pub total: u32,
     /// 1 first, 2 continued, 3 last.
     pub kind: u32,
-    /// The bytes.
     pub body: &'a [u8],
 }
 
 /// The kind of the first fragment.
 pub const FIRST: u32 = 1;
 
-/// PARTIAL_MCAST.
 pub fn partial_mcast(group: &[u8], pid: u32, source: NodeId, fragment: Fragment<'_>) -> Vec<u8> {
     let mut message =
         Message::request_with(exec_id(ServiceId::Cpg, function::PARTIAL_MCAST), 200, fragment.body);
@@ -135,7 +130,7 @@ pub fn joinlist<'a>(processes: impl ExactSizeIterator<Item = &'a Process>) -> Ve
     message.into_bytes()
 }
 
-/// Pids and groups of a JOINLIST. A cut entry ends the list.
+/// Pids and groups of a JOINLIST. A truncated entry ends the list.
 pub fn read_joinlist(message: &Fields<'_>) -> Vec<(u32, Vec<u8>)> {
     let mut entries = Vec::new();
     let mut at = RESPONSE_HEADER;
@@ -147,7 +142,6 @@ pub fn read_joinlist(message: &Fields<'_>) -> Vec<(u32, Vec<u8>)> {
     entries
 }
 
-/// DOWNLIST.
 pub fn downlist(old_members: usize, left: &[NodeId]) -> Vec<u8> {
     let mut message = Message::request(exec_id(ServiceId::Cpg, function::DOWNLIST), 1568);
     message.put_u32(16, old_members as u32);
@@ -158,7 +152,7 @@ pub fn downlist(old_members: usize, left: &[NodeId]) -> Vec<u8> {
     message.into_bytes()
 }
 
-/// A process with the reason it is listed for; 0 in member lists.
+/// Node, pid and reason. The reason is 0 in member lists.
 pub type Listed = (NodeId, u32, u32);
 
 /// CONFCHG event.

@@ -1,4 +1,4 @@
-//! Counting votes: how many are needed, how many are here, and whether that is enough.
+//! Counts the votes and decides whether the partition is quorate.
 //!
 //! Source: `spec/corosync-services.md` §9.5.
 
@@ -11,7 +11,7 @@ use crate::cmap::Value;
 use crate::engine::Ctx;
 
 impl Votequorum {
-    /// Votes needed, and votes here.
+    /// Returns the votes needed for quorum and the votes present.
     pub(super) fn needed(&self, allow_decrease: bool, max_expected: u32) -> (u32, u32) {
         let mut max_expected = max_expected;
         if self.allow_downscale && allow_decrease && max_expected > 0 {
@@ -137,7 +137,7 @@ impl Votequorum {
         }
     }
 
-    /// Tells the quorum service and the trackers.
+    /// Notifies the quorum service and the trackers.
     pub(super) fn publish_update(&mut self, ctx: &mut Ctx<'_>) {
         self.updates.push_back(QuorumUpdate {
             members: self.members.clone(),
@@ -157,7 +157,7 @@ impl Votequorum {
         ctx.map.put("runtime.votequorum.highest_node_id", Value::U32(highest));
     }
 
-    /// Whether this half of an even split is the one that goes on.
+    /// Whether this partition wins an even split.
     fn breaks_tie(&self) -> bool {
         match &self.tie_breaker {
             TieBreaker::None => false,

@@ -1,4 +1,5 @@
-//! The quorum device: a program on each node that asks an arbiter elsewhere and brings its vote.
+//! Requests of the quorum device: a client on each node that supplies the vote of an external
+//! arbiter.
 //!
 //! Source: `spec/corosync-services.md` §9.6, §9.8.
 
@@ -19,7 +20,7 @@ impl Votequorum {
         self.us_flags() & flag::QDEVICE_REGISTERED != 0
     }
 
-    /// The answer, or `None` when it comes with the message's delivery.
+    /// Returns the response, or `None` if it is sent when the registration is delivered.
     pub(super) fn device_register(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -155,7 +156,7 @@ impl Votequorum {
         Some(CsError::Ok)
     }
 
-    /// The device was silent for too long.
+    /// The device did not poll within its timeout.
     pub(super) fn device_timed_out(&mut self, ctx: &mut Ctx<'_>) {
         self.wait_for_poll = false;
         if self.us_flags() & flag::QDEVICE_ALIVE == 0 {
@@ -209,7 +210,7 @@ impl Votequorum {
         Some(())
     }
 
-    /// A cluster has one device. `what` the other one tried.
+    /// A cluster has only one device. `what` is the operation that the second one attempted.
     fn refuse_name(&self, ctx: &mut Ctx<'_>, name: &[u8], what: &str) {
         let (new, old) =
             (String::from_utf8_lossy(name), String::from_utf8_lossy(&self.device_name));

@@ -24,7 +24,7 @@ struct NodeInfo {
 }
 
 impl Votequorum {
-    /// A cluster message. What is too short for what it claims is dropped.
+    /// Handles a cluster message. Malformed messages are dropped.
     pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -58,7 +58,8 @@ impl Votequorum {
         }
         let is_us = info.id == self.me.0;
         if is_us && info.flags & flag::LEAVING != 0 {
-            // For the others. Clients of a node on its way out must not hear that quorum is lost.
+            // This message is for the other nodes. Clients of a leaving node must not see a loss of
+            // quorum.
             return Some(());
         }
         let mut is_new = self.add_node(info.id);
@@ -130,7 +131,7 @@ impl Votequorum {
         Some(())
     }
 
-    /// Adds a node where upstream's list would hold it; only the order of notifications shows it.
+    /// Inserts a node at the same position as upstream; the order is visible in notifications.
     fn add_node(&mut self, id: u32) -> bool {
         if self.nodes.iter().any(|node| node.id == id) {
             return false;
@@ -182,7 +183,6 @@ impl Votequorum {
         Some(())
     }
 
-    /// A synchronisation begins.
     pub fn sync_init(&mut self, ctx: &mut Ctx<'_>, members: &[NodeId], ring: RingId) {
         self.is_syncing = true;
         self.nodeinfo_sent = false;
@@ -222,17 +222,18 @@ impl Votequorum {
         }
     }
 
-    /// Nodes that a reload took out of the list were here until now, so their votes were expected,
-    /// whatever the list says. That ends with them. (With 3.1.7 it may go on until the next reload.)
+    /// Lowers the expected votes when nodes that a reload removed from the nodelist leave the ring.
+    /// Until then their votes were still expected. (3.1.7 may expect them until the next reload.)
     ///
-    /// Not if somebody else is gone, too: he may be with them, and see more votes than are here. Nor
-    /// if they can come back and fetch him.
+    /// This is unsafe if a listed node is missing too, because it could form a larger partition
+    /// with them. It is also unsafe if unlisted nodes are not blocked and could join a listed node
+    /// later.
     fn forget_unlisted(&mut self, ctx: &mut Ctx<'_>) {
         if ctx.map.get_u32("runtime.config.totem.block_unlisted_ips") == Some(0) {
             return;
         }
         let barrier = if self.ev_tracking { self.ev_tracking_barrier } else { 0 };
-        // What was configured, or set since.
+        // The configured value, or the one set at run time.
         let expected = self.ev_barrier.max(barrier);
         if expected >= self.us_expected() {
             return;
@@ -244,7 +245,7 @@ impl Votequorum {
         self.notify_expected(ctx);
     }
 
-    /// Sends what the others need. False: ask again, the quorum device has not spoken.
+    /// Sends this node's state. Returns false while still waiting for the quorum device to poll.
     pub fn sync_process(&mut self, ctx: &mut Ctx<'_>) -> bool {
         if !self.nodeinfo_sent {
             self.nodeinfo_sent = true;
@@ -262,7 +263,7 @@ impl Votequorum {
         !(self.us_flags() & flag::QDEVICE_REGISTERED != 0 && self.wait_for_poll)
     }
 
-    /// Everybody has sent: the verdict on the new membership.
+    /// Decides on quorum once all members have sent their state.
     pub fn sync_activate(&mut self, ctx: &mut Ctx<'_>) {
         self.recalculate(ctx, false, false);
         self.publish_update(ctx);
@@ -270,7 +271,7 @@ impl Votequorum {
     }
 }
 
-/// Whether the node list has a node; without a list, everybody is as good as listed.
+/// Whether a node is in the nodelist. Without a nodelist, every node counts as listed.
 fn is_listed(map: &Map, node: NodeId) -> bool {
     let mut ids = map.iter("nodelist.node.").filter(|(key, _)| key.ends_with(".nodeid")).peekable();
     ids.peek().is_none() || ids.any(|(_, id)| *id == Value::U32(node.0))

@@ -1,6 +1,6 @@
-//! Votequorum: each node has votes, and a partition with a majority of the expected votes may act.
-//! With the options for small clusters: `two_node`, `wait_for_all`, `last_man_standing`,
-//! `auto_tie_breaker`, `allow_downscale`, and the votes of a quorum device.
+//! The votequorum service: a partition is quorate if it has a majority of the expected votes. It
+//! supports `two_node`, `wait_for_all`, `last_man_standing`, `auto_tie_breaker`, `allow_downscale`
+//! and a quorum device.
 //!
 //! This file: state and requests; [`settings`]: configuration; [`count`]: arithmetic; [`exec`]:
 //! cluster messages and synchronisation; [`device`]: the quorum device's requests.
@@ -41,7 +41,6 @@ const FIXED_KEYS: &[&str] = &[
     "quorum.auto_tie_breaker_node",
 ];
 
-/// Whether a node is here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u32)]
 pub enum NodeState {
@@ -51,18 +50,15 @@ pub enum NodeState {
     Member = 1,
     /// Not in the partition.
     Dead = 2,
-    /// About to leave in order.
+    /// The node is shutting down cleanly.
     Leaving = 3,
 }
 
-/// What is known about a node (or, with id 0, the quorum device).
+/// The vote state of a node, or of the quorum device (id 0).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
-    /// Its id.
     pub id: u32,
-    /// Whether it is here.
     pub state: NodeState,
-    /// Its votes.
     pub votes: u32,
     /// The votes it expects in the whole cluster.
     pub expected: u32,
@@ -70,7 +66,7 @@ pub struct Node {
     pub flags: u32,
 }
 
-/// Which half of an even split goes on.
+/// Selects the winner of an even split.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum TieBreaker {
     None,
@@ -79,14 +75,11 @@ enum TieBreaker {
     List(Vec<u32>),
 }
 
-/// What the quorum service is told.
+/// A quorum decision for the quorum service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct QuorumUpdate {
-    /// The partition.
     pub members: Vec<NodeId>,
-    /// Whether it may act.
     pub is_quorate: bool,
-    /// Its ring.
     pub ring: RingId,
 }
 
@@ -96,7 +89,6 @@ struct Tracker {
     context: u64,
 }
 
-/// The service.
 #[derive(Debug)]
 pub struct Votequorum {
     me: NodeId,
@@ -108,9 +100,9 @@ pub struct Votequorum {
     device_timeout_ms: u32,
     device_sync_timeout_ms: u32,
     device_deadline: Option<Time>,
-    /// A synchronisation waits for the device's verdict.
+    /// A synchronisation is waiting for the device to poll.
     wait_for_poll: bool,
-    /// Who waits for the end of a registration.
+    /// The client whose device registration is in progress.
     registering: Option<ConnId>,
     quorum: u32,
     is_quorate: bool,
@@ -140,9 +132,6 @@ pub struct Votequorum {
 
 impl Votequorum {
     /// Loads the service. `barrier` is the stored value of `expected_votes_tracking`.
-    ///
-    /// # Errors
-    /// Why it cannot be loaded.
     pub fn load(ctx: &mut Ctx<'_>, barrier: u32) -> Result<Votequorum, String> {
         let node = |id: u32, state: NodeState, votes: u32, flags: u32| Node {
             id,
@@ -198,7 +187,6 @@ impl Votequorum {
         Ok(service)
     }
 
-    /// What the quorum service has to be told.
     pub fn poll_output(&mut self) -> Option<QuorumUpdate> {
         self.updates.pop_front()
     }
@@ -208,12 +196,10 @@ impl Votequorum {
         self.ev_tracking.then_some(self.ev_tracking_barrier)
     }
 
-    /// When time alone changes something.
     pub fn next_deadline(&self) -> Option<Time> {
         [self.lms_deadline, self.device_deadline].into_iter().flatten().min()
     }
 
-    /// Time has passed.
     pub fn handle_timeout(&mut self, ctx: &mut Ctx<'_>) {
         if self.lms_deadline.is_some_and(|at| at <= ctx.now) {
             self.lms_deadline = None;
@@ -227,7 +213,6 @@ impl Votequorum {
         }
     }
 
-    /// A client is gone.
     pub fn handle_disconnect(&mut self, conn: ConnId) {
         self.trackers.retain(|tracker| tracker.conn != conn);
         if self.registering == Some(conn) {
@@ -262,7 +247,6 @@ impl Votequorum {
         }
     }
 
-    /// A request of a client.
     pub fn handle_request(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) {
         let id = message.i32(0).unwrap_or(-1);
         let answer = match id {
@@ -340,7 +324,7 @@ impl Votequorum {
 
     fn set_expected(&mut self, ctx: &mut Ctx<'_>, message: &Fields<'_>) -> Option<CsError> {
         let value = message.u32(16)?;
-        // The barrier of a shrinking cluster does not bind an administrator.
+        // The lower bound of `allow_downscale` does not apply to an administrator's request.
         let downscale = std::mem::replace(&mut self.allow_downscale, false);
         let (quorum, total) = self.needed(true, value);
         self.allow_downscale = downscale;
@@ -423,15 +407,15 @@ impl Votequorum {
         }
         let (votes, expected) = self.us_ref().map_or((0, 0), |us| (us.votes, us.expected));
         let before = (self.two_node, self.device.votes, self.ev_barrier);
-        // Conflicts were logged; a running service goes on.
+        // Conflicts have been logged and are not fatal at run time.
         let _ = self.read_config(ctx, Phase::Running);
         let after = self.us_ref().map_or((0, 0), |us| (us.votes, us.expected));
         if (votes, expected) == after
             && before == (self.two_node, self.device.votes, self.ev_barrier)
             && is_reload
         {
-            // A node whose file says nothing new must not bring back, by repeating its old
-            // numbers, what another node just changed for all.
+            // Nothing changed here. Resending the old values would undo a change just made by
+            // another node.
             return;
         }
         self.send_nodeinfo_us(ctx);
@@ -445,7 +429,8 @@ impl Votequorum {
         }
     }
 
-    /// The node leaves in order: the others may count without it.
+    /// With `allow_downscale`, announces a clean leave so that the others lower their expected
+    /// votes.
     pub fn handle_exit(&mut self, ctx: &mut Ctx<'_>) {
         if self.allow_downscale {
             self.set_us_flag(flag::LEAVING, true);
@@ -455,7 +440,7 @@ impl Votequorum {
 }
 
 impl Node {
-    /// The device expects nothing; on the wire that is 0.
+    /// The device has no expected votes, which is sent as 0.
     fn expected_on_wire(&self) -> u32 {
         if self.id == 0 { 0 } else { self.expected }
     }

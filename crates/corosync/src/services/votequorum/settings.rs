@@ -1,4 +1,4 @@
-//! The keys of `quorum {}` and what they add up to, at start and when they change.
+//! Reads and validates the `quorum {}` settings, at startup and when they change.
 //!
 //! Source: `spec/corosync-services.md` §9.4.
 
@@ -8,7 +8,7 @@ use super::{SUBSYS, TieBreaker, Votequorum};
 use crate::cmap::{Map, Value};
 use crate::engine::Ctx;
 
-/// Whether the service starts (conflicts refuse it) or runs (conflicts are reported).
+/// Conflicting settings are fatal at startup, but only logged at run time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
     Start,
@@ -190,8 +190,8 @@ impl Votequorum {
         node_expected: u32,
         expected: Option<u32>,
     ) {
-        // Who remembers the most votes ever seen starts with no fewer, and with no fewer than the
-        // node list has: `expected_votes` is not for parts of a cluster that start apart.
+        // With `expected_votes_tracking`, start with at least the stored maximum and the nodelist's
+        // total. A lower `expected_votes` could make separately started partitions quorate.
         let (expected, barrier) = match self.ev_tracking {
             true if list.present => (None, self.ev_tracking_barrier),
             true => (expected, self.ev_tracking_barrier),
@@ -243,7 +243,7 @@ impl Votequorum {
         self.start_tie_breaker = self.tie_breaker.clone();
     }
 
-    /// Tells what became of a tie breaker that was asked for; later on of any.
+    /// Publishes the effective tie breaker: at startup only if one is configured, later always.
     fn publish_tie_breaker(&self, ctx: &mut Ctx<'_>, phase: Phase) {
         let is_wanted = ctx.map.get_u8("quorum.auto_tie_breaker").unwrap_or(0) != 0;
         if phase == Phase::Start && !is_wanted {
@@ -277,7 +277,7 @@ impl Votequorum {
         crit(ctx, "auto_tie_breaker is set and the cluster has an odd number of nodes.");
         crit(ctx, "wait_for_all needs to be set for this configuration but it is missing");
         crit(ctx, "Therefore auto_tie_breaker has been disabled. Please fix your corosync.conf");
-        // Until the votes are even: `start_tie_breaker` remembers what was asked for.
+        // Disabled until the votes are even; `start_tie_breaker` keeps the configured value.
         self.tie_breaker = TieBreaker::None;
         Ok(())
     }

@@ -75,7 +75,7 @@ fn a_late_node_learns_quorum_from_the_quorate() {
     cluster.form(&[&[1, 2, 3]]);
     cluster.form(&[&[1, 2]]);
     assert!(cluster.engine(1).is_quorate());
-    // Node 3 lost it, and gets it back from the others.
+    // Node 3 loses quorum and regains it from the others.
     cluster.form(&[&[1, 2], &[3]]);
     assert!(!cluster.engine(3).is_quorate());
     cluster.form(&[&[1, 2, 3]]);
@@ -170,7 +170,7 @@ fn trackers_get_nodes_and_quorum() {
     let events = cluster.events(1, 6);
     let last = Fields::new(events.last().unwrap());
     assert_eq!((last.i32(0), last.u32(24), last.u64(32)), (Some(3), Some(1), Some(0xabc)));
-    // Upstream's order of a second node.
+    // The second node is listed first, as upstream does.
     assert_eq!((last.u32(40), last.u32(48), last.u32(56)), (Some(2), Some(2), Some(1)));
 }
 
@@ -242,7 +242,7 @@ fn a_quorum_device_brings_a_vote() {
     assert_eq!(info(&mut cluster, 1), [3, 3, 2, 2, lost]);
 }
 
-/// Asks node `node` to register the device `name`; the answer, and what the node logged.
+/// Registers the device `name` on a node. Returns the status and the node's log lines.
 fn register(cluster: &mut Cluster, node: u32, name: &[u8]) -> (i32, Vec<String>) {
     cluster.lines(node);
     cluster.connect(node, 6, ServiceId::Votequorum);
@@ -304,7 +304,7 @@ fn reload(cluster: &mut Cluster, node: u32, listed: u32) {
     cluster.engine(node).handle_input(now, input);
 }
 
-/// While it is here it votes, and its votes are expected; once it is gone it is not missed.
+/// A removed node's votes count while it is a member, and are no longer expected after it leaves.
 #[test]
 fn a_removed_node_is_no_longer_expected() {
     for (rest, quorum) in [(3, 2), (2, 2)] {
@@ -319,14 +319,14 @@ fn a_removed_node_is_no_longer_expected() {
         for node in stay {
             assert_eq!(info(&mut cluster, node), [rest, rest, rest, quorum, QUORATE]);
         }
-        // Not even for a moment.
+        // Quorum was never lost in between.
         let lines = cluster.lines(1);
         assert!(!lines.iter().any(|line| line.contains("non-primary")), "{lines:#?}");
         assert!(!cluster.engine(4).is_quorate());
     }
 }
 
-/// Who is listed and lost may be with those who are not, and together they may be the majority.
+/// A lost, listed node could form a majority together with the removed nodes.
 #[test]
 fn a_removed_node_counts_while_a_listed_one_is_missing() {
     for was_alone in [false, true] {
@@ -365,7 +365,7 @@ fn a_device_in_conflict_keeps_its_votes_and_stays_refused() {
     let conflict =
         [("nodelist.node.0.quorum_votes", Value::U32(2)), ("quorum.device.votes", Value::U32(0))];
     change(&mut cluster, 1, &conflict);
-    // A key that goes is no reason to read the others; this one is.
+    // Deleting a key does not reread the settings, but setting one does.
     change(&mut cluster, 1, &[("quorum.device.timeout", Value::U32(9000))]);
     assert_eq!(info(&mut cluster, 1)[..4], [6, 6, 4, 4]);
     assert_eq!(register(&mut cluster, 1, b"A").0, 11);

@@ -1,4 +1,4 @@
-//! Messages of votequorum, as bytes.
+//! The wire format of votequorum messages.
 //!
 //! Source: `spec/corosync-services.md` §9.1, §9.2.
 
@@ -12,13 +12,13 @@ use crate::wire::{CsError, Message};
 /// Size of a quorum device's name with its NUL.
 pub const DEVICE_NAME: usize = 255;
 
-/// Functions of the cluster messages.
+/// The cluster message types.
 pub mod function {
-    /// What a node says about a node.
+    /// A node's votes and flags.
     pub const NODEINFO: u16 = 0;
     /// A change of votes.
     pub const RECONFIGURE: u16 = 1;
-    /// A quorum device came or went.
+    /// A quorum device registered or unregistered.
     pub const QDEVICE_REG: u16 = 2;
     /// A quorum device's new name.
     pub const QDEVICE_RECONFIGURE: u16 = 3;
@@ -28,33 +28,29 @@ pub mod function {
 pub mod flag {
     /// Its partition is quorate.
     pub const QUORATE: u32 = 1;
-    /// It leaves in order.
+    /// The node is shutting down cleanly.
     pub const LEAVING: u32 = 2;
-    /// It waits for all.
+    /// `wait_for_all` is still blocking quorum.
     pub const WFA_STATUS: u32 = 4;
-    /// It has never been with others.
+    /// It has never been in a ring with other nodes.
     pub const FIRST: u32 = 8;
     /// It has a quorum device.
     pub const QDEVICE_REGISTERED: u32 = 16;
-    /// That answers.
     pub const QDEVICE_ALIVE: u32 = 32;
-    /// That votes for it.
     pub const QDEVICE_CAST_VOTE: u32 = 64;
-    /// Whose vote decides.
     pub const QDEVICE_MASTER_WINS: u32 = 128;
 }
 
 /// What a RECONFIGURE changes.
 pub mod param {
-    /// The expected votes of all.
+    /// The cluster's expected votes.
     pub const EXPECTED_VOTES: u8 = 1;
     /// The votes of a node.
     pub const NODE_VOTES: u8 = 2;
-    /// No longer waiting for all.
+    /// Cancel `wait_for_all`.
     pub const CANCEL_WFA: u8 = 3;
 }
 
-/// NODEINFO.
 pub fn nodeinfo(id: u32, votes: u32, expected: u32, flags: u32) -> Vec<u8> {
     let mut message = Message::request(exec_id(ServiceId::Votequorum, function::NODEINFO), 32);
     message.put_u32(16, id);
@@ -64,7 +60,6 @@ pub fn nodeinfo(id: u32, votes: u32, expected: u32, flags: u32) -> Vec<u8> {
     message.into_bytes()
 }
 
-/// RECONFIGURE.
 pub fn reconfigure(node: u32, value: u32, param: u8) -> Vec<u8> {
     let mut message = Message::request(exec_id(ServiceId::Votequorum, function::RECONFIGURE), 32);
     message.put_u32(16, node);
@@ -73,7 +68,6 @@ pub fn reconfigure(node: u32, value: u32, param: u8) -> Vec<u8> {
     message.into_bytes()
 }
 
-/// QDEVICE_REG.
 pub fn qdevice_reg(register: bool, name: &[u8]) -> Vec<u8> {
     let mut message = Message::request(exec_id(ServiceId::Votequorum, function::QDEVICE_REG), 280);
     message.put_u32(16, u32::from(register));
@@ -81,7 +75,6 @@ pub fn qdevice_reg(register: bool, name: &[u8]) -> Vec<u8> {
     message.into_bytes()
 }
 
-/// QDEVICE_RECONFIGURE.
 pub fn qdevice_reconfigure(old: &[u8], new: &[u8]) -> Vec<u8> {
     let id = exec_id(ServiceId::Votequorum, function::QDEVICE_RECONFIGURE);
     let mut message = Message::request(id, 528);
@@ -94,7 +87,7 @@ fn cut(name: &[u8]) -> &[u8] {
     &name[..name.len().min(DEVICE_NAME - 1)]
 }
 
-/// Facts of a GETINFO answer.
+/// The fields of a GETINFO response.
 #[derive(Debug, Default)]
 pub struct Info {
     pub node: u32,

@@ -1,42 +1,33 @@
-//! What `corosync-notifyd` tells, and in which words.
+//! The events that `corosync-notifyd` reports, and their texts.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.6, and what Debian's program was seen to send.
 
 use std::net::IpAddr;
 
-/// Something happened in the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Event {
-    /// A node came or went.
+    /// A node joined or left.
     Node {
         /// Its name, or its address.
         name: String,
-        /// Its id.
         id: u32,
-        /// Its address.
         ip: String,
         /// `joined` or `left`.
         state: String,
     },
-    /// This node's partition has quorum, or not.
-    Quorum {
-        /// Whether it has.
-        is_quorate: bool,
-    },
-    /// A program connected to the engine, or went.
+    /// This node's partition gained or lost quorum.
+    Quorum { is_quorate: bool },
+    /// A client connected to the engine or disconnected.
     Application {
         /// Connection, process and name.
         name: String,
-        /// Whether it came.
         is_connected: bool,
     },
-    /// A link to a node works, or not.
+    /// A link went up or down.
     Link {
-        /// The node.
+        /// The peer's node id.
         id: u32,
-        /// The link.
         link: u32,
-        /// Whether it works.
         is_connected: bool,
     },
 }
@@ -60,7 +51,7 @@ impl Event {
     }
 }
 
-/// Quorum as signals and traps have it.
+/// The quorum state as worded in signals and traps.
 pub(super) fn quorum_word(is_quorate: bool) -> &'static str {
     if is_quorate { "quorate" } else { "not quorate" }
 }
@@ -96,7 +87,6 @@ pub(super) fn application_of(key: &str, program: &str) -> Option<String> {
     Some(format!("{connection}.{pid}.{program}"))
 }
 
-/// Whether an address can be looked up.
 pub(super) fn parse_ip(ip: &str) -> Option<IpAddr> {
     ip.parse().ok()
 }

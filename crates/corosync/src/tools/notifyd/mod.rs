@@ -1,5 +1,5 @@
-//! `corosync-notifyd`: tells the log, D-Bus or an SNMP manager when nodes, quorum, links or
-//! clients of the engine change.
+//! `corosync-notifyd`: reports changes of nodes, quorum, links and clients to the log, D-Bus or an
+//! SNMP manager.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.6.
 
@@ -54,7 +54,6 @@ struct Options {
     no_names: bool,
 }
 
-/// Runs `corosync-notifyd`.
 pub(super) fn run(args: &[String]) -> i32 {
     let options = match read(args) {
         Ok(options) => options,
@@ -102,7 +101,7 @@ fn read(args: &[String]) -> Result<Options, i32> {
     Ok(options)
 }
 
-/// Where the program's own lines go.
+/// The destination of this program's own log lines.
 struct Log {
     prints: bool,
     syslog: SyslogLine,
@@ -135,7 +134,7 @@ fn start(options: &Options, log: &Log) -> Result<(), String> {
     Notifier::connect(options, log)?.run()
 }
 
-/// The connections to the engine, and the ways to tell.
+/// The connections to the engine and to the notification targets.
 struct Notifier<'a> {
     options: &'a Options,
     log: &'a Log,
@@ -276,7 +275,7 @@ impl<'a> Notifier<'a> {
         let Some(link) = event::link_of(&change.key) else { return };
         match change.event {
             TRACK_ADD_EVENTS => {
-                // A new link is watched from now on; should it go at once there is nothing to do.
+                // Track the new link. A failure only means that it has been removed again.
                 if !self.links.contains_key(&link)
                     && let Ok(track) = self.stats.track(&change.key, TRACK_MODIFY_EVENTS)
                 {
@@ -285,7 +284,7 @@ impl<'a> Notifier<'a> {
             }
             TRACK_DELETE_EVENTS => {
                 if let Some(track) = self.links.remove(&link) {
-                    // The key is gone, its tracker may be, too.
+                    // The tracker may have been removed with its key.
                     let _ = self.stats.untrack(track);
                 }
             }
@@ -331,7 +330,7 @@ impl<'a> Notifier<'a> {
     }
 }
 
-/// A socket for traps and where they go: `host`, `host:port` or an IPv6 address.
+/// Opens a socket for traps and resolves the manager: `host`, `host:port` or an IPv6 address.
 fn trap_socket(options: &Options) -> Result<(UdpSocket, SocketAddr), String> {
     let manager = options.manager.as_deref().unwrap_or("localhost");
     let found = (manager, TRAP_PORT)
@@ -339,7 +338,7 @@ fn trap_socket(options: &Options) -> Result<(UdpSocket, SocketAddr), String> {
         .or_else(|_| manager.to_socket_addrs())
         .map(Iterator::collect::<Vec<_>>);
     let found = found.unwrap_or_default();
-    // IPv4 first: that is where managers listen.
+    // Prefer IPv4, on which managers usually listen.
     let to = found.iter().find(|address| address.is_ipv4()).or(found.first()).copied();
     let to = to.ok_or_else(|| format!("cannot resolve the SNMP manager `{manager}`"))?;
     let any: SocketAddr =

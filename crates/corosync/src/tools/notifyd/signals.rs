@@ -9,7 +9,6 @@ use dbus::{Bus, CallError, Value};
 
 use super::event::{Event, link_word, quorum_word};
 
-/// A bus that takes longer is gone.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Connects to the system bus.
@@ -25,9 +24,9 @@ pub(super) fn send(bus: &mut Bus, event: &Event, host: &str, me: u32) -> io::Res
     bus.tell("/org/corosync", "org.corosync", member, args)
 }
 
-/// The signal that tells of an event.
+/// The name and arguments of an event's signal.
 fn signal(event: &Event, host: &str, me: u32) -> (&'static str, Vec<Value>) {
-    // A NUL would end it for the reader.
+    // D-Bus strings must not contain NUL.
     let text = |value: &str| Value::Str(value.replace('\0', ""));
     match event {
         Event::Node { name, id, ip, state } => {
@@ -40,7 +39,7 @@ fn signal(event: &Event, host: &str, me: u32) -> (&'static str, Vec<Value>) {
             let word = if *is_connected { "connected" } else { "disconnected" };
             ("ConnectionStateChange", vec![text(host), Value::U32(me), text(name), text(word)])
         }
-        // Under this name, as the original does.
+        // Upstream uses this signal name for link events too.
         Event::Link { id, link, is_connected } => (
             "QuorumStateChange",
             vec![

@@ -26,7 +26,7 @@ const QUORUM: u32 = 21;
 const LINK: u32 = 60;
 const LINK_STATUS: u32 = 61;
 
-/// The datagram that tells of an event; `None` for those that upstream tells nobody.
+/// Encodes an event as a trap. Returns `None` if upstream sends no trap for it.
 pub(super) fn trap(
     event: &Event,
     host: &str,

@@ -1,32 +1,30 @@
-//! What is typed at the simulator.
+//! Parses the commands of `corosync-vqsim`.
 
-/// Nodes, and the partition they are to be in.
+/// Nodes and their target partition.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Placement {
     pub(super) partition: u32,
     pub(super) nodes: Vec<u32>,
 }
 
-/// A command.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Command {
     /// Start nodes.
     Up(Vec<Placement>),
     /// Shut nodes down.
     Down(Vec<u32>),
-    /// Bring nodes to other partitions.
+    /// Move nodes to other partitions.
     Split(Vec<Placement>),
-    /// Bring all nodes of the others to the first partition.
+    /// Merges the listed partitions into the first.
     Join(Vec<u32>),
-    /// The quorum device votes for these nodes, or no longer does.
+    /// Turn the quorum device's vote for these nodes on or off.
     Device(bool, Vec<u32>),
     /// Whether nodes without quorum are shut down after a split.
     Autofence(bool),
-    /// Taken for the sake of scripts: here, every command is complete when the next one is read.
+    /// Accepted for compatibility with scripts. Our commands always complete synchronously.
     Settled,
     /// Show all nodes.
     Show,
-    /// End.
     Exit,
     /// An empty line or a comment.
     Nothing,
@@ -35,7 +33,7 @@ pub(super) enum Command {
 /// Reads a line.
 ///
 /// # Errors
-/// What was expected; empty when the command itself is unknown.
+/// A description of the expected input; empty for an unknown command.
 pub(super) fn read(line: &str) -> Result<Command, String> {
     let mut words = line.split_whitespace();
     let Some(first) = words.next().filter(|word| !word.starts_with('#')) else {
@@ -73,7 +71,7 @@ fn switch(command: &str, word: Option<&str>) -> Result<bool, String> {
     }
 }
 
-/// `PARTITION:NODE,NODE`, each word by itself; without a partition it is 0.
+/// Parses words of the form `PARTITION:NODE,NODE`. The default partition is 0.
 fn places(words: &[&str]) -> Result<Vec<Placement>, String> {
     let place = |word: &&str| {
         let (partition, list) = word.split_once(':').unwrap_or(("0", word));

@@ -1,8 +1,8 @@
-//! `corosync-vqsim`: how the votes of a configuration turn out when nodes come, go and lose each
-//! other, without a cluster.
+//! `corosync-vqsim`: simulates votequorum for a configuration as nodes start, stop and are
+//! partitioned.
 //!
-//! It has the commands and lines of upstream's, where every node is a process of its own and what
-//! is shown depends on which of them was fast. Here all nodes have settled when they are shown.
+//! Commands and output match upstream's. Upstream runs each node as a process, so its output
+//! depends on timing; here the state is shown after all nodes have settled.
 
 mod command;
 mod world;
@@ -54,7 +54,6 @@ timeout, sync and assert are accepted and ignored: every command completes immed
 
 ";
 
-/// Runs `corosync-vqsim`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-vqsim", String::as_str);
     let opt = |short, has_arg| getopt::Opt { short, long: "", has_arg };
@@ -107,7 +106,7 @@ fn simulate(config: &Path, mut output: Box<dyn Write>) -> Result<(), String> {
         sim.world.start(id, 0)?;
     }
     sim.world.form();
-    // A reader that went away ends this like the end of the input.
+    // A closed output ends the simulation like the end of input.
     let mut report = |text: &str| output.write_all(text.as_bytes()).and_then(|()| output.flush());
     let begin = Instant::now();
     let is_asked = io::stdin().is_terminal();
@@ -143,7 +142,7 @@ impl Simulation {
         format!("{}#autofence: {autofence}\n", self.world.show())
     }
 
-    /// Does it, and says what came of it.
+    /// Executes a command and returns its output.
     fn execute(&mut self, command: Command) -> String {
         let mut text = String::new();
         match command {

@@ -18,7 +18,7 @@ fn simulation(nodes: u32, keys: &[(&str, Value)]) -> Simulation {
     sim
 }
 
-/// Who is quorate after these commands, as `PARTITION:NODE`.
+/// The quorate nodes after these commands, as `PARTITION:NODE`.
 fn quorate(sim: &mut Simulation, commands: &str) -> String {
     for line in commands.split(';') {
         let text = sim.execute(command::read(line).unwrap());

@@ -1,5 +1,5 @@
-//! Engines without a network: all nodes of a partition are one ring, and everything a change sets
-//! going has ended before the next one.
+//! Runs engines without a network. Each partition is one ring, and each change is fully processed
+//! before the next.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -14,7 +14,7 @@ use crate::engine::{
 use crate::ring::RingId;
 use crate::wire::Message;
 
-/// What votequorum calls the device, and its client's connection.
+/// The quorum device's name and client connection.
 const DEVICE: &[u8] = b"vqsim";
 const DEVICE_CLIENT: ConnId = ConnId(1);
 /// Requests of votequorum's clients; source: `spec/corosync-services.md` §9.8.
@@ -58,19 +58,19 @@ pub(super) struct World {
     /// Ring numbers, by partition.
     seqs: BTreeMap<u32, u64>,
     now: Time,
-    /// What votequorum has against the configuration, each line once.
+    /// Configuration errors that have already been printed.
     errors: Vec<String>,
 }
 
 impl World {
-    /// Nobody is up yet. The map has the configuration.
+    /// Creates a simulation with no running nodes from a configuration.
     pub(super) fn new(mut map: Map) -> World {
         map.put("quorum.provider", "corosync_votequorum".into());
         let (nodes, seqs) = (Vec::new(), BTreeMap::new());
         World { map, nodes, seqs, now: Time::ZERO, errors: Vec::new() }
     }
 
-    /// The nodes of the configuration, with their places in it.
+    /// The id and position of each nodelist entry.
     pub(super) fn listed(&self) -> Vec<(u32, u32)> {
         let entries = self.map.iter("nodelist.node.").filter_map(|(key, value)| {
             let (place, name) = key["nodelist.node.".len()..].split_once('.')?;
@@ -84,15 +84,11 @@ impl World {
         nodes
     }
 
-    /// Whether a node is up.
     pub(super) fn is_up(&self, id: u32) -> bool {
         self.nodes.iter().any(|node| node.id.0 == id)
     }
 
-    /// Starts a node; [`form`](Self::form) lets it meet the others.
-    ///
-    /// # Errors
-    /// Why not.
+    /// Starts a node. It joins a ring at the next [`form`](Self::form).
     pub(super) fn start(&mut self, id: u32, partition: u32) -> Result<(), String> {
         if let Some(node) = self.nodes.iter().find(|node| node.id.0 == id) {
             return Err(format!("nodeid {id} already exists in partition {}", node.partition));
@@ -111,7 +107,7 @@ impl World {
         Ok(())
     }
 
-    /// Shuts a node down in order.
+    /// Shuts a node down cleanly.
     pub(super) fn stop(&mut self, id: u32) {
         let now = self.now;
         if let Some(node) = self.nodes.iter_mut().find(|node| node.id.0 == id) {
@@ -121,21 +117,20 @@ impl World {
         self.nodes.retain(|node| node.id.0 != id);
     }
 
-    /// Brings a node to a partition.
     pub(super) fn move_node(&mut self, id: u32, partition: u32) {
         for node in self.nodes.iter_mut().filter(|node| node.id.0 == id) {
             node.partition = partition;
         }
     }
 
-    /// Brings all nodes of some partitions to the first of them.
+    /// Merges the listed partitions into the first.
     pub(super) fn join(&mut self, partitions: &[u32]) {
         for node in self.nodes.iter_mut().filter(|node| partitions.contains(&node.partition)) {
             node.partition = partitions[0];
         }
     }
 
-    /// A new ring in each partition whose nodes are not those of its ring.
+    /// Forms a new ring in each partition whose membership has changed.
     pub(super) fn form(&mut self) {
         let mut rings: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
         for node in &self.nodes {
@@ -158,7 +153,6 @@ impl World {
         self.run();
     }
 
-    /// Lets time pass.
     pub(super) fn advance(&mut self, now: Time) {
         self.now = now;
         for node in &mut self.nodes {
@@ -167,7 +161,7 @@ impl World {
         self.run();
     }
 
-    /// Lets the quorum device vote for a node, or no longer.
+    /// Turns the quorum device's vote for a node on or off.
     pub(super) fn set_device(&mut self, id: u32, wanted: bool) {
         let now = self.now;
         for node in self.nodes.iter_mut().filter(|node| node.id.0 == id) {
@@ -181,7 +175,7 @@ impl World {
         self.run();
     }
 
-    /// Delivers messages, and the device's votes, until nothing is under way.
+    /// Delivers all pending messages and device votes.
     fn run(&mut self) {
         self.deliver();
         for node in self.nodes.iter_mut().filter(|node| node.has_device) {
@@ -217,7 +211,7 @@ impl World {
         }
     }
 
-    /// Nodes without quorum, when somebody has it.
+    /// The inquorate nodes, provided that some partition is quorate.
     pub(super) fn to_fence(&self) -> Vec<u32> {
         let (safe, lost): (Vec<&Node>, Vec<&Node>) =
             self.nodes.iter().partition(|node| node.engine.is_quorate());
