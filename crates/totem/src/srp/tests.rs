@@ -254,13 +254,13 @@ fn non_members_are_ignored_after_an_exclusion() {
         bench.drain();
         bench.nodes[0].state()
     };
-    for moment in [50, 100, 200] {
+    for period in [50, 100, 200] {
         assert_eq!(receive_join(&mut bench, &[]), State::Gather, "invited");
         receive_join(&mut bench, &[NodeId(1)]);
         bench.run(1);
         assert_eq!(bench.nodes[0].state(), State::Operational, "rejected, so alone");
-        bench.run(moment - 2);
-        assert_eq!(receive_join(&mut bench, &[]), State::Operational, "after {moment} ms");
+        bench.run(period - 2);
+        assert_eq!(receive_join(&mut bench, &[]), State::Operational, "after {period} ms");
         bench.run(1);
     }
     // Without further exclusions, the period is reset.
