@@ -6,6 +6,7 @@
 const SLOTS: u16 = 4096;
 const WORDS: usize = SLOTS as usize / 64;
 
+/// Selects one of the two bitmaps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Bitmap {
     /// Messages handed to the user.

@@ -305,8 +305,8 @@ mod tests {
         assert_eq!(link.pong_timeout(ms(0)), Duration::from_millis(15_000));
         assert_eq!(link.pong_timeout(ms(3_000)), Duration::from_millis(10_500));
         // For any time of the last pong, the link times out exactly at the deadline.
-        for heard in (0..20_000).step_by(137).map(ms) {
-            link.pong(heard, Some(heard));
+        for pong_at in (0..20_000).step_by(137).map(ms) {
+            link.pong(pong_at, Some(pong_at));
             let deadline = link.pong_deadline().unwrap();
             assert!(link.has_timed_out(deadline), "{deadline:?}");
             let before = Time::from_nanos(deadline.as_nanos() - 1);

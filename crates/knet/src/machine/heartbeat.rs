@@ -13,13 +13,13 @@ impl Knet {
     /// When to call [`Knet::handle_timeout`] at the latest. A time in the past means at once.
     pub fn next_deadline(&self) -> Option<Time> {
         let links = self.peers.values().flat_map(|peer| peer.links.iter().flatten());
-        let exploring = self.run.as_ref().map(|run| run.deadline);
+        let discovery = self.run.as_ref().map(|run| run.deadline);
         links
             .flat_map(|link| {
                 let run_pmtud = link.pmtud_at.filter(|_| self.run.is_none());
                 [link.ping_deadline(), link.pong_deadline(), run_pmtud]
             })
-            .chain([exploring])
+            .chain([discovery])
             .flatten()
             .min()
     }
