@@ -386,8 +386,9 @@ mod tests {
         let texts = TEXTS.iter().map(|(section, keys)| (section, keys));
         for (section, keys) in numbers.chain(texts) {
             for key in keys.iter().filter(|key| **key != "*") {
-                let is_told = PAGES.contains(key) || standing(section, key) == Standing::Legacy;
-                assert!(is_told, "no manual page documents {section}.{key}");
+                let is_documented =
+                    PAGES.contains(key) || standing(section, key) == Standing::Legacy;
+                assert!(is_documented, "no manual page documents {section}.{key}");
             }
         }
     }

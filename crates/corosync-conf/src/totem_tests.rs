@@ -244,12 +244,12 @@ fn files_of_old_tutorials_start_an_engine() {
             &["` #`", "`totem.threads`", "section `service`", "`aisexec.group`"],
         ),
     ];
-    for (what, content, bind, group, remarks) in cases {
+    for (what, content, bind, group, fragments) in cases {
         let mut parsed = Parsed::default();
         parse::parse("c", content, &NoAccounts, &mut parsed).unwrap();
-        for warn_about_key in *remarks {
-            let count = parsed.warnings.iter().filter(|text| text.contains(warn_about_key)).count();
-            assert_eq!(count, 1, "{what}: {warn_about_key} in {:#?}", parsed.warnings);
+        for fragment in *fragments {
+            let count = parsed.warnings.iter().filter(|text| text.contains(fragment)).count();
+            assert_eq!(count, 1, "{what}: {fragment} in {:#?}", parsed.warnings);
         }
         let mut map = Map::new();
         for (key, value) in parsed.keys {
