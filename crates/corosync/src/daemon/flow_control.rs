@@ -92,8 +92,8 @@ mod tests {
 
     #[test]
     fn the_delay_grows_with_the_queue() {
-        let brakes = [0, 8, 16, 28, 48, 64].map(|mib| token_delay(10, mib << 20, 20, 0));
-        assert_eq!(brakes, [0, 0, 0, 70, 500, 500]);
+        let delays = [0, 8, 16, 28, 48, 64].map(|mib| token_delay(10, mib << 20, 20, 0));
+        assert_eq!(delays, [0, 0, 0, 70, 500, 500]);
         assert_eq!(token_delay(10, 48 << 20, 20, 2_000_000), 0, "stuck");
     }
 

@@ -170,14 +170,14 @@ impl Ipc {
 
     pub(super) fn event(&mut self, conn: ConnId, bytes: Vec<u8>) {
         let is_busy = self.mid_message.contains(&conn);
-        let is_excused = self.exempt_bytes.contains_key(&conn);
+        let is_exempt = self.exempt_bytes.contains_key(&conn);
         let Some((endpoint, own)) = self.split(conn) else { return };
         endpoint.server.event_owned(own, bytes);
         if endpoint.service != ServiceId::Cpg {
             return;
         }
         let Some(stats) = endpoint.server.stats(own) else { return };
-        let is_over = is_excused && !is_busy && stats.queued == 0;
+        let is_over = is_exempt && !is_busy && stats.queued == 0;
         if is_over {
             endpoint.server.allow_more(own, 0);
         }

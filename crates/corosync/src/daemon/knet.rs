@@ -332,13 +332,13 @@ fn handle_stats(knet: &Knet, all: &mut Vec<(String, Value)>) {
     ] {
         put(key, value);
     }
-    let efforts: [(&str, TimeStats); 4] = [
+    let timings: [(&str, TimeStats); 4] = [
         ("tx_compress", stats.tx_compress),
         ("rx_compress", stats.rx_compress),
         ("tx_crypt", stats.tx_crypt),
         ("rx_crypt", stats.rx_crypt),
     ];
-    for (key, time_stats) in efforts {
+    for (key, time_stats) in timings {
         put(&format!("{key}_time_min"), time_stats.min);
         put(&format!("{key}_time_max"), time_stats.max);
         put(&format!("{key}_time_ave"), time_stats.ave);

@@ -521,9 +521,9 @@ mod tests {
     fn senders_use_their_own_slots() {
         let turns = ["1/2", "2/2"].map(|text| TimeSlot::parse(text).expect("a turn"));
         for at in (0..8 * TimeSlot::NANOS).step_by(7_000_000) {
-            let speaks = turns.map(|slot| slot.when(slot.own_time(at)) <= at);
-            assert_eq!(speaks[0], (at / TimeSlot::NANOS).is_multiple_of(2), "{at}");
-            assert_ne!(speaks[0], speaks[1], "{at}");
+            let is_active = turns.map(|slot| slot.when(slot.own_time(at)) <= at);
+            assert_eq!(is_active[0], (at / TimeSlot::NANOS).is_multiple_of(2), "{at}");
+            assert_ne!(is_active[0], is_active[1], "{at}");
             let shares = turns.map(|slot| slot.own_time(at));
             assert_eq!(shares[0] + shares[1], at);
             assert_eq!(TimeSlot::ALWAYS.when(at), at);

@@ -104,10 +104,10 @@ fn message(target: u32, len: usize) -> Bytes {
 fn encrypted_messages_travel_over_two_links() {
     let (mut one, mut two) = (node(1, 2, 2, 45_505), node(2, 1, 2, 45_505));
     assert!(one.take_opened() == one.fds() && one.fds().len() == 2);
-    let explored = |one: &Knet, two: &Knet, _: &[Vec<u8>]| {
+    let has_mtu = |one: &Knet, two: &Knet, _: &[Vec<u8>]| {
         [one, two].iter().all(|knet| knet.core().data_mtu() > 1000)
     };
-    run(&mut one, &mut two, explored);
+    run(&mut one, &mut two, has_mtu);
     one.send_mcast(&message(0, 60_000));
     one.send_token(NodeId(2), &message(0, 50));
     assert_eq!(one.flush(), 0);

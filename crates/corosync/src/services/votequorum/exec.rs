@@ -189,9 +189,9 @@ impl Votequorum {
         if members.len() > 1 {
             self.set_us_flag(flag::FIRST, false);
         }
-        let (mut somebody_left, mut is_missed) = (false, false);
+        let (mut any_left, mut is_missed) = (false, false);
         for gone in self.members.iter().filter(|node| !members.contains(node)) {
-            somebody_left = true;
+            any_left = true;
             is_missed |= is_listed(ctx.map, *gone);
             if let Some(node) = self.nodes.iter_mut().find(|node| node.id == gone.0) {
                 node.state = NodeState::Dead;
@@ -200,14 +200,14 @@ impl Votequorum {
         if self.last_man_standing {
             let count = members.len() as u32;
             let tie_breaker = self.tie_breaker != TieBreaker::None && self.is_member(self.lowest);
-            if (count >= self.quorum && somebody_left) || (count <= self.quorum && tie_breaker) {
+            if (count >= self.quorum && any_left) || (count <= self.quorum && tie_breaker) {
                 self.lms_deadline =
                     Some(ctx.now + Duration::from_millis(self.lms_window_ms.into()));
             }
         }
         self.previous_members = std::mem::replace(&mut self.members, members.to_vec());
         self.ring = ring;
-        if somebody_left && !is_missed {
+        if any_left && !is_missed {
             self.forget_unlisted(ctx);
         }
         let alive = flag::QDEVICE_REGISTERED | flag::QDEVICE_ALIVE;
