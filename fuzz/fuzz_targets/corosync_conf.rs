@@ -9,7 +9,7 @@ use corosync::cmap::Map;
 use corosync::config::host::{Host, LocalAddress};
 use corosync::config::parse::{Accounts, Parsed, parse, parse_uidgid_file};
 use corosync::config::{logging, nozzle, totem};
-use corosync::engine::Engine;
+use corosync::engine::{Engine, Input};
 use libfuzzer_sys::fuzz_target;
 
 struct Machine;
@@ -81,6 +81,9 @@ fuzz_target!(|data: &[u8]| {
     let Ok(me) = read(&mut map) else { return };
     let mut engine = Engine::new(me, map);
     if engine.load(Time::ZERO, 0).is_ok() {
-        engine.handle_reload(Time::ZERO, Ok(parsed), &|map| read(map).map(|_| ()));
+        engine.handle_input(
+            Time::ZERO,
+            Input::Reload { read: Ok(parsed), check: &|map| read(map).map(|_| ()) },
+        );
     }
 });
