@@ -1,5 +1,5 @@
-//! The engine's configuration file: its text, the settings of ring, links and log that it adds up to,
-//! and services that start with it and read it again.
+//! Fuzzes `corosync.conf`: parsing, the derived ring, link and log settings, and loading the
+//! services.
 #![no_main]
 
 use std::net::IpAddr;
@@ -9,7 +9,7 @@ use corosync::cmap::Map;
 use corosync::config::host::{Host, LocalAddress};
 use corosync::config::parse::{Accounts, Parsed, parse, parse_uidgid_file};
 use corosync::config::{logging, nozzle, totem};
-use corosync::engine::Engine;
+use corosync::engine::{Engine, Input};
 use libfuzzer_sys::fuzz_target;
 
 struct Machine;
@@ -53,7 +53,7 @@ impl Host for Machine {
     }
 }
 
-/// A file that works; what follows it may change everything.
+/// A valid prefix, which the fuzzed text may override.
 const GOOD: &[u8] = b"totem {\n version: 2\n cluster_name: c\n transport: knet\n}\nnodelist {\n node {\n \
 nodeid: 1\n name: one\n ring0_addr: 10.0.0.1\n ring1_addr: 10.1.0.1\n }\n node {\n nodeid: 2\n name: two\n \
 ring0_addr: 10.0.0.2\n ring1_addr: 10.1.0.2\n }\n}\nquorum {\n provider: corosync_votequorum\n}\n";
@@ -81,6 +81,9 @@ fuzz_target!(|data: &[u8]| {
     let Ok(me) = read(&mut map) else { return };
     let mut engine = Engine::new(me, map);
     if engine.load(Time::ZERO, 0).is_ok() {
-        engine.handle_reload(Time::ZERO, Ok(parsed), &|map| read(map).map(|_| ()));
+        engine.handle_input(
+            Time::ZERO,
+            Input::Reload { read: Ok(parsed), check: &|map| read(map).map(|_| ()) },
+        );
     }
 });

@@ -1,8 +1,8 @@
-//! Engines on a pretended ring: clients of every service that ask for anything in any order,
-//! members that come and go, and messages of a peer that does not keep to the rules.
+//! Fuzzes engines on a fake ring with arbitrary client requests, membership changes and forged peer
+//! messages.
 //!
-//! Every request is answered once at most (those of `cmap` and `quorum` exactly once), every
-//! message says how long it is, and when all clients are gone nothing of them is left anywhere.
+//! Invariants: a request gets at most one response (exactly one for `cmap` and `quorum`), every
+//! message has a correct length field, and disconnected clients leave no state behind.
 #![no_main]
 
 mod script;
@@ -14,8 +14,8 @@ use std::time::Duration;
 use base::{NodeId, Time};
 use corosync::cmap::{Map, Value};
 use corosync::engine::{
-    Admission, ConnId, Engine, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, LinkStatus, Membership,
-    NodeStatus, Output, Sample, ServiceId, Surroundings,
+    Admission, ConnId, Engine, Environment, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Input,
+    LinkStatus, Membership, NodeStatus, Output, Sample, ServiceId,
 };
 use corosync::ring::RingId;
 use corosync::wire::{Fields, Message};
@@ -28,7 +28,7 @@ const DELIVERIES_MAX: usize = 6000;
 const SERVICES: [ServiceId; 5] =
     [ServiceId::Cmap, ServiceId::Cfg, ServiceId::Cpg, ServiceId::Quorum, ServiceId::Votequorum];
 const GROUPS: [&[u8]; 4] = [b"crmd", b"a", b"", b"\0\xff"];
-/// Keys that something follows from, and a few others.
+/// Mostly keys whose changes have side effects.
 const KEYS: [&str; 24] = [
     "quorum.expected_votes",
     "quorum.two_node",
@@ -58,9 +58,9 @@ const KEYS: [&str; 24] = [
 const WORDS: [&str; 10] =
     ["yes", "no", "", "0", "1", "running", "failed", "reboot", "shutdown", "99999999999999999999"];
 
-struct Nowhere;
+struct FakeEnvironment;
 
-impl Surroundings for Nowhere {
+impl Environment for FakeEnvironment {
     fn is_root(&self, conn: ConnId) -> bool {
         conn.0 & 1 == 0
     }
@@ -86,11 +86,11 @@ struct World {
     parts: Vec<Vec<NodeId>>,
     seq: u64,
     queue: VecDeque<(u32, &'static [u8], Vec<u8>)>,
-    /// Which service each connection of each node is to.
+    /// The service of each connection, per node.
     clients: Vec<[Option<ServiceId>; CONNS as usize]>,
     replies: usize,
     deliveries: usize,
-    /// A peer said what no engine says, so the nodes need not agree any more.
+    /// A peer message was forged, so the nodes need not agree any more.
     is_forged: bool,
 }
 
@@ -158,11 +158,13 @@ impl World {
             for node in &members {
                 let before = old.iter().find(|part| part.contains(node));
                 let before = before.cloned().unwrap_or_default();
-                let along: Vec<NodeId> =
+                let survivors: Vec<NodeId> =
                     before.iter().filter(|old| members.contains(old)).copied().collect();
                 let engine = &mut self.engines[node.0 as usize - 1];
-                for change in Membership::changes(id, &before, &along, &members) {
-                    engine.handle_membership(self.now, &change, &|node| node.to_string());
+                for change in Membership::changes(id, &before, &survivors, &members) {
+                    let input =
+                        Input::Membership { change: &change, ip_text: &|node| node.to_string() };
+                    engine.handle_input(self.now, input);
                 }
             }
             self.parts.push(members);
@@ -170,20 +172,28 @@ impl World {
         self.run(usize::MAX);
     }
 
-    /// Delivers so many messages, or all there are.
+    /// Delivers up to `most` messages.
     fn run(&mut self, most: usize) {
         for _ in 0..most {
             for at in 0..self.engines.len() {
-                for output in self.engines[at].take_outputs() {
+                while let Some(output) = self.engines[at].poll_output() {
                     match output {
-                        Output::Mcast { group, payload } => {
+                        Output::Send { group, payload } => {
                             self.queue.push_back((at as u32 + 1, group, payload));
                         }
-                        Output::Reply { bytes, .. } => {
+                        Output::Respond { bytes, .. } => {
                             self.replies += 1;
                             check(&bytes);
                         }
-                        Output::Event { bytes, .. } => check(&bytes),
+                        Output::Notify { bytes, .. } => check(&bytes),
+                        Output::ReadStats => {
+                            self.engines[at].handle_input(self.now, Input::Stats(&FakeEnvironment))
+                        }
+                        Output::ReadLoad => {
+                            let memory_used = (self.now.since(Time::ZERO).as_millis() % 101) as u32;
+                            let sample = Sample { memory_used, load_15min: 3.0 };
+                            self.engines[at].handle_input(self.now, Input::Sample(&sample));
+                        }
                         _ => {}
                     }
                 }
@@ -191,7 +201,7 @@ impl World {
             let Some((from, group, payload)) = self.queue.pop_front() else { return };
             self.deliveries += 1;
             if self.deliveries > DELIVERIES_MAX {
-                // A load test may have been begun.
+                // A forged message may have started the load test.
                 assert!(self.is_forged, "messages without end");
                 self.queue.clear();
                 return;
@@ -199,7 +209,13 @@ impl World {
             let part = self.parts.iter().find(|part| part.contains(&NodeId(from))).cloned();
             for node in part.unwrap_or_default() {
                 let engine = &mut self.engines[node.0 as usize - 1];
-                engine.handle_delivery(self.now, NodeId(from), group, &payload, false);
+                let input = Input::Delivery {
+                    from: NodeId(from),
+                    group,
+                    payload: &payload,
+                    swapped: false,
+                };
+                engine.handle_input(self.now, input);
             }
         }
     }
@@ -210,18 +226,13 @@ impl World {
             if engine.next_deadline().is_some_and(|at| at <= self.now) {
                 engine.handle_timeout(self.now);
             }
-            if engine.sample_deadline().is_some_and(|at| at <= self.now) {
-                let memory_used = (millis % 101) as u32;
-                engine.handle_sample(self.now, &Sample { memory_used, load_15min: 3.0 });
-            }
-            engine.poll_stats(self.now, &Nowhere);
         }
         self.run(usize::MAX);
     }
 
     fn disconnect(&mut self, at: usize, slot: usize) {
         if self.clients[at][slot].take().is_some() {
-            self.engines[at].handle_disconnect(self.now, ConnId(slot as u64));
+            self.engines[at].handle_input(self.now, Input::Disconnect(ConnId(slot as u64)));
         }
     }
 
@@ -236,7 +247,7 @@ impl World {
                     return;
                 }
                 self.clients[at][slot] = Some(service);
-                self.engines[at].handle_connect(conn, service);
+                self.engines[at].handle_input(self.now, Input::Connect { conn, service });
                 service
             }
         };
@@ -248,12 +259,13 @@ impl World {
         };
         self.run(usize::MAX);
         let before = self.replies;
-        self.engines[at].handle_request(self.now, &Nowhere, conn, &request, admission);
+        let input = Input::Request { env: &FakeEnvironment, conn, bytes: &request, admission };
+        self.engines[at].handle_input(self.now, input);
         self.run(usize::MAX);
         let answers = self.replies - before;
         match service {
             ServiceId::Cmap | ServiceId::Quorum => assert_eq!(answers, 1, "{service:?}"),
-            // The end of a vote answers who asked for it, too.
+            // The last shutdown vote also triggers the response to the requester.
             ServiceId::Cfg => assert!(answers <= 2),
             _ => assert!(answers <= 1, "{service:?}"),
         }
@@ -276,7 +288,7 @@ impl World {
                 let at = script.below(self.engines.len());
                 let (key, value) = (script.pick(&KEYS), value(script));
                 self.engines[at].map_mut().put(key, value);
-                self.engines[at].handle_map_changed(self.now);
+                self.engines[at].handle_input(self.now, Input::MapChanged);
             }
             _ => {
                 self.is_forged = true;
@@ -290,13 +302,19 @@ impl World {
                 let (at, from) = (script.below(self.engines.len()), 1 + script.byte() as u32 % 4);
                 let is_swapped = script.byte() > 200;
                 let engine = &mut self.engines[at];
-                engine.handle_delivery(self.now, NodeId(from), group, &message, is_swapped);
+                let input = Input::Delivery {
+                    from: NodeId(from),
+                    group,
+                    payload: &message,
+                    swapped: is_swapped,
+                };
+                engine.handle_input(self.now, input);
             }
         }
         self.run(usize::MAX);
     }
 
-    /// After the last client nothing is left of them.
+    /// Disconnects all clients and checks that no group members remain.
     fn end(&mut self) {
         for at in 0..self.engines.len() {
             for slot in 0..CONNS as usize {
@@ -308,24 +326,31 @@ impl World {
         if self.is_forged {
             return;
         }
-        // A quorum device that was registered may be waited for.
+        // The synchronisation may be waiting for a registered quorum device.
         for _ in 0..3 {
             self.pass(40_000);
         }
         let (now, conn) = (self.now, ConnId(99));
         for engine in &mut self.engines {
             assert!(!engine.is_syncing(), "a synchronisation without end");
-            engine.handle_connect(conn, ServiceId::Cpg);
+            engine.handle_input(now, Input::Connect { conn, service: ServiceId::Cpg });
             let mut ask = |id: i32, at: usize, number: u64| {
                 let mut request = Message::request(id, 160);
                 request.put_u64(at, number);
                 let request = request.into_bytes();
-                engine.take_outputs();
-                engine.handle_request(now, &Nowhere, conn, &request, Admission::Room);
-                let answer = engine.take_outputs().into_iter().find_map(|output| match output {
-                    Output::Reply { bytes, .. } => Some(bytes),
-                    _ => None,
-                });
+                while engine.poll_output().is_some() {}
+                let input = Input::Request {
+                    env: &FakeEnvironment,
+                    conn,
+                    bytes: &request,
+                    admission: Admission::Room,
+                };
+                engine.handle_input(now, input);
+                let answer =
+                    std::iter::from_fn(|| engine.poll_output()).find_map(|output| match output {
+                        Output::Respond { bytes, .. } => Some(bytes),
+                        _ => None,
+                    });
                 answer.expect("an answer")
             };
             // All processes of all groups, one by one.
@@ -342,7 +367,7 @@ fn check(message: &[u8]) {
     assert!(message.len() < 1 << 20, "larger than any client can take");
 }
 
-/// A message of some length with numbers at some places.
+/// A message of arbitrary length with arbitrary numbers at a few offsets.
 fn poked(script: &mut Script<'_>, id: i32, most: usize) -> Vec<u8> {
     let mut message = Message::request(id, 16 + script.below(most)).into_bytes();
     for _ in 0..script.below(8) {

@@ -1,8 +1,8 @@
-//! Three nodes in a ring whose packets are lost, doubled and delayed, or forged by a stranger who
-//! knows the ring: damaged copies of real packets, and messages made up of plausible numbers.
+//! Fuzzes a three-node ring with lost, duplicated, delayed and forged packets. Forged packets are
+//! mutated copies of real ones, or are built from plausible numbers.
 //!
-//! Without a forger all nodes hear the same messages in the same order, and none that nobody sent.
-//! After one they are in one ring again.
+//! Invariants: without forgery, all nodes deliver only sent messages, in the same order. After
+//! forgery, the nodes form one ring again.
 #![no_main]
 
 mod script;
@@ -20,21 +20,20 @@ use totem::{Bytes, Config, ConfigKind, Guarantee, Output, RingId, Srp, State};
 const NODES: usize = 3;
 /// How long a packet travels.
 const HOP: Duration = Duration::from_micros(100);
-/// More than any sound reaction to one packet.
+/// More outputs than one packet can legitimately cause.
 const OUTPUTS_MAX: usize = 100_000;
 
 struct World {
     now: Time,
     nodes: Vec<Srp>,
-    /// Packets under way: to which node.
-    flying: VecDeque<(usize, Bytes)>,
-    /// The last ones there were, for the forger.
+    /// Packets in flight, with their destination.
+    in_flight: VecDeque<(usize, Bytes)>,
+    /// Recent packets, as material for forgery.
     seen: VecDeque<Bytes>,
-    /// What each node heard in the ring it is in.
-    heard: Vec<(RingId, Vec<Vec<u8>>)>,
+    /// The messages that each node delivered in its current ring.
+    received: Vec<(RingId, Vec<Vec<u8>>)>,
     sent: u32,
     is_forged: bool,
-    /// Whether packets do not all take equally long.
     has_jitter: bool,
     steps: u32,
 }
@@ -46,9 +45,9 @@ impl World {
         let mut world = World {
             now: Time::from_millis(100),
             nodes: (1..=NODES as u32).map(node).collect(),
-            flying: VecDeque::new(),
+            in_flight: VecDeque::new(),
             seen: VecDeque::new(),
-            heard: vec![(RingId::default(), Vec::new()); NODES],
+            received: vec![(RingId::default(), Vec::new()); NODES],
             sent: 0,
             is_forged: false,
             has_jitter,
@@ -71,21 +70,21 @@ impl World {
             match output {
                 Output::Multicast(packet) => {
                     for to in (0..NODES).filter(|to| *to != at) {
-                        self.flying.push_back((to, packet.clone()));
+                        self.in_flight.push_back((to, packet.clone()));
                     }
                     self.remember(packet);
                 }
                 Output::Unicast { to, packet } => {
                     if let Some(to) = (to.0 as usize).checked_sub(1).filter(|to| *to < NODES) {
-                        self.flying.push_back((to, packet.clone()));
+                        self.in_flight.push_back((to, packet.clone()));
                     }
                     self.remember(packet);
                 }
                 Output::Config(change) if change.kind == ConfigKind::Regular => {
-                    self.heard[at] = (change.ring_id, Vec::new());
+                    self.received[at] = (change.ring_id, Vec::new());
                     self.nodes[at].trans_ack(self.now);
                 }
-                Output::Deliver(delivery) => self.heard[at].1.push(delivery.payload.to_vec()),
+                Output::Deliver(delivery) => self.received[at].1.push(delivery.payload.to_vec()),
                 _ => {}
             }
         }
@@ -98,22 +97,22 @@ impl World {
         self.seen.push_back(packet);
     }
 
-    /// Carries one packet, or lets time pass until something is due.
+    /// Delivers one packet, or advances the clock to the next deadline.
     fn step(&mut self) {
         if self.has_jitter {
             // Packets of different nodes overtake each other at times.
             self.steps = self.steps.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
             let jitter = (self.steps >> 24) as usize;
             self.pass(HOP * (1 + jitter as u32 % 8));
-            if jitter < 32 && self.flying.len() > 1 {
-                let at = jitter % self.flying.len();
-                self.flying.swap(0, at);
+            if jitter < 32 && self.in_flight.len() > 1 {
+                let at = jitter % self.in_flight.len();
+                self.in_flight.swap(0, at);
             }
         } else {
             self.pass(HOP);
         }
-        if let Some((to, packet)) = self.flying.pop_front() {
-            // A stranger's packet may be no packet.
+        if let Some((to, packet)) = self.in_flight.pop_front() {
+            // A forged packet may fail to decode.
             let _ = self.nodes[to].handle_packet(self.now, &packet);
             return self.drain(to);
         }
@@ -131,16 +130,16 @@ impl World {
         }
     }
 
-    /// Goes on until all are in one ring and have said everything.
+    /// Runs until all nodes are in one ring and have sent all their messages.
     fn settle(&mut self) -> bool {
         for _ in 0..20_000 {
             let is_done = self.nodes.iter().all(|node| {
                 let is_up = node.state() == State::Operational && node.members().len() == NODES;
                 is_up && node.ring_id() == self.nodes[0].ring_id() && !node.has_unsent()
             });
-            let counts = self.heard.iter().map(|(_, heard)| heard.len());
+            let counts = self.received.iter().map(|(_, received)| received.len());
             let have_all = self.is_forged || counts.clone().min() == counts.max();
-            if is_done && have_all && self.flying.len() <= NODES {
+            if is_done && have_all && self.in_flight.len() <= NODES {
                 return true;
             }
             self.step();
@@ -149,16 +148,16 @@ impl World {
     }
 
     fn check(&self) {
-        for (ring, heard) in &self.heard {
-            for (other_ring, other) in &self.heard {
+        for (ring, received) in &self.received {
+            for (other_ring, other) in &self.received {
                 assert!(
-                    ring != other_ring || heard.iter().zip(other).all(|(a, b)| a == b),
+                    ring != other_ring || received.iter().zip(other).all(|(a, b)| a == b),
                     "two orders"
                 );
             }
-            for message in heard {
+            for message in received {
                 let number = message.first_chunk::<4>().map(|word| u32::from_le_bytes(*word));
-                assert!(number.is_some_and(|number| number < self.sent), "nobody said that");
+                assert!(number.is_some_and(|number| number < self.sent), "message was never sent");
             }
         }
     }
@@ -173,7 +172,6 @@ impl World {
         }
     }
 
-    /// What a stranger could send.
     fn forge(&self, script: &mut Script<'_>) -> Vec<u8> {
         let node = |script: &mut Script<'_>| match script.byte() {
             small @ 0..230 => NodeId(u32::from(small % 5)),
@@ -259,14 +257,14 @@ impl World {
                 self.drain(at);
             }
             2 | 3 => (0..=script.below(40)).for_each(|_| self.step()),
-            4 if !self.flying.is_empty() => {
-                let at = script.below(self.flying.len());
-                self.flying.remove(at);
+            4 if !self.in_flight.is_empty() => {
+                let at = script.below(self.in_flight.len());
+                self.in_flight.remove(at);
             }
-            5 if !self.flying.is_empty() => {
-                let at = script.below(self.flying.len());
-                let again = self.flying[at].clone();
-                self.flying.push_back(again);
+            5 if !self.in_flight.is_empty() => {
+                let at = script.below(self.in_flight.len());
+                let again = self.in_flight[at].clone();
+                self.in_flight.push_back(again);
             }
             6 => self.pass(Duration::from_millis(script.below(300) as u64)),
             7 | 8 if !self.seen.is_empty() => {
@@ -279,13 +277,13 @@ impl World {
                 if script.byte() > 200 {
                     packet.truncate(script.below(packet.len()));
                 }
-                self.flying.push_front((script.below(NODES), Bytes::from(packet)));
+                self.in_flight.push_front((script.below(NODES), Bytes::from(packet)));
                 self.step();
             }
             _ => {
                 self.is_forged = true;
                 let packet = Bytes::from(self.forge(script));
-                self.flying.push_front((script.below(NODES), packet));
+                self.in_flight.push_front((script.below(NODES), packet));
                 self.step();
             }
         }
@@ -304,7 +302,7 @@ fuzz_target!(|data: &[u8]| {
             world.check();
         }
     }
-    // Whatever was forged, it must not last.
+    // The ring must recover from any forgery.
     assert!(world.settle(), "the ring does not come together again");
     if !world.is_forged {
         world.check();

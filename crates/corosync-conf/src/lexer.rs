@@ -1,16 +1,15 @@
-//! Lines of `corosync.conf`: section start, section end, key and value, or nothing.
+//! Classifies the lines of `corosync.conf`: section start, section end, key and value, or blank.
 //!
-//! One line holds one thing; there is no quoting. The order of the tests matters (a line with
-//! both `{` and `:` is a section), it is upstream's. One liberty is taken: old tutorials annotate
-//! lines with ` # …` or ` // …` behind the value. Such a tail is dropped (and reported), where
-//! upstream would make it part of the value and usually fail.
+//! Each line has one element, and there is no quoting. The checks run in upstream's order: a line
+//! with both `{` and `:` starts a section. There is one difference. Old tutorials put ` # …` or
+//! ` // …` after a value. Such a comment is dropped with a warning, whereas upstream makes it part
+//! of the value and usually fails.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §1.
 
 /// Longest line in bytes, without its newline.
 pub const LINE_MAX: usize = 510;
 
-/// What a line says.
 #[derive(Debug, PartialEq, Eq, Clone)]
 pub enum Line {
     /// Empty or a comment.
@@ -29,16 +28,14 @@ pub enum LineError {
     /// More than 510 bytes.
     #[error("Line too long")]
     TooLong,
-    /// NUL bytes: text of two bytes a character.
-    #[error("the file is saved as UTF-16, or is no text; save it as UTF-8")]
-    NoText,
+    /// The line contains NUL bytes, which suggests UTF-16.
+    #[error("the file is saved as UTF-16, or is not a text file; save it as UTF-8")]
+    NotText,
     /// `{` without a name.
     #[error("Missing section name before opening bracket '{{'")]
     NoSectionName,
-    /// Text behind `{`.
     #[error("Extra characters after opening bracket '{{'")]
     ExtraAfterOpen,
-    /// Text beside `}`.
     #[error("Extra characters before or after closing bracket '}}'")]
     ExtraAtClose,
     /// None of the three forms.
@@ -46,12 +43,12 @@ pub enum LineError {
     Unknown,
 }
 
-/// A line and whether an annotation was dropped from it.
+/// Classifies a line, and returns whether a trailing comment was dropped.
 pub fn lex(raw: &[u8]) -> Result<(Line, bool), LineError> {
     if raw.contains(&0) {
-        return Err(LineError::NoText);
+        return Err(LineError::NotText);
     }
-    // The mark with which some editors begin a file of UTF-8.
+    // Skip the byte order mark that some editors write.
     let raw = raw.strip_prefix("\u{feff}".as_bytes()).unwrap_or(raw);
     if raw.len() > LINE_MAX {
         return Err(LineError::TooLong);
@@ -116,13 +113,15 @@ fn trim(mut text: &[u8]) -> &[u8] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
 
     fn pair(key: &str, value: &str) -> Line {
         Line::Pair(key.into(), value.into())
     }
 
     #[test]
-    fn each_form_is_told_from_the_others() {
+    fn each_kind_of_line_is_recognised() {
         let cases: &[(&str, Result<Line, LineError>)] = &[
             ("", Ok(Line::Blank)),
             ("  # totem {", Ok(Line::Blank)),
@@ -140,7 +139,7 @@ mod tests {
             ("}}", Err(LineError::ExtraAtClose)),
             ("nonsense", Err(LineError::Unknown)),
             ("\u{feff}totem {", Ok(Line::Open("totem".into()))),
-            ("t\0o\0t\0e\0m\0", Err(LineError::NoText)),
+            ("t\0o\0t\0e\0m\0", Err(LineError::NotText)),
         ];
         for (text, wanted) in cases {
             assert_eq!(lex(text.as_bytes()).map(|found| found.0), *wanted, "{text:?}");
@@ -165,14 +164,10 @@ mod tests {
 
     #[test]
     fn random_bytes_never_panic() {
-        let mut seed = 1u64;
+        let mut rng = StdRng::seed_from_u64(1);
         for len in 0..600 {
-            let line: Vec<u8> = (0..len % 520)
-                .map(|_| {
-                    seed = seed.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-                    b" \t{}:#/a\xff\x00"[(seed >> 33) as usize % 10]
-                })
-                .collect();
+            let line: Vec<u8> =
+                (0..len % 520).map(|_| b" \t{}:#/a\xff\x00"[rng.random_range(0..10)]).collect();
             let _ = lex(&line);
         }
     }

@@ -1,7 +1,10 @@
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
 use super::*;
 
-struct Nobody;
-impl Accounts for Nobody {
+struct NoAccounts;
+impl Accounts for NoAccounts {
     fn uid(&self, name: &str) -> Option<u32> {
         (name == "root").then_some(0)
     }
@@ -12,7 +15,7 @@ impl Accounts for Nobody {
 
 fn read(content: &str) -> Result<Parsed, ParseError> {
     let mut parsed = Parsed::default();
-    parse("corosync.conf", content.as_bytes(), &Nobody, &mut parsed).map(|()| parsed)
+    parse("corosync.conf", content.as_bytes(), &NoAccounts, &mut parsed).map(|()| parsed)
 }
 
 fn dump(parsed: &Parsed) -> Vec<String> {
@@ -116,7 +119,7 @@ fn old_and_unknown_keys_are_kept_and_mentioned_once() {
         [
             "corosync.conf:2: key `totem.vsftype` belongs to an older corosync and has no effect",
             "corosync.conf:3: key `totem.thread` is not known and has no effect",
-            "corosync.conf:6: section `service` starts nothing any more: start pacemakerd beside corosync",
+            "corosync.conf:6: section `service` is obsolete and ignored: start pacemakerd separately",
             "corosync.conf:11: key `amf.mode` belongs to an older corosync and has no effect",
         ]
     );
@@ -125,9 +128,9 @@ fn old_and_unknown_keys_are_kept_and_mentioned_once() {
 #[test]
 fn uidgid_files_hold_nothing_else() {
     let mut parsed = Parsed::default();
-    let error = parse_uidgid_file("u", b"totem {\n}\n", &Nobody, &mut parsed).unwrap_err();
+    let error = parse_uidgid_file("u", b"totem {\n}\n", &NoAccounts, &mut parsed).unwrap_err();
     assert_eq!(error.what, "uidgid: Can't add subsection different than uidgid");
-    assert!(parse_uidgid_file("u", b"uidgid {\nuid: 5\n}\n", &Nobody, &mut parsed).is_ok());
+    assert!(parse_uidgid_file("u", b"uidgid {\nuid: 5\n}\n", &NoAccounts, &mut parsed).is_ok());
     assert_eq!(parsed.keys.get("uidgid.config.uid.5"), Some(&Value::U8(1)));
 }
 
@@ -150,12 +153,11 @@ fn random_text_never_panics() {
         "logging {",
         "logger_subsys {",
     ];
-    let mut seed = 7u64;
+    let mut rng = StdRng::seed_from_u64(7);
     for _ in 0..2000 {
         let mut text = String::new();
         for _ in 0..12 {
-            seed = seed.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-            text.push_str(words[(seed >> 33) as usize % words.len()]);
+            text.push_str(words[rng.random_range(0..words.len())]);
             text.push('\n');
         }
         let _ = read(&text);

@@ -2,16 +2,19 @@
 //!
 //! Source: `spec/totem.md` §12.1, `spec/corosync-conf-and-tools.md` §3.1.
 
+use std::time::Duration;
+
+use totem::Config;
+
 use crate::cmap::{Map, Value};
 
-/// Shortest timer, from the days of a 100 Hz clock.
+/// Upstream's minimum for most timers: three ticks of a 100 Hz clock.
 const MIN_MS: u32 = 30;
 /// Shortest hold time.
 const HOLD_MIN_MS: u32 = 14;
 
 /// Effective values, as published under `runtime.config.totem.`. Times in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields are the keys of corosync.conf, explained there")]
 pub struct Timing {
     pub token: u32,
     pub token_warning: u32,
@@ -32,7 +35,7 @@ pub struct Timing {
     pub miss_count_const: u32,
     pub block_unlisted_ips: bool,
     pub cancel_token_hold_on_retransmit: bool,
-    /// Whether `token_retransmit` was derived from the token, for the wording of its refusal.
+    /// Whether `token_retransmit` was derived from `token`; this selects the error message.
     retransmit_is_derived: bool,
 }
 
@@ -48,14 +51,14 @@ impl Timing {
                 Some("no") => false,
                 _ => default,
             };
-        let extra = u32::try_from(nodes.saturating_sub(2)).unwrap_or(u32::MAX);
-        // The coefficient 0 is a wish (no growth with the ring), not "the default".
+        // Unlike most keys, 0 does not select the default: it keeps the timeout independent of the
+        // ring size.
         let coefficient = given("token_coefficient").unwrap_or(650);
-        let token = or("token", 3000).saturating_add(extra.saturating_mul(coefficient));
+        let token = Config::token_ms(or("token", 3000), coefficient, nodes);
         let retransmits = or("token_retransmits_before_loss_const", 4);
-        let derived = (f64::from(token) / (f64::from(retransmits) + 0.2)) as u32;
+        let derived = Config::default_retransmit_ms(token, retransmits);
         let token_retransmit = or("token_retransmit", derived);
-        let hold = or("hold", (f64::from(token_retransmit) * 0.8 - 10.0).max(0.0) as u32);
+        let hold = or("hold", Config::default_hold_ms(token_retransmit));
         Timing {
             token,
             token_warning: given("token_warning").unwrap_or(75),
@@ -64,7 +67,7 @@ impl Timing {
             hold,
             join: or("join", 50),
             send_join: given("send_join").unwrap_or(0),
-            consensus: or("consensus", (f64::from(token) * 1.2) as u32),
+            consensus: or("consensus", Config::default_consensus_ms(token)),
             merge: or("merge", 200),
             downcheck: or("downcheck", 1000),
             fail_recv_const: or("fail_recv_const", 2500),
@@ -80,10 +83,31 @@ impl Timing {
         }
     }
 
-    /// The first limit that is broken, worded as upstream does (without `parse error in config: `).
-    ///
-    /// # Errors
-    /// The text.
+    /// The ring configuration for these timers and frames of at most `net_mtu` bytes.
+    pub fn ring_config(&self, net_mtu: u32) -> Config {
+        let ms = |millis: u32| Duration::from_millis(millis.into());
+        Config {
+            token: ms(self.token),
+            token_warning: self.token_warning,
+            token_retransmit: ms(self.token_retransmit),
+            hold: ms(self.hold),
+            join: ms(self.join),
+            send_join: ms(self.send_join),
+            consensus: ms(self.consensus),
+            merge: ms(self.merge),
+            fail_recv_const: self.fail_recv_const,
+            seqno_unchanged_const: self.seqno_unchanged_const,
+            heartbeat_failures_allowed: self.heartbeat_failures_allowed,
+            max_network_delay: ms(self.max_network_delay),
+            window_size: self.window_size,
+            max_messages: self.max_messages,
+            miss_count_const: self.miss_count_const,
+            cancel_token_hold_on_retransmit: self.cancel_token_hold_on_retransmit,
+            net_mtu: net_mtu as usize,
+        }
+    }
+
+    /// Checks the limits. The error is upstream's message without `parse error in config: `.
     pub fn validate(&self) -> Result<(), String> {
         let at_least = |what: &str, value: u32, min: u32| {
             if value < min {

@@ -1,9 +1,9 @@
-//! Exploring one path: which is the largest packet that arrives?
+//! Path MTU discovery for one link.
 //!
-//! The first probe is as large as IP allows. The kernel refuses what the interface cannot carry and
-//! mostly says what it could; what gets lost on the way is found by halving. A probe that was not
-//! answered is sent a second time before its size counts as too large, as packets do get lost.
-//! (Upstream instead waits longer and longer when packets are encrypted.)
+//! The first probe is as large as IP allows. The kernel rejects probes that exceed the interface's
+//! MTU and usually reports that MTU. A smaller limit along the path is found by bisection. An
+//! unanswered probe is repeated once to allow for packet loss. (Upstream instead increases the
+//! timeout when packets are encrypted.)
 //!
 //! Source: `spec/knet.md` §5.2.
 
@@ -22,7 +22,7 @@ const ATTEMPTS: u32 = 2;
 /// A probe to be sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Probe {
-    /// Length of the clear packet.
+    /// Length of the plaintext packet.
     pub(crate) clear: usize,
     /// The size on the wire, IP header included, as it is written into the probe.
     pub(crate) size: [u8; 2],
@@ -32,15 +32,15 @@ pub(crate) struct Probe {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Step {
     Send(Probe),
-    /// The path carries this many user bytes.
+    /// The data MTU that was found.
     Done(usize),
-    /// Nothing arrives, or not even the least.
+    /// Not even the smallest probe arrived.
     Failed,
 }
 
-/// An exploration that is under way.
+/// A discovery in progress.
 #[derive(Debug)]
-pub(crate) struct Run {
+pub(crate) struct Discovery {
     pub(crate) host: u16,
     pub(crate) link: u8,
     pub(crate) deadline: Time,
@@ -52,23 +52,23 @@ pub(crate) struct Run {
     onwire: usize,
     rounds: u32,
     attempt: u32,
-    /// What the kernel said the interface carries.
-    promised: Option<usize>,
+    /// The interface MTU reported by the kernel.
+    kernel_mtu: Option<usize>,
     /// Size of the last probe's datagram.
     pub(crate) probe_bytes: usize,
-    /// The path did not keep that promise; said once.
+    /// Set if the path does not support the reported MTU; logged once.
     pub(crate) is_misconfigured: Option<usize>,
 }
 
-impl Run {
+impl Discovery {
     pub(crate) fn new(
         host: u16,
         link: u8,
         envelope: Envelope,
         overhead: usize,
         wait: Duration,
-    ) -> Run {
-        Run {
+    ) -> Discovery {
+        Discovery {
             host,
             link,
             deadline: Time::ZERO,
@@ -80,13 +80,12 @@ impl Run {
             onwire: LARGEST,
             rounds: 0,
             attempt: 0,
-            promised: None,
+            kernel_mtu: None,
             probe_bytes: 0,
             is_misconfigured: None,
         }
     }
 
-    /// The probe of the present size.
     pub(crate) fn probe(&mut self, now: Time) -> Step {
         if self.attempt == 0 {
             self.rounds += 1;
@@ -103,11 +102,11 @@ impl Run {
         Step::Send(Probe { clear, size })
     }
 
-    /// The kernel did not send the probe; `mtu` is what it would have.
+    /// The kernel rejected a probe. `mtu` is the limit that it reported.
     pub(crate) fn refused(&mut self, now: Time, mtu: Option<usize>) -> Step {
         let mtu = mtu.filter(|mtu| (1..self.onwire).contains(mtu));
         self.bad = mtu.map_or(self.onwire, |mtu| mtu + 1);
-        self.promised = mtu.or(self.promised);
+        self.kernel_mtu = mtu.or(self.kernel_mtu);
         let next = mtu.unwrap_or((self.good + self.bad) / 2);
         self.next(now, next)
     }
@@ -117,14 +116,13 @@ impl Run {
         if self.attempt < ATTEMPTS {
             return self.probe(now);
         }
-        if let Some(mtu) = self.promised.take() {
+        if let Some(mtu) = self.kernel_mtu.take() {
             self.is_misconfigured = Some(mtu);
         }
         self.bad = self.onwire;
         self.next(now, (self.good + self.bad) / 2)
     }
 
-    /// An answer came.
     pub(crate) fn reply(&mut self, now: Time, size: [u8; 2]) -> Option<Step> {
         if usize::from(u16::from_ne_bytes(size)) != self.onwire {
             return None;
@@ -162,16 +160,17 @@ impl Run {
 mod tests {
     use super::*;
 
-    /// Explores a path: `kernel` is refused above (and says so if `talks`), `path` is lost above.
-    fn explore(envelope: Envelope, kernel: usize, talks: bool, path: usize) -> (Step, u32) {
-        let mut run = Run::new(2, 0, envelope, 28, Duration::from_millis(100));
+    /// Runs a discovery. The kernel rejects packets above `kernel` and may report that limit.
+    /// Packets above `path` are lost.
+    fn run_pmtud(envelope: Envelope, kernel: usize, reports_mtu: bool, path: usize) -> (Step, u32) {
+        let mut run = Discovery::new(2, 0, envelope, 28, Duration::from_millis(100));
         let mut now = Time::ZERO;
         let mut step = run.probe(now);
         while let Step::Send(probe) = step {
             let size = usize::from(u16::from_ne_bytes(probe.size));
             assert_eq!(size, envelope.out_len(probe.clear) + 28);
             step = if size > kernel {
-                run.refused(now, talks.then_some(kernel))
+                run.refused(now, reports_mtu.then_some(kernel))
             } else if size > path {
                 now = run.deadline;
                 run.timeout(now)
@@ -186,7 +185,7 @@ mod tests {
     fn the_size_is_found() {
         let clear = Envelope::default();
         let full = Envelope { cipher: true, hash: 32 };
-        for (envelope, kernel, talks, path, wanted) in [
+        for (envelope, kernel, reports_mtu, path, wanted) in [
             (clear, 1500, true, 65_535, Step::Done(1446)),
             (full, 1500, true, 65_535, Step::Done(1397)),
             (clear, 9000, true, 1500, Step::Done(1446)),
@@ -197,16 +196,16 @@ mod tests {
             (clear, 1500, true, 300, Step::Failed),
             (full, 1500, true, 0, Step::Failed),
         ] {
-            let (step, rounds) = explore(envelope, kernel, talks, path);
-            assert_eq!(step, wanted, "{envelope:?} {kernel} {talks} {path}");
+            let (step, rounds) = run_pmtud(envelope, kernel, reports_mtu, path);
+            assert_eq!(step, wanted, "{envelope:?} {kernel} {reports_mtu} {path}");
             assert!(rounds <= ROUNDS + 1, "{rounds}");
         }
-        assert_eq!(explore(clear, 1500, true, 65_535).1, 2);
+        assert_eq!(run_pmtud(clear, 1500, true, 65_535).1, 2);
     }
 
     #[test]
     fn a_lost_probe_is_not_a_small_path() {
-        let mut run = Run::new(2, 0, Envelope::default(), 28, Duration::from_millis(100));
+        let mut run = Discovery::new(2, 0, Envelope::default(), 28, Duration::from_millis(100));
         let first = run.probe(Time::ZERO);
         assert!(matches!(first, Step::Send(_)));
         let Step::Send(probe) = run.timeout(run.deadline) else { panic!("gave up") };

@@ -1,4 +1,4 @@
-//! What is counted, per link and over all.
+//! Statistics per link and for the whole instance.
 //!
 //! Source: `spec/knet.md` §11, `spec/corosync-services.md` §7.3.
 
@@ -19,8 +19,8 @@ impl Count {
         self.bytes += bytes as u64;
     }
 
-    /// One of them was not sent after all.
-    pub(crate) fn take_back(&mut self, bytes: usize) {
+    /// Reverts the count of a packet that could not be sent.
+    pub(crate) fn undo(&mut self, bytes: usize) {
         self.packets = self.packets.saturating_sub(1);
         self.bytes = self.bytes.saturating_sub(bytes as u64);
     }
@@ -29,7 +29,7 @@ impl Count {
 /// One direction of a link.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Traffic {
-    /// The user's messages.
+    /// Data packets.
     pub data: Count,
     /// Pings.
     pub ping: Count,
@@ -52,8 +52,8 @@ impl Traffic {
 
 /// Packets that the kernel refused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Refused {
-    /// The user's messages.
+pub struct SendErrors {
+    /// Data packets.
     pub data: u32,
     /// Pings.
     pub ping: u32,
@@ -71,14 +71,14 @@ pub struct LinkStats {
     /// Received.
     pub rx: Traffic,
     /// Refused by the kernel.
-    pub tx_errors: Refused,
+    pub tx_errors: SendErrors,
     /// Shortest round trip in microseconds.
     pub latency_min: u32,
-    /// Longest.
+    /// Longest round trip.
     pub latency_max: u32,
     /// Running mean.
     pub latency_ave: u32,
-    /// How many made the mean.
+    /// The number of samples in the mean.
     pub latency_samples: u32,
     /// How often it went down.
     pub down_count: u32,
@@ -88,7 +88,7 @@ pub struct LinkStats {
 
 /// Time taken by an operation on each packet, in nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Effort {
+pub struct TimeStats {
     /// Shortest.
     pub min: u64,
     /// Longest.
@@ -98,7 +98,7 @@ pub struct Effort {
     count: u64,
 }
 
-impl Effort {
+impl TimeStats {
     pub(crate) fn add(&mut self, took: Duration) {
         let nanos = u64::try_from(took.as_nanos()).unwrap_or(u64::MAX);
         self.min = if self.count == 0 { nanos } else { self.min.min(nanos) };
@@ -112,38 +112,38 @@ impl Effort {
 /// Counters over all links.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct HandleStats {
-    /// Messages sent as they were.
+    /// Messages sent uncompressed.
     pub tx_uncompressed_packets: u64,
     /// Messages sent compressed.
     pub tx_compressed_packets: u64,
-    /// Their size before,
+    /// Bytes before compression.
     pub tx_compressed_original_bytes: u64,
-    /// and after.
+    /// Bytes after compression.
     pub tx_compressed_size_bytes: u64,
-    /// Time it took.
-    pub tx_compress: Effort,
+    /// Time spent compressing.
+    pub tx_compress: TimeStats,
     /// Compressed messages received.
     pub rx_compressed_packets: u64,
-    /// Their size unpacked,
+    /// Bytes after decompression.
     pub rx_compressed_original_bytes: u64,
-    /// and packed.
+    /// Bytes before decompression.
     pub rx_compressed_size_bytes: u64,
-    /// Time it took.
-    pub rx_compress: Effort,
+    /// Time spent decompressing.
+    pub rx_compress: TimeStats,
     /// Packets encrypted.
     pub tx_crypt_packets: u64,
     /// Bytes that encryption added.
     pub tx_crypt_byte_overhead: u64,
-    /// Time it took.
-    pub tx_crypt: Effort,
+    /// Time spent encrypting.
+    pub tx_crypt: TimeStats,
     /// Packets decrypted.
     pub rx_crypt_packets: u64,
-    /// Time it took.
-    pub rx_crypt: Effort,
-    /// Packets that no key of ours made (not counted by upstream).
+    /// Time spent decrypting.
+    pub rx_crypt: TimeStats,
+    /// Packets that failed authentication (not counted by upstream).
     pub rx_crypt_failures: u64,
-    /// Packets that made no sense or came from nobody we know (not counted by upstream).
+    /// Invalid packets and packets from unknown hosts (not counted by upstream).
     pub rx_dropped: u64,
-    /// Messages that came a second time (not counted by upstream).
+    /// Duplicate messages (not counted by upstream).
     pub rx_duplicates: u64,
 }

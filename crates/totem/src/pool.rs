@@ -1,14 +1,13 @@
-//! Buffers of messages that everybody has, kept for the next ones: at a hundred thousand frames a
-//! second the allocator would otherwise be the busiest part of the ring.
+//! Recycles frame buffers. At 100,000 frames per second, allocation would otherwise dominate the
+//! ring's CPU time.
 
 use crate::Bytes;
 
-/// Most buffers kept: a few rotations' worth.
-const KEPT: usize = 256;
-/// A buffer larger than this is not worth its memory while idle.
+/// Maximum number of spare buffers: enough for a few rotations.
+const BUFFERS_MAX: usize = 256;
+/// Larger buffers are freed, to limit idle memory.
 const LARGEST: usize = 4096;
 
-/// Spare buffers.
 #[derive(Debug, Default)]
 pub(crate) struct Pool {
     free: Vec<Vec<u8>>,
@@ -20,21 +19,20 @@ impl Pool {
         self.free.pop().unwrap_or_default()
     }
 
-    /// A copy of `data` in a used buffer.
+    /// Copies `data` into a recycled buffer.
     pub(crate) fn copy_of(&mut self, data: &[u8]) -> Bytes {
         let mut buffer = self.take();
         buffer.extend_from_slice(data);
         Bytes::from(buffer)
     }
 
-    /// Lets go of all.
     pub(crate) fn clear(&mut self) {
         self.free = Vec::new();
     }
 
-    /// Takes a buffer back, if nobody else looks at it.
-    pub(crate) fn give(&mut self, bytes: Bytes) {
-        if self.free.len() < KEPT
+    /// Recycles a buffer unless it is still shared.
+    pub(crate) fn recycle(&mut self, bytes: Bytes) {
+        if self.free.len() < BUFFERS_MAX
             && let Some(mut buffer) = bytes.reclaim()
             && buffer.capacity() <= LARGEST
         {
@@ -53,13 +51,13 @@ mod tests {
         let mut pool = Pool::default();
         let bytes = pool.copy_of(b"frame");
         let other = bytes.clone();
-        pool.give(bytes);
+        pool.recycle(bytes);
         assert!(pool.free.is_empty());
-        pool.give(other);
+        pool.recycle(other);
         assert_eq!(pool.free.len(), 1);
         assert_eq!(&*pool.copy_of(b"next"), b"next");
         assert!(pool.free.is_empty());
-        pool.give(Bytes::copy_of(&[0; LARGEST + 1]));
+        pool.recycle(Bytes::copy_of(&[0; LARGEST + 1]));
         assert!(pool.free.is_empty());
     }
 }

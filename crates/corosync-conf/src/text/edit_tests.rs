@@ -1,3 +1,6 @@
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
 use super::*;
 
 const FILE: &str = "\
@@ -57,7 +60,7 @@ fn setting_a_value_changes_its_line_only() {
 }
 
 #[test]
-fn what_cannot_be_set_changes_nothing() {
+fn a_failed_edit_changes_nothing() {
     let mut conf = conf(FILE);
     let error = conf.set("nodelist.node.name", "x").unwrap_err();
     assert!(error.to_string().contains("2 places (lines 13, 19)"), "{error}");
@@ -71,7 +74,7 @@ fn what_cannot_be_set_changes_nothing() {
 }
 
 #[test]
-fn a_node_comes_behind_the_others_and_looks_like_them() {
+fn a_new_node_is_appended_with_matching_layout() {
     let mut conf = conf(FILE);
     assert_eq!(conf.add_node("10.0.0.3", Some("n3")), Ok(6));
     let node = "    nodeid: 5\n  }\n  node {\n    ring0_addr: 10.0.0.3\n    name: n3\n    nodeid: 6\n  }\n";
@@ -130,12 +133,11 @@ fn bytes_of_other_encodings_and_a_missing_last_line_feed_stay() {
 fn half_valid_input_never_panics() {
     let pieces =
         ["a {", "node {", "nodelist {", "}", "a: b", "a:", ": b", "", "#", "\u{a0}", "{", "x"];
-    let mut state = 1_u64;
+    let mut rng = StdRng::seed_from_u64(1);
     for _ in 0..20_000 {
         let mut file = String::new();
         for _ in 0..8 {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            file.push_str(pieces[(state >> 33) as usize % pieces.len()]);
+            file.push_str(pieces[rng.random_range(0..pieces.len())]);
             file.push('\n');
         }
         let Ok(mut conf) = Conf::parse(file.as_bytes()) else { continue };

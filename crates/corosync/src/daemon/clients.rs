@@ -1,4 +1,5 @@
-//! Clients: who may connect, what they ask, and what waits until the ring has room.
+//! Accepts client connections and passes their requests to the engine. Multicasts are parked while
+//! the ring's queue is full.
 
 use std::cell::RefCell;
 
@@ -6,28 +7,28 @@ use base::Time;
 use qb::ipc::ServerEvent;
 use qb::mainloop::now;
 
+use super::event_loop::Daemon;
 use super::ipc::Ipc;
 use super::stats::View;
-use super::turns::Daemon;
 use super::zero_copy;
 use crate::cmap::Value;
-use crate::engine::{Admission, ConnId, Engine, ServiceId};
+use crate::engine::{Admission, ConnId, Engine, Input, ServiceId};
 use crate::wire::{CsError, Fields};
 
 /// CPG's multicast request.
 const CPG_MCAST: i32 = 2;
-/// Its request with a part of a large message; where the kind of part is, and that of the last.
+/// CPG's request for one fragment, the offset of its type field, and the type of the last fragment.
 const CPG_PART: i32 = 12;
 const PART_KIND: usize = 48;
 const PART_LAST: u32 = 3;
-/// Requests taken in passing while the token waits. (`quorate bench engine knet:3`: a twentieth less
-/// latency, a tenth more in floods of short messages.)
-const AT_ONCE_MAX: usize = 8;
+/// Maximum number of requests read on the fast path, ahead of the token.
+/// (`quorate bench engine knet:3`: 5 % lower latency, 10 % more throughput with short messages.)
+const FAST_PATH_MAX: usize = 8;
 
 impl Daemon {
-    /// Takes the requests of a service's clients; with `hurry` only as many as the ring can take
-    /// at once.
-    pub(super) fn serve(&mut self, index: usize, hurry: bool) {
+    /// Handles the requests of a service's clients. If `token_waits`, stops once a full batch is
+    /// queued.
+    pub(super) fn serve(&mut self, index: usize, token_waits: bool) {
         let mut request = std::mem::take(&mut self.request);
         while let Some(endpoint) = self.ipc.endpoints.get_mut(index) {
             let service = endpoint.service;
@@ -38,8 +39,8 @@ impl Daemon {
                 }
                 ServerEvent::Request { conn } => {
                     self.request(service, Ipc::conn(index, conn), &request);
-                    if hurry
-                        && self.srp.has_worthwhile_backlog()
+                    if token_waits
+                        && self.srp.has_full_batch()
                         && let Some(endpoint) = self.ipc.endpoints.get_mut(index)
                     {
                         endpoint.server.break_off();
@@ -52,13 +53,13 @@ impl Daemon {
         self.request = request;
     }
 
-    /// What the clients of process groups have said by now, before anything else: it goes with the
-    /// token if that waits, and is on its way before the system calls for their wakeups are made.
-    pub(super) fn serve_at_once(&mut self) {
+    /// Fast path: reads pending CPG requests before the system calls for their wakeups, so that the
+    /// messages can leave with a token that has just arrived.
+    pub(super) fn serve_fast_path(&mut self) {
         let found = self.ipc.endpoints.iter().position(|one| one.service == ServiceId::Cpg);
         let Some(index) = found else { return };
         let mut request = std::mem::take(&mut self.request);
-        for _ in 0..AT_ONCE_MAX {
+        for _ in 0..FAST_PATH_MAX {
             let Some(endpoint) = self.ipc.endpoints.get_mut(index) else { break };
             let Some(conn) = endpoint.server.next_at_once(&mut request) else { break };
             self.request(ServiceId::Cpg, Ipc::conn(index, conn), &request);
@@ -73,7 +74,8 @@ impl Daemon {
         own: qb::ipc::ConnId,
         credentials: qb::ipc::Credentials,
     ) {
-        // Root on an installed host; whoever started the node where it is a folder of the machine.
+        // The engine's own user: root on an installed host, or the user who started a node in a
+        // test directory.
         let is_own = credentials.uid == rustix::process::geteuid().as_raw();
         let errno = if !self.engine.is_ipc_allowed() {
             libc::EAGAIN
@@ -95,18 +97,19 @@ impl Daemon {
         }
         endpoint.server.accept(own);
         let conn = Ipc::conn(index, own);
-        self.ipc.welcome(conn, credentials.pid);
-        self.engine.handle_connect(conn, service);
-        self.tell_stats(conn, true);
+        self.ipc.add_client(conn, credentials.pid);
+        self.engine.handle_input(now(), Input::Connect { conn, service });
+        self.notify_stats(conn, true);
     }
 
-    /// Tells those who watch the statistics that a client came or is about to go.
-    fn tell_stats(&mut self, conn: ConnId, is_new: bool) {
+    /// Notifies trackers of the statistics map that a client has connected or is disconnecting.
+    fn notify_stats(&mut self, conn: ConnId, is_new: bool) {
         let Some(base) = self.ipc.stats_base(conn) else { return };
         let Some(client) = self.ipc.clients.get(&conn) else { return };
         let name = Value::text(client.procname.clone());
         let now = now();
-        self.engine.handle_stats_key(now, &format!("{base}.procname"), &name, is_new);
+        let input = Input::StatsKey { key: &format!("{base}.procname"), value: &name, is_new };
+        self.engine.handle_input(now, input);
         self.drain_engine(now);
     }
 
@@ -114,9 +117,9 @@ impl Daemon {
         let now = now();
         self.parked.retain(|(owner, _)| *owner != conn);
         self.buffers.disconnect(conn);
-        self.tell_stats(conn, false);
-        self.ipc.forget(conn);
-        self.engine.handle_disconnect(now, conn);
+        self.notify_stats(conn, false);
+        self.ipc.remove_client(conn);
+        self.engine.handle_input(now, Input::Disconnect(conn));
         self.drain_engine(now);
         if self.ipc.descriptors.is_short() {
             self.ipc.descriptors.admit(std::io::stderr());
@@ -138,7 +141,8 @@ impl Daemon {
             self.ipc.note_whole(conn);
             let full = self.admission(bytes.len()) == Admission::Full;
             if full || self.engine.is_syncing() || !self.parked.is_empty() {
-                // There is no answer that could say "later": it waits here, and its client stops.
+                // This request has no response that could say "try again". Park it and block the
+                // client.
                 self.parked.push_back((conn, bytes.to_vec()));
                 self.ipc.hold(conn);
                 return;
@@ -149,8 +153,9 @@ impl Daemon {
             self.ipc.note_part(conn, is_last);
             let full = self.admission(bytes.len()) == Admission::Full;
             if (full || !self.parked.is_empty()) && !self.engine.is_syncing() {
-                // Its client waits for the answer. To be told "later" would cost it 10 ms and a line
-                // on its standard error each time, and after a second the message.
+                // Delay the response instead of returning "try again". That would make the client
+                // sleep 10 ms and print a line to stderr each time, and drop the message after one
+                // second.
                 self.parked.push_back((conn, bytes.to_vec()));
                 return;
             }
@@ -158,12 +163,12 @@ impl Daemon {
         if service == ServiceId::Cpg && (zero_copy::ALLOC..=zero_copy::EXECUTE).contains(&id) {
             self.zero_copy(now, conn, id, bytes);
         } else {
-            self.hand_over(now, conn, bytes);
+            self.dispatch_request(now, conn, bytes);
         }
         self.drain_engine(now);
     }
 
-    pub(super) fn hand_over(&mut self, now: Time, conn: ConnId, bytes: &[u8]) {
+    pub(super) fn dispatch_request(&mut self, now: Time, conn: ConnId, bytes: &[u8]) {
         let admission = self.admission(bytes.len());
         if let Some(client) = self.ipc.clients.get_mut(&conn) {
             match admission {
@@ -173,16 +178,16 @@ impl Daemon {
             }
         }
         self.with_view(now, |engine, view| {
-            engine.handle_request(now, view, conn, bytes, admission);
+            engine.handle_input(now, Input::Request { env: view, conn, bytes, admission });
         });
     }
 
-    /// Looks at the statistics that clients track.
     pub(super) fn poll_stats(&mut self, now: Time) {
-        self.with_view(now, |engine, view| engine.poll_stats(now, view));
+        self.with_view(now, |engine, view| engine.handle_input(now, Input::Stats(view)));
     }
 
-    /// Lets the engine do something with the statistics before it; clears what it wants cleared.
+    /// Calls the engine with a view of the daemon, then clears any statistics that it asked to
+    /// clear.
     fn with_view(&mut self, now: Time, act: impl FnOnce(&mut Engine, &View<'_>)) {
         let view = View {
             now,
@@ -228,7 +233,8 @@ impl Daemon {
             _ => match self.buffers.read(conn, &message) {
                 Some(request) => {
                     let admission = self.admission(request.len());
-                    self.engine.handle_zero_copy(now, conn, &request, admission);
+                    let input = Input::ZeroCopy { conn, bytes: &request, admission };
+                    self.engine.handle_input(now, input);
                     return;
                 }
                 None => Engine::answer(conn, 2, CsError::InvalidParam),

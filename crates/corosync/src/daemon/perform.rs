@@ -1,4 +1,4 @@
-//! Doing what the cores ask for: their outputs become packets, answers, files and log lines.
+//! Performs the outputs of the ring and the engine: packets, responses, files and log lines.
 
 use std::cell::RefCell;
 
@@ -6,40 +6,40 @@ use base::{NodeId, Time};
 use qb::log::blackbox;
 use totem::{ConfigKind, QueueLevel};
 
-use super::files::{self, strerror};
+use super::event_loop::{Daemon, members};
+use super::files;
 use super::host::Machine;
 use super::ipc::Flow;
 use super::stats::addresses;
-use super::turns::{Daemon, members, ring_config};
-use super::{logs, process, status};
+use super::{logs, process, status, watchdog};
 use crate::cmap::Map;
 use crate::config::host::Running;
+use crate::config::host::strerror;
 use crate::config::logging;
 use crate::config::timing::Timing;
 use crate::config::totem::{self as config, TotemConfig};
 use crate::engine::{
-    Admission, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Membership, Output, ServiceId, info,
+    Admission, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Input, Membership, Output, ServiceId, info,
 };
 
-/// What is kept of the buffer for clients' requests while nothing happens.
+/// The request buffer shrinks to this size when the ring is idle.
 const REQUEST_KEPT: usize = 64 * 1024;
 
-/// A few short messages reach our programs before the token goes on: waking a program takes less
-/// time than sending a datagram, which besides wakes an engine that the scheduler prefers to
-/// programs. With more than this (bytes) the ring does not wait. (`quorate bench engine knet:3`: a tenth
-/// more in floods of short messages.)
+/// Up to this many bytes are delivered to local clients before the token is sent on. Waking a
+/// client is faster than sending a datagram, and the datagram wakes an engine with a higher
+/// scheduling priority. (`quorate bench engine knet:3`: 10 % more throughput with short messages.)
 ///
-/// A program may so hear its own word microseconds before the others can. The word has its place in
-/// the order by then and is kept for whoever misses it; only this node's death can still silence
-/// it, as it could on the wire.
-const SMALL_TALK: usize = 4096;
-/// What delivering a message costs beside its bytes, in bytes.
+/// A client may therefore receive its own message microseconds before it is sent. The message is
+/// already ordered and stored for retransmission. It is lost only if this node dies, which is
+/// equally possible after sending.
+const EARLY_DELIVERY_BYTES: usize = 4096;
+/// The fixed cost of one delivery, expressed in bytes.
 const DELIVERY_COST: usize = 500;
 
 impl Daemon {
     pub(super) fn pump(&mut self, now: Time) {
         // A packet can bring dozens of messages: each client is woken once for all of them.
-        self.ipc.put_off_wakeups();
+        self.ipc.defer_wakeups();
         loop {
             let mut busy = self.drain_ring(now);
             busy |= self.drain_engine(now);
@@ -51,14 +51,14 @@ impl Daemon {
         if self.srp.is_flooded(now) {
             self.flush_ring();
         }
-        self.ipc.pay_wakeups();
+        self.ipc.flush_wakeups();
         self.flush_ring();
-        self.srp.set_brake(self.ipc.brake(now));
-        // While there is traffic the memory is needed again at once; see `totem::Output::Quiet`.
-        if self.ipc.take_spare_memory() && self.srp.is_quiet() {
-            process::give_back_memory();
+        self.srp.set_brake(self.ipc.token_delay(now));
+        // Under load the memory would be needed again immediately; see `totem::Output::Idle`.
+        if self.ipc.take_spare_memory() && self.srp.is_idle() {
+            process::release_memory();
         }
-        self.follow_changes(now);
+        self.apply_changes(now);
         let is_full = !self.overflow.is_empty() || self.srp.queue_level() == QueueLevel::Critical;
         self.ipc.set_flow(match self.engine.is_syncing() {
             true => Flow::Syncing,
@@ -67,7 +67,7 @@ impl Daemon {
         });
     }
 
-    /// Hands what the ring sends to the kernel.
+    /// Sends the transport's queued packets.
     fn flush_ring(&mut self) {
         if self.transport.is_flushed() {
             return;
@@ -79,7 +79,7 @@ impl Daemon {
 
     pub(super) fn drain_ring(&mut self, now: Time) -> bool {
         let mut busy = false;
-        let mut talk = 0;
+        let mut delivered_bytes = 0;
         while let Some(output) = self.srp.poll_output() {
             busy = true;
             match output {
@@ -87,29 +87,24 @@ impl Daemon {
                 totem::Output::Unicast { to, packet } => self.transport.send_token(to, packet),
                 totem::Output::Persist { ring_seq } => self.persist(ring_seq),
                 totem::Output::Deliver(delivery) => {
-                    talk += DELIVERY_COST + delivery.payload.len();
-                    if talk > SMALL_TALK || self.srp.is_flooded(now) {
+                    delivered_bytes += DELIVERY_COST + delivery.payload.len();
+                    if delivered_bytes > EARLY_DELIVERY_BYTES || self.srp.is_flooded(now) {
                         self.flush_ring();
                     }
                     for group in [GROUP_SERVICES, GROUP_SYNC, GROUP_YKD] {
                         if delivery.groups.contains(group) {
                             let swapped = delivery.foreign_order;
                             let payload = &delivery.payload;
-                            self.engine.handle_delivery(
-                                now,
-                                delivery.from,
-                                group,
-                                payload,
-                                swapped,
-                            );
+                            let input =
+                                Input::Delivery { from: delivery.from, group, payload, swapped };
+                            self.engine.handle_input(now, input);
                         }
                     }
                 }
                 totem::Output::Config(change) => self.membership(now, change),
-                totem::Output::TokenSent => {}
-                totem::Output::Quiet => {
+                totem::Output::Idle => {
                     self.request.shrink_to(REQUEST_KEPT);
-                    process::give_back_memory();
+                    process::release_memory();
                 }
                 totem::Output::Processors(count) => self.is_alone = count <= 1,
                 totem::Output::CheckInterface => self.check_interface(now),
@@ -118,7 +113,7 @@ impl Daemon {
                 }
                 other => base::debug!(sub: "TOTEM", "nothing to do for {other:?}"),
             }
-            // Deliveries can be many; what the engine says about them must not pile up.
+            // Drain after each delivery so that the engine's outputs do not pile up.
             self.drain_engine(now);
         }
         busy
@@ -145,36 +140,34 @@ impl Daemon {
             if all.is_empty() {
                 return format!("r(0) ip({node}) ");
             }
-            // Counted, whatever the links' numbers: so does upstream.
+            // As upstream, number the addresses consecutively instead of by link.
             all.iter().enumerate().map(|(nth, ip)| format!("r({nth}) ip({ip}) ")).collect()
         };
-        self.engine.handle_membership(now, &change, &ip_text);
+        self.engine.handle_input(now, Input::Membership { change: &change, ip_text: &ip_text });
     }
 
     pub(super) fn drain_engine(&mut self, now: Time) -> bool {
         let mut busy = false;
-        while self.engine.has_outputs() {
+        while let Some(output) = self.engine.poll_output() {
             busy = true;
-            let mut outputs = self.engine.take_outputs();
-            for output in outputs.drain(..) {
-                self.perform(now, output);
-            }
-            self.engine.give_back(outputs);
+            self.perform(now, output);
         }
         busy
     }
 
     pub(super) fn perform(&mut self, now: Time, output: Output) {
         match output {
-            Output::Mcast { group, payload } => self.multicast(now, group, payload),
-            Output::Reply { conn, bytes } => self.ipc.respond(conn, &bytes),
-            Output::Event { conn, bytes } => self.ipc.event(conn, bytes),
+            Output::Send { group, payload } => self.multicast(now, group, payload),
+            Output::Respond { conn, bytes } => self.ipc.respond(conn, &bytes),
+            Output::Notify { conn, bytes } => self.ipc.event(conn, bytes),
             Output::SyncComplete => {
                 self.srp.trans_ack(now);
                 process::notify_ready();
             }
             Output::Loaded { service } => self.open_socket(service),
             Output::Log { priority, subsys, text } => base::log!(priority, sub: subsys, "{text}"),
+            Output::ReadStats => self.poll_stats(now),
+            Output::ReadLoad => self.engine.handle_input(now, Input::Sample(&watchdog::sample())),
             Output::ReadConfig => self.reload(now),
             Output::Crypto(phase) => self.change_crypto(phase),
             Output::LogConfigChanged => self.log_changed = true,
@@ -184,21 +177,30 @@ impl Daemon {
                 for error in &errors {
                     base::error!(sub: "MAIN", "{error}");
                 }
-                self.engine.handle_logs_reopened(now, conn, errors.is_empty());
+                let input = Input::LogsReopened { conn, succeeded: errors.is_empty() };
+                self.engine.handle_input(now, input);
             }
             Output::ForceGather => self.srp.interface_changed(now),
             Output::DumpBlackbox => self.dump_recorder(),
             Output::DumpState => self.log_state(),
             Output::Watchdog(command) => self.watchdog.perform(now, &command),
-            Output::Shutdown => self.shut_down(),
-            Output::Die { status } => self.exit = Some(status),
+            Output::Shutdown => {
+                // Defer the remaining outputs until the node has left the ring. A node that exits
+                // during a synchronisation must not send its next barrier.
+                let rest: Vec<Output> = std::iter::from_fn(|| self.engine.poll_output()).collect();
+                self.shut_down();
+                for output in rest {
+                    self.perform(now, output);
+                }
+            }
+            Output::Exit { status } => self.exit = Some(status),
         }
     }
 
-    /// Writes the flight recorder beside the other state.
+    /// Writes the flight recorder to the state directory.
     fn dump_recorder(&self) {
         let Some(recorder) = self.logger.recorder() else {
-            base::warning!(sub: "MAIN", "The flight recorder is off (logging.blackbox)");
+            base::warning!(sub: "MAIN", "Can't write flight data: logging.blackbox is off");
             return;
         };
         let path = blackbox::file_name(&self.state_dir);
@@ -239,7 +241,7 @@ impl Daemon {
         }
     }
 
-    /// Sends what had found no room.
+    /// Retries the messages that did not fit into the ring's queue.
     fn refill(&mut self, now: Time) {
         while let Some((group, mut payload)) = self.overflow.pop_front() {
             if !self.send(now, group, &mut payload) {
@@ -255,14 +257,14 @@ impl Daemon {
                 self.parked.push_front((conn, bytes));
                 return;
             }
-            self.hand_over(now, conn, &bytes);
+            self.dispatch_request(now, conn, &bytes);
             self.drain_engine(now);
         }
         self.ipc.release_held();
     }
 
-    /// Things that need doing once, however often they were asked for.
-    fn follow_changes(&mut self, now: Time) {
+    /// Applies pending configuration changes once, however many keys changed.
+    fn apply_changes(&mut self, now: Time) {
         if std::mem::take(&mut self.log_changed) {
             match logging::read(self.engine.map()) {
                 Ok(settings) => {
@@ -280,12 +282,12 @@ impl Daemon {
                 base::error!(sub: "MAIN", "parse error in config: {text}");
             }
             timing.publish(self.engine.map_mut());
-            self.engine.handle_map_changed(now);
+            self.engine.handle_input(now, Input::MapChanged);
             self.drain_engine(now);
             self.config.timing = timing;
             let block = self.config.timing.block_unlisted_ips;
             self.transport.set_members(&members(&self.config), block);
-            self.srp.set_config(ring_config(&self.config));
+            self.srp.set_config(self.config.timing.ring_config(self.config.net_mtu));
             self.tune_links(now);
         }
         if let Some(votes) = self.engine.tracking_barrier()
@@ -318,7 +320,7 @@ impl Daemon {
             for warning in warnings {
                 base::warning!(sub: "MAIN", "{warning}");
             }
-            // The links of knet come and go, the first one too.
+            // With knet, any link may be added or removed, including the first.
             let has_moved = current.knet.is_none() && read.bind != current.bind;
             if read.node_id != current.node_id || has_moved {
                 let text = "The local node's id and address cannot be changed at run-time";
@@ -331,25 +333,25 @@ impl Daemon {
             *fresh.borrow_mut() = Some(read);
             Ok(())
         };
-        self.engine.handle_reload(now, read, &check);
+        self.engine.handle_input(now, Input::Reload { read, check: &check });
         if let Some(new) = fresh.into_inner() {
             self.config.nodes = new.nodes;
             self.config.timing = new.timing;
             let block = self.config.timing.block_unlisted_ips;
             self.transport.set_members(&members(&self.config), block);
-            self.srp.set_config(ring_config(&self.config));
+            self.srp.set_config(self.config.timing.ring_config(self.config.net_mtu));
             if let Some(knet) = new.knet {
                 self.change_links(now, knet);
-                self.follow_nozzle();
+                self.configure_nozzle();
             }
         }
     }
 }
 
-/// A node that stays keeps its address: it goes in one reload and comes in another.
+/// Rejects a changed node address. The node must be removed in one reload and added in another.
 fn check_addresses(current: &TotemConfig, new: &TotemConfig) -> Result<(), String> {
     if current.knet.is_some() {
-        // Those are compared link by link.
+        // knet addresses are checked per link elsewhere.
         return Ok(());
     }
     let moved = current.nodes.iter().find_map(|old| {

@@ -1,5 +1,5 @@
-//! From the command line to a running daemon: options, files, log, ring, loop; and the texts and
-//! statuses of everything that can go wrong on the way.
+//! Daemon startup: options, configuration, logging and the event loop, with the message and exit
+//! status of each failure.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §2.
 
@@ -7,16 +7,17 @@ use std::path::{Path, PathBuf};
 
 use base::paths;
 
-use super::files::{self, PidFile, strerror};
+use super::event_loop::{Daemon, Parts};
+use super::files::{self, PidFile};
 use super::host::Machine;
-use super::turns::{Daemon, Parts};
 use super::{command_line, crash, logs, process, status};
 use crate::cmap::Map;
+use crate::config::host::strerror;
 use crate::config::logging;
 use crate::config::parse::Parsed;
 use crate::config::totem;
 
-/// The corosync we are compatible with; tools ask for it.
+/// The Corosync version that we report to tools.
 const COMPATIBLE: &str = "3.1.7";
 const FEATURES: &str = "dbus monitoring watchdog systemd xmlconf vqsim nozzle snmp knet udp udpu";
 
@@ -44,7 +45,7 @@ pub(super) fn run(args: &[String]) -> i32 {
 }
 
 /// Logs why the process ends.
-fn ending(code: i32, line: u32) -> i32 {
+fn log_exit(code: i32, line: u32) -> i32 {
     base::error!(sub: "MAIN", "Corosync Cluster Engine exiting with status {code} at start.rs:{line}.");
     code
 }
@@ -83,7 +84,8 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     let state_dir =
         map.get_text("system.state_dir").unwrap_or_else(|| paths::COROSYNC_STATE.to_owned());
     let state_dir = absolute(&paths::named(&state_dir));
-    // A core file is to be found there, and a reload must find its file whatever the directory is.
+    // Change to the state directory so that core files go there. Reloads then need an absolute
+    // path.
     let config_path = absolute(&options.config);
     if let Err(error) = std::env::set_current_dir(&state_dir) {
         base::error!(
@@ -91,7 +93,7 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
             "Cannot chdir to state directory {}. {}",
             state_dir.display(), strerror(&error)
         );
-        return Err(ending(status::NO_STATE_DIR, line!()));
+        return Err(log_exit(status::NO_STATE_DIR, line!()));
     }
     let mut warnings = Vec::new();
     let config = totem::read(&mut map, &Machine, &mut warnings);
@@ -100,7 +102,7 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     }
     let config = config.map_err(|text| {
         base::error!(sub: "MAIN", "{text}");
-        ending(status::MAIN_CONFIG, line!())
+        log_exit(status::MAIN_CONFIG, line!())
     })?;
     if options.test {
         base::notice!(sub: "MAIN", "Corosync Cluster Engine exiting normally");
@@ -108,42 +110,42 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     }
     process::set_scheduling(options.scheduling.as_ref(), &map).map_err(|text| {
         base::error!(sub: "MAIN", "{text}");
-        ending(status::MAIN_CONFIG, line!())
+        log_exit(status::MAIN_CONFIG, line!())
     })?;
     if !options.foreground {
         process::go_to_background().map_err(|error| {
             base::error!(sub: "MAIN", "Cannot go to the background: {}", strerror(&error));
-            ending(status::FORK, line!())
+            log_exit(status::FORK, line!())
         })?;
     }
     crash::prepare(&logger, &state_dir);
     process::lock_memory();
     process::keep_memory();
-    process::allow_many_files();
+    process::raise_file_limit();
     log_timing(&config);
     let _pid_file = PidFile::create().map_err(|(text, code)| {
         base::error!(sub: "MAIN", "{text}");
-        ending(code, line!())
+        log_exit(code, line!())
     })?;
     let stored = files::load_ring_seq(&state_dir, config.node_id).map_err(|error| {
         base::error!(sub: "TOTEM", "Couldn't create {}/ringid_{}: {}", state_dir.display(), config.node_id, strerror(&error));
-        ending(status::RING_ID, line!())
+        log_exit(status::RING_ID, line!())
     })?;
     let parts = Parts { map, config, stored_ring_seq: stored, state_dir, config_path, logger };
     let mut daemon = Daemon::new(parts).map_err(|(text, code)| {
         base::error!(sub: "MAIN", "{text}");
-        ending(code, line!())
+        log_exit(code, line!())
     })?;
     match daemon.run() {
         status::OK => {
             base::notice!(sub: "MAIN", "Corosync Cluster Engine exiting normally");
             Ok(status::OK)
         }
-        code => Err(ending(code, line!())),
+        code => Err(log_exit(code, line!())),
     }
 }
 
-/// The ring's numbers, for those who look for the reason of a late token.
+/// Logs the ring's timers to help diagnose token timeouts.
 fn log_timing(config: &totem::TotemConfig) {
     let t = &config.timing;
     base::debug!(sub: "TOTEM", "Token Timeout ({} ms) retransmit timeout ({} ms)", t.token, t.token_retransmit);
@@ -205,7 +207,7 @@ fn set_up_log(map: &Map) -> Result<qb::log::Logger, i32> {
     Ok(logger)
 }
 
-/// Before the log is configured: stderr already has the line, and syslog gets the same.
+/// Copies a line that was printed to stderr to syslog, before logging is configured.
 fn to_syslog_only(text: &str) {
     qb::log::SyslogLine::new("corosync", qb::log::Facility::DAEMON)
         .send(base::log::Priority::Error, text);

@@ -1,21 +1,21 @@
-//! The engine's core above the ring: services, synchronisation, the map. It takes memberships and
-//! messages from the ring, requests from clients, and time; it puts out [`Output`]s. No socket,
-//! file or clock.
+//! The state machine above the ring: the services, their synchronisation and the map. It takes
+//! [`Input`]s and the time, and returns [`Output`]s. It has no sockets, files or clock.
 //!
-//! Reading order: [`context`] (what services get and what comes out), [`sync`], then
-//! [`crate::services`].
+//! Reading order: [`Input`], [`context`], [`sync`], then [`crate::services`].
 //!
 //! Source: `spec/corosync-services.md` §1–§4.
 
 pub mod context;
-mod follow;
-mod old_names;
+mod environment;
+mod input;
+mod legacy_keys;
+mod propagate;
 mod reload;
 mod requests;
-mod surroundings;
 pub mod sync;
 mod table;
 
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 
 use base::log::Priority;
@@ -25,8 +25,9 @@ pub use crate::services::mon::Sample;
 pub use context::{
     Counters, CryptoPhase, Ctx, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Output, Watchdog, exec_id,
 };
+pub use environment::{Environment, LinkStatus, NodeStatus};
+pub use input::Input;
 pub use requests::Admission;
-pub use surroundings::{LinkStatus, NodeStatus, Surroundings};
 use table::services_prefix;
 pub use table::{SERVICES, ServiceId, ServiceInfo, info};
 
@@ -44,7 +45,7 @@ use crate::services::ykd::{self, Ykd};
 use crate::wire::Fields;
 use sync::{Step, Sync};
 
-/// A list of outputs longer than this is not kept for the next ones.
+/// The output queue shrinks to this capacity when it is drained.
 const OUTPUTS_KEPT: usize = 64;
 
 /// One client connection.
@@ -60,29 +61,26 @@ impl fmt::Display for ConnId {
 /// A membership change from the ring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Membership {
-    /// The new ring.
     pub ring: RingId,
-    /// Its members.
     pub members: Vec<NodeId>,
-    /// Who left since the last regular one.
+    /// Nodes that left since the last regular membership.
     pub left: Vec<NodeId>,
-    /// Who joined.
     pub joined: Vec<NodeId>,
-    /// Whether this is the transitional step: the members that come along from the old ring.
+    /// A transitional membership contains only the survivors of the old ring.
     pub is_transitional: bool,
 }
 
 impl Membership {
-    /// What Totem tells a node that comes to a ring from one of `before`, of whom `along` come with
-    /// it: first who comes along, then who is there. For engines without a network.
+    /// The transitional and regular changes that Totem would deliver when `survivors` move from a
+    /// ring of `before` to a ring of `members`. Used by simulations.
     pub fn changes(
         ring: RingId,
         before: &[NodeId],
-        along: &[NodeId],
+        survivors: &[NodeId],
         members: &[NodeId],
     ) -> [Membership; 2] {
         let others =
-            |all: &[NodeId]| all.iter().filter(|node| !along.contains(node)).copied().collect();
+            |all: &[NodeId]| all.iter().filter(|node| !survivors.contains(node)).copied().collect();
         let change = |members: &[NodeId], left, joined, is_transitional| Membership {
             ring,
             members: members.to_vec(),
@@ -91,23 +89,19 @@ impl Membership {
             is_transitional,
         };
         [
-            change(along, others(before), Vec::new(), true),
+            change(survivors, others(before), Vec::new(), true),
             change(members, Vec::new(), others(members), false),
         ]
     }
 }
 
-/// Why a service could not be loaded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("Service engine '{service}' failed to load for reason '{reason}'")]
 pub struct LoadError {
-    /// The service.
     pub service: &'static str,
-    /// The reason.
     pub reason: String,
 }
 
-/// The engine.
 pub struct Engine {
     me: NodeId,
     map: Map,
@@ -115,8 +109,8 @@ pub struct Engine {
     is_syncing: bool,
     is_ipc_allowed: bool,
     counters: Counters,
-    conns: std::collections::BTreeMap<ConnId, ServiceId>,
-    out: Vec<Output>,
+    conns: BTreeMap<ConnId, ServiceId>,
+    out: VecDeque<Output>,
     cmap: Cmap,
     cfg: Cfg,
     cpg: Cpg,
@@ -127,10 +121,10 @@ pub struct Engine {
     pload: Pload,
     wd: Wd,
     is_reloading: bool,
-    old_names_at: Option<Time>,
+    legacy_keys_at: Option<Time>,
 }
 
-/// Builds the context of one call; a macro because it borrows single fields.
+/// Builds a [`Ctx`]. This is a macro so that it borrows individual fields only.
 macro_rules! ctx {
     ($engine:expr, $now:expr) => {
         &mut Ctx {
@@ -145,7 +139,6 @@ macro_rules! ctx {
 pub(crate) use ctx;
 
 impl Engine {
-    /// An engine for this node with its configuration.
     pub fn new(me: NodeId, map: Map) -> Engine {
         Engine {
             me,
@@ -154,8 +147,8 @@ impl Engine {
             is_syncing: true,
             is_ipc_allowed: false,
             counters: Counters::default(),
-            conns: std::collections::BTreeMap::new(),
-            out: Vec::new(),
+            conns: BTreeMap::new(),
+            out: VecDeque::new(),
             cmap: Cmap::default(),
             cfg: Cfg::default(),
             cpg: Cpg::default(),
@@ -166,49 +159,62 @@ impl Engine {
             pload: Pload::default(),
             wd: Wd::default(),
             is_reloading: false,
-            old_names_at: None,
+            legacy_keys_at: None,
         }
     }
 
-    /// The map.
     pub fn map(&self) -> &Map {
         &self.map
     }
 
-    /// Changes the map from outside; call [`Engine::handle_map_changed`] afterwards.
+    /// Changes the map from outside; pass [`Input::MapChanged`] afterwards.
     pub fn map_mut(&mut self) -> &mut Map {
         &mut self.map
     }
 
-    /// Whether there is something to do.
-    pub fn has_outputs(&self) -> bool {
-        !self.out.is_empty()
-    }
-
-    /// Takes what there is to do.
-    pub fn take_outputs(&mut self) -> Vec<Output> {
-        std::mem::take(&mut self.out)
-    }
-
-    /// Takes the list of [`take_outputs`](Self::take_outputs) back when all is done: most deliveries
-    /// have one output, which should not need memory of its own.
-    pub fn give_back(&mut self, done: Vec<Output>) {
-        if self.out.capacity() == 0 && done.is_empty() && done.capacity() <= OUTPUTS_KEPT {
-            self.out = done;
+    pub fn handle_input(&mut self, now: Time, input: Input<'_>) {
+        match input {
+            Input::Membership { change, ip_text } => self.on_membership(now, change, ip_text),
+            Input::Delivery { from, group, payload, swapped } => {
+                self.on_delivery(now, from, group, payload, swapped)
+            }
+            Input::Connect { conn, service } => self.on_connect(conn, service),
+            Input::Disconnect(conn) => self.on_disconnect(now, conn),
+            Input::Request { env, conn, bytes, admission } => {
+                self.on_request(now, env, conn, bytes, admission)
+            }
+            Input::ZeroCopy { conn, bytes, admission } => {
+                self.on_zero_copy(now, conn, bytes, admission)
+            }
+            Input::Reload { read, check } => self.on_reload(now, read, check),
+            Input::CryptoLoaded => self.on_crypto_loaded(now),
+            Input::LogsReopened { conn, succeeded } => self.on_logs_reopened(now, conn, succeeded),
+            Input::Stats(env) => self.cmap.handle_stats(ctx!(self, now), env),
+            Input::StatsKey { key, value, is_new } => self.on_stats_key(now, key, value, is_new),
+            Input::Sample(sample) => self.on_sample(now, sample),
+            Input::MapChanged => self.propagate(now),
+            Input::Exit => self.on_exit(now),
         }
     }
 
-    /// Whether clients may connect: from the first completed synchronisation on.
+    /// Call this until it returns `None` after every input and timeout.
+    pub fn poll_output(&mut self) -> Option<Output> {
+        let output = self.out.pop_front();
+        if output.is_none() && self.out.capacity() > OUTPUTS_KEPT {
+            self.out.shrink_to(OUTPUTS_KEPT);
+        }
+        output
+    }
+
+    /// Clients may connect once the first synchronisation is complete.
     pub fn is_ipc_allowed(&self) -> bool {
         self.is_ipc_allowed
     }
 
-    /// Whether a synchronisation is running.
     pub fn is_syncing(&self) -> bool {
         self.is_syncing
     }
 
-    /// Whether this partition may act.
     pub fn is_quorate(&self) -> bool {
         self.quorum.is_quorate()
     }
@@ -226,7 +232,7 @@ impl Engine {
     /// Loads all services.
     ///
     /// # Errors
-    /// The one that refuses; the engine is then of no use.
+    /// A service failed to load. The engine must not be used afterwards.
     pub fn load(&mut self, now: Time, tracking_barrier: u32) -> Result<(), LoadError> {
         for key in ["runtime.blackbox.dump_flight_data", "runtime.blackbox.dump_state"] {
             self.map.put(key, "no".into());
@@ -248,9 +254,10 @@ impl Engine {
             self.announce(now, id);
         }
         self.load_quorum(now, tracking_barrier)?;
-        // The services have read the map as it is; nothing of it is news to them or to anybody.
+        // Discard the initial changes: the services have just read the map, and there are no
+        // trackers yet.
         self.map.take_changes();
-        self.settle(now);
+        self.propagate(now);
         Ok(())
     }
 
@@ -276,7 +283,7 @@ impl Engine {
                 LoadError { service: "corosync_quorum", reason }
             })?;
             self.votequorum = Some(votequorum);
-            self.tell_quorum(now);
+            self.publish_quorum(now);
             self.announce(now, ServiceId::Votequorum);
         }
         self.announce(now, ServiceId::Quorum);
@@ -297,10 +304,9 @@ impl Engine {
         }
         let ctx = ctx!(self, now);
         ctx.notice("SERV", format!("Service engine loaded: {} [{number}]", info.title));
-        ctx.out.push(Output::Loaded { service: id });
+        ctx.out.push_back(Output::Loaded { service: id });
     }
 
-    /// Whether a service is loaded.
     pub fn is_loaded(&self, id: ServiceId) -> bool {
         id != ServiceId::Votequorum || self.votequorum.is_some()
     }
@@ -315,8 +321,7 @@ impl Engine {
 
     // --- From the ring ---
 
-    /// A membership change. `ip_text` gives a member's entry for `runtime.members`.
-    pub fn handle_membership(
+    fn on_membership(
         &mut self,
         now: Time,
         change: &Membership,
@@ -339,7 +344,7 @@ impl Engine {
         } else {
             self.start_sync(now, change);
         }
-        self.settle(now);
+        self.propagate(now);
     }
 
     fn member_joined(&mut self, node: NodeId, ip_text: &dyn Fn(NodeId) -> String) {
@@ -366,10 +371,10 @@ impl Engine {
         if let Some(ykd) = &mut self.ykd {
             let state = ykd.configuration(&change.members);
             self.quorum.set_quorum(ctx!(self, now), &change.members, false, change.ring);
-            self.out.push(Output::Mcast { group: GROUP_YKD, payload: state });
+            self.out.push_back(Output::Send { group: GROUP_YKD, payload: state });
         }
         let build = self.sync.start(&change.members, change.ring, &services);
-        self.out.push(Output::Mcast { group: GROUP_SYNC, payload: build });
+        self.out.push_back(Output::Send { group: GROUP_SYNC, payload: build });
         let trans = self.sync.transitional().to_vec();
         let (members, ring) = (&change.members, change.ring);
         self.cmap.sync_init(&self.map);
@@ -380,8 +385,7 @@ impl Engine {
         }
     }
 
-    /// A message of a process group.
-    pub fn handle_delivery(
+    fn on_delivery(
         &mut self,
         now: Time,
         from: NodeId,
@@ -391,23 +395,23 @@ impl Engine {
     ) {
         let message = Fields::from_peer(payload, swapped);
         if group == GROUP_SYNC {
-            let steps = self.sync.receive(from, &message);
-            self.walk(now, steps);
+            let steps = self.sync.handle_delivery(from, &message);
+            self.run_sync_steps(now, steps);
         } else if group == GROUP_SERVICES {
             self.deliver(now, from, &message);
         } else if group == GROUP_YKD {
             self.deliver_ykd(now, from, &message);
         }
-        self.settle(now);
+        self.propagate(now);
     }
 
     fn deliver_ykd(&mut self, now: Time, from: NodeId, message: &Fields<'_>) {
         let Some(ykd) = &mut self.ykd else { return };
-        match ykd.receive(from, message) {
-            Some(ykd::Verdict::Send(payload)) => {
-                self.out.push(Output::Mcast { group: GROUP_YKD, payload });
+        match ykd.handle_delivery(from, message) {
+            Some(ykd::Output::Send(payload)) => {
+                self.out.push_back(Output::Send { group: GROUP_YKD, payload });
             }
-            Some(ykd::Verdict::Primary) => {
+            Some(ykd::Output::Primary) => {
                 let ctx = ctx!(self, now);
                 ctx.notice("YKD", "This processor is within the primary component.");
                 self.quorum.set_quorum(ctx, ykd.view(), true, self.sync.ring());
@@ -437,21 +441,22 @@ impl Engine {
             *count += 1;
         }
         match info.id {
-            ServiceId::Cmap => self.cmap.deliver(ctx!(self, now), from, message),
-            ServiceId::Cfg => self.cfg.deliver(ctx!(self, now), from, function, message),
-            ServiceId::Cpg => self.cpg.deliver(ctx!(self, now), from, function, message),
+            ServiceId::Cmap => self.cmap.handle_delivery(ctx!(self, now), from, message),
+            ServiceId::Cfg => self.cfg.handle_delivery(ctx!(self, now), from, function, message),
+            ServiceId::Cpg => self.cpg.handle_delivery(ctx!(self, now), from, function, message),
             ServiceId::Votequorum => {
                 if let Some(votequorum) = &mut self.votequorum {
-                    votequorum.deliver(ctx!(self, now), from, function, message);
+                    votequorum.handle_delivery(ctx!(self, now), from, function, message);
                 }
             }
-            ServiceId::Pload => self.pload.deliver(ctx!(self, now), from, function, message),
+            ServiceId::Pload => {
+                self.pload.handle_delivery(ctx!(self, now), from, function, message)
+            }
             ServiceId::Quorum | ServiceId::Mon | ServiceId::Wd => {}
         }
     }
 
-    /// Does what the synchronisation asks for.
-    fn walk(&mut self, now: Time, steps: Vec<Step>) {
+    fn run_sync_steps(&mut self, now: Time, steps: Vec<Step>) {
         for step in steps {
             match step {
                 Step::Process(service) => self.process(now, service),
@@ -480,7 +485,7 @@ impl Engine {
         };
         if done {
             let barrier = self.sync.processed();
-            self.out.push(Output::Mcast { group: GROUP_SYNC, payload: barrier });
+            self.out.push_back(Output::Send { group: GROUP_SYNC, payload: barrier });
         }
     }
 
@@ -496,7 +501,7 @@ impl Engine {
                 if let Some(votequorum) = &mut self.votequorum {
                     votequorum.sync_activate(ctx!(self, now));
                 }
-                self.tell_quorum(now);
+                self.publish_quorum(now);
             }
             _ => {}
         }
@@ -507,17 +512,17 @@ impl Engine {
         self.is_ipc_allowed = true;
         ctx!(self, now)
             .notice("MAIN", "Completed service synchronization, ready to provide service.");
-        self.out.push(Output::SyncComplete);
+        self.out.push_back(Output::SyncComplete);
     }
 
-    fn tell_quorum(&mut self, now: Time) {
+    fn publish_quorum(&mut self, now: Time) {
         let Some(votequorum) = &mut self.votequorum else { return };
-        for verdict in votequorum.take_verdicts() {
+        while let Some(update) = votequorum.poll_output() {
             self.quorum.set_quorum(
                 ctx!(self, now),
-                &verdict.members,
-                verdict.is_quorate,
-                verdict.ring,
+                &update.members,
+                update.is_quorate,
+                update.ring,
             );
         }
     }

@@ -1,5 +1,4 @@
-//! Reading the configuration anew while everything runs: what changed is taken over, what cannot
-//! change is reported.
+//! Reloads the configuration at run time, and reports changed keys that need a restart.
 //!
 //! Source: `spec/corosync-services.md` §6.4.
 
@@ -31,23 +30,20 @@ impl Engine {
         "system.state_dir",
     ];
 
-    /// The files were read again (or could not be). `check` reads and validates the new keys as at
-    /// start, writing derived values into them; its error is a line for the log.
-    pub fn handle_reload(
+    pub(super) fn on_reload(
         &mut self,
         now: Time,
         read: Result<Parsed, String>,
         check: &dyn Fn(&mut Map) -> Result<(), String>,
     ) {
         let error = self.try_reload(now, read, check);
-        self.cfg.reloaded(ctx!(self, now), error);
-        self.settle(now);
+        self.cfg.handle_reload(ctx!(self, now), error);
+        self.propagate(now);
     }
 
-    /// The reload brought another key, and it is loaded.
-    pub fn handle_crypto_loaded(&mut self, now: Time) {
-        self.cfg.crypto_loaded(ctx!(self, now));
-        self.settle(now);
+    pub(super) fn on_crypto_loaded(&mut self, now: Time) {
+        self.cfg.handle_crypto_loaded(ctx!(self, now));
+        self.propagate(now);
     }
 
     fn try_reload(
@@ -65,7 +61,7 @@ impl Engine {
                 return CsError::InvalidParam;
             }
         };
-        self.settle(now);
+        self.propagate(now);
         self.is_reloading = true;
         self.map.put("config.totemconfig_reload_in_progress", Value::U8(1));
         self.map.put("config.reload_in_progress", Value::U8(1));
@@ -78,13 +74,13 @@ impl Engine {
             }
         };
         self.map.put("config.reload_status", Value::I32(error as i32));
-        self.settle(now);
+        self.propagate(now);
         self.is_reloading = false;
         self.map.put("config.totemconfig_reload_in_progress", Value::U8(0));
         self.map.put("config.reload_in_progress", Value::U8(0));
         if result.is_ok() {
-            self.out.push(Output::LogConfigChanged);
-            self.out.push(Output::TotemConfigChanged);
+            self.out.push_back(Output::LogConfigChanged);
+            self.out.push_back(Output::TotemConfigChanged);
             if let Some(votequorum) = &mut self.votequorum {
                 votequorum.config_changed(ctx!(self, now), true);
             }
@@ -130,7 +126,7 @@ impl Engine {
                 .map(|(key, _)| key.to_owned())
                 .collect();
             for key in gone {
-                // It was listed a moment ago.
+                // Cannot fail: the key was just listed.
                 let _ = self.map.delete(&key);
             }
         }

@@ -1,4 +1,4 @@
-//! Clients: which requests are let in, and where they go.
+//! Admits client requests and routes them to the services.
 //!
 //! Source: `spec/corosync-services.md` §2.1, `spec/libqb-ipc.md` §9.
 
@@ -10,23 +10,21 @@ use corosync_client::request::{cfg, cpg};
 use qb::access::Listed;
 
 use super::table::services_prefix;
-use super::{ConnId, Ctx, Engine, Output, SERVICES, ServiceId, Surroundings, ctx, old_names};
+use super::{ConnId, Ctx, Engine, Environment, Output, SERVICES, ServiceId, ctx, legacy_keys};
 use crate::cmap::{Change, Value};
 use crate::wire::{CsError, Fields, REQUEST_HEADER};
 
-/// Whether the ring can take what a request may multicast.
+/// Whether the ring's queue has room for the message that a request may send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Admission {
-    /// There is room.
     Room,
-    /// Not now.
     Full,
-    /// Never: it is bigger than the ring's queue.
+    /// The message is larger than the whole queue.
     TooBig,
 }
 
-/// How old the copies under old names may get.
-const OLD_NAMES_AGE: Duration = Duration::from_millis(100);
+/// Maximum age of the Corosync 2.x keys.
+const LEGACY_KEYS_AGE: Duration = Duration::from_millis(100);
 
 /// How many requests each service has, and which of them need no room in the ring.
 fn requests_of(service: ServiceId) -> (i32, &'static [i32]) {
@@ -65,39 +63,35 @@ impl Engine {
         })
     }
 
-    /// A client connected; the shell has checked [`Engine::is_permitted`] and
-    /// [`Engine::is_ipc_allowed`].
-    pub fn handle_connect(&mut self, conn: ConnId, service: ServiceId) {
+    pub(super) fn on_connect(&mut self, conn: ConnId, service: ServiceId) {
         self.conns.insert(conn, service);
         match service {
-            ServiceId::Cpg => self.cpg.connect(conn),
-            ServiceId::Quorum => self.quorum.connect(conn),
+            ServiceId::Cpg => self.cpg.handle_connect(conn),
+            ServiceId::Quorum => self.quorum.handle_connect(conn),
             _ => {}
         }
     }
 
-    /// A client is gone.
-    pub fn handle_disconnect(&mut self, now: Time, conn: ConnId) {
+    pub(super) fn on_disconnect(&mut self, now: Time, conn: ConnId) {
         match self.conns.remove(&conn) {
-            Some(ServiceId::Cmap) => self.cmap.disconnect(conn),
-            Some(ServiceId::Cfg) => self.cfg.disconnect(ctx!(self, now), conn),
-            Some(ServiceId::Cpg) => self.cpg.disconnect(ctx!(self, now), conn),
-            Some(ServiceId::Quorum) => self.quorum.disconnect(conn),
+            Some(ServiceId::Cmap) => self.cmap.handle_disconnect(conn),
+            Some(ServiceId::Cfg) => self.cfg.handle_disconnect(ctx!(self, now), conn),
+            Some(ServiceId::Cpg) => self.cpg.handle_disconnect(ctx!(self, now), conn),
+            Some(ServiceId::Quorum) => self.quorum.handle_disconnect(conn),
             Some(ServiceId::Votequorum) => {
                 if let Some(votequorum) = &mut self.votequorum {
-                    votequorum.disconnect(conn);
+                    votequorum.handle_disconnect(conn);
                 }
             }
             Some(ServiceId::Pload | ServiceId::Mon | ServiceId::Wd) | None => {}
         }
-        self.settle(now);
+        self.propagate(now);
     }
 
-    /// A request. `admission` is the ring's answer for a message of this size.
-    pub fn handle_request(
+    pub(super) fn on_request(
         &mut self,
         now: Time,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         bytes: &[u8],
         admission: Admission,
@@ -111,30 +105,29 @@ impl Engine {
         let before = self.out.len();
         match service {
             ServiceId::Cmap => {
-                self.bring_up_to_date(now, around);
-                self.cmap.request(ctx!(self, now), around, conn, &message);
+                self.refresh_runtime_keys(now, env);
+                self.cmap.handle_request(ctx!(self, now), env, conn, &message);
             }
-            ServiceId::Cfg => self.cfg.request(ctx!(self, now), around, conn, &message),
-            ServiceId::Cpg => self.cpg.request(ctx!(self, now), conn, &message),
-            ServiceId::Quorum => self.quorum.request(ctx!(self, now), conn, &message),
+            ServiceId::Cfg => self.cfg.handle_request(ctx!(self, now), env, conn, &message),
+            ServiceId::Cpg => self.cpg.handle_request(ctx!(self, now), conn, &message),
+            ServiceId::Quorum => self.quorum.handle_request(ctx!(self, now), conn, &message),
             ServiceId::Votequorum => {
                 if let Some(votequorum) = &mut self.votequorum {
-                    votequorum.request(ctx!(self, now), conn, &message);
+                    votequorum.handle_request(ctx!(self, now), conn, &message);
                 }
             }
             ServiceId::Pload | ServiceId::Mon | ServiceId::Wd => {}
         }
         if self.map.has_changes() {
-            // Trackers hear of a change before the one who made it gets its answer.
+            // Notify trackers of a change before responding to the client that made it.
             let answers = self.out.split_off(before);
-            self.settle(now);
+            self.propagate(now);
             self.out.extend(answers);
         }
-        self.settle(now);
+        self.propagate(now);
     }
 
-    /// A multicast whose message lies in memory shared with the client.
-    pub fn handle_zero_copy(
+    pub(super) fn on_zero_copy(
         &mut self,
         now: Time,
         conn: ConnId,
@@ -149,7 +142,7 @@ impl Engine {
             Admission::TooBig => CsError::InvalidParam,
         };
         ctx!(self, now).reply_status(conn, 2, error);
-        self.settle(now);
+        self.propagate(now);
     }
 
     fn admit(
@@ -197,8 +190,7 @@ impl Engine {
         }
     }
 
-    /// A key of the statistics map came or went with a client.
-    pub fn handle_stats_key(&mut self, now: Time, key: &str, value: &Value, is_new: bool) {
+    pub(super) fn on_stats_key(&mut self, now: Time, key: &str, value: &Value, is_new: bool) {
         let (old, new) = (Some(value.clone()), Some(value.clone()));
         let change = Change {
             key: key.to_owned(),
@@ -208,25 +200,24 @@ impl Engine {
         self.cmap.notify_stats(ctx!(self, now), &change);
     }
 
-    /// The logs were opened again, or not.
-    pub fn handle_logs_reopened(&mut self, now: Time, conn: ConnId, worked: bool) {
+    pub(super) fn on_logs_reopened(&mut self, now: Time, conn: ConnId, succeeded: bool) {
         let ctx: &mut Ctx<'_> = ctx!(self, now);
-        self.cfg.logs_reopened(ctx, conn, worked);
+        self.cfg.handle_logs_reopened(ctx, conn, succeeded);
     }
 
-    /// Brings into the map what changes all the time. Its readers are rare: so it is done when one
-    /// of them asks. (Who tracks the counters hears of each change, see [`Engine::settle`].)
-    fn bring_up_to_date(&mut self, now: Time, around: &dyn Surroundings) {
+    /// Copies frequently changing values into the map on demand, since they are rarely read.
+    /// Tracked counters are updated on every change by [`Engine::propagate`].
+    fn refresh_runtime_keys(&mut self, now: Time, env: &dyn Environment) {
         let tracked = self.cmap.is_tracked("runtime.");
         self.publish_counters();
         let is_listed = self.map.get("nodelist.local_node_pos").is_some();
-        let is_fresh = self.old_names_at.is_some_and(|at| now.since(at) < OLD_NAMES_AGE);
+        let is_fresh = self.legacy_keys_at.is_some_and(|at| now.since(at) < LEGACY_KEYS_AGE);
         if !is_listed && !is_fresh {
-            self.old_names_at = Some(now);
-            old_names::publish(&mut self.map, &around.stats());
+            self.legacy_keys_at = Some(now);
+            legacy_keys::publish(&mut self.map, &env.stats());
         }
         if !tracked {
-            // Nobody tracks these keys; other changes cannot be pending between two inputs.
+            // These keys are not tracked, and no other changes can be pending between two inputs.
             self.map.take_changes();
         }
     }
@@ -250,6 +241,6 @@ impl Engine {
     /// The shell's own answer to a request it handled itself (zero copy buffers).
     pub fn answer(conn: ConnId, id: i32, error: CsError) -> Output {
         let message = crate::wire::Message::response(id, crate::wire::RESPONSE_HEADER, error);
-        Output::Reply { conn, bytes: message.into_bytes() }
+        Output::Respond { conn, bytes: message.into_bytes() }
     }
 }

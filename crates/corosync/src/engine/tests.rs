@@ -1,5 +1,7 @@
-//! Engines on a pretended ring: one queue carries all multicasts to all members in one order.
+//! Engine tests on a fake ring: one queue delivers all multicasts to all members in order.
 
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use std::collections::VecDeque;
 use std::net::IpAddr;
 
@@ -7,12 +9,11 @@ use super::*;
 use crate::config::parse::Parsed;
 use crate::wire::Message;
 
-/// The client that another user runs; all others are root's.
+/// The only client that does not run as root.
 pub(crate) const NOT_ROOT: ConnId = ConnId(1000);
 
-/// Nothing around the engine.
-struct Nowhere;
-impl Surroundings for Nowhere {
+struct FakeEnvironment;
+impl Environment for FakeEnvironment {
     fn is_root(&self, conn: ConnId) -> bool {
         conn != NOT_ROOT
     }
@@ -31,13 +32,13 @@ impl Surroundings for Nowhere {
     }
 }
 
-/// Some engines and the ring between those that are together.
+/// Several engines, with one fake ring per partition.
 pub(crate) struct Cluster {
     pub(crate) now: Time,
     engines: Vec<Engine>,
     parts: Vec<Vec<NodeId>>,
     seq: u64,
-    /// What came out for clients and the shell, per node.
+    /// Each node's outputs other than multicasts.
     pub(crate) seen: Vec<Vec<Output>>,
     queue: VecDeque<(NodeId, &'static [u8], Vec<u8>)>,
 }
@@ -79,7 +80,7 @@ impl Cluster {
         &mut self.engines[node as usize - 1]
     }
 
-    /// New rings: each list is one. Nodes in none of them are dead.
+    /// Forms one ring per list. Nodes in no list are down.
     pub(crate) fn form(&mut self, rings: &[&[u32]]) {
         self.seq += 4;
         let old = std::mem::take(&mut self.parts);
@@ -89,12 +90,13 @@ impl Cluster {
             for node in &members {
                 let before =
                     old.iter().find(|part| part.contains(node)).cloned().unwrap_or_default();
-                let along: Vec<NodeId> =
+                let survivors: Vec<NodeId> =
                     before.iter().filter(|old| members.contains(old)).copied().collect();
                 let text = |node: NodeId| format!("r(0) ip(10.0.0.{node}) ");
                 let now = self.now;
-                for change in Membership::changes(id, &before, &along, &members) {
-                    self.engine(node.0).handle_membership(now, &change, &text);
+                for change in Membership::changes(id, &before, &survivors, &members) {
+                    let input = Input::Membership { change: &change, ip_text: &text };
+                    self.engine(node.0).handle_input(now, input);
                 }
             }
             self.parts.push(members);
@@ -102,13 +104,13 @@ impl Cluster {
         self.run();
     }
 
-    /// Delivers until nothing is under way.
+    /// Delivers messages until none is left.
     pub(crate) fn run(&mut self) {
         loop {
             for (nth, engine) in self.engines.iter_mut().enumerate() {
-                for output in engine.take_outputs() {
+                while let Some(output) = engine.poll_output() {
                     match output {
-                        Output::Mcast { group, payload } => {
+                        Output::Send { group, payload } => {
                             self.queue.push_back((engine.me, group, payload));
                         }
                         other => self.seen[nth].push(other),
@@ -119,39 +121,47 @@ impl Cluster {
             let members = self.parts.iter().find(|part| part.contains(&from)).cloned();
             for node in members.unwrap_or_default() {
                 let now = self.now;
-                self.engine(node.0).handle_delivery(now, from, group, &payload, false);
+                let input = Input::Delivery { from, group, payload: &payload, swapped: false };
+                self.engine(node.0).handle_input(now, input);
             }
         }
     }
 
     pub(crate) fn connect(&mut self, node: u32, conn: u64, service: ServiceId) {
-        self.engine(node).handle_connect(ConnId(conn), service);
+        let now = self.now;
+        self.engine(node).handle_input(now, Input::Connect { conn: ConnId(conn), service });
     }
 
     pub(crate) fn disconnect(&mut self, node: u32, conn: u64) {
         let now = self.now;
-        self.engine(node).handle_disconnect(now, ConnId(conn));
+        self.engine(node).handle_input(now, Input::Disconnect(ConnId(conn)));
         self.run();
     }
 
-    /// Sends a request and gives what the client got, answers first.
+    /// Sends a request and returns the responses.
     pub(crate) fn ask(&mut self, node: u32, conn: u64, request: Vec<u8>) -> Vec<Vec<u8>> {
         let now = self.now;
-        self.engine(node).handle_request(now, &Nowhere, ConnId(conn), &request, Admission::Room);
+        let input = Input::Request {
+            env: &FakeEnvironment,
+            conn: ConnId(conn),
+            bytes: &request,
+            admission: Admission::Room,
+        };
+        self.engine(node).handle_input(now, input);
         self.run();
         self.replies(node, conn)
     }
 
     pub(crate) fn replies(&mut self, node: u32, conn: u64) -> Vec<Vec<u8>> {
         self.take(node, |output| match output {
-            Output::Reply { conn: to, bytes } if to.0 == conn => Some(bytes.clone()),
+            Output::Respond { conn: to, bytes } if to.0 == conn => Some(bytes.clone()),
             _ => None,
         })
     }
 
     pub(crate) fn events(&mut self, node: u32, conn: u64) -> Vec<Vec<u8>> {
         self.take(node, |output| match output {
-            Output::Event { conn: to, bytes } if to.0 == conn => Some(bytes.clone()),
+            Output::Notify { conn: to, bytes } if to.0 == conn => Some(bytes.clone()),
             _ => None,
         })
     }
@@ -177,7 +187,6 @@ pub(crate) fn error(answers: &[Vec<u8>]) -> i32 {
     Fields::new(&answers[0]).i32(16).unwrap()
 }
 
-/// The id of a message.
 pub(crate) fn id(message: &[u8]) -> i32 {
     Fields::new(message).i32(0).unwrap()
 }
@@ -243,21 +252,29 @@ fn votequorum_is_unloaded_first_then_the_others_by_number() {
 }
 
 #[test]
-fn requests_that_cannot_be_carried_are_refused_by_header_alone() {
+fn rejected_requests_get_a_bare_header() {
     let mut cluster = Cluster::new(1, &[]);
     cluster.connect(1, 9, ServiceId::Cpg);
     let leave = Message::request(1, 160).into_bytes();
     for (admission, wanted) in [(Admission::Full, 6), (Admission::TooBig, 7), (Admission::Room, 12)]
     {
-        cluster.engine(1).handle_request(Time::ZERO, &Nowhere, ConnId(9), &leave, admission);
+        let input =
+            Input::Request { env: &FakeEnvironment, conn: ConnId(9), bytes: &leave, admission };
+        cluster.engine(1).handle_input(Time::ZERO, input);
         cluster.run();
         assert_eq!(error(&cluster.replies(1, 9)), wanted, "{admission:?}");
     }
     assert_eq!(error(&cluster.ask(1, 9, Message::request(99, 16).into_bytes())), 7);
     assert_eq!(error(&cluster.ask(1, 9, vec![0; 3])), 7);
-    // The one request without answer gets none for being refused either.
+    // MCAST has no response, even when it is rejected.
     let mcast = Message::request(2, 40).into_bytes();
-    cluster.engine(1).handle_request(Time::ZERO, &Nowhere, ConnId(9), &mcast, Admission::Full);
+    let input = Input::Request {
+        env: &FakeEnvironment,
+        conn: ConnId(9),
+        bytes: &mcast,
+        admission: Admission::Full,
+    };
+    cluster.engine(1).handle_input(Time::ZERO, input);
     cluster.run();
     assert_eq!(cluster.replies(1, 9).len(), 0);
 }
@@ -290,7 +307,8 @@ fn a_reload_replaces_keys_and_reports_what_it_cannot() {
     ] {
         parsed.keys.insert(key.into(), value);
     }
-    cluster.engine(1).handle_reload(Time::ZERO, Ok(parsed), &|_| Ok(()));
+    let input = Input::Reload { read: Ok(parsed), check: &|_| Ok(()) };
+    cluster.engine(1).handle_input(Time::ZERO, input);
     cluster.run();
     assert_eq!(error(&cluster.replies(1, 9)), 1);
     let lines = cluster.lines(1);
@@ -300,11 +318,12 @@ fn a_reload_replaces_keys_and_reports_what_it_cannot() {
     assert_eq!(map.get_text("totem.transport").as_deref(), Some("udpu"));
     assert_eq!((map.get_u32("totem.join"), map.get_u32("totem.token")), (Some(77), None));
     assert_eq!(map.get("config.reload_status"), Some(&Value::I32(1)));
-    // Five expected, one here.
+    // One of five expected votes is present.
     assert!(!cluster.engine(1).is_quorate());
 
     cluster.ask(1, 9, Message::request(7, 16).into_bytes());
-    cluster.engine(1).handle_reload(Time::ZERO, Err("parser error: x:1: y".into()), &|_| Ok(()));
+    let input = Input::Reload { read: Err("parser error: x:1: y".into()), check: &|_| Ok(()) };
+    cluster.engine(1).handle_input(Time::ZERO, input);
     cluster.run();
     assert_eq!(error(&cluster.replies(1, 9)), 7);
     assert!(
@@ -321,11 +340,8 @@ fn random_messages_from_clients_and_peers_never_panic() {
     for (nth, service) in services.iter().enumerate() {
         cluster.connect(1, nth as u64 + 1, *service);
     }
-    let mut seed = 42u64;
-    let mut random = move || {
-        seed = seed.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        (seed >> 33) as u32
-    };
+    let mut rng = StdRng::seed_from_u64(42);
+    let mut random = move || rng.random::<u32>();
     for round in 0..4000u32 {
         let len = 16 + random() as usize % 420;
         let mut bytes: Vec<u8> =
@@ -335,20 +351,21 @@ fn random_messages_from_clients_and_peers_never_panic() {
         cluster.ask(1, conn, bytes.clone());
         let mut exec = ((random() % 8) << 16) | (random() % 8);
         if exec >> 16 == ServiceId::Pload as u32 {
-            // Not its start (function 0): a load test of random size would outlast this one.
+            // Avoid function 0 of pload, which would start a load test of random size.
             exec |= 1;
         }
         bytes[..4].copy_from_slice(&exec.to_ne_bytes());
         let swapped = random() % 4 == 0;
         let group = if random() % 4 == 0 { GROUP_SYNC } else { GROUP_SERVICES };
-        cluster.engine(1).handle_delivery(Time::ZERO, NodeId(2), group, &bytes, swapped);
+        let input = Input::Delivery { from: NodeId(2), group, payload: &bytes, swapped };
+        cluster.engine(1).handle_input(Time::ZERO, input);
         cluster.run();
         cluster.seen[0].clear();
     }
 }
 
 #[test]
-fn ykd_lets_the_majority_of_the_last_primary_go_on() {
+fn ykd_keeps_the_majority_of_the_last_primary() {
     let provider = [("quorum.provider", Value::text("corosync_ykd"))];
     let mut cluster = Cluster::new(3, &provider);
     assert!((1..=3).all(|node| cluster.engine(node).is_quorate()));

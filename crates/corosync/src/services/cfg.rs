@@ -1,5 +1,5 @@
-//! Administration: state of the links and nodes, orderly shutdown by agreement, killing a node,
-//! reloading the configuration.
+//! The cfg service: link and node status, shutdown with a client vote, killing a node, and
+//! configuration reload.
 //!
 //! Source: `spec/corosync-services.md` §6.
 
@@ -10,7 +10,7 @@ use std::time::Duration;
 use base::log::Priority;
 use base::{NodeId, Time};
 
-use crate::engine::{ConnId, CryptoPhase, Ctx, Output, ServiceId, Surroundings, exec_id};
+use crate::engine::{ConnId, CryptoPhase, Ctx, Environment, Output, ServiceId, exec_id};
 use crate::wire::{CsError, Fields, Message};
 
 const SUBSYS: &str = "CFG";
@@ -57,18 +57,16 @@ struct Tracker {
     ballot: Ballot,
 }
 
-/// The service.
 #[derive(Debug, Default)]
 pub struct Cfg {
     trackers: Vec<Tracker>,
     vote: Option<Vote>,
-    /// Who waits for the end of a reload on this node.
+    /// The client that is waiting for the reload to finish.
     reloading: Option<ConnId>,
 }
 
 impl Cfg {
-    /// A client is gone.
-    pub fn disconnect(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
+    pub fn handle_disconnect(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
         if self.vote.as_ref().is_some_and(|vote| vote.requester == conn) {
             self.vote = None;
         }
@@ -79,11 +77,10 @@ impl Cfg {
     }
 
     /// When the running vote ends.
-    pub fn deadline(&self) -> Option<Time> {
+    pub fn next_deadline(&self) -> Option<Time> {
         self.vote.as_ref().map(|vote| vote.deadline)
     }
 
-    /// Time has passed.
     pub fn handle_timeout(&mut self, ctx: &mut Ctx<'_>) {
         let Some(vote) = &mut self.vote else { return };
         if ctx.now < vote.deadline {
@@ -93,17 +90,16 @@ impl Cfg {
         self.evaluate(ctx);
     }
 
-    /// A request of a client.
-    pub fn request(
+    pub fn handle_request(
         &mut self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) {
         let done = match message.i32(0) {
             Some(request::RING_STATUS_GET) => {
-                let answer = ring_status(around);
+                let answer = ring_status(env);
                 ctx.reply(conn, answer);
                 Some(())
             }
@@ -114,7 +110,7 @@ impl Cfg {
             Some(request::KILL_NODE) => self.kill_node(ctx, conn, message),
             Some(request::TRY_SHUTDOWN) => self.try_shutdown(ctx, conn, message),
             Some(request::REPLY_TO_SHUTDOWN) => self.reply_to_shutdown(ctx, conn, message),
-            Some(request::GET_NODE_ADDRS) => self.node_addresses(ctx, around, conn, message),
+            Some(request::GET_NODE_ADDRS) => self.node_addresses(ctx, env, conn, message),
             Some(request::LOCAL_GET) => {
                 let mut answer = Message::response(12, 32, CsError::Ok);
                 answer.put_u32(24, ctx.me.0);
@@ -130,10 +126,10 @@ impl Cfg {
                 Some(())
             }
             Some(request::REOPEN_LOG_FILES) => {
-                ctx.out.push(Output::ReopenLogs { conn });
+                ctx.out.push_back(Output::ReopenLogs { conn });
                 Some(())
             }
-            Some(request::NODE_STATUS_GET) => self.node_status(ctx, around, conn, message),
+            Some(request::NODE_STATUS_GET) => self.node_status(ctx, env, conn, message),
             Some(request::TRACK_START) => {
                 self.add_tracker(ctx, conn);
                 ctx.reply_status(conn, 2, CsError::Ok);
@@ -151,19 +147,17 @@ impl Cfg {
         }
     }
 
-    /// The log files were opened again, or not.
-    pub fn logs_reopened(&self, ctx: &mut Ctx<'_>, conn: ConnId, worked: bool) {
-        let error = if worked { CsError::Ok } else { CsError::FailedOperation };
+    pub fn handle_logs_reopened(&self, ctx: &mut Ctx<'_>, conn: ConnId, succeeded: bool) {
+        let error = if succeeded { CsError::Ok } else { CsError::FailedOperation };
         ctx.reply_status(conn, 15, error);
     }
 
-    /// A new key was loaded: from the place in the order where this comes back, it is used.
-    pub fn crypto_loaded(&self, ctx: &mut Ctx<'_>) {
+    /// Announces a newly loaded key. It is activated when the announcement is delivered.
+    pub fn handle_crypto_loaded(&self, ctx: &mut Ctx<'_>) {
         announce_crypto(ctx, PHASE_ACTIVATE);
     }
 
-    /// The reload on this node ended.
-    pub fn reloaded(&mut self, ctx: &mut Ctx<'_>, error: CsError) {
+    pub fn handle_reload(&mut self, ctx: &mut Ctx<'_>, error: CsError) {
         if let Some(conn) = self.reloading.take() {
             ctx.reply_status(conn, 14, error);
         }
@@ -279,7 +273,7 @@ impl Cfg {
         }
     }
 
-    /// One that stops listening does not stand in the way.
+    /// A client that stops tracking counts as agreeing to a pending shutdown.
     fn remove_tracker(&mut self, ctx: &mut Ctx<'_>, conn: ConnId) {
         let Some(at) = self.trackers.iter().position(|tracker| tracker.conn == conn) else {
             return;
@@ -301,12 +295,12 @@ impl Cfg {
     fn node_addresses(
         &self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<()> {
         let node = NodeId::from_wire(message.u32(16)?).unwrap_or(ctx.me);
-        let addresses = around.addresses(node);
+        let addresses = env.addresses(node);
         let Some(first) = addresses.first() else {
             ctx.reply(conn, Message::response(11, 32, CsError::NotExist));
             return Some(());
@@ -328,7 +322,7 @@ impl Cfg {
     fn node_status(
         &self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<()> {
@@ -340,7 +334,7 @@ impl Cfg {
         };
         let answer = if version != 1 {
             refused(CsError::NotSupported)
-        } else if let Some(status) = around.node_status(NodeId(node)) {
+        } else if let Some(status) = env.node_status(NodeId(node)) {
             let mut answer = Message::response(16, 4200, CsError::Ok);
             answer.put_u32(24, 1);
             answer.put_u32(28, node);
@@ -361,8 +355,7 @@ impl Cfg {
         Some(())
     }
 
-    /// A cluster message.
-    pub fn deliver(
+    pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,
@@ -382,13 +375,13 @@ impl Cfg {
                     let text = reason.split(|byte| *byte == 0).next().unwrap_or(reason);
                     let reason = String::from_utf8_lossy(text).into_owned();
                     ctx.notice(SUBSYS, format!("Killed by node {from} : {reason}"));
-                    ctx.out.push(Output::Die { status: STATUS_KILLED });
+                    ctx.out.push_back(Output::Exit { status: STATUS_KILLED });
                 }
             }
             function::SHUTDOWN => {
                 ctx.notice(SUBSYS, format!("Node {from} was shut down by sysadmin"));
                 if from == ctx.me {
-                    ctx.out.push(Output::Shutdown);
+                    ctx.out.push_back(Output::Shutdown);
                 }
             }
             function::RELOAD_CONFIG => {
@@ -396,9 +389,10 @@ impl Cfg {
                 if message.u32(16) == Some(ctx.me.0) {
                     self.reloading = message.u64(24).map(ConnId);
                 }
-                ctx.out.push(Output::ReadConfig);
+                ctx.out.push_back(Output::ReadConfig);
             }
-            // Each node follows its own announcements: they come behind what it sent before.
+            // A node acts only on its own announcements, which are ordered after its earlier
+            // messages.
             function::CRYPTO_RECONFIG if from == ctx.me => {
                 let phase = message.u32(16).unwrap_or(0);
                 ctx.log(Priority::Debug, SUBSYS, || {
@@ -409,7 +403,7 @@ impl Cfg {
                     PHASE_CLEANUP => CryptoPhase::CleanUp,
                     _ => return,
                 };
-                ctx.out.push(Output::Crypto(phase));
+                ctx.out.push_back(Output::Crypto(phase));
                 if phase == CryptoPhase::Activate {
                     announce_crypto(ctx, PHASE_CLEANUP);
                 }
@@ -419,7 +413,7 @@ impl Cfg {
     }
 }
 
-/// What fits a 256-byte C string.
+/// Truncates text to fit a 256-byte C string.
 fn cut(text: &str) -> &[u8] {
     &text.as_bytes()[..text.len().min(255)]
 }
@@ -442,9 +436,9 @@ fn test_shutdown(error: CsError, flags: u32) -> Message {
     event
 }
 
-fn ring_status(around: &dyn Surroundings) -> Message {
+fn ring_status(env: &dyn Environment) -> Message {
     let mut answer = Message::response(0, 10_272, CsError::Ok);
-    let links = around.links();
+    let links = env.links();
     answer.put_u32(24, links.len().min(16) as u32);
     for (nth, (name, status)) in links.iter().take(16).enumerate() {
         answer.put(32 + 128 * nth, &name.as_bytes()[..name.len().min(127)]);

@@ -11,7 +11,7 @@ fn bare(id: i32) -> Vec<u8> {
     Message::request(id, 16).into_bytes()
 }
 
-/// Two nodes; on node 1 the clients 7, 8 and 9.
+/// Two nodes, with clients 7, 8 and 9 on node 1.
 fn two() -> Cluster {
     let mut cluster = Cluster::new(2, &[]);
     cluster.form(&[&[1, 2]]);
@@ -51,7 +51,7 @@ fn trackers_vote_about_a_shutdown() {
 }
 
 #[test]
-fn silence_is_a_no_and_a_gone_tracker_a_yes() {
+fn a_timeout_vetoes_and_a_disconnect_agrees() {
     let mut cluster = two();
     cluster.ask(1, 7, word(10, 0));
     cluster.ask(1, 9, word(3, 0));
@@ -61,7 +61,7 @@ fn silence_is_a_no_and_a_gone_tracker_a_yes() {
     cluster.engine(1).handle_timeout(later);
     cluster.run();
     assert_eq!(error(&cluster.replies(1, 9)), 10);
-    assert!(cluster.events(1, 7).is_empty(), "nobody is told of the end");
+    assert!(cluster.events(1, 7).is_empty(), "trackers are not notified");
 
     cluster.ask(1, 9, word(3, 0));
     cluster.disconnect(1, 7);
@@ -80,7 +80,7 @@ fn only_members_can_be_killed() {
     };
     assert_eq!(error(&cluster.ask(1, 9, kill(5))), 12);
     assert_eq!(error(&cluster.ask(1, 9, kill(2))), 1);
-    assert!(cluster.seen[1].contains(&Output::Die { status: -1 }));
+    assert!(cluster.seen[1].contains(&Output::Exit { status: -1 }));
     assert!(cluster.lines(2).contains(&"Killed by node 1 : why?".into()));
 }
 

@@ -1,5 +1,5 @@
-//! Access to the configuration map for clients, and the agreement on one version of the
-//! configuration among the nodes.
+//! The cmap service: client access to the map, and the check that all nodes have the same
+//! `config_version`.
 //!
 //! Source: `spec/corosync-services.md` §7.
 
@@ -12,19 +12,19 @@ use base::log::Priority;
 use base::{NodeId, Time};
 
 use crate::cmap::{Change, Map, Value, is_for_root};
-use crate::engine::{ConnId, Ctx, Output, ServiceId, Surroundings, exec_id};
+use crate::engine::{ConnId, Ctx, Environment, Output, ServiceId, exec_id};
 use crate::wire::{CsError, Fields, Message};
 
 const SUBSYS: &str = "CMAP";
 const VERSION_KEY: &str = "totem.config_version";
 /// How old the snapshot of the statistics may get.
 const STATS_AGE_MS: u64 = 100;
-/// How often single statistics that somebody tracks are looked at.
+/// The polling interval for tracked statistics.
 const STATS_POLL: Duration = Duration::from_millis(1500);
-/// What of the statistics can be cleared, by writing to keys that are not listed.
+/// The statistics that can be reset by writing to the hidden keys `stats.clear.*`.
 const CLEARABLE: &[&str] = &["knet", "ipc", "totem", "schedmiss", "all"];
 
-/// The keys that count the services' messages begin so.
+/// The prefix of the services' message counters.
 const COUNTERS: &str = "runtime.services.";
 
 const TRACK_DELETE: i32 = 1;
@@ -33,7 +33,7 @@ const TRACK_ADD: i32 = 4;
 const TRACK_PREFIX: i32 = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Which {
+enum MapKind {
     Config,
     Stats,
 }
@@ -41,7 +41,7 @@ enum Which {
 #[derive(Debug)]
 struct Iterator {
     conn: ConnId,
-    map: Which,
+    map: MapKind,
     prefix: String,
     last: Option<String>,
 }
@@ -49,21 +49,21 @@ struct Iterator {
 #[derive(Debug)]
 struct Tracker {
     conn: ConnId,
-    map: Which,
+    map: MapKind,
     key: String,
     kind: i32,
     instance: u64,
-    /// The value of a single statistic when it was last looked at.
+    /// The tracked statistic's value at the last poll.
     seen: Option<Value>,
 }
 
 impl Tracker {
-    /// Whether it must be asked for a change: statistics change without telling.
+    /// Statistics produce no change events, so their trackers must be polled.
     fn is_polled(&self) -> bool {
-        self.map == Which::Stats && self.kind & TRACK_PREFIX == 0 && self.kind & TRACK_MODIFY != 0
+        self.map == MapKind::Stats && self.kind & TRACK_PREFIX == 0 && self.kind & TRACK_MODIFY != 0
     }
 
-    fn wants(&self, map: Which, change: &Change) -> bool {
+    fn wants(&self, map: MapKind, change: &Change) -> bool {
         let event = event_of(change);
         let matches = if self.kind & TRACK_PREFIX != 0 || self.key.is_empty() {
             change.key.starts_with(&self.key)
@@ -82,14 +82,14 @@ fn event_of(change: &Change) -> i32 {
     }
 }
 
-/// The service.
 #[derive(Debug, Default)]
 pub struct Cmap {
     on_stats: Vec<ConnId>,
     iterators: BTreeMap<u64, Iterator>,
     trackers: BTreeMap<u64, Tracker>,
-    /// Somebody tracks the counters of the services: asked with every message.
-    is_counting_watched: bool,
+    /// Whether a client tracks the message counters. Cached because it is checked for every
+    /// message.
+    are_counters_tracked: bool,
     next_handle: u64,
     stats: Map,
     stats_at: Option<Time>,
@@ -100,81 +100,78 @@ pub struct Cmap {
 }
 
 impl Tracker {
-    /// Whether keys below this prefix may be among what is tracked.
-    fn is_near(&self, prefix: &str) -> bool {
+    /// Whether this tracker can match keys with this prefix.
+    fn overlaps(&self, prefix: &str) -> bool {
         self.key.starts_with(prefix) || prefix.starts_with(&self.key)
     }
 }
 
 impl Cmap {
-    /// A client is gone.
-    pub fn disconnect(&mut self, conn: ConnId) {
+    pub fn handle_disconnect(&mut self, conn: ConnId) {
         self.on_stats.retain(|other| *other != conn);
         self.iterators.retain(|_, iterator| iterator.conn != conn);
         self.trackers.retain(|_, tracker| tracker.conn != conn);
         self.note_watchers();
     }
 
-    /// Whether somebody tracks keys below this prefix.
+    /// Whether any client tracks keys with this prefix.
     pub fn is_tracked(&self, prefix: &str) -> bool {
-        self.trackers.values().any(|tracker| tracker.is_near(prefix))
+        self.trackers.values().any(|tracker| tracker.overlaps(prefix))
     }
 
-    /// Whether somebody wants to hear of each message that a service sends or gets.
-    pub fn is_counting_watched(&self) -> bool {
-        self.is_counting_watched
+    pub fn are_counters_tracked(&self) -> bool {
+        self.are_counters_tracked
     }
 
     fn note_watchers(&mut self) {
-        self.is_counting_watched = self.trackers.values().any(|tracker| {
-            tracker.map == Which::Config
+        self.are_counters_tracked = self.trackers.values().any(|tracker| {
+            tracker.map == MapKind::Config
                 && tracker.kind & TRACK_MODIFY != 0
-                && tracker.is_near(COUNTERS)
+                && tracker.overlaps(COUNTERS)
         });
     }
 
-    /// A change of the map: tells those who track it.
+    /// Notifies the trackers of a changed key.
     pub fn notify(&self, ctx: &mut Ctx<'_>, change: &Change) {
-        self.tell(ctx, Which::Config, change);
+        self.notify_trackers(ctx, MapKind::Config, change);
     }
 
-    /// A key of the statistics came or went.
+    /// Notifies the trackers of an added or removed statistics key.
     pub fn notify_stats(&self, ctx: &mut Ctx<'_>, change: &Change) {
-        self.tell(ctx, Which::Stats, change);
+        self.notify_trackers(ctx, MapKind::Stats, change);
     }
 
-    fn tell(&self, ctx: &mut Ctx<'_>, map: Which, change: &Change) {
-        let mut told: Vec<(&u64, &Tracker)> =
+    fn notify_trackers(&self, ctx: &mut Ctx<'_>, map: MapKind, change: &Change) {
+        let mut matching: Vec<(&u64, &Tracker)> =
             self.trackers.iter().filter(|(_, tracker)| tracker.wants(map, change)).collect();
-        // The longest key first; trackers of one key: exact ones from the newest to the oldest,
-        // then those of the prefix from the oldest to the newest.
-        told.sort_by_key(|(handle, tracker)| {
+        // Longest key first. For the same key: exact trackers from newest to oldest, then prefix
+        // trackers from oldest to newest.
+        matching.sort_by_key(|(handle, tracker)| {
             let is_prefix = tracker.kind & TRACK_PREFIX != 0;
             let age = if is_prefix { **handle } else { u64::MAX - **handle };
             (Reverse(tracker.key.len()), is_prefix, age)
         });
-        for (_, tracker) in told {
+        for (_, tracker) in matching {
             ctx.event(tracker.conn, notification(tracker.instance, change));
         }
     }
 
-    /// A request of a client.
-    pub fn request(
+    pub fn handle_request(
         &mut self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) {
         let id = message.i32(0).unwrap_or(-1);
-        if self.which(conn) == Which::Stats {
-            self.refresh_stats(ctx.now, around);
+        if self.map_kind(conn) == MapKind::Stats {
+            self.refresh_stats(ctx.now, env);
         }
         let answer = match id {
-            request::SET => self.set(ctx, around, conn, message),
-            request::DELETE => self.delete(ctx, around, conn, message),
+            request::SET => self.set(ctx, env, conn, message),
+            request::DELETE => self.delete(ctx, env, conn, message),
             request::GET => self.get(ctx, conn, message),
-            request::ADJUST_INT => self.adjust(ctx, around, conn, message),
+            request::ADJUST_INT => self.adjust(ctx, env, conn, message),
             request::ITER_INIT => self.iter_init(conn, message),
             request::ITER_NEXT => self.iter_next(ctx, conn, message),
             request::ITER_FINALIZE => self.iter_finalize(conn, message),
@@ -187,17 +184,17 @@ impl Cmap {
         ctx.reply(conn, answer.unwrap_or_else(failed));
     }
 
-    /// When tracked statistics are to be looked at ([`Cmap::poll_stats`]).
-    pub fn stats_deadline(&self) -> Option<Time> {
+    /// When to call [`Cmap::handle_stats`].
+    pub fn next_deadline(&self) -> Option<Time> {
         let polls = self.trackers.values().any(Tracker::is_polled);
         polls.then(|| self.polled_at + STATS_POLL)
     }
 
-    /// Looks whether tracked statistics changed. The event has the new value for both: the old
-    /// one is not kept by upstream either.
-    pub fn poll_stats(&mut self, ctx: &mut Ctx<'_>, around: &dyn Surroundings) {
+    /// Notifies trackers of changed statistics. As upstream, the event has the new value in both
+    /// the old and the new field.
+    pub fn handle_stats(&mut self, ctx: &mut Ctx<'_>, env: &dyn Environment) {
         self.polled_at = ctx.now;
-        self.refresh_stats(ctx.now, around);
+        self.refresh_stats(ctx.now, env);
         for tracker in self.trackers.values_mut().filter(|tracker| tracker.is_polled()) {
             let Some(now) = self.stats.get(&tracker.key) else { continue };
             if tracker.seen.as_ref() == Some(now) {
@@ -210,18 +207,18 @@ impl Cmap {
         }
     }
 
-    fn which(&self, conn: ConnId) -> Which {
-        if self.on_stats.contains(&conn) { Which::Stats } else { Which::Config }
+    fn map_kind(&self, conn: ConnId) -> MapKind {
+        if self.on_stats.contains(&conn) { MapKind::Stats } else { MapKind::Config }
     }
 
-    fn refresh_stats(&mut self, now: Time, around: &dyn Surroundings) {
+    fn refresh_stats(&mut self, now: Time, env: &dyn Environment) {
         let fresh = self.stats_at.is_some_and(|at| now.since(at).as_millis() < STATS_AGE_MS.into());
         if fresh {
             return;
         }
         self.stats_at = Some(now);
         self.stats = Map::new();
-        for (key, value) in around.stats() {
+        for (key, value) in env.stats() {
             self.stats.put(&key, value);
         }
         self.stats.take_changes();
@@ -230,21 +227,21 @@ impl Cmap {
     fn set(
         &mut self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<Message> {
         let key = key_at(message, 16)?;
         let len = usize::try_from(message.u64(280)?).ok()?;
         let kind = message.u8(288)?;
-        // The end of the message is the end of a text.
+        // A string also ends at the end of the message.
         let available = message.tail(296)?;
         let bytes =
             if kind == 11 && len > available.len() { available } else { available.get(..len)? };
-        let error = if self.which(conn) == Which::Stats {
+        let error = if self.map_kind(conn) == MapKind::Stats {
             match key.strip_prefix("stats.clear.") {
                 Some(what) if CLEARABLE.iter().any(|known| what.starts_with(known)) => {
-                    around.clear_stats(what);
+                    env.clear_stats(what);
                     self.stats_at = None;
                     CsError::Ok
                 }
@@ -255,7 +252,7 @@ impl Cmap {
             CsError::Access
         } else {
             match Value::from_bytes(kind, bytes) {
-                Some(value) if may_change(ctx, around, conn, &key, Some(&value)) => {
+                Some(value) if may_change(ctx, env, conn, &key, Some(&value)) => {
                     ctx.map.set(&key, value).map_or_else(CsError::from, |()| CsError::Ok)
                 }
                 Some(_) => CsError::Access,
@@ -268,13 +265,13 @@ impl Cmap {
     fn delete(
         &mut self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<Message> {
         let key = key_at(message, 16)?;
         let error =
-            if self.which(conn) == Which::Stats || !may_change(ctx, around, conn, &key, None) {
+            if self.map_kind(conn) == MapKind::Stats || !may_change(ctx, env, conn, &key, None) {
                 CsError::Access
             } else {
                 ctx.map.delete(&key).map_or_else(CsError::from, |()| CsError::Ok)
@@ -285,7 +282,7 @@ impl Cmap {
     fn get(&mut self, ctx: &mut Ctx<'_>, conn: ConnId, message: &Fields<'_>) -> Option<Message> {
         let key = key_at(message, 16)?;
         let room = usize::try_from(message.u64(280)?).ok()?;
-        let map: &Map = if self.which(conn) == Which::Stats { &self.stats } else { ctx.map };
+        let map: &Map = if self.map_kind(conn) == MapKind::Stats { &self.stats } else { ctx.map };
         let Some(value) = map.get(&key) else {
             return Some(Message::response(2, 40, CsError::NotExist));
         };
@@ -293,7 +290,7 @@ impl Cmap {
         if room != 0 && room < bytes.len() {
             return Some(Message::response(2, 40, CsError::InvalidParam));
         }
-        // A client may claim any buffer; what it gets is bounded by what a value can be.
+        // Limit the buffer size claimed by the client to the largest possible value.
         let room = room.min(crate::cmap::VALUE_MAX + 1);
         let mut answer = Message::response(2, 40 + room, CsError::Ok);
         answer.put_u64(24, bytes.len() as u64);
@@ -307,14 +304,14 @@ impl Cmap {
     fn adjust(
         &mut self,
         ctx: &mut Ctx<'_>,
-        around: &dyn Surroundings,
+        env: &dyn Environment,
         conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<Message> {
         let key = key_at(message, 16)?;
         let step = message.i32(280)?;
         let error =
-            if self.which(conn) == Which::Stats || !may_change(ctx, around, conn, &key, None) {
+            if self.map_kind(conn) == MapKind::Stats || !may_change(ctx, env, conn, &key, None) {
                 CsError::Access
             } else {
                 ctx.map.adjust(&key, step).map_or_else(CsError::from, |()| CsError::Ok)
@@ -330,7 +327,7 @@ impl Cmap {
     fn iter_init(&mut self, conn: ConnId, message: &Fields<'_>) -> Option<Message> {
         let prefix = key_at(message, 16)?;
         let handle = self.handle();
-        let map = self.which(conn);
+        let map = self.map_kind(conn);
         self.iterators.insert(handle, Iterator { conn, map, prefix, last: None });
         let mut answer = Message::response(4, 32, CsError::Ok);
         answer.put_u64(24, handle);
@@ -348,7 +345,7 @@ impl Cmap {
         else {
             return Some(Message::response(5, 304, CsError::BadHandle));
         };
-        let map: &Map = if iterator.map == Which::Stats { &self.stats } else { ctx.map };
+        let map: &Map = if iterator.map == MapKind::Stats { &self.stats } else { ctx.map };
         let Some((key, value)) = map.next_after(&iterator.prefix, iterator.last.as_deref()) else {
             return Some(Message::response(5, 304, CsError::NoSections));
         };
@@ -373,17 +370,17 @@ impl Cmap {
         let key = key_at(message, 16)?;
         let kind = message.i32(280)?;
         let instance = message.u64(288)?;
-        let map = self.which(conn);
+        let map = self.map_kind(conn);
         if kind & !0xf != 0 {
             return Some(Message::response(7, 32, CsError::InvalidParam));
         }
         let both = TRACK_ADD | TRACK_DELETE;
-        if map == Which::Stats && kind & TRACK_PREFIX != 0 && kind & both != both {
+        if map == MapKind::Stats && kind & TRACK_PREFIX != 0 && kind & both != both {
             return Some(Message::response(7, 32, CsError::NotSupported));
         }
         let handle = self.handle();
-        let seen = (map == Which::Stats).then(|| self.stats.get(&key).cloned()).flatten();
-        if self.stats_deadline().is_none() {
+        let seen = (map == MapKind::Stats).then(|| self.stats.get(&key).cloned()).flatten();
+        if self.next_deadline().is_none() {
             self.polled_at = now;
         }
         self.trackers.insert(handle, Tracker { conn, map, key, kind, instance, seen });
@@ -425,20 +422,19 @@ impl Cmap {
         Some(status(10, error))
     }
 
-    // --- The agreement on the configuration's version ---
+    // --- Checking `config_version` ---
 
-    /// A synchronisation begins.
     pub fn sync_init(&mut self, map: &Map) {
         self.my_version = map.get_u64(VERSION_KEY).unwrap_or(0);
         self.highest_version = self.my_version;
     }
 
-    /// Tells the others the own version.
+    /// Sends this node's version.
     pub fn sync_process(&mut self, ctx: &mut Ctx<'_>) {
         self.send_version(ctx, 0);
     }
 
-    /// The own version changed at run time.
+    /// Announces a version that was changed at run time.
     pub fn version_changed(&mut self, ctx: &mut Ctx<'_>) {
         self.send_version(ctx, 1);
     }
@@ -459,7 +455,7 @@ impl Cmap {
     }
 
     /// A node's version arrived.
-    pub fn deliver(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: &Fields<'_>) {
+    pub fn handle_delivery(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: &Fields<'_>) {
         let Some(version) = version_in(message) else { return };
         ctx.map.put(&format!("runtime.members.{from}.config_version"), Value::U64(version));
         if from != ctx.me && version > self.highest_version {
@@ -467,7 +463,7 @@ impl Cmap {
         }
     }
 
-    /// Everybody has sent: a node whose version is not the newest must not go on.
+    /// Shuts down a newly started node whose version is not the highest.
     pub fn sync_activate(&mut self, ctx: &mut Ctx<'_>, trans: &[NodeId]) {
         let debug = |ctx: &mut Ctx<'_>, text: &str| {
             ctx.log(Priority::Debug, SUBSYS, || text.to_owned());
@@ -490,15 +486,15 @@ impl Cmap {
                      ({mine})! Exiting"
                 )
             });
-            ctx.out.push(Output::Shutdown);
+            ctx.out.push_back(Output::Shutdown);
         }
     }
 }
 
-/// Whether a client may give a key of the configuration this value, or another one (`None`).
+/// Whether a client may set a key to this value. `None` means any other kind of change.
 fn may_change(
     ctx: &mut Ctx<'_>,
-    around: &dyn Surroundings,
+    env: &dyn Environment,
     conn: ConnId,
     key: &str,
     value: Option<&Value>,
@@ -506,7 +502,7 @@ fn may_change(
     if ctx.map.is_read_only(key) {
         return false;
     }
-    let may = !is_for_root(key, value) || around.is_root(conn);
+    let may = !is_for_root(key, value) || env.is_root(conn);
     if !may {
         ctx.log(Priority::Warning, SUBSYS, || format!("{key} can be changed by root only"));
     }
@@ -531,7 +527,7 @@ fn version_in(message: &Fields<'_>) -> Option<u64> {
 }
 
 fn notification(instance: u64, change: &Change) -> Message {
-    // What a counter was before is not told: programs print it when it is.
+    // Omit a counter's old value, because tools would print it.
     let before = change.old.as_ref().filter(|_| !change.key.starts_with(COUNTERS));
     let bytes = |value: Option<&Value>| value.map_or(Vec::new(), Value::to_bytes);
     let (new, old) = (bytes(change.new.as_ref()), bytes(before));
@@ -548,7 +544,7 @@ fn notification(instance: u64, change: &Change) -> Message {
     event
 }
 
-/// A key in a request, without the NULs a client may count in.
+/// Reads a key from a request, without any NULs included in its length.
 fn key_at(message: &Fields<'_>, offset: usize) -> Option<String> {
     let name = message.name(offset)?;
     let end = name.iter().position(|byte| *byte == 0).unwrap_or(name.len());

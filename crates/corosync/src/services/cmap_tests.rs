@@ -1,4 +1,5 @@
 use super::*;
+use crate::engine::Input;
 use crate::engine::tests::{Cluster, NOT_ROOT, error};
 
 fn set(key: &str, kind: u8, value: &[u8]) -> Vec<u8> {
@@ -53,9 +54,9 @@ fn values_are_set_and_got() {
     assert_eq!(error(&cluster.ask(1, 9, set("my.key", 6, &[0; 3]))), 7);
 }
 
-/// It opens log files and ends the machine: whoever else may use the map must not say which or when.
+/// The engine opens log files and reboots the host as root, so other users must not control that.
 #[test]
-fn what_the_engine_does_as_root_is_for_root_to_say() {
+fn privileged_keys_need_root() {
     let mut cluster = one();
     let user = NOT_ROOT.0;
     cluster.connect(1, user, ServiceId::Cmap);
@@ -94,7 +95,7 @@ fn what_the_engine_does_as_root_is_for_root_to_say() {
 }
 
 #[test]
-fn trackers_hear_of_changes_before_the_answer() {
+fn trackers_are_notified_before_the_response() {
     let mut cluster = one();
     let answer = cluster.ask(1, 9, track("my.", 8 | 4 | 2 | 1, 77));
     let handle = Fields::new(&answer[0]).u64(24).unwrap();
@@ -180,7 +181,7 @@ fn the_version_message_is_upstreams_and_stale_nodes_stop() {
 }
 
 #[test]
-fn keys_of_the_statistics_that_come_and_go_are_told() {
+fn added_and_removed_stats_keys_are_notified() {
     let mut cluster = one();
     let mut select = Message::request(9, 24);
     select.put_u32(16, 1);
@@ -188,20 +189,22 @@ fn keys_of_the_statistics_that_come_and_go_are_told() {
     assert_eq!(error(&cluster.ask(1, 9, track("stats.ipcs.", 8 | 4, 5))), 19);
     assert_eq!(error(&cluster.ask(1, 9, track("stats.ipcs.", 8 | 4 | 1, 5))), 1);
     let key = "stats.ipcs.service2.77.0x5.procname";
-    cluster.engine(1).handle_stats_key(Time::ZERO, key, &"crm_mon".into(), true);
-    cluster.engine(1).handle_stats_key(Time::ZERO, key, &"crm_mon".into(), false);
+    let input = Input::StatsKey { key, value: &"crm_mon".into(), is_new: true };
+    cluster.engine(1).handle_input(Time::ZERO, input);
+    let input = Input::StatsKey { key, value: &"crm_mon".into(), is_new: false };
+    cluster.engine(1).handle_input(Time::ZERO, input);
     cluster.run();
     let events = cluster.events(1, 9);
     let kinds: Vec<_> = events.iter().map(|event| Fields::new(event).u32(296)).collect();
     assert_eq!(kinds, [Some(4), Some(1)]);
     assert_eq!(&events[0][336..], b"crm_mon\0");
-    // The configuration's trackers have nothing to do with it.
+    // The main map's trackers are not affected.
     cluster.ask(1, 9, set("stats.clear.all", 2, &[1]));
     assert_eq!(cluster.events(1, 9).len(), 0);
 }
 
 #[test]
-fn who_tracks_the_counters_hears_of_each_message() {
+fn counter_trackers_see_every_message() {
     let mut cluster = one();
     cluster.connect(1, 8, ServiceId::Cfg);
     let reload = || Message::request(7, 16).into_bytes();
@@ -213,7 +216,7 @@ fn who_tracks_the_counters_hears_of_each_message() {
     let event = cluster.events(1, 9).remove(0);
     let fields = Fields::new(&event);
     assert_eq!((fields.u32(296), fields.u64(336)), (Some(2), Some(2)));
-    // What it was before is left out.
+    // The old value is omitted.
     assert_eq!((fields.u8(312), fields.u64(328), event.len()), (Some(0), Some(0), 344));
     cluster.ask(1, 9, with_handle(8, handle));
     cluster.ask(1, 8, reload());
@@ -221,7 +224,7 @@ fn who_tracks_the_counters_hears_of_each_message() {
 }
 
 #[test]
-fn a_version_that_is_taken_away_is_remembered() {
+fn a_deleted_version_is_remembered() {
     let mut cluster = one();
     let version =
         |cluster: &mut Cluster| cluster.engine(1).map().get_u64("runtime.members.1.config_version");

@@ -1,11 +1,10 @@
-//! The load test: every node sends so many messages at once, and each engine ends, the hard way,
-//! as soon as it has that many. It measures a ring that nobody needs any more; `quorate cpg-load`
-//! measures one that lives on.
+//! The `pload` load test: every node sends `pload.count` messages, and each engine exits abruptly
+//! after receiving that many. It destroys the cluster; `quorate cpg-load` does not.
 //!
-//! Whoever may write the map can begin it, with a phrase that nobody writes by accident. The other
-//! nodes are told through the ring and trust it, as with everything else.
+//! Any client with write access to the map can start it by setting a confirmation phrase. The other
+//! nodes obey the start message without further checks, like any cluster message.
 //!
-//! Source: `spec/corosync-services.md` §10; runs of Debian's engine, alone and beside ours.
+//! Source: `spec/corosync-services.md` §10, and runs of Debian's corosync, also in mixed clusters.
 
 use base::log::Priority;
 use base::{NodeId, Time};
@@ -14,9 +13,9 @@ use crate::cmap::{Change, Map, Value};
 use crate::engine::{Ctx, Output, ServiceId, exec_id};
 use crate::wire::{Fields, Message};
 
-/// What `pload.start` has to be.
+/// The value of `pload.start` that starts the test.
 const PHRASE: &str = "i_totally_understand_pload_will_crash_my_cluster_and_kill_corosync_on_exit";
-/// The exit status that says it was this.
+/// The exit status at the end of the test.
 const STATUS: i32 = 99;
 
 const START: u16 = 0;
@@ -25,10 +24,9 @@ const MCAST: u16 = 1;
 const COUNT: u32 = 1_500_000;
 const SIZE: u32 = 300;
 const SIZE_MAX: u32 = 1 << 20;
-/// Own messages that may be on their way: enough to fill the ring, not the memory.
-const UNDER_WAY: u32 = 1 << 20;
+/// Limits the data in flight: enough to saturate the ring without exhausting memory.
+const IN_FLIGHT_MAX: u32 = 1 << 20;
 
-/// The service.
 #[derive(Debug, Default)]
 pub struct Pload {
     run: Option<Run>,
@@ -37,7 +35,7 @@ pub struct Pload {
 #[derive(Debug)]
 struct Run {
     since: Time,
-    /// Messages that each node sends, and after which each ends. With 0 they go on for ever.
+    /// Messages to send, and to receive before exiting. 0 means unlimited.
     count: u32,
     size: u32,
     sent: u64,
@@ -58,7 +56,7 @@ fn settings(ctx: &mut Ctx<'_>) -> (u32, u32) {
 
 impl Pload {
     /// `pload.start` was written.
-    pub fn asked(&self, ctx: &mut Ctx<'_>, change: &Change) {
+    pub fn handle_start(&self, ctx: &mut Ctx<'_>, change: &Change) {
         if change.new.as_ref().and_then(Value::as_text).as_deref() != Some(PHRASE) {
             return;
         }
@@ -70,8 +68,7 @@ impl Pload {
         ctx.mcast(ServiceId::Pload, START, message.into_bytes());
     }
 
-    /// A message of the test.
-    pub fn deliver(
+    pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,
@@ -84,7 +81,7 @@ impl Pload {
                 let size = size.min(SIZE_MAX);
                 let run = Run { since: ctx.now, count, size, sent: 0, delivered: 0 };
                 let run = self.run.insert(run);
-                for _ in 0..(UNDER_WAY / size.max(64)).max(1) {
+                for _ in 0..(IN_FLIGHT_MAX / size.max(64)).max(1) {
                     run.send(ctx);
                 }
             }
@@ -125,30 +122,31 @@ impl Run {
             ),
         );
         ctx.log(Priority::Warning, "PLOAD", || "Stopping corosync the hard way".into());
-        ctx.out.push(Output::Die { status: STATUS });
+        ctx.out.push_back(Output::Exit { status: STATUS });
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::engine::Input;
     use crate::engine::tests::Cluster;
 
     fn begin(cluster: &mut Cluster, node: u32, word: &str) {
         let now = cluster.now;
         let engine = cluster.engine(node);
         engine.map_mut().put("pload.start", word.into());
-        engine.handle_map_changed(now);
+        engine.handle_input(now, Input::MapChanged);
         cluster.run();
     }
 
     fn ends(cluster: &Cluster, node: usize) -> usize {
-        let is_end = |output: &&Output| **output == Output::Die { status: 99 };
+        let is_end = |output: &&Output| **output == Output::Exit { status: 99 };
         cluster.seen[node - 1].iter().filter(is_end).count()
     }
 
     #[test]
-    fn only_the_phrase_begins_it_and_all_engines_end() {
+    fn only_the_phrase_starts_the_test_and_all_engines_exit() {
         let keys = [("pload.count", Value::U32(5000)), ("pload.size", Value::U32(1000))];
         let mut cluster = Cluster::new(3, &keys);
         cluster.form(&[&[1, 2, 3]]);
@@ -158,8 +156,8 @@ mod tests {
         }
         begin(&mut cluster, 2, PHRASE);
         assert_eq!((1..=3).map(|node| ends(&cluster, node)).collect::<Vec<_>>(), [1, 1, 1]);
-        let said = format!("{:?}", cluster.seen[0]);
-        assert!(said.contains(" 5000 Writes 1000 bytes per write "), "{said}");
+        let logged = format!("{:?}", cluster.seen[0]);
+        assert!(logged.contains(" 5000 Writes 1000 bytes per write "), "{logged}");
     }
 
     #[test]
@@ -170,7 +168,9 @@ mod tests {
         for (function, size) in [(MCAST, 300), (START, 16)] {
             let message = Message::request(exec_id(ServiceId::Pload, function), size).into_bytes();
             let group = crate::engine::GROUP_SERVICES;
-            cluster.engine(1).handle_delivery(now, NodeId(2), group, &message, false);
+            let input =
+                Input::Delivery { from: NodeId(2), group, payload: &message, swapped: false };
+            cluster.engine(1).handle_input(now, input);
         }
         cluster.run();
         assert_eq!(ends(&cluster, 1), 0);

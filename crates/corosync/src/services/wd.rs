@@ -1,10 +1,9 @@
-//! `wd`: the hardware watchdog, and what is done about failing resources.
+//! The `wd` service: controls the hardware watchdog and recovers from failed resources.
 //!
-//! The device (`resources.watchdog_device`) is opened and fed by the shell; this core says when to
-//! stop feeding it. A resource is whatever has a `state` under `resources.process.<name>.` (libsam
-//! makes them) or `resources.system.<name>.` (mon makes them) and a `recovery`. While its state
-//! is `running` it is looked at every `poll_period`: it fails when its state says so, or when its
-//! `last_updated` is too old.
+//! The shell opens and feeds `resources.watchdog_device`; this service decides when to stop. A
+//! resource has `state` and `recovery` keys under `resources.process.<name>.` (from libsam) or
+//! `resources.system.<name>.` (from `mon`). A running resource is checked every `poll_period`. It
+//! has failed if its state says so or its `last_updated` is too old.
 //!
 //! Source: `spec/corosync-services.md` §10.
 
@@ -29,10 +28,9 @@ struct Resource {
     next: Option<Time>,
 }
 
-/// The service.
 #[derive(Debug, Default)]
 pub struct Wd {
-    /// By the keys' common part, `resources.process.77`.
+    /// Indexed by key prefix, such as `resources.process.77`.
     resources: BTreeMap<String, Resource>,
     timeout: u32,
     is_running: bool,
@@ -58,7 +56,7 @@ impl Wd {
             Some("" | "off") => warning(ctx, "Watchdog disabled by configuration"),
             Some(device) => {
                 let device = device.to_owned();
-                ctx.out.push(Output::Watchdog(Watchdog::Open { device, timeout }));
+                ctx.out.push_back(Output::Watchdog(Watchdog::Open { device, timeout }));
             }
         }
         let found: Vec<String> = KINDS
@@ -67,7 +65,7 @@ impl Wd {
             .filter_map(|key| key.strip_suffix(".state").map(str::to_owned))
             .collect();
         for base in found {
-            self.reconsider(ctx, &base);
+            self.update_resource(ctx, &base);
         }
         if self.resources.is_empty() {
             ctx.log(Priority::Info, SUBSYS, || "no resources configured.".into());
@@ -75,13 +73,12 @@ impl Wd {
         self.is_running = true;
     }
 
-    /// When a resource is to be looked at.
-    pub fn deadline(&self) -> Option<Time> {
+    /// When the next resource check is due.
+    pub fn next_deadline(&self) -> Option<Time> {
         self.resources.values().filter_map(|resource| resource.next).min()
     }
 
-    /// A key changed.
-    pub fn changed(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
+    pub fn handle_change(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
         if !self.is_running {
             return;
         }
@@ -96,14 +93,14 @@ impl Wd {
         match field {
             "state" | "recovery" | "poll_period" => {
                 let base = base.to_owned();
-                self.reconsider(ctx, &base);
+                self.update_resource(ctx, &base);
             }
             _ => {}
         }
     }
 
-    /// What cannot be is taken back, so that the map tells what the device does; a key that goes
-    /// changes nothing. (Both as observed with 3.1.7.)
+    /// Reverts an invalid timeout so that the map matches the device. Deleting the key has no
+    /// effect. (Both as observed with 3.1.7.)
     fn timeout_changed(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
         if change.new.is_none() {
             return;
@@ -112,13 +109,13 @@ impl Wd {
             None => ctx.map.put(TIMEOUT, Value::U32(self.timeout)),
             Some(timeout) if timeout != self.timeout => {
                 self.timeout = timeout;
-                ctx.out.push(Output::Watchdog(Watchdog::SetTimeout { timeout }));
+                ctx.out.push_back(Output::Watchdog(Watchdog::SetTimeout { timeout }));
             }
             Some(_) => {}
         }
     }
 
-    fn reconsider(&mut self, ctx: &mut Ctx<'_>, base: &str) {
+    fn update_resource(&mut self, ctx: &mut Ctx<'_>, base: &str) {
         let name = name_of(base);
         let state = ctx.map.get_text(&format!("{base}.state"));
         let recovery = ctx.map.get_text(&format!("{base}.recovery"));
@@ -126,7 +123,7 @@ impl Wd {
             if self.resources.remove(base).is_some() {
                 warning(ctx, &format!("resource \"{name}\" deleted from cmap!"));
             } else if recovery.is_some() && self.is_running {
-                // Its maker writes one key after the other.
+                // This is normal while a client creates the keys one by one.
                 ctx.log(Priority::Debug, SUBSYS, || {
                     format!("resource {name} missing a state key.")
                 });
@@ -140,7 +137,7 @@ impl Wd {
         let period = match resource::period(ctx.map, base) {
             Ok(period) => period,
             Err(wanted) => {
-                resource::refuse_period(ctx, SUBSYS, name, wanted);
+                resource::warn_invalid_period(ctx, SUBSYS, name, wanted);
                 std::time::Duration::from_millis(PERIOD_DEFAULT_MS)
             }
         };
@@ -151,7 +148,8 @@ impl Wd {
         });
         resource.recovery = recovery;
         match (word.as_str(), resource.state) {
-            // What is not stopped is looked at; a failure is met at the first look.
+            // Monitor every resource that is not stopped. A failed one is handled at the first
+            // check.
             ("running", State::Stopped | State::Failed) | (_, State::Stopped)
                 if word != "stopped" =>
             {
@@ -172,7 +170,6 @@ impl Wd {
         }
     }
 
-    /// Time has passed.
     pub fn handle_timeout(&mut self, ctx: &mut Ctx<'_>) {
         let due: Vec<String> = self
             .resources
@@ -181,11 +178,11 @@ impl Wd {
             .map(|(base, _)| base.clone())
             .collect();
         for base in due {
-            self.look_at(ctx, &base);
+            self.check_resource(ctx, &base);
         }
     }
 
-    fn look_at(&mut self, ctx: &mut Ctx<'_>, base: &str) {
+    fn check_resource(&mut self, ctx: &mut Ctx<'_>, base: &str) {
         let Some(resource) = self.resources.get_mut(base) else { return };
         let period = resource::period(ctx.map, base)
             .unwrap_or(std::time::Duration::from_millis(PERIOD_DEFAULT_MS));
@@ -217,10 +214,10 @@ impl Wd {
         match recovery.as_str() {
             "watchdog" | "quit" => {
                 ctx.log(Priority::Alert, SUBSYS, || "NOT tickling the watchdog!".into());
-                ctx.out.push(Output::Watchdog(Watchdog::Starve));
+                ctx.out.push_back(Output::Watchdog(Watchdog::StopFeeding));
             }
-            "reboot" => ctx.out.push(Output::Watchdog(Watchdog::Reboot)),
-            "shutdown" => ctx.out.push(Output::Watchdog(Watchdog::PowerOff)),
+            "reboot" => ctx.out.push_back(Output::Watchdog(Watchdog::Reboot)),
+            "shutdown" => ctx.out.push_back(Output::Watchdog(Watchdog::PowerOff)),
             _ => {}
         }
     }
@@ -234,7 +231,7 @@ fn name_of(base: &str) -> &str {
     base.rsplit('.').next().unwrap_or(base)
 }
 
-/// The configured timeout, or the default if there is none. `None`, with a warning, if it cannot be.
+/// The configured or default timeout. Logs a warning and returns `None` if it is invalid.
 fn read_timeout(ctx: &mut Ctx<'_>) -> Option<u32> {
     let timeout = match ctx.map.get(TIMEOUT) {
         None => return Some(TIMEOUT_DEFAULT),

@@ -1,30 +1,30 @@
-//! The quorum provider `corosync_ykd`: no votes are counted. The partition that holds at least
-//! half of the last primary component, and of every one that was tried since, is the next primary
-//! component; so a majority of the last members suffices, however few they have become.
+//! The quorum provider `corosync_ykd`, which counts no votes. A partition becomes the primary
+//! component if it has at least half of the last primary component and of every one attempted
+//! since. The primary component can therefore shrink step by step.
 //!
-//! Pure: a configuration or a message in, a message to multicast or the verdict out.
-//! Source: `spec/corosync-services.md` §8.3.
+//! It takes memberships and messages, and returns messages to multicast or its decision. Source:
+//! `spec/corosync-services.md` §8.3.
 
 use base::NodeId;
 
 use crate::wire::Fields;
 
-/// Members of a session, and sessions of a list, that the format has room for.
-const MOST: usize = 32;
+/// The wire format's limit for members per session and sessions per list.
+const LIST_MAX: usize = 32;
 const SESSION: usize = 136;
 const STATE: usize = 8852;
 
 const SEND_STATE: u32 = 0;
 const ATTEMPT: u32 = 1;
 
-/// A primary component, formed or tried.
+/// A primary component that was formed or attempted.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Session {
     members: Vec<NodeId>,
     id: i32,
 }
 
-/// What a node knows of the past.
+/// A node's session history.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct State {
     last_primary: Session,
@@ -40,90 +40,85 @@ enum Mode {
     Attempts,
 }
 
-/// What follows.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Output {
     /// Multicast this.
     Send(Vec<u8>),
     /// This partition is the primary component.
     Primary,
 }
 
-/// The provider.
 #[derive(Debug)]
 pub struct Ykd {
     state: State,
     view: Vec<NodeId>,
     mode: Mode,
-    /// Who was heard in this mode, and what its state is.
-    heard: Vec<(NodeId, State)>,
+    /// The nodes whose message has arrived in this phase, with their states.
+    received: Vec<(NodeId, State)>,
 }
 
 impl Ykd {
-    /// A node that knows of nothing but itself.
     pub fn new(me: NodeId) -> Ykd {
         let last_primary = Session { members: vec![me], id: 0 };
         Ykd {
             state: State { last_primary, ..State::default() },
             view: Vec::new(),
             mode: Mode::States,
-            heard: Vec::new(),
+            received: Vec::new(),
         }
     }
 
-    /// Who is in the current configuration.
     pub fn view(&self) -> &[NodeId] {
         &self.view
     }
 
-    /// A new configuration, which is no primary component yet. Gives the message to multicast.
+    /// Starts a round for a new membership. Returns the message to multicast.
     pub fn configuration(&mut self, members: &[NodeId]) -> Vec<u8> {
         self.view = members.to_vec();
         self.mode = Mode::States;
-        self.heard.clear();
+        self.received.clear();
         let mut message = Vec::with_capacity(4 + STATE);
         message.extend(SEND_STATE.to_ne_bytes());
         self.state.write(&mut message);
         message
     }
 
-    /// A message of the group `ykd`.
-    pub fn receive(&mut self, from: NodeId, message: &Fields<'_>) -> Option<Verdict> {
+    pub fn handle_delivery(&mut self, from: NodeId, message: &Fields<'_>) -> Option<Output> {
         if !self.view.contains(&from) {
             return None;
         }
         let state = match (message.u32(0)?, self.mode) {
             (SEND_STATE, Mode::States) => State::read(message, 4)?,
             (ATTEMPT, Mode::Attempts) => State::default(),
-            // A word about an earlier configuration that was sent late: everybody sends another
-            // one for this. (Upstream counts it.)
+            // Ignore a late message for an earlier membership; its sender will send a new one.
+            // (Upstream counts it.)
             _ => return None,
         };
-        self.heard.retain(|(node, _)| *node != from);
-        self.heard.push((from, state));
-        if self.heard.len() < self.view.len() {
+        self.received.retain(|(node, _)| *node != from);
+        self.received.push((from, state));
+        if self.received.len() < self.view.len() {
             return None;
         }
         match self.mode {
             Mode::States => {
                 let attempt = self.decide();
                 self.mode = Mode::Attempts;
-                self.heard.clear();
-                attempt.then(|| Verdict::Send(ATTEMPT.to_ne_bytes().to_vec()))
+                self.received.clear();
+                attempt.then(|| Output::Send(ATTEMPT.to_ne_bytes().to_vec()))
             }
             Mode::Attempts => {
-                self.heard.clear();
+                self.received.clear();
                 self.state.last_primary =
                     Session { members: self.view.clone(), id: self.state.session };
                 self.state.ambiguous.clear();
-                Some(Verdict::Primary)
+                Some(Output::Primary)
             }
         }
     }
 
-    /// All states are here: whether this partition may become primary.
+    /// Decides from all members' states whether this partition may become primary.
     fn decide(&mut self) -> bool {
-        let states = || self.heard.iter().map(|(_, state)| state);
+        let states = || self.received.iter().map(|(_, state)| state);
         let session = states().map(|state| state.session).max().unwrap_or(0);
         let mut last = Session { id: i32::MIN, ..Session::default() };
         for state in states() {
@@ -140,8 +135,9 @@ impl Ykd {
         if may {
             self.state.session = session.wrapping_add(1);
             let session = Session { members: self.view.clone(), id: self.state.session };
-            // More than the format has room for are more than anybody can have tried in vain.
-            if self.state.ambiguous.len() >= MOST {
+            // The format has no room for more. That many failed attempts are not expected in
+            // practice.
+            if self.state.ambiguous.len() >= LIST_MAX {
                 self.state.ambiguous.remove(0);
             }
             self.state.ambiguous.push(session);
@@ -153,7 +149,7 @@ impl Ykd {
 impl Session {
     fn write(&self, out: &mut Vec<u8>) {
         let end = out.len() + SESSION;
-        let members = &self.members[..self.members.len().min(MOST)];
+        let members = &self.members[..self.members.len().min(LIST_MAX)];
         for node in members {
             out.extend(node.0.to_ne_bytes());
         }
@@ -164,7 +160,7 @@ impl Session {
 
     fn read(message: &Fields<'_>, at: usize) -> Option<Session> {
         let count = message.u32(at + 128)? as usize;
-        let members = (0..count.min(MOST)).map(|nth| message.u32(at + 4 * nth).map(NodeId));
+        let members = (0..count.min(LIST_MAX)).map(|nth| message.u32(at + 4 * nth).map(NodeId));
         Some(Session { members: members.collect::<Option<_>>()?, id: message.i32(at + 132)? })
     }
 }
@@ -175,7 +171,7 @@ impl State {
         self.last_primary.write(out);
         // The sessions last formed: always sent, never used.
         out.resize(start + 4492, 0);
-        let tried = &self.ambiguous[..self.ambiguous.len().min(MOST)];
+        let tried = &self.ambiguous[..self.ambiguous.len().min(LIST_MAX)];
         for session in tried {
             session.write(out);
         }
@@ -187,7 +183,7 @@ impl State {
     fn read(message: &Fields<'_>, at: usize) -> Option<State> {
         let count = message.u32(at + 8844)? as usize;
         let tried =
-            (0..count.min(MOST)).map(|nth| Session::read(message, at + 4492 + SESSION * nth));
+            (0..count.min(LIST_MAX)).map(|nth| Session::read(message, at + 4492 + SESSION * nth));
         Some(State {
             last_primary: Session::read(message, at)?,
             ambiguous: tried.collect::<Option<_>>()?,
@@ -201,7 +197,6 @@ mod tests {
     use super::*;
     use std::collections::BTreeMap;
 
-    /// Some nodes; those of one part hear each other.
     struct Nodes(BTreeMap<u32, Ykd>);
 
     impl Nodes {
@@ -209,7 +204,7 @@ mod tests {
             Nodes((1..=n).map(|id| (id, Ykd::new(NodeId(id)))).collect())
         }
 
-        /// A new configuration; whether it is primary. At most `limit` messages get through.
+        /// Forms a partition, delivers at most `limit` messages, and returns whether it is primary.
         fn form(&mut self, ids: &[u32], limit: usize) -> bool {
             let view: Vec<NodeId> = ids.iter().copied().map(NodeId).collect();
             let mut queue: Vec<(NodeId, Vec<u8>)> = Vec::new();
@@ -225,9 +220,9 @@ mod tests {
                 at += 1;
                 for id in ids {
                     let fields = Fields::new(&message);
-                    match self.0.get_mut(id).unwrap().receive(from, &fields) {
-                        Some(Verdict::Send(more)) => queue.push((NodeId(*id), more)),
-                        Some(Verdict::Primary) => primary += 1,
+                    match self.0.get_mut(id).unwrap().handle_delivery(from, &fields) {
+                        Some(Output::Send(more)) => queue.push((NodeId(*id), more)),
+                        Some(Output::Primary) => primary += 1,
                         None => {}
                     }
                 }
@@ -245,7 +240,7 @@ mod tests {
         assert!(!nodes.form(&[4, 5], all));
         assert!(nodes.form(&[1, 2, 3], all));
         assert!(nodes.form(&[2, 3], all));
-        // Two of five, and yet the others were not asked for more.
+        // The primary component now has two of the five nodes.
         assert!(!nodes.form(&[1, 4, 5], all));
         assert!(nodes.form(&[1, 2, 3, 4, 5], all));
     }
@@ -258,9 +253,9 @@ mod tests {
         assert!(nodes.form(&[1, 2], usize::MAX));
     }
 
-    /// An attempt that nobody saw succeed counts until it is known what came of it.
+    /// An unconfirmed attempt counts until its outcome is known.
     #[test]
-    fn what_was_tried_is_remembered() {
+    fn unconfirmed_attempts_are_remembered() {
         let mut nodes = Nodes::new(5);
         assert!(nodes.form(&[1, 2, 3, 4, 5], usize::MAX));
         // All states arrive, not all attempts.
@@ -270,11 +265,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sent_can_be_read() {
+    fn the_state_round_trips() {
         let session = |id: i32| Session { members: (1..=3).map(NodeId).collect(), id };
         let state = State {
             last_primary: session(7),
-            ambiguous: (8..8 + MOST as i32).map(session).collect(),
+            ambiguous: (8..8 + LIST_MAX as i32).map(session).collect(),
             session: 99,
         };
         let mut bytes = Vec::new();
@@ -287,8 +282,8 @@ mod tests {
         let mut ykd = Ykd::new(NodeId(1));
         ykd.configuration(&[NodeId(1)]);
         let wild = vec![0xff; 4 + STATE];
-        assert_eq!(ykd.receive(NodeId(1), &Fields::new(&wild)), None);
-        assert_eq!(ykd.receive(NodeId(9), &Fields::new(&[0; 4])), None);
-        assert_eq!(ykd.receive(NodeId(1), &Fields::new(&[])), None);
+        assert_eq!(ykd.handle_delivery(NodeId(1), &Fields::new(&wild)), None);
+        assert_eq!(ykd.handle_delivery(NodeId(9), &Fields::new(&[0; 4])), None);
+        assert_eq!(ykd.handle_delivery(NodeId(1), &Fields::new(&[])), None);
     }
 }

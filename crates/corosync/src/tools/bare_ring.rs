@@ -1,13 +1,13 @@
-//! `quorate bare-ring`: what a ring takes that does nothing but pass messages on.
+//! `quorate bare-ring`: measures the latency of a minimal token ring.
 //!
-//! A token goes round over UDP; who holds it sends what its program gave it to everyone and passes
-//! the token on; programs get all messages. No order is kept across losses, nothing is checked,
-//! stored or counted, and no other source is watched: fewer system calls do not do. What remains
-//! is the kernel's part (datagrams, wakeups, changes of process), below which no engine with a
-//! token gets on the same machine. `quorate bench engine` puts it beside the engines' latency.
+//! A token circulates over UDP. Its holder sends its client's messages to all nodes and forwards
+//! the token. There is no retransmission, validation or bookkeeping, and no avoidable system call.
+//! What remains is the kernel's cost (datagrams, wakeups, context switches), a lower bound for any
+//! token-based engine on this machine. `quorate bench engine` shows it next to the engines'
+//! latency.
 
-use super::cpg_load::{Histogram, moment, nanos};
-use super::{complain, getopt, say};
+use super::cpg_load::{Histogram, nanos, send_time};
+use super::{getopt, print_error, print_out};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
@@ -19,30 +19,29 @@ use std::time::{Duration, Instant};
 const USAGE: &str = "\
 usage: quorate bare-ring -i NUMBER [-r RATE] [-d SECONDS] ADDRESS:PORT...
 
-A token ring of bare sockets, to see what the kernel takes. Run one on each host with the same
-addresses; NUMBER says which one is its own, from 1. Prints the latency from program to program.
-With one address the program's words go to the socket's other end and back.
+Measures client-to-client latency over a minimal token ring, which shows the kernel's share of it.
+Run it on each host with the same addresses. NUMBER is the position of the local address, from 1.
+With a single address, messages are echoed locally.
 
-  -r R   messages a second from each (default 500)
+  -r R   messages per second per host (default 500)
   -d S   seconds (default 2)
 ";
 
-/// As the smallest messages of `cpg-load`.
+/// The same size as the smallest messages of `cpg-load`.
 const MESSAGE: usize = 64;
-/// After so long without the token it is sent again.
-const LOST: Duration = Duration::from_millis(50);
-/// Before that the token may not have found everybody: no latency is noted.
-const SETTLED: Duration = Duration::from_millis(300);
-/// What the program side is called with instead of a number.
+/// The token retransmission timeout.
+const TOKEN_TIMEOUT: Duration = Duration::from_millis(50);
+/// Latency is not recorded during this warm-up, while nodes may still be starting.
+const WARM_UP: Duration = Duration::from_millis(300);
+/// Passed instead of a node number to run the client side.
 const PROGRAM: &str = "program";
 
-/// Runs `bare-ring`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("bare-ring", String::as_str);
     let known = ['i', 'r', 'd'].map(|letter| getopt::short(letter, true));
     let parsed = getopt::parse(args.get(1..).unwrap_or_default(), &known);
     let (mut me, mut rate, mut seconds) = (String::new(), 500f64, 2);
-    let mut bad = parsed.complain(program);
+    let mut bad = parsed.print_error(program);
     for (letter, value) in &parsed.options {
         let value = value.as_deref().unwrap_or_default();
         match letter {
@@ -57,30 +56,31 @@ pub(super) fn run(args: &[String]) -> i32 {
     let length = Duration::from_secs(seconds);
     let done = match number {
         _ if bad || !rate.is_normal() || rate < 0.0 => None,
-        _ if me == PROGRAM => Some(speak(rate, length)),
-        Some(number) => Some(pass_on(number - 1, &addresses, rate, length)),
+        _ if me == PROGRAM => Some(run_client(rate, length)),
+        Some(number) => Some(run_engine(number - 1, &addresses, rate, length)),
         None => None,
     };
     match done {
         Some(Ok(())) => 0,
         Some(Err(error)) => {
-            complain(format_args!("bare-ring: {error}"));
+            print_error(format_args!("bare-ring: {error}"));
             1
         }
         None => {
-            complain(USAGE);
+            print_error(USAGE);
             64
         }
     }
 }
 
-/// The engine's side: datagrams of eight bytes are the token with its number, others messages.
-fn pass_on(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Result<()> {
+/// The engine side. An eight-byte datagram is the token with its sequence number; all others are
+/// messages.
+fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Result<()> {
     let socket = UdpSocket::bind(all[me])?;
-    socket.set_read_timeout(Some(LOST))?;
+    socket.set_read_timeout(Some(TOKEN_TIMEOUT))?;
     let (programs, theirs) = UnixDatagram::pair()?;
     programs.set_nonblocking(true)?;
-    // Below the engine, as the programs of the other measurements.
+    // The client runs at a lower priority than the engine, as in the other benchmarks.
     let mut child = Command::new("chrt")
         .args(["-r", "1"])
         .arg(std::env::current_exe()?)
@@ -90,7 +90,7 @@ fn pass_on(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Re
         .spawn()?;
     if all.len() == 1 {
         programs.set_nonblocking(false)?;
-        programs.set_read_timeout(Some(LOST))?;
+        programs.set_read_timeout(Some(TOKEN_TIMEOUT))?;
         return echo(&programs, &mut child);
     }
     let next = all[(me + 1) % all.len()];
@@ -98,7 +98,7 @@ fn pass_on(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Re
     let (mut token, mut buffer) = (0u64, [0; 2048]);
     let mut own = Vec::new();
     while child.try_wait()?.is_none() {
-        // Looking after the child costs a call; the token comes often.
+        // Check on the child only occasionally, because that costs a system call.
         for _ in 0..1000 {
             let is_mine = match socket.recv(&mut buffer) {
                 Ok(8) => {
@@ -108,12 +108,12 @@ fn pass_on(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Re
                     is_new
                 }
                 Ok(count) => {
-                    // A program that does not listen loses messages; it is not what is measured.
+                    // Messages are dropped if the client is not reading.
                     let _ = programs.send(&buffer[..count]);
                     false
                 }
                 Err(_) => {
-                    // The first one, or one that was lost.
+                    // Send the first token, or replace a lost one.
                     let _ = socket.send_to(&(token + 1).to_ne_bytes(), next);
                     break;
                 }
@@ -121,7 +121,7 @@ fn pass_on(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Re
             if !is_mine {
                 continue;
             }
-            // The program is woken first, as by our engine: that is the fastest order.
+            // Wake the client first, as our engine does; this order is fastest.
             own.clear();
             while let Ok(count) = programs.recv(&mut buffer) {
                 own.push(buffer[..count].to_vec());
@@ -140,7 +140,7 @@ fn pass_on(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Re
     Ok(())
 }
 
-/// An engine without others: its program is told what it says.
+/// A single-node ring just echoes its client's messages.
 fn echo(program: &UnixDatagram, child: &mut Child) -> io::Result<()> {
     let mut buffer = [0; 2048];
     loop {
@@ -154,15 +154,15 @@ fn echo(program: &UnixDatagram, child: &mut Child) -> io::Result<()> {
     }
 }
 
-/// The program's side: standard input is the socket to its engine.
-fn speak(rate: f64, length: Duration) -> io::Result<()> {
+/// The client side. Standard input is the socket to its engine.
+fn run_client(rate: f64, length: Duration) -> io::Result<()> {
     let engine = UnixDatagram::from(io::stdin().as_fd().try_clone_to_owned()?);
     engine.set_nonblocking(true)?;
     let (start, me) = (Instant::now(), std::process::id());
     let (mut sent, mut latency) = (0, Histogram::default());
     let mut buffer = [0; 2048];
     while start.elapsed() < length {
-        let early = moment(me, sent, rate).saturating_sub(start.elapsed());
+        let early = send_time(me, sent, rate).saturating_sub(start.elapsed());
         if early.is_zero() {
             let mut message = [0; MESSAGE];
             message[..8].copy_from_slice(&nanos().to_ne_bytes());
@@ -173,14 +173,14 @@ fn speak(rate: f64, length: Duration) -> io::Result<()> {
         let wait = Timespec::try_from(early).map_err(io::Error::other)?;
         poll(&mut [PollFd::new(&engine, PollFlags::IN)], Some(&wait))?;
         while let Ok(count) = engine.recv(&mut buffer) {
-            if let Some(bytes) = buffer[..count].first_chunk().filter(|_| start.elapsed() > SETTLED)
+            if let Some(bytes) = buffer[..count].first_chunk().filter(|_| start.elapsed() > WARM_UP)
             {
                 latency.add(nanos().saturating_sub(u64::from_ne_bytes(*bytes)));
             }
         }
     }
     let (p50, p99) = (latency.percentile(0.5), latency.percentile(0.99));
-    say(&format!(
+    print_out(&format!(
         "{{\"sent\":{sent},\"delivered\":{},\"lat_us\":{{\"p50\":{p50:.1},\"p99\":{p99:.1}}}}}\n",
         latency.count()
     ));

@@ -1,5 +1,5 @@
-//! `corosync-blackbox`: has the engine write its flight recorder, and shows it. Without options the
-//! output is that of `qb-blackbox`; with options it is filtered, or one JSON object a line.
+//! `corosync-blackbox`: makes the engine dump its flight recorder, and prints it. The default
+//! format is that of `qb-blackbox`; options add filters and JSON lines.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.7, §7.
 
@@ -12,21 +12,21 @@ use base::paths;
 use corosync_client::cmap::{Cmap, Value};
 use qb::log::blackbox::{self, Entry};
 
-use super::{complain, getopt, say};
+use super::{getopt, print_error, print_out};
 
 const USAGE: &str = "\
 corosync-blackbox [options]
 
-Has the local corosync write its flight recorder and shows the records.
+Makes the local corosync dump its flight recorder, and prints the records.
 options:
-	-f, --file FILE         Show this file; the daemon is not asked.
+	-f, --file FILE         Read this file instead of requesting a dump.
 	-p, --priority WORD     Only records of this priority and more important ones.
 	-s, --subsystem NAME    Only records of this subsystem (TOTEM, CPG, ...); may be repeated.
 	-F, --function NAME     Only records of this function.
 	-g, --grep TEXT         Only records with this text.
-	-S, --since SECONDS     Only records of the last seconds.
+	-S, --since SECONDS     Only records from the last SECONDS seconds.
 	-n, --last N            Only the last N of them.
-	-j, --json              One JSON object a line.
+	-j, --json              Print one JSON object per line.
 	-h, --help              Display this help.
 ";
 
@@ -41,7 +41,7 @@ struct Filter {
 }
 
 impl Filter {
-    fn takes(&self, entry: &Entry) -> bool {
+    fn matches(&self, entry: &Entry) -> bool {
         let subsystem = blackbox::subsystem(entry.tag).unwrap_or("");
         self.priority.is_none_or(|least| entry.priority <= least)
             && (self.subsystems.is_empty() || self.subsystems.iter().any(|name| name == subsystem))
@@ -51,7 +51,8 @@ impl Filter {
     }
 
     fn apply(&self, entries: Vec<Entry>) -> Vec<Entry> {
-        let mut taken: Vec<Entry> = entries.into_iter().filter(|entry| self.takes(entry)).collect();
+        let mut taken: Vec<Entry> =
+            entries.into_iter().filter(|entry| self.matches(entry)).collect();
         if let Some(last) = self.last {
             let skipped = taken.len().saturating_sub(last);
             taken.drain(..skipped);
@@ -60,7 +61,6 @@ impl Filter {
     }
 }
 
-/// Runs `corosync-blackbox`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-blackbox", String::as_str);
     let long = |short, long, has_arg| getopt::Opt { short, long, has_arg };
@@ -76,8 +76,8 @@ pub(super) fn run(args: &[String]) -> i32 {
         long('h', "help", false),
     ];
     let parsed = getopt::parse(args.get(1..).unwrap_or_default(), &known);
-    if parsed.complain(program) {
-        say(USAGE);
+    if parsed.print_error(program) {
+        print_out(USAGE);
         return 1;
     }
     let (mut filter, mut file, mut json) = (Filter::default(), None, false);
@@ -119,22 +119,22 @@ pub(super) fn run(args: &[String]) -> i32 {
                 true
             }
             _ => {
-                say(USAGE);
+                print_out(USAGE);
                 return 0;
             }
         };
         if !fine {
-            complain(format_args!("{program}: `{value}` is no value for -{letter}"));
+            print_error(format_args!("{program}: `{value}` is not a valid value for -{letter}"));
             return 1;
         }
     }
     match show(file, &filter, json) {
         Ok(text) => {
-            say(&text);
+            print_out(&text);
             0
         }
         Err(text) => {
-            complain(text);
+            print_error(text);
             1
         }
     }
@@ -143,7 +143,7 @@ pub(super) fn run(args: &[String]) -> i32 {
 fn show(file: Option<PathBuf>, filter: &Filter, json: bool) -> Result<String, String> {
     let path = match file {
         Some(path) => path,
-        None => dump().or_else(|why| left_behind(paths::COROSYNC_STATE.path(), why))?,
+        None => dump().or_else(|why| last_dump(paths::COROSYNC_STATE.path(), why))?,
     };
     let bytes =
         std::fs::read(&path).map_err(|error| format!("Can't read {}: {error}", path.display()))?;
@@ -199,19 +199,19 @@ fn quote(text: &mut String, value: &str) {
     text.push('"');
 }
 
-/// The file an engine wrote that cannot be asked now; most likely because it crashed, and then this
-/// is what one wants to see.
-fn left_behind(dir: &Path, why: String) -> Result<PathBuf, String> {
+/// Falls back to the last dump if the engine is unreachable. It has most likely crashed, and the
+/// dump shows why.
+fn last_dump(dir: &Path, why: String) -> Result<PathBuf, String> {
     let link = dir.join("fdata");
     if !link.exists() {
         return Err(why);
     }
-    complain(why);
-    complain("These records are the last that were written:");
+    print_error(why);
+    print_error("These records are the last that were written:");
     Ok(link)
 }
 
-/// Has the daemon write its file, and finds it.
+/// Triggers a dump and returns the file's path.
 fn dump() -> Result<PathBuf, String> {
     let failed = |error: corosync_client::CsError| {
         format!("Failed to initialize the cmap API. Error {error}")
@@ -224,7 +224,7 @@ fn dump() -> Result<PathBuf, String> {
     let before = std::fs::read_link(&link).ok();
     let epoch = Value::Str(now.as_secs().to_string());
     for key in ["runtime.blackbox.dump_state", "runtime.blackbox.dump_flight_data"] {
-        // Twice in a second the value would be no change.
+        // A second request within one second needs a different value to count as a change.
         let value = match cmap.get(key) {
             Ok(old) if old == epoch => {
                 Value::Str(format!("{}.{}", now.as_secs(), now.subsec_nanos()))
@@ -233,7 +233,7 @@ fn dump() -> Result<PathBuf, String> {
         };
         cmap.set(key, &value).map_err(|error| format!("Failed to set key {key}. Error {error}"))?;
     }
-    // The daemon writes it before it takes the next request, but a Debian one may be slower.
+    // Our engine writes the file before the next request, but Debian's may take longer.
     let end = Instant::now() + Duration::from_secs(2);
     while std::fs::read_link(&link).ok() == before && Instant::now() < end {
         let fresh = link.metadata().and_then(|file| file.modified());
@@ -283,9 +283,9 @@ mod tests {
     fn a_crashed_engine_left_its_records() {
         let dir = std::env::temp_dir().join(format!("blackbox-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
-        assert_eq!(left_behind(&dir, "no engine".into()), Err("no engine".into()));
+        assert_eq!(last_dump(&dir, "no engine".into()), Err("no engine".into()));
         std::fs::write(dir.join("fdata"), "").unwrap();
-        assert_eq!(left_behind(&dir, "no engine".into()), Ok(dir.join("fdata")));
+        assert_eq!(last_dump(&dir, "no engine".into()), Ok(dir.join("fdata")));
         std::fs::remove_dir_all(dir).unwrap();
     }
 

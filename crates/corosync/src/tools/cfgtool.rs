@@ -1,12 +1,12 @@
 //! `corosync-cfgtool`: status of links and nodes, reload, shutdown.
 //!
-//! When `-a` is typed behind it without a node, as older documentation does, `-s` prints the layout
-//! of corosync 2 (`RING ID 0`), which that documentation shows.
+//! Older documentation uses `-s -a` without a node. That combination prints the Corosync 2 layout
+//! (`RING ID 0`) shown there.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.1.
 
 use super::getopt::{self, Opt};
-use super::{complain, positive, say};
+use super::{positive, print_error, print_out};
 use base::NodeId;
 use corosync_client::cfg::{Cfg, LinkStatus, NodeStatus, Shutdown};
 use corosync_client::cmap::{Cmap, Value};
@@ -65,7 +65,6 @@ enum Action {
     Shutdown { force: bool },
 }
 
-/// Runs `corosync-cfgtool`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-cfgtool", String::as_str);
     let action = match read_args(program, args.get(1..).unwrap_or_default()) {
@@ -73,23 +72,25 @@ pub(super) fn run(args: &[String]) -> i32 {
         Err(status) => return status,
     };
     if matches!(action, Action::Usage) {
-        say(USAGE);
+        print_out(USAGE);
         return 0;
     }
     match &action {
-        Action::Reload => say("Reloading corosync.conf...\n"),
-        Action::Kill(node) => say(&format!("Killing node {node}\n")),
+        Action::Reload => print_out("Reloading corosync.conf...\n"),
+        Action::Kill(node) => print_out(&format!("Killing node {node}\n")),
         _ => {}
     }
     match Cfg::connect() {
         Ok(mut cfg) => perform(action, &mut cfg),
         Err(error) => {
-            // These two name the error, the others number it.
+            // These two actions print the error's name; the others print its number.
             let error = match action {
                 Action::Reload | Action::Reopen => error.to_string(),
                 _ => error.0.to_string(),
             };
-            complain(format_args!("Could not initialize corosync configuration API error {error}"));
+            print_error(format_args!(
+                "Could not initialize corosync configuration API error {error}"
+            ));
             1
         }
     }
@@ -98,13 +99,13 @@ pub(super) fn run(args: &[String]) -> i32 {
 fn read_args(program: &str, args: &[String]) -> Result<Action, i32> {
     let parsed = getopt::parse(args, &OPTIONS);
     let status_wanted = parsed.options.iter().any(|(letter, _)| *letter == 's');
-    // What seventy pages of tutorials type; upstream's tool only complains about it.
+    // Many tutorials use `-s -a`, which upstream rejects.
     let old_layout = status_wanted && parsed.missing == Some('a') && parsed.errors.len() == 1;
     let (mut brief, mut force) = (false, false);
     let mut action = Action::Usage;
     let node = |value: &Option<String>| {
         value.as_deref().and_then(positive).map(NodeId).ok_or_else(|| {
-            complain("The nodeid was not valid, try a positive number");
+            print_error("The nodeid was not valid, try a positive number");
             1
         })
     };
@@ -124,7 +125,7 @@ fn read_args(program: &str, args: &[String]) -> Result<Action, i32> {
             _ => {}
         }
     }
-    if !old_layout && parsed.complain(program) {
+    if !old_layout && parsed.print_error(program) {
         return Err(1);
     }
     Ok(match action {
@@ -141,51 +142,51 @@ fn perform(action: Action, cfg: &mut Cfg) -> i32 {
         Action::Nodes => nodes(cfg),
         Action::Reload => match cfg.reload() {
             Ok(()) => {
-                say("Done\n");
+                print_out("Done\n");
                 0
             }
             Err(error) => {
-                complain(format_args!("Could not reload configuration. Error {error}"));
+                print_error(format_args!("Could not reload configuration. Error {error}"));
                 error.code()
             }
         },
         Action::Reopen => match cfg.reopen_log_files() {
             Ok(()) => 0,
             Err(error) => {
-                complain(format_args!("Could not reopen corosync logging files. Error {error}"));
+                print_error(format_args!("Could not reopen corosync logging files. Error {error}"));
                 error.code()
             }
         },
         Action::Kill(node) => match cfg.kill_node(node, "Killed by corosync-cfgtool") {
             Ok(()) => 0,
             Err(error) => {
-                complain(format_args!("Could not kill node (error = {error})"));
+                print_error(format_args!("Could not kill node (error = {error})"));
                 1
             }
         },
         Action::Addresses(node) => match cfg.node_addrs(node) {
             Ok(addresses) => {
                 let words: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-                say(&format!("{}\n", words.join(" ")));
+                print_out(&format!("{}\n", words.join(" ")));
                 0
             }
             Err(_) => {
-                complain(format_args!("Could not get node address for nodeid {node}"));
+                print_error(format_args!("Could not get node address for nodeid {node}"));
                 1
             }
         },
         Action::Shutdown { force } => {
-            say("Shutting down corosync\n");
+            print_out("Shutting down corosync\n");
             let how = if force { Shutdown::Regardless } else { Shutdown::Request };
             if let Err(error) = retry(30, Duration::from_secs(1), || cfg.try_shutdown(how)) {
-                complain(format_args!("Could not shutdown (error = {})", error.0));
+                print_error(format_args!("Could not shutdown (error = {})", error.0));
             }
             0
         }
     }
 }
 
-/// What the map knows that the status calls do not tell.
+/// Information from cmap that the status calls do not return.
 struct Cluster {
     transport: String,
     nodes: Vec<NodeId>,
@@ -217,12 +218,12 @@ fn cluster(cmap: &mut Cmap) -> Result<Cluster, CsError> {
 fn connect_cmap() -> Option<Cmap> {
     Cmap::connect()
         .inspect_err(|error| {
-            complain(format_args!("Could not initialize corosync cmap API error {}", error.0));
+            print_error(format_args!("Could not initialize corosync cmap API error {}", error.0));
         })
         .ok()
 }
 
-/// The word for what a link runs over; knet's only.
+/// The name of a link's protocol (knet only).
 fn link_word(cmap: &mut Cmap, transport: &str, link: usize) -> String {
     if transport != "knet" {
         return String::new();
@@ -254,18 +255,18 @@ fn status(cfg: &mut Cfg, brief: bool, old_layout: bool) -> i32 {
     });
     match done {
         Ok(text) => {
-            say(&text);
+            print_out(&text);
             0
         }
         Err(error) => {
-            complain(format_args!("Could not get the status. Error {error}"));
+            print_error(format_args!("Could not get the status. Error {error}"));
             1
         }
     }
 }
 
-/// The status whose links have this node's own addresses: with knet every other node's (upstream
-/// takes the last one's), else its own.
+/// Finds a status that contains the local addresses. With knet, any other node's does, and upstream
+/// uses the last. Otherwise it is the local node's.
 fn with_own_addresses<'a>(
     statuses: &'a [NodeStatus],
     local: NodeId,
@@ -310,12 +311,12 @@ fn write_link(
     }
 }
 
-/// Corosync 2's layout, from the one call it had.
+/// Formats the status in the layout of Corosync 2.
 fn ring_status(cfg: &mut Cfg, local: NodeId) -> Result<String, CsError> {
     let mut text = format!("Printing ring status.\nLocal node ID {local}\n");
     for (number, ring) in cfg.ring_status()?.into_iter().enumerate() {
         let address = ring.name.split_once(' ').map_or(ring.name.as_str(), |(_, address)| address);
-        // Transports without redundancy say only that all is well.
+        // Transports without redundancy only report "OK".
         let status = match ring.status.as_str() {
             "" | "OK" => format!("ring {number} active with no faults"),
             status => status.to_owned(),
@@ -363,11 +364,11 @@ fn nodes(cfg: &mut Cfg) -> i32 {
     });
     match done {
         Ok(text) => {
-            say(&text);
+            print_out(&text);
             0
         }
         Err(error) => {
-            complain(format_args!("Could not get the status. Error {error}"));
+            print_error(format_args!("Could not get the status. Error {error}"));
             1
         }
     }

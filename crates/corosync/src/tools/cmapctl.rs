@@ -3,7 +3,8 @@
 //! Source: `spec/corosync-conf-and-tools.md` §6.2.
 
 use super::cmap_text::{Change, read_line, read_value};
-use super::{complain, getopt, say};
+use super::{getopt, print_error, print_out};
+use crate::config::host::strerror;
 use corosync_client::cmap::{
     Cmap, Map, TRACK_ADD_EVENTS, TRACK_DELETE_EVENTS, TRACK_MODIFY_EVENTS, TRACK_PREFIX, Value,
 };
@@ -35,7 +36,6 @@ struct Style {
     quiet: bool,
 }
 
-/// Runs `corosync-cmapctl`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-cmapctl", String::as_str);
     let flag = |letter| getopt::short(letter, false);
@@ -61,7 +61,7 @@ pub(super) fn run(args: &[String]) -> i32 {
         let value = value.clone().unwrap_or_default();
         match letter {
             'h' => {
-                say(USAGE);
+                print_out(USAGE);
                 return 0;
             }
             'g' => action = Action::Get,
@@ -78,21 +78,23 @@ pub(super) fn run(args: &[String]) -> i32 {
                 action = Action::Clear(value);
             }
             'C' => {
-                complain("argument to -C should be 'knet', 'totem', 'ipc', 'schedmiss' or 'all'");
+                print_error(
+                    "argument to -C should be 'knet', 'totem', 'ipc', 'schedmiss' or 'all'",
+                );
                 return 1;
             }
             'm' => match value.as_str() {
                 "icmap" | "default" => map = Map::Icmap,
                 "stats" => map = Map::Stats,
                 _ => {
-                    complain("invalid map name, must be 'default', 'icmap' or 'stats'");
+                    print_error("invalid map name, must be 'default', 'icmap' or 'stats'");
                     return 1;
                 }
             },
             _ => {}
         }
     }
-    if parsed.complain(program) {
+    if parsed.print_error(program) {
         return 1;
     }
     let keys = parsed.words;
@@ -105,7 +107,7 @@ pub(super) fn run(args: &[String]) -> i32 {
         | Action::TrackPrefix
             if keys.is_empty() =>
         {
-            complain("Expected key after options");
+            print_error("Expected key after options");
             return 1;
         }
         _ => {}
@@ -114,14 +116,14 @@ pub(super) fn run(args: &[String]) -> i32 {
     let mut cmap = match connected {
         Ok(cmap) => cmap,
         Err(error) => {
-            complain(format_args!("Failed to initialize the cmap API. Error {error}"));
+            print_error(format_args!("Failed to initialize the cmap API. Error {error}"));
             return 1;
         }
     };
     match perform(&mut cmap, &action, &keys, style) {
         Ok(status) => status,
-        Err(complaint) => {
-            complain(complaint);
+        Err(error_text) => {
+            print_error(error_text);
             1
         }
     }
@@ -134,7 +136,7 @@ fn perform(cmap: &mut Cmap, action: &Action, keys: &[String], style: Style) -> R
             for key in keys {
                 let value =
                     cmap.get(key).map_err(|error| format!("Can't get key {key}. Error {error}"))?;
-                say(&line(key, &value, style));
+                print_out(&line(key, &value, style));
             }
             Ok(0)
         }
@@ -177,7 +179,7 @@ fn print(cmap: &mut Cmap, prefixes: &[String], style: Style) -> Result<i32, Stri
         for (key, value) in &entries {
             text.push_str(&line(key, value, style));
         }
-        say(&text);
+        print_out(&text);
     }
     Ok(i32::from(!found))
 }
@@ -188,7 +190,7 @@ fn line(key: &str, value: &Value, style: Style) -> String {
     let mut text = match (style.quiet, value) {
         (false, Value::Bin(_)) => format!("{key} ({kind})"),
         (false, _) => format!("{key} ({kind}) = "),
-        // Upstream's quiet mode leaves this of it.
+        // Upstream prints this remnant in quiet mode.
         (true, Value::Bin(_)) => "bin)".to_owned(),
         (true, _) => String::new(),
     };
@@ -258,27 +260,21 @@ fn read_binary(path: &str) -> Result<Vec<u8>, String> {
     read.map(|()| bytes).map_err(|error| format!("Can't open input file: {}", strerror(&error)))
 }
 
-/// The system's words, without the number Rust adds.
-fn strerror(error: &std::io::Error) -> String {
-    let text = error.to_string();
-    text.split(" (os error").next().unwrap_or_default().to_owned()
-}
-
 fn delete(cmap: &mut Cmap, key: &str) -> Result<(), String> {
     cmap.delete(key).map_err(|error| format!("Can't delete key {key}. Error {error}"))
 }
 
-/// Deletes what can be deleted and complains of the rest.
+/// Deletes all keys with a prefix, and reports failures without stopping.
 fn delete_prefix(cmap: &mut Cmap, prefix: &str) {
     match cmap.keys(prefix) {
         Ok(keys) => {
             for (key, _) in keys {
-                if let Err(complaint) = delete(cmap, &key) {
-                    complain(complaint);
+                if let Err(error_text) = delete(cmap, &key) {
+                    print_error(error_text);
                 }
             }
         }
-        Err(error) => complain(format_args!("Can't get iteration of {prefix}. Error {error}")),
+        Err(error) => print_error(format_args!("Can't get iteration of {prefix}. Error {error}")),
     }
 }
 
@@ -286,8 +282,8 @@ fn load(cmap: &mut Cmap, path: &str) -> Result<i32, String> {
     let text = match std::fs::read(path) {
         Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
         Err(error) => {
-            complain(format_args!("Couldn't open file.: {}", strerror(&error)));
-            // So does upstream.
+            print_error(format_args!("Couldn't open file.: {}", strerror(&error)));
+            // Upstream also exits with status 0 here.
             return Ok(0);
         }
     };
@@ -296,8 +292,8 @@ fn load(cmap: &mut Cmap, path: &str) -> Result<i32, String> {
             Change::Set { key, kind, value } => set(cmap, key, kind, value)?,
             Change::DeletePrefix(prefix) => delete_prefix(cmap, prefix),
             Change::Delete(key) => {
-                if let Err(complaint) = delete(cmap, key) {
-                    complain(complaint);
+                if let Err(error_text) = delete(cmap, key) {
+                    print_error(error_text);
                 }
             }
         }
@@ -314,7 +310,7 @@ fn track(cmap: &mut Cmap, keys: &[String], prefix: u32, style: Style) -> Result<
             .map_err(|error| format!("Failed to add tracking function. Error {error}"))?;
         tracks.push(track);
     }
-    say("Type \"q\" to finish\n");
+    print_out("Type \"q\" to finish\n");
     let lost = |error: CsError| format!("Could not dispatch cmap events. Error {error}");
     let mut input = std::io::stdin().lock();
     loop {
@@ -326,19 +322,19 @@ fn track(cmap: &mut Cmap, keys: &[String], prefix: u32, style: Style) -> Result<
                     TRACK_DELETE_EVENTS => ("delete", event.old),
                     _ => ("modify", event.new),
                 };
-                // A counter's notification may come without a value: then it is what it is now.
+                // A counter's notification may lack the value; fetch the current one.
                 let value = match value {
                     Some(value) => Some(value),
                     None => cmap.get(&event.key).ok(),
                 };
                 if let Some(value) = value {
-                    say(&format!("{word}> {}", line(&event.key, &value, style)));
+                    print_out(&format!("{word}> {}", line(&event.key, &value, style)));
                 }
             }
         }
         if input_came {
             let mut typed = String::new();
-            // An input that cannot be read ended, too.
+            // Treat a read error as end of input.
             let got = input.read_line(&mut typed).unwrap_or(0);
             if got == 0 || typed.starts_with('q') {
                 break;
@@ -359,7 +355,7 @@ fn wait(cmap: &Cmap, input: &std::io::StdinLock<'_>) -> (bool, bool) {
         PollFd::from_borrowed_fd(cmap.fd(), PollFlags::IN),
         PollFd::from_borrowed_fd(input.as_fd(), PollFlags::IN),
     ];
-    // Interrupted: nothing came, and we are asked again.
+    // If interrupted, report nothing; the caller retries.
     match poll(&mut fds, None) {
         Ok(_) => (!fds[0].revents().is_empty(), !fds[1].revents().is_empty()),
         Err(_) => (false, false),

@@ -3,7 +3,7 @@
 //! Source: `spec/corosync-conf-and-tools.md` §6.3.
 
 use super::votes::{device_line, device_state, votes};
-use super::{complain, getopt, positive, say};
+use super::{getopt, positive, print_error, print_out};
 use base::NodeId;
 use corosync_client::cfg::Cfg;
 use corosync_client::cmap::{Cmap, Value};
@@ -17,10 +17,10 @@ use std::time::Duration;
 const USAGE: &str = include_str!("quorumtool_usage.txt");
 
 fn usage(program: &str) {
-    say(&format!("usage: \n{program} <options>\n{USAGE}"));
+    print_out(&format!("usage: \n{program} <options>\n{USAGE}"));
 }
 
-/// The version whose behaviour this is.
+/// The upstream version that this tool matches.
 const VERSION: &str = "3.1.7";
 const EXIT_NOT_QUORATE: i32 = 2;
 
@@ -50,7 +50,7 @@ struct Style {
     order: Order,
 }
 
-/// What the options say; `Err` is an exit status.
+/// Parses the options. The error is an exit status.
 fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
     let program = args.first().map_or("corosync-quorumtool", String::as_str);
     let flag = |letter| getopt::short(letter, false);
@@ -81,7 +81,7 @@ fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
         order: Order::Delivered,
     };
     let refuse = |text: &str| {
-        complain(text);
+        print_error(text);
         1
     };
     let before_error = parsed.errors.first().map_or(usize::MAX, |(at, _)| *at);
@@ -128,13 +128,13 @@ fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
                 return Err(0);
             }
             'V' => {
-                say(&format!("corosync-quorumtool version: {VERSION}\n"));
+                print_out(&format!("corosync-quorumtool version: {VERSION}\n"));
                 return Err(0);
             }
             _ => {}
         }
     }
-    if parsed.complain(program) {
+    if parsed.print_error(program) {
         usage(program);
         return Err(1);
     }
@@ -165,7 +165,6 @@ fn connect() -> Result<Services, &'static str> {
     Ok(Services { cmap, quorum, cfg, votequorum, provider })
 }
 
-/// Runs `corosync-quorumtool`.
 pub(super) fn run(args: &[String]) -> i32 {
     let (action, style, node) = match read_args(args) {
         Ok(read) => read,
@@ -179,13 +178,13 @@ pub(super) fn run(args: &[String]) -> i32 {
         Action::SetExpected(votes) => services.set_expected(votes),
         Action::UnregisterDevice => services.unregister_device(),
     });
-    done.unwrap_or_else(|complaint| {
-        complain(complaint);
+    done.unwrap_or_else(|error_text| {
+        print_error(error_text);
         1
     })
 }
 
-/// What the quorum service told.
+/// The state reported by the quorum service.
 struct View {
     quorate: bool,
     seq: u64,
@@ -193,7 +192,7 @@ struct View {
 }
 
 impl Services {
-    /// Whether somebody else than votequorum is asked for quorum.
+    /// Whether a provider other than votequorum is configured.
     fn has_other_provider(&self) -> bool {
         self.votequorum.is_none() && self.provider.is_some()
     }
@@ -202,7 +201,7 @@ impl Services {
     fn own_id(&mut self) -> Result<NodeId, String> {
         let id = match &self.votequorum {
             Some(_) => self.cmap.get_u32("runtime.votequorum.this_node_id").ok().flatten(),
-            // Upstream's tool knows its own id from votequorum alone.
+            // Upstream gets the local id only from votequorum.
             None if self.has_other_provider() => Some(0),
             None => self.cfg.local_get().ok().map(|node| node.0),
         };
@@ -239,21 +238,21 @@ impl Services {
             .votequorum
             .as_mut()
             .ok_or("You cannot unregister quorum device, corosync is not using votequorum")?;
-        let complaint = |error| format!("Unable to unregister quorum device: {error}");
-        let info = votequorum.info(own).map_err(complaint)?;
+        let error_text = |error| format!("Unable to unregister quorum device: {error}");
+        let info = votequorum.info(own).map_err(error_text)?;
         if info.qdevice_name.is_empty() {
             return Ok(0);
         }
-        votequorum.qdevice_unregister(&info.qdevice_name).map(|()| 0).map_err(complaint)
+        votequorum.qdevice_unregister(&info.qdevice_name).map(|()| 0).map_err(error_text)
     }
 
     /// Asks once for the state of quorum.
     fn view(&mut self) -> Result<View, String> {
-        let complaint = |error| format!("Unable to start quorum status tracking: {error}");
-        self.quorum.track_start(TRACK_CURRENT).map_err(complaint)?;
-        let view = self.next_view(Some(Duration::from_secs(10))).map_err(complaint)?;
-        self.quorum.track_stop().map_err(complaint)?;
-        view.ok_or_else(|| complaint(CsError::TIMEOUT))
+        let error_text = |error| format!("Unable to start quorum status tracking: {error}");
+        self.quorum.track_start(TRACK_CURRENT).map_err(error_text)?;
+        let view = self.next_view(Some(Duration::from_secs(10))).map_err(error_text)?;
+        self.quorum.track_stop().map_err(error_text)?;
+        view.ok_or_else(|| error_text(CsError::TIMEOUT))
     }
 
     fn next_view(&mut self, timeout: Option<Duration>) -> Result<Option<View>, CsError> {
@@ -271,24 +270,24 @@ impl Services {
         let own = self.own_id()?;
         let view = self.view()?;
         let text = self.block(own, &view, style)?;
-        say(&text);
+        print_out(&text);
         Ok(if view.quorate { 0 } else { EXIT_NOT_QUORATE })
     }
 
     fn monitor(&mut self, style: Style) -> Result<i32, String> {
         if self.provider.is_none() {
-            say("Quorum is not configured - cannot monitor\n");
+            print_out("Quorum is not configured - cannot monitor\n");
         }
         let own = self.own_id()?;
-        let complaint = |error| format!("Unable to start quorum status tracking: {error}");
-        self.quorum.track_start(TRACK_CURRENT | TRACK_CHANGES).map_err(complaint)?;
+        let error_text = |error| format!("Unable to start quorum status tracking: {error}");
+        self.quorum.track_start(TRACK_CURRENT | TRACK_CHANGES).map_err(error_text)?;
         loop {
             let view = self
                 .next_view(None)
                 .map_err(|error| format!("Unable to dispatch quorum status: {error}"))?;
             if let Some(view) = view {
                 let text = self.block(own, &view, style)?;
-                say(&format!("{text}\n"));
+                print_out(&format!("{text}\n"));
             }
         }
     }
@@ -297,11 +296,11 @@ impl Services {
         let own = self.own_id()?;
         let view = self.view()?;
         let infos = self.infos(&view);
-        say(&format!("\n{}", self.membership(own, &view, &infos, style)));
+        print_out(&format!("\n{}", self.membership(own, &view, &infos, style)));
         Ok(0)
     }
 
-    /// The ring as votequorum names it, with its representative.
+    /// The full ring id from votequorum, including the representative.
     fn ring(&mut self) -> Result<Option<RingId>, CsError> {
         if self.has_other_provider() {
             return Ok(None);
@@ -411,7 +410,7 @@ impl Services {
         text
     }
 
-    /// A node's name or addresses, as the style wants them.
+    /// A node's name or addresses, depending on `style`.
     fn name(&mut self, node: NodeId, style: Style) -> String {
         let addresses = self.cfg.node_addrs(node).unwrap_or_default();
         let shown = |address: &std::net::IpAddr| {

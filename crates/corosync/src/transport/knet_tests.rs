@@ -40,7 +40,7 @@ fn links_over(
     let at = |node: u16, number: u8| {
         SocketAddr::from(([127, 0, 1 + number, node as u8], port + u16::from(number)))
     };
-    // The kernels that speak SCTP may be emulated, and slow.
+    // The SCTP tests may run in a slow emulator.
     let pace = if carrier == Carrier::Sctp { 10 } else { 1 };
     let heartbeat = Heartbeat {
         interval: Duration::from_millis(10) * pace,
@@ -60,7 +60,7 @@ fn links_over(
         .collect()
 }
 
-/// Lets both run until `done`, but not for ever; gives what the second one received.
+/// Runs both nodes until `done` or a timeout. Returns what the second one received.
 fn run(
     one: &mut Knet,
     two: &mut Knet,
@@ -104,10 +104,10 @@ fn message(target: u32, len: usize) -> Bytes {
 fn encrypted_messages_travel_over_two_links() {
     let (mut one, mut two) = (node(1, 2, 2, 45_505), node(2, 1, 2, 45_505));
     assert!(one.take_opened() == one.fds() && one.fds().len() == 2);
-    let explored = |one: &Knet, two: &Knet, _: &[Vec<u8>]| {
+    let has_mtu = |one: &Knet, two: &Knet, _: &[Vec<u8>]| {
         [one, two].iter().all(|knet| knet.core().data_mtu() > 1000)
     };
-    run(&mut one, &mut two, explored);
+    run(&mut one, &mut two, has_mtu);
     one.send_mcast(&message(0, 60_000));
     one.send_token(NodeId(2), &message(0, 50));
     assert_eq!(one.flush(), 0);
@@ -122,7 +122,7 @@ fn a_closed_port_takes_the_link_down_at_once() {
     two.links.clear();
     let gone = now();
     run(&mut one, &mut two, |one, _, _| !one.core().is_reachable(2));
-    assert!(now().since(gone) < Duration::from_millis(400), "not by silence");
+    assert!(now().since(gone) < Duration::from_millis(400), "before the pong timeout");
 }
 
 #[test]
@@ -135,8 +135,8 @@ fn links_come_and_go() {
     assert_eq!(one.link(), Link::Down);
 }
 
-/// Two datagrams are refused and a send takes the error: the reports must not stay and keep the
-/// socket ready.
+/// If a send consumes the pending error code, the error queue must still be drained, or the socket
+/// stays ready.
 #[test]
 fn reports_do_not_keep_a_socket_ready() {
     use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -150,7 +150,7 @@ fn reports_do_not_keep_a_socket_ready() {
         poll(&mut fds, Some(&zero)).unwrap() > 0
     };
     for _ in 0..4 {
-        // One of two is told the error of the one before it.
+        // Every second send fails with the error of the one before it.
         let _ = one.links[0].socket.send_to(b"x", &closed);
     }
     assert!(is_ready(&one), "the loopback reports refusals at once");
@@ -170,7 +170,7 @@ fn frames_of_the_nozzle_go_past_the_ring() {
         frame
     };
     let (to_two, to_all) = (frame([0x54, 0x54, 1, 0, 0, 2]), frame([0xff; 6]));
-    // The third is for somebody who is not there.
+    // The third frame is for an unknown node.
     for frame in [&to_two, &to_all, &frame([0x54, 0x54, 1, 0, 0, 3])] {
         one.send_frame(frame);
     }
@@ -186,7 +186,7 @@ fn frames_of_the_nozzle_go_past_the_ring() {
     assert_eq!((messages, frames), (1, vec![to_two, to_all]));
 }
 
-/// These want a kernel that speaks SCTP; `crates/lab/guest/sctp` runs them.
+/// These tests need a kernel with SCTP; `crates/lab/guest/sctp` runs them.
 mod sctp {
     use super::*;
     use socket2::{Domain, Protocol, Socket, Type};
@@ -200,20 +200,20 @@ mod sctp {
         (one, two)
     }
 
-    /// An association to node 1 from such an address, as anybody could open it.
-    fn visitor(from: [u8; 4], port: u16) -> Socket {
+    /// Opens a plain association to node 1 from this address.
+    fn connect_from(from: [u8; 4], port: u16) -> Socket {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::SCTP)).unwrap();
         socket.bind(&SocketAddr::from((from, 0)).into()).unwrap();
         socket.connect(&SocketAddr::from(([127, 0, 1, 1], port)).into()).unwrap();
         socket
     }
 
-    fn heard(knet: &Knet) -> usize {
-        knet.sctp.as_ref().map_or(0, Sctp::heard)
+    fn incoming(knet: &Knet) -> usize {
+        knet.sctp.as_ref().map_or(0, Sctp::incoming)
     }
 
     #[test]
-    #[ignore = "wants a kernel with SCTP"]
+    #[ignore = "needs a kernel with SCTP"]
     fn messages_travel_whole() {
         let (mut one, mut two) = pair(45_605);
         assert_eq!(one.fds().len(), 1, "one descriptor, whatever comes and goes");
@@ -227,20 +227,20 @@ mod sctp {
     }
 
     #[test]
-    #[ignore = "wants a kernel with SCTP"]
-    fn a_peer_that_ends_is_missed_at_once_and_found_again() {
+    #[ignore = "needs a kernel with SCTP"]
+    fn a_stopped_peer_is_detected_and_reconnected() {
         let (mut one, mut two) = pair(45_615);
         two.sctp = None;
         let gone = now();
         run(&mut one, &mut two, |one, _, _| !one.core().is_reachable(2));
-        assert!(now().since(gone) < Duration::from_secs(2), "not by silence");
+        assert!(now().since(gone) < Duration::from_secs(2), "before the pong timeout");
         let mut two = node_over(Carrier::Sctp, 2, 1, 1, 45_615);
         run(&mut one, &mut two, |one, _, _| one.core().is_reachable(2));
     }
 
     #[test]
-    #[ignore = "wants a kernel with SCTP"]
-    fn links_come_and_go_beside_one_over_udp() {
+    #[ignore = "needs a kernel with SCTP"]
+    fn links_change_next_to_a_udp_link() {
         let port = 45_635;
         let links = |me: u16, other: u16, sctp: u8| {
             let mut links = links_over(Carrier::Udp, me, other, 0..1, port);
@@ -265,28 +265,28 @@ mod sctp {
     }
 
     #[test]
-    #[ignore = "wants a kernel with SCTP"]
-    fn strangers_and_crowds_are_sent_away() {
+    #[ignore = "needs a kernel with SCTP"]
+    fn unlisted_and_excess_associations_are_closed() {
         let (mut one, mut two) = pair(45_625);
         let dropped = one.core().stats().rx_dropped;
-        let strangers: Vec<Socket> = (0..20).map(|_| visitor([127, 0, 9, 9], 45_625)).collect();
+        let unlisted: Vec<Socket> = (0..20).map(|_| connect_from([127, 0, 9, 9], 45_625)).collect();
         run(&mut one, &mut two, |one, _, _| one.core().stats().rx_dropped >= dropped + 20);
-        assert_eq!(heard(&one), 1);
-        drop(strangers);
-        // From a peer's address, but they are not the peer's engine.
-        let crowd: Vec<Socket> = (0..20).map(|_| visitor([127, 0, 1, 2], 45_625)).collect();
-        run(&mut one, &mut two, |one, _, _| heard(one) == 2);
+        assert_eq!(incoming(&one), 1);
+        drop(unlisted);
+        // These come from a peer's address, but not from its engine.
+        let crowd: Vec<Socket> = (0..20).map(|_| connect_from([127, 0, 1, 2], 45_625)).collect();
+        run(&mut one, &mut two, |one, _, _| incoming(one) == 2);
         assert!(crowd[19].send(&[7; 100]).is_ok());
         run(&mut one, &mut two, |one, two, _| {
             one.core().is_reachable(2) && two.core().is_reachable(1)
         });
-        // Without access lists anybody may come, but not all at once.
+        // Without access lists any address may connect, up to a limit.
         one.core_mut().set_access_lists(false);
-        let mut strangers: Vec<Socket> = Vec::new();
+        let mut unlisted: Vec<Socket> = Vec::new();
         for most in [22, 34, 34] {
-            strangers.extend((0..20).map(|_| visitor([127, 0, 9, 9], 45_625)));
-            run(&mut one, &mut two, |one, _, _| heard(one) >= most.min(33));
-            assert!(heard(&one) <= most);
+            unlisted.extend((0..20).map(|_| connect_from([127, 0, 9, 9], 45_625)));
+            run(&mut one, &mut two, |one, _, _| incoming(one) >= most.min(33));
+            assert!(incoming(&one) <= most);
         }
     }
 }

@@ -1,13 +1,13 @@
-//! Links over SCTP (`knet_transport: sctp`): the kernel cuts packets to the path's size and repeats
-//! what the network loses.
+//! Links over SCTP (`knet_transport: sctp`), where the kernel does fragmentation and
+//! retransmission.
 //!
 //! For each link a node listens at its own address and port, and opens one association to each
 //! peer's. It sends on those it opened and receives on those it accepted: two for each pair of
 //! nodes. One packet is one message.
 //!
-//! Associations come and go, so their sockets are watched by an epoll instance of their own: the
-//! daemon's loop sees one descriptor that stays. Nothing here waits: a connection that is not there
-//! and a full buffer lose packets, as the network would, and the ring asks for them again.
+//! The sockets are in a nested epoll instance, so the daemon's loop sees one stable descriptor.
+//! Nothing blocks: packets are dropped if there is no association or the buffer is full, and the
+//! ring retransmits them.
 //!
 //! Source: `spec/knet.md` §8.5; RFC 6458; Debian's engine traced and captured.
 
@@ -23,25 +23,23 @@ use std::net::{IpAddr, SocketAddr};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::time::Duration;
 
-/// Time between two attempts to reach a peer, as upstream's.
+/// The reconnect interval, as upstream.
 const RETRY: Duration = Duration::from_secs(1);
-/// An attempt that takes longer is given up: the kernel would ask again ever more rarely, and find
-/// a network that came back late.
-const ATTEMPT: Duration = Duration::from_secs(2);
-/// Sockets looked at, and associations accepted, before others have their turn.
-const TURN: usize = 32;
-/// Messages taken from one association before that.
+/// The connect timeout. The kernel's own back-off would be slow to notice that the network is back.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Maximum sockets served, and associations accepted, per loop iteration.
+const SOCKETS_MAX: usize = 32;
+/// Maximum messages read per association and iteration.
 const MESSAGES: usize = 8;
-/// Associations from one peer's address. It needs one; the one before may not have ended here.
+/// Maximum associations per peer address: the current one and a stale one.
 const PER_PEER: usize = 2;
-/// Associations from addresses that no peer has, where those are let in at all.
-const STRANGERS: usize = 32;
+/// Maximum associations from unlisted addresses, if those are allowed.
+const UNLISTED_MAX: usize = 32;
 
-/// Who decides who may come in, and takes what they bring.
+/// Filters incoming associations and consumes their packets.
 pub(super) trait Receiver {
-    /// Whether packets from an address are taken on a link; says so if not.
+    /// Whether a link accepts packets from an address. Logs a rejection.
     fn admits(&mut self, link: u8, from: IpAddr) -> bool;
-    /// Takes a packet.
     fn take(&mut self, from: IpAddr, packet: &[u8]);
 }
 
@@ -50,10 +48,10 @@ pub(super) trait Receiver {
 pub(super) struct Sctp {
     watch: OwnedFd,
     links: Vec<SctpLink>,
-    /// Names of sockets in `watch`: never used twice, so a late event finds nobody.
-    last_name: u64,
+    /// The last epoll key. Keys are never reused, so a stale event matches no socket.
+    last_key: u64,
     buffer: Vec<u8>,
-    /// Peers whose association ended since this was last asked.
+    /// Peers whose association has closed since the last `take_lost`.
     lost: Vec<SocketAddr>,
     is_drained: bool,
 }
@@ -62,50 +60,44 @@ pub(super) struct Sctp {
 struct SctpLink {
     number: u8,
     local: SocketAddr,
-    name: u64,
+    key: u64,
     listener: Socket,
     /// The associations to send on, by host.
-    dials: BTreeMap<u16, Dial>,
+    outgoing: BTreeMap<u16, Outgoing>,
     /// The associations to receive on, oldest first.
-    heard: Vec<Heard>,
+    incoming: Vec<Incoming>,
 }
 
-/// The way to a peer.
+/// The outgoing association to a peer.
 #[derive(Debug)]
-struct Dial {
+struct Outgoing {
     to: SocketAddr,
     state: State,
-    /// It was said that the peer cannot be reached.
-    is_told: bool,
+    /// The connection failure has been logged.
+    is_logged: bool,
 }
 
 #[derive(Debug)]
 enum State {
-    /// Not connected; tried again then.
     Idle { retry_at: Time },
-    /// The kernel asks the peer.
-    Trying { name: u64, socket: Socket, until: Time },
-    /// Connected.
-    Open { name: u64, socket: Socket },
+    Connecting { key: u64, socket: Socket, until: Time },
+    Open { key: u64, socket: Socket },
 }
 
 /// An association that was accepted.
 #[derive(Debug)]
-struct Heard {
-    name: u64,
+struct Incoming {
+    key: u64,
     socket: Socket,
     from: IpAddr,
-    /// The beginning of a message that the kernel hands over in parts.
+    /// The start of a partially received message.
     part: Vec<u8>,
 }
 
-/// What an association has to say.
-enum Look {
-    /// Nothing more.
+/// The result of reading from an association.
+enum ReadResult {
     Empty,
-    /// There may be more.
     More,
-    /// It ended.
     Ended,
 }
 
@@ -114,7 +106,7 @@ impl Sctp {
         Ok(Sctp {
             watch: epoll::create(CreateFlags::CLOEXEC)?,
             links: Vec::new(),
-            last_name: 0,
+            last_key: 0,
             buffer: vec![0; MAX_DATAGRAM],
             lost: Vec::new(),
             is_drained: true,
@@ -131,7 +123,7 @@ impl Sctp {
         self.links.iter().map(|link| (link.number, link.local))
     }
 
-    /// Closes the links that `keep` does not want.
+    /// Closes the links for which `keep` returns false.
     pub(super) fn retain(&mut self, keep: impl Fn(u8, SocketAddr) -> bool) {
         self.links.retain(|link| keep(link.number, link.local));
     }
@@ -139,43 +131,45 @@ impl Sctp {
     /// Listens on a link. Its address need not exist yet.
     pub(super) fn open(&mut self, number: u8, local: SocketAddr) -> io::Result<()> {
         let listener = sys_sctp::socket(local)?;
-        // The port may be held by associations of an engine that ended a moment ago.
+        // Associations of a previous engine process may still hold the port.
         listener.set_reuse_address(true)?;
         listener.bind(&local.into())?;
-        listener.listen(TURN as i32)?;
-        let name = self.watch(&listener, EventFlags::IN)?;
-        let (dials, heard) = (BTreeMap::new(), Vec::new());
-        self.links.push(SctpLink { number, local, name, listener, dials, heard });
+        listener.listen(SOCKETS_MAX as i32)?;
+        let key = self.watch(&listener, EventFlags::IN)?;
+        let (outgoing, incoming) = (BTreeMap::new(), Vec::new());
+        self.links.push(SctpLink { number, local, key, listener, outgoing, incoming });
         Ok(())
     }
 
-    /// Whom a link leads to: associations to others end, missing ones are tried at once.
+    /// Sets a link's peers. Closes associations to removed peers and connects to new ones
+    /// immediately.
     pub(super) fn set_peers(&mut self, now: Time, number: u8, peers: &BTreeMap<u16, SocketAddr>) {
         let Some(link) = self.links.iter_mut().find(|link| link.number == number) else { return };
         let is_wanted = |ip: IpAddr| peers.values().any(|to| to.ip() == ip);
-        let gone = |dial: &&Dial| !is_wanted(dial.to.ip());
-        let gone: Vec<IpAddr> = link.dials.values().filter(gone).map(|dial| dial.to.ip()).collect();
-        link.dials.retain(|host, dial| peers.get(host) == Some(&dial.to));
-        link.heard.retain(|heard| !gone.contains(&heard.from));
+        let gone = |dial: &&Outgoing| !is_wanted(dial.to.ip());
+        let gone: Vec<IpAddr> =
+            link.outgoing.values().filter(gone).map(|dial| dial.to.ip()).collect();
+        link.outgoing.retain(|host, dial| peers.get(host) == Some(&dial.to));
+        link.incoming.retain(|incoming| !gone.contains(&incoming.from));
         for (host, to) in peers {
             let state = State::Idle { retry_at: now };
-            let dial = Dial { to: *to, state, is_told: false };
-            link.dials.entry(*host).or_insert(dial);
+            let dial = Outgoing { to: *to, state, is_logged: false };
+            link.outgoing.entry(*host).or_insert(dial);
         }
         self.handle_timeout(now);
     }
 
     fn watch(&mut self, socket: &Socket, flags: EventFlags) -> io::Result<u64> {
-        self.last_name += 1;
-        epoll::add(&self.watch, socket, EventData::new_u64(self.last_name), flags)?;
-        Ok(self.last_name)
+        self.last_key += 1;
+        epoll::add(&self.watch, socket, EventData::new_u64(self.last_key), flags)?;
+        Ok(self.last_key)
     }
 
-    /// Sends a packet to a peer. Without an association to it nothing is sent, and nothing is
-    /// wrong: the link is not up then, and this was a ping.
+    /// Sends a packet to a peer. Without an association it is silently dropped; the link is down
+    /// then, so it can only be a ping.
     ///
     /// # Errors
-    /// The kernel's: the packet is lost.
+    /// The kernel rejected the packet.
     pub(super) fn send(&mut self, now: Time, link: u8, host: u16, packet: &[u8]) -> io::Result<()> {
         let Some(dial) = self.dial(link, host) else { return Ok(()) };
         let State::Open { socket, .. } = &dial.state else { return Ok(()) };
@@ -198,13 +192,13 @@ impl Sctp {
         }
     }
 
-    fn dial(&mut self, link: u8, host: u16) -> Option<&mut Dial> {
-        self.links.iter_mut().find(|open| open.number == link)?.dials.get_mut(&host)
+    fn dial(&mut self, link: u8, host: u16) -> Option<&mut Outgoing> {
+        self.links.iter_mut().find(|open| open.number == link)?.outgoing.get_mut(&host)
     }
 
-    /// A link went silent. What waits in its association is old by now, and the kernel would try
-    /// it for long: begin anew.
-    pub(super) fn renew(&mut self, now: Time, link: u8, host: u16) {
+    /// Reconnects after a link timed out. The kernel would otherwise keep retransmitting stale
+    /// data.
+    pub(super) fn reconnect(&mut self, now: Time, link: u8, host: u16) {
         if let Some(dial) = self.dial(link, host)
             && let State::Open { socket, .. } = &dial.state
         {
@@ -218,44 +212,44 @@ impl Sctp {
         std::mem::take(&mut self.lost)
     }
 
-    /// Whether the last look found all there was.
+    /// Whether the last read emptied all sockets.
     pub(super) fn is_drained(&self) -> bool {
         self.is_drained
     }
 
-    /// Looks at all sockets that have something, and gives each a turn. True if packets came.
+    /// Serves each ready socket once. Returns whether any packets arrived.
     pub(super) fn receive(&mut self, now: Time, to: &mut impl Receiver) -> bool {
         self.is_drained = true;
         let mut any = false;
-        let mut events = Vec::with_capacity(TURN);
+        let mut events = Vec::with_capacity(SOCKETS_MAX);
         let at_once = rustix::event::Timespec { tv_sec: 0, tv_nsec: 0 };
         let spare = rustix::buffer::spare_capacity(&mut events);
         if epoll::wait(&self.watch, spare, Some(&at_once)).is_err() {
             return false;
         }
-        self.is_drained &= events.len() < TURN;
+        self.is_drained &= events.len() < SOCKETS_MAX;
         for event in &events {
-            let name = event.data.u64();
+            let key = event.data.u64();
             for index in 0..self.links.len() {
-                if self.links[index].name == name {
+                if self.links[index].key == key {
                     self.accept(index, to);
                     break;
                 }
                 let (link, buffer) = (&mut self.links[index], &mut self.buffer);
-                if let Some(place) = link.heard.iter().position(|heard| heard.name == name) {
-                    let heard = &mut link.heard[place];
-                    let look = heard.read(buffer, |from, packet| {
+                if let Some(place) = link.incoming.iter().position(|incoming| incoming.key == key) {
+                    let incoming = &mut link.incoming[place];
+                    let look = incoming.read(buffer, |from, packet| {
                         any = true;
                         to.take(from, packet);
                     });
                     match look {
-                        Look::Empty => {}
-                        Look::More => self.is_drained = false,
-                        Look::Ended => drop(link.heard.remove(place)),
+                        ReadResult::Empty => {}
+                        ReadResult::More => self.is_drained = false,
+                        ReadResult::Ended => drop(link.incoming.remove(place)),
                     }
                     break;
                 }
-                if let Some(dial) = link.dials.values_mut().find(|dial| dial.is_called(name)) {
+                if let Some(dial) = link.outgoing.values_mut().find(|dial| dial.has_key(key)) {
                     if let Some(lost) = dial.proceed(now, &self.watch, buffer) {
                         self.lost.push(lost);
                     }
@@ -268,69 +262,68 @@ impl Sctp {
 
     /// How many associations there are to receive on.
     #[cfg(test)]
-    pub(super) fn heard(&self) -> usize {
-        self.links.iter().map(|link| link.heard.len()).sum()
+    pub(super) fn incoming(&self) -> usize {
+        self.links.iter().map(|link| link.incoming.len()).sum()
     }
 
     fn accept(&mut self, index: usize, to: &mut impl Receiver) {
-        for _ in 0..TURN {
+        for _ in 0..SOCKETS_MAX {
             let link = &self.links[index];
-            // Nothing there, or no descriptor left: the next look tries again.
+            // No connection is pending, or descriptors have run out. The next call retries.
             let Ok((socket, from)) = link.listener.accept() else { return };
             let Some(from) = from.as_socket().map(|from| from.ip()) else { continue };
             if !to.admits(link.number, from) || socket.set_nonblocking(true).is_err() {
                 abort(&socket);
                 continue;
             }
-            let Ok(name) = self.watch(&socket, EventFlags::IN) else { continue };
+            let Ok(key) = self.watch(&socket, EventFlags::IN) else { continue };
             let link = &mut self.links[index];
-            let is_peer = |ip: IpAddr| link.dials.values().any(|dial| dial.to.ip() == ip);
+            let is_peer = |ip: IpAddr| link.outgoing.values().any(|dial| dial.to.ip() == ip);
             let (same, most): (Vec<usize>, usize) = if is_peer(from) {
-                (places(&link.heard, |ip| ip == from), PER_PEER)
+                (indices_of(&link.incoming, |ip| ip == from), PER_PEER)
             } else {
-                (places(&link.heard, |ip| !is_peer(ip)), STRANGERS)
+                (indices_of(&link.incoming, |ip| !is_peer(ip)), UNLISTED_MAX)
             };
             if same.len() >= most {
-                abort(&link.heard.remove(same[0]).socket);
+                abort(&link.incoming.remove(same[0]).socket);
             }
-            link.heard.push(Heard { name, socket, from, part: Vec::new() });
+            link.incoming.push(Incoming { key, socket, from, part: Vec::new() });
         }
         self.is_drained = false;
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) wants to be called.
     pub(super) fn next_deadline(&self) -> Option<Time> {
-        let dials = self.links.iter().flat_map(|link| link.dials.values());
-        dials
+        let outgoing = self.links.iter().flat_map(|link| link.outgoing.values());
+        outgoing
             .filter_map(|dial| match dial.state {
-                State::Idle { retry_at: at } | State::Trying { until: at, .. } => Some(at),
+                State::Idle { retry_at: at } | State::Connecting { until: at, .. } => Some(at),
                 State::Open { .. } => None,
             })
             .min()
     }
 
-    /// Tries to reach the peers whose turn it is.
+    /// Starts the connection attempts that are due.
     pub(super) fn handle_timeout(&mut self, now: Time) {
         for link in &mut self.links {
-            for dial in link.dials.values_mut() {
+            for dial in link.outgoing.values_mut() {
                 let is_due = match dial.state {
-                    State::Idle { retry_at: at } | State::Trying { until: at, .. } => at <= now,
+                    State::Idle { retry_at: at } | State::Connecting { until: at, .. } => at <= now,
                     State::Open { .. } => false,
                 };
                 if !is_due {
                     continue;
                 }
-                if let State::Trying { .. } = dial.state {
-                    // Often a firewall that lets UDP and TCP through.
-                    dial.tell(&ErrorKind::TimedOut.into());
+                if let State::Connecting { .. } = dial.state {
+                    // The usual cause is a firewall that allows only UDP and TCP.
+                    dial.log_failure(&ErrorKind::TimedOut.into());
                 }
-                self.last_name += 1;
-                let name = self.last_name;
-                dial.state = match connect(&self.watch, name, link.local, dial.to) {
-                    Ok(socket) => State::Trying { name, socket, until: now + ATTEMPT },
-                    // The own address is not there yet, or the network is down.
+                self.last_key += 1;
+                let key = self.last_key;
+                dial.state = match connect(&self.watch, key, link.local, dial.to) {
+                    Ok(socket) => State::Connecting { key, socket, until: now + CONNECT_TIMEOUT },
+                    // The local address does not exist yet, or the network is down.
                     Err(error) => {
-                        dial.tell(&error);
+                        dial.log_failure(&error);
                         State::Idle { retry_at: now + RETRY }
                     }
                 };
@@ -339,32 +332,32 @@ impl Sctp {
     }
 }
 
-impl Dial {
-    fn is_called(&self, wanted: u64) -> bool {
+impl Outgoing {
+    fn has_key(&self, wanted: u64) -> bool {
         match self.state {
             State::Idle { .. } => false,
-            State::Trying { name, .. } | State::Open { name, .. } => name == wanted,
+            State::Connecting { key, .. } | State::Open { key, .. } => key == wanted,
         }
     }
 
-    /// Says why the peer cannot be reached, once until it can.
-    fn tell(&mut self, error: &io::Error) {
-        if !std::mem::replace(&mut self.is_told, true) {
+    /// Logs a connection failure, once per outage.
+    fn log_failure(&mut self, error: &io::Error) {
+        if !std::mem::replace(&mut self.is_logged, true) {
             let (ip, port) = (self.to.ip(), self.to.port());
             base::info!(
                 sub: "KNET",
-                "sctp: SCTP connect to {ip} port {port} failed: {error}. It is tried again each second"
+                "sctp: SCTP connect to {ip} port {port} failed: {error}. Retrying every second"
             );
         }
     }
 
-    /// Something happened on the socket: it is connected, or not any more (then gives to whom).
+    /// Handles a socket event. Returns the peer's address if the association has closed.
     fn proceed(&mut self, now: Time, watch: &OwnedFd, buffer: &mut [u8]) -> Option<SocketAddr> {
         let idle = State::Idle { retry_at: now + RETRY };
         match std::mem::replace(&mut self.state, idle) {
             State::Idle { .. } => None,
-            State::Trying { name, socket, .. } => {
-                let named = EventData::new_u64(name);
+            State::Connecting { key, socket, .. } => {
+                let named = EventData::new_u64(key);
                 let result = match socket.take_error() {
                     Ok(Some(error)) | Err(error) => Err(error),
                     Ok(None) => epoll::modify(watch, &socket, named, EventFlags::IN)
@@ -373,15 +366,15 @@ impl Dial {
                 match result {
                     Ok(()) => {
                         base::debug!(sub: "KNET", "sctp: Connected to {}", self.to);
-                        self.is_told = false;
-                        self.state = State::Open { name, socket };
+                        self.is_logged = false;
+                        self.state = State::Open { key, socket };
                     }
-                    Err(error) => self.tell(&error),
+                    Err(error) => self.log_failure(&error),
                 }
                 None
             }
-            State::Open { name, socket } => {
-                // Peers say nothing here; what is said is not kept, and the end is heard.
+            State::Open { key, socket } => {
+                // Peers send nothing in this direction. Read only to detect the close.
                 match recv(&socket, buffer) {
                     Ok((1.., _)) => {}
                     Err(error) if error.kind() == ErrorKind::WouldBlock => {}
@@ -390,25 +383,25 @@ impl Dial {
                         return Some(self.to);
                     }
                 }
-                self.state = State::Open { name, socket };
+                self.state = State::Open { key, socket };
                 None
             }
         }
     }
 }
 
-impl Heard {
-    /// Takes packets until there are none or others should have their turn.
-    fn read(&mut self, buffer: &mut [u8], mut take: impl FnMut(IpAddr, &[u8])) -> Look {
+impl Incoming {
+    /// Reads up to `MESSAGES` packets.
+    fn read(&mut self, buffer: &mut [u8], mut take: impl FnMut(IpAddr, &[u8])) -> ReadResult {
         for _ in 0..MESSAGES {
             match recv(&self.socket, buffer) {
-                Ok((0, _)) => return Look::Ended,
+                Ok((0, _)) => return ReadResult::Ended,
                 Ok((len, is_whole)) => {
                     let bytes = &buffer[..len];
                     if self.part.len() + len > MAX_DATAGRAM {
-                        // No packet is that long: whoever this is does not speak our language.
+                        // No valid packet is this long, so the peer is not speaking knet.
                         abort(&self.socket);
-                        return Look::Ended;
+                        return ReadResult::Ended;
                     }
                     if is_whole && self.part.is_empty() {
                         take(self.from, bytes);
@@ -419,29 +412,29 @@ impl Heard {
                         take(self.from, &std::mem::take(&mut self.part));
                     }
                 }
-                Err(error) if error.kind() == ErrorKind::WouldBlock => return Look::Empty,
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return ReadResult::Empty,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(_) => return Look::Ended,
+                Err(_) => return ReadResult::Ended,
             }
         }
-        Look::More
+        ReadResult::More
     }
 }
 
-/// Where those are that came from such addresses.
-fn places(heard: &[Heard], is_one: impl Fn(IpAddr) -> bool) -> Vec<usize> {
-    let each = heard.iter().enumerate();
-    each.filter(|(_, heard)| is_one(heard.from)).map(|(place, _)| place).collect()
+/// The indices of the associations whose address matches.
+fn indices_of(incoming: &[Incoming], is_one: impl Fn(IpAddr) -> bool) -> Vec<usize> {
+    let each = incoming.iter().enumerate();
+    each.filter(|(_, incoming)| is_one(incoming.from)).map(|(place, _)| place).collect()
 }
 
-/// Ends an association at once, with all that waits in it.
+/// Aborts an association and discards its unsent data.
 fn abort(socket: &Socket) {
-    // Without it the end is only more polite.
+    // If this fails, the association is closed gracefully instead.
     let _ = socket.set_linger(Some(Duration::ZERO));
 }
 
 /// Begins to connect; the socket is writable when that is done.
-fn connect(watch: &OwnedFd, name: u64, local: SocketAddr, to: SocketAddr) -> io::Result<Socket> {
+fn connect(watch: &OwnedFd, key: u64, local: SocketAddr, to: SocketAddr) -> io::Result<Socket> {
     let socket = sys_sctp::socket(local)?;
     sys_sctp::send_as_datagrams(&socket)?;
     socket.bind(&SocketAddr::new(local.ip(), 0).into())?;
@@ -449,11 +442,11 @@ fn connect(watch: &OwnedFd, name: u64, local: SocketAddr, to: SocketAddr) -> io:
         Err(error) if error.raw_os_error() != Some(libc::EINPROGRESS) => return Err(error),
         _ => {}
     }
-    epoll::add(watch, &socket, EventData::new_u64(name), EventFlags::OUT)?;
+    epoll::add(watch, &socket, EventData::new_u64(key), EventFlags::OUT)?;
     Ok(socket)
 }
 
-/// Reads a message or a part of it; tells whether its end is there.
+/// Reads all or part of a message. Returns the length and whether the message is complete.
 fn recv(socket: &Socket, buffer: &mut [u8]) -> io::Result<(usize, bool)> {
     let mut control = RecvAncillaryBuffer::default();
     let mut room = [IoSliceMut::new(buffer)];

@@ -1,4 +1,4 @@
-//! The system calls the standard library lacks: many datagrams at once, and the list of interface
+//! System calls that the standard library lacks: batched datagram I/O and listing interface
 //! addresses.
 #![allow(unsafe_code)]
 
@@ -12,27 +12,26 @@ use std::net::IpAddr;
 use std::os::fd::{AsRawFd, BorrowedFd};
 use std::ptr;
 
-/// What most calls send, or less.
-const FEW: usize = 4;
+/// A small batch size that is enough for most calls.
+const SMALL_BATCH: usize = 4;
 
-/// Room for control messages of one datagram, aligned as the kernel wants it.
+/// An aligned buffer for the control messages of one datagram.
 type Control = [u64; 4];
 
-/// Where a datagram lies in the buffer, and who sent it.
+/// A datagram's position in the buffer, and its sender.
 #[derive(Clone, Copy, Debug)]
-struct Place {
+struct Datagram {
     start: usize,
     len: usize,
     from: Option<IpAddr>,
 }
 
-/// Room for a batch of datagrams. Rows of equal ones from one sender may come in one piece
-/// (`UDP_GRO`) and are taken apart here.
+/// The buffers for a batch of datagrams. Datagrams coalesced by `UDP_GRO` are split again.
 #[derive(Debug)]
 pub(super) struct RecvBatch {
     buffer: Vec<u8>,
-    got: Vec<Place>,
-    /// What the last call of the kernel gave.
+    got: Vec<Datagram>,
+    /// The count returned by the last `recvmmsg`.
     taken: usize,
     is_full: bool,
     is_failed: bool,
@@ -52,21 +51,25 @@ impl RecvBatch {
     /// Fills the batch from a nonblocking socket; 0 when nothing is there (or the socket has an
     /// error pending, which reading has now cleared).
     pub(super) fn fill(&mut self, fd: BorrowedFd<'_>) -> usize {
-        // Every hop of the token comes here: room for a flood is prepared in a flood.
+        // This runs for every token, so set up a full batch of headers only under load.
         let flags = libc::MSG_DONTWAIT;
-        if self.taken < FEW { self.take::<FEW>(fd, flags) } else { self.take::<BATCH>(fd, flags) }
+        if self.taken < SMALL_BATCH {
+            self.take::<SMALL_BATCH>(fd, flags)
+        } else {
+            self.take::<BATCH>(fd, flags)
+        }
     }
 
-    /// Up to `ROOM` pieces, which is at most [`BATCH`].
-    fn take<const ROOM: usize>(&mut self, fd: BorrowedFd<'_>, flags: libc::c_int) -> usize {
+    /// Receives into at most `SLOTS` buffers. `SLOTS` must not exceed [`BATCH`].
+    fn take<const SLOTS: usize>(&mut self, fd: BorrowedFd<'_>, flags: libc::c_int) -> usize {
         self.got.clear();
-        let mut controls = [const { MaybeUninit::<Control>::uninit() }; ROOM];
-        let mut names = [const { MaybeUninit::<libc::sockaddr_storage>::uninit() }; ROOM];
+        let mut controls = [const { MaybeUninit::<Control>::uninit() }; SLOTS];
+        let mut names = [const { MaybeUninit::<libc::sockaddr_storage>::uninit() }; SLOTS];
         // SAFETY: all-zero bytes are valid for these plain C structs.
-        let mut vectors: [libc::iovec; ROOM] = unsafe { zeroed() };
+        let mut vectors: [libc::iovec; SLOTS] = unsafe { zeroed() };
         // SAFETY: as above.
-        let mut headers: [mmsghdr; ROOM] = unsafe { zeroed() };
-        for (index, chunk) in self.buffer.chunks_exact_mut(MAX_DATAGRAM).take(ROOM).enumerate() {
+        let mut headers: [mmsghdr; SLOTS] = unsafe { zeroed() };
+        for (index, chunk) in self.buffer.chunks_exact_mut(MAX_DATAGRAM).take(SLOTS).enumerate() {
             vectors[index] =
                 libc::iovec { iov_base: chunk.as_mut_ptr().cast(), iov_len: MAX_DATAGRAM };
             let header = &mut headers[index].msg_hdr;
@@ -77,13 +80,13 @@ impl RecvBatch {
             header.msg_control = controls[index].as_mut_ptr().cast();
             header.msg_controllen = size_of::<Control>() as _;
         }
-        // SAFETY: each header points to its own name, vector, control room and buffer, all of
-        // which outlive the call and have the sizes stated; no timeout is passed.
+        // SAFETY: each header points to its own name, iovec, control buffer and data buffer. All
+        // outlive the call and have the stated sizes. No timeout is passed.
         let count = unsafe {
             libc::recvmmsg(
                 fd.as_raw_fd(),
                 headers.as_mut_ptr(),
-                ROOM as libc::c_uint,
+                SLOTS as libc::c_uint,
                 flags,
                 ptr::null_mut(),
             )
@@ -92,22 +95,22 @@ impl RecvBatch {
             count < 0 && io::Error::last_os_error().kind() != io::ErrorKind::WouldBlock;
         let count = usize::try_from(count).unwrap_or(0);
         self.taken = count;
-        self.is_full = count == ROOM;
+        self.is_full = count == SLOTS;
         for (index, mmsghdr { msg_hdr: header, msg_len }) in headers.iter().take(count).enumerate()
         {
             let total = (*msg_len as usize).min(MAX_DATAGRAM);
-            // SAFETY: the kernel says how long the address is that it wrote; those of families
-            // with addresses are whole.
+            // SAFETY: a nonzero length means that the kernel wrote a complete address for its
+            // family.
             let from = (header.msg_namelen > 0)
                 .then(|| unsafe { ip_at(header.msg_name.cast()) })
                 .flatten();
-            // SAFETY: the kernel filled this header, and its control room is still there.
+            // SAFETY: the kernel filled this header, and its control buffer is still valid.
             let segment = unsafe { segment_size(header) }.unwrap_or(total).max(1);
             let base = index * MAX_DATAGRAM;
             let mut at = 0;
             loop {
                 let len = segment.min(total - at);
-                self.got.push(Place { start: base + at, len, from });
+                self.got.push(Datagram { start: base + at, len, from });
                 at += len;
                 if at >= total {
                     break;
@@ -134,12 +137,12 @@ impl RecvBatch {
     }
 }
 
-/// The size of the datagrams in a row that came as one; `None` for an ordinary one.
+/// The segment size of coalesced datagrams; `None` for a single datagram.
 ///
 /// # Safety
-/// `header` was filled by the kernel and its control room is alive.
+/// The kernel must have filled `header`, and its control buffer must still be valid.
 unsafe fn segment_size(header: &libc::msghdr) -> Option<usize> {
-    // SAFETY: by the caller's promise; the macros stay within the room the kernel used.
+    // SAFETY: guaranteed by the caller; the macros stay within the bytes that the kernel wrote.
     unsafe {
         let mut message = libc::CMSG_FIRSTHDR(header);
         while !message.is_null() {
@@ -153,8 +156,8 @@ unsafe fn segment_size(header: &libc::msghdr) -> Option<usize> {
     None
 }
 
-/// Asks for rows of datagrams in one piece. Kernels without this deliver them one by one.
-pub(super) fn accept_rows(fd: BorrowedFd<'_>) {
+/// Enables `UDP_GRO`. Kernels without it deliver datagrams one by one.
+pub(super) fn enable_gro(fd: BorrowedFd<'_>) {
     let on: libc::c_int = 1;
     // SAFETY: the option value is an int that lives through the call.
     unsafe {
@@ -168,8 +171,8 @@ pub(super) fn accept_rows(fd: BorrowedFd<'_>) {
     }
 }
 
-/// Datagrams to one address that one kernel call may carry: a single one, or several of which all
-/// but the last have the same size (the kernel cuts them apart again, `UDP_SEGMENT`).
+/// Datagrams to one address that can be sent together with `UDP_SEGMENT`: all but the last have the
+/// same size.
 #[derive(Debug)]
 pub(super) struct Run<'a> {
     pub(super) to: &'a SockAddr,
@@ -178,21 +181,21 @@ pub(super) struct Run<'a> {
 
 /// Sends runs in order, nonblocking; returns how many the kernel took.
 pub(super) fn send_runs(fd: BorrowedFd<'_>, runs: &[Run<'_>]) -> io::Result<usize> {
-    // A message and the token to a few nodes: no room is prepared for a flood.
-    if runs.len() <= FEW { send::<FEW>(fd, runs) } else { send::<BATCH>(fd, runs) }
+    // Avoid setting up a full batch of headers in the common case.
+    if runs.len() <= SMALL_BATCH { send::<SMALL_BATCH>(fd, runs) } else { send::<BATCH>(fd, runs) }
 }
 
-/// The first `ROOM` of the runs.
-fn send<const ROOM: usize>(fd: BorrowedFd<'_>, runs: &[Run<'_>]) -> io::Result<usize> {
-    let runs = &runs[..runs.len().min(ROOM)];
+/// Sends the first `SLOTS` runs.
+fn send<const SLOTS: usize>(fd: BorrowedFd<'_>, runs: &[Run<'_>]) -> io::Result<usize> {
+    let runs = &runs[..runs.len().min(SLOTS)];
     let mut vectors: Vec<libc::iovec> = runs
         .iter()
         .flat_map(|run| &run.packets)
         .map(|data| libc::iovec { iov_base: data.as_ptr().cast_mut().cast(), iov_len: data.len() })
         .collect();
-    let mut controls: [Control; ROOM] = [[0; 4]; ROOM];
+    let mut controls: [Control; SLOTS] = [[0; 4]; SLOTS];
     // SAFETY: all-zero bytes are valid for this plain C struct.
-    let mut headers: [mmsghdr; ROOM] = unsafe { zeroed() };
+    let mut headers: [mmsghdr; SLOTS] = unsafe { zeroed() };
     let mut rest = vectors.as_mut_slice();
     for ((run, header), control) in runs.iter().zip(&mut headers).zip(&mut controls) {
         let (own, others) = rest.split_at_mut(run.packets.len());
@@ -230,7 +233,7 @@ fn send<const ROOM: usize>(fd: BorrowedFd<'_>, runs: &[Run<'_>]) -> io::Result<u
     usize::try_from(sent).map_err(|_| io::Error::last_os_error())
 }
 
-/// Sets a buffer size beyond the limit for ordinary users, where we may.
+/// Raises the buffer sizes beyond the system limit if the process is privileged.
 pub(super) fn force_buffers(fd: BorrowedFd<'_>, bytes: usize) {
     let value = libc::c_int::try_from(bytes).unwrap_or(libc::c_int::MAX);
     for option in [libc::SO_RCVBUFFORCE, libc::SO_SNDBUFFORCE] {
@@ -251,7 +254,7 @@ pub(super) fn force_buffers(fd: BorrowedFd<'_>, bytes: usize) {
 /// All addresses of all interfaces, in the kernel's order.
 pub(super) fn interfaces() -> io::Result<Vec<InterfaceAddr>> {
     let mut head = MaybeUninit::<*mut libc::ifaddrs>::uninit();
-    // SAFETY: getifaddrs writes the list's head where told.
+    // SAFETY: `head` is valid for writing a pointer.
     if unsafe { libc::getifaddrs(head.as_mut_ptr()) } != 0 {
         return Err(io::Error::last_os_error());
     }
@@ -284,12 +287,12 @@ pub(super) fn interfaces() -> io::Result<Vec<InterfaceAddr>> {
 }
 
 /// # Safety
-/// `addr` is null or points to a socket address as long as its family demands.
+/// `addr` must be null or point to a complete socket address for its family.
 unsafe fn ip_at(addr: *const libc::sockaddr) -> Option<IpAddr> {
     if addr.is_null() {
         return None;
     }
-    // SAFETY: by the caller's promise, for each family read.
+    // SAFETY: the caller guarantees that the address is complete for its family.
     unsafe {
         match i32::from((*addr).sa_family) {
             libc::AF_INET => {

@@ -3,11 +3,11 @@
 //!
 //! Source: `spec/totem.md` §10.2.
 
-use super::gate::Gate;
 use super::outbox::Outbox;
 use super::sockets::{socket_addr, udp_socket};
+use super::source_filter::SourceFilter;
 use super::sys::RecvBatch;
-use super::{Link, Member, VAIN_BATCHES, find_interface, interfaces};
+use super::{Link, Member, REJECTED_BATCHES_MAX, find_interface, interfaces};
 use base::NodeId;
 use socket2::{SockAddr, Socket};
 use std::collections::BTreeMap;
@@ -16,24 +16,19 @@ use std::net::IpAddr;
 use std::os::fd::{AsFd, AsRawFd, RawFd};
 use totem::Bytes;
 
-/// What the transport needs to know.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UdpuConfig {
-    /// This node.
     pub me: NodeId,
-    /// Own address, or the network it is in.
+    /// The local address or its network.
     pub bindnet: IpAddr,
-    /// The class of service of its packets, if not the system's.
+    /// The DSCP value; `None` keeps the system default.
     pub dscp: Option<u8>,
     /// The port of all nodes (`mcastport`).
     pub port: u16,
-    /// The nodes.
     pub members: Vec<Member>,
-    /// Whether packets of strangers are dropped unread.
     pub block_unlisted_ips: bool,
 }
 
-/// The transport.
 #[derive(Debug)]
 pub struct Udpu {
     config: UdpuConfig,
@@ -45,12 +40,12 @@ pub struct Udpu {
     batch: RecvBatch,
     /// Positions in `batch` of what passed the source filter.
     accepted: Vec<usize>,
-    gate: Gate,
+    source_filter: SourceFilter,
 }
 
 impl Udpu {
-    /// Binds to the interface `bindnet` means. If there is none the link is down, and
-    /// [`check_interface`](Self::check_interface) will find it later.
+    /// Binds to the interface that matches `bindnet`. If there is none, the link stays down until
+    /// [`check_interface`](Self::check_interface) finds one.
     pub fn new(mut config: UdpuConfig) -> io::Result<Udpu> {
         let members = std::mem::take(&mut config.members);
         let mut udpu = Udpu {
@@ -62,7 +57,7 @@ impl Udpu {
             outbox: Outbox::default(),
             batch: RecvBatch::new(),
             accepted: Vec::new(),
-            gate: Gate::default(),
+            source_filter: SourceFilter::default(),
         };
         udpu.check_interface()?;
         let block = udpu.config.block_unlisted_ips;
@@ -74,7 +69,7 @@ impl Udpu {
         let list = interfaces()?;
         let found = find_interface(&list, self.config.bindnet).filter(|i| i.up);
         let link = found.map_or(Link::Down, |i| Link::Up(i.addr));
-        // Link-local addresses of the others go by the interface's index.
+        // Link-local peer addresses depend on the interface index.
         if link == self.link && found.is_none_or(|i| i.index == self.index) {
             return Ok(None);
         }
@@ -90,13 +85,13 @@ impl Udpu {
             self.link = link;
         }
         self.link.announce();
-        self.aim();
+        self.update_destinations();
         Ok(Some(self.link))
     }
 
     pub(super) fn set_members(&mut self, members: &[Member], block_unlisted_ips: bool) {
         if self.config.members != members {
-            self.gate.forget();
+            self.source_filter.reset();
         }
         self.config.block_unlisted_ips = block_unlisted_ips;
         for member in members.iter().filter(|member| !self.config.members.contains(member)) {
@@ -106,11 +101,11 @@ impl Udpu {
             base::notice!(sub: "TOTEM", "removing UDPU member {{{}}}", member.addr);
         }
         self.config.members = members.to_vec();
-        self.aim();
+        self.update_destinations();
     }
 
-    /// Works out where the others are, seen from the present interface.
-    fn aim(&mut self) {
+    /// Computes the peers' socket addresses for the current interface.
+    fn update_destinations(&mut self) {
         let (port, index, me) = (self.config.port, self.index, self.config.me);
         let others = self.config.members.iter().filter(|member| member.node != me);
         self.targets =
@@ -144,8 +139,8 @@ impl Udpu {
     }
 
     pub(super) fn recv_batch(&mut self) -> usize {
-        // A batch of strangers only must not look like an empty socket.
-        for _ in 0..VAIN_BATCHES {
+        // A batch of rejected packets must not be reported as "nothing to read".
+        for _ in 0..REJECTED_BATCHES_MAX {
             let Some(socket) = &self.socket else { return 0 };
             let count = self.batch.fill(socket.as_fd());
             self.filter(count);
@@ -163,7 +158,8 @@ impl Udpu {
         let me = Member { node: config.me, addr: link.addr().unwrap_or(config.bindnet) };
         for index in 0..count {
             let Some((data, from)) = self.batch.get(index) else { continue };
-            if self.gate.admit(me, &config.members, config.block_unlisted_ips, from, data) {
+            if self.source_filter.admit(me, &config.members, config.block_unlisted_ips, from, data)
+            {
                 self.accepted.push(index);
             }
         }
@@ -187,7 +183,7 @@ impl Udpu {
     }
 
     pub(super) fn rejected(&self) -> u64 {
-        self.gate.refused()
+        self.source_filter.refused()
     }
 }
 
@@ -195,7 +191,7 @@ impl Udpu {
 mod tests {
     use super::*;
 
-    /// "Node 2" lives at our own address and port: what we send to it comes back.
+    /// Node 2 has our own address and port, so we receive what we send to it.
     fn to_ourselves(port: u16, listed: bool) -> Udpu {
         let localhost: IpAddr = "127.0.0.1".parse().unwrap();
         let member = Member { node: NodeId(2), addr: localhost };
@@ -240,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_are_not_read() {
+    fn unlisted_addresses_are_dropped() {
         let mut udpu = to_ourselves(45_406, false);
         udpu.send_mcast(Bytes::copy_of(b"knock"));
         udpu.flush();

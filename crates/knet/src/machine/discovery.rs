@@ -1,22 +1,22 @@
-//! Which link is explored when, and the size that fits all of them.
+//! Schedules path MTU discovery, one link at a time, and derives the MTU for all links.
 //!
 //! Source: `spec/knet.md` §5.3.
 
 use super::{Knet, LINKS, Output};
 use crate::event::Event;
 use crate::mtu::overhead;
-use crate::pmtud::{Run, Step};
+use crate::pmtud::{Discovery, Step};
 use crate::wire;
 use base::Time;
 use std::time::Duration;
 
-/// How long an answer to a probe is waited for, at most, on top of the round trips.
+/// The longest wait for a probe reply, in addition to the round trips.
 const ANSWER_WAIT: Duration = Duration::from_millis(500);
-/// When a failed exploration is tried again.
+/// Retry delay after a failed discovery.
 const RETRY: Duration = Duration::from_secs(2);
 
 impl Knet {
-    /// The kernel did not take a probe; `mtu` is what it says it would.
+    /// The kernel rejected a probe. `mtu` is the limit that it reported.
     pub fn handle_refused(&mut self, now: Time, host: u16, link: u8, mtu: Option<usize>) {
         let Some(mut run) = self.run.take() else { return };
         if (run.host, run.link) != (host, link) {
@@ -24,22 +24,21 @@ impl Knet {
             return;
         }
         if let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(link)) {
-            link.stats.tx.pmtu.take_back(run.probe_bytes);
+            link.stats.tx.pmtu.undo(run.probe_bytes);
         }
         let step = run.refused(now, mtu);
         self.step(now, run, step);
     }
 
-    /// Data was too large for an interface: its path changed.
+    /// The kernel rejected a data packet as too large, so the path has changed.
     pub fn handle_too_big(&mut self, now: Time, host: u16, link: u8) {
         let is_running = self.run.as_ref().is_some_and(|run| (run.host, run.link) == (host, link));
         if !is_running {
-            self.explore_link(now, host, link);
+            self.schedule_pmtud(now, host, link);
         }
     }
 
-    /// A probe's answer.
-    pub(super) fn handle_probe_reply(
+    pub(super) fn on_probe_reply(
         &mut self,
         now: Time,
         host: u16,
@@ -60,7 +59,7 @@ impl Knet {
     }
 
     /// Answers a probe.
-    pub(super) fn handle_probe(&mut self, host: u16, link: u8, size: [u8; 2], bytes: usize) {
+    pub(super) fn on_probe(&mut self, host: u16, link: u8, size: [u8; 2], bytes: usize) {
         let number = link % LINKS;
         let Some(to) = self.remote(host, number) else { return };
         let mut packet = Vec::with_capacity(96);
@@ -73,8 +72,8 @@ impl Knet {
         self.out.push_back(Output::Transmit { host, link: number, to, packet });
     }
 
-    /// Explores a link as soon as possible.
-    pub(super) fn explore_link(&mut self, now: Time, host: u16, number: u8) {
+    /// Schedules discovery on a link as soon as possible.
+    pub(super) fn schedule_pmtud(&mut self, now: Time, host: u16, number: u8) {
         let peer = self.peers.get_mut(&host);
         if let Some(link) = peer.and_then(|peer| peer.link_mut(number))
             && link.connected
@@ -84,16 +83,16 @@ impl Knet {
         }
     }
 
-    pub(super) fn explore_all(&mut self, now: Time) {
+    pub(super) fn schedule_pmtud_on_all_links(&mut self, now: Time) {
         self.run = None;
         let all: Vec<(u16, u8)> = self.links().map(|(host, link, _)| (host, link)).collect();
         for (host, link) in all {
-            self.explore_link(now, host, link);
+            self.schedule_pmtud(now, host, link);
         }
     }
 
-    /// Goes on with the exploration that runs, or begins the next.
-    pub(super) fn explore(&mut self, now: Time) {
+    /// Continues the running discovery or starts the next.
+    pub(super) fn run_pmtud(&mut self, now: Time) {
         if let Some(mut run) = self.run.take_if(|run| run.deadline <= now) {
             let step = run.timeout(now);
             if let Some(mtu) = run.is_misconfigured.take() {
@@ -107,27 +106,27 @@ impl Knet {
                 let is_due = |at: Option<Time>| at.is_some_and(|at| at <= now);
                 let (number, link) = peer.each_link().find(|(_, link)| is_due(link.pmtud_at))?;
                 let overhead = overhead(link.remote?.ip(), link.carrier);
-                Some((*host, number, overhead, link.patience(now), link.latency()))
+                Some((*host, number, overhead, link.pong_timeout(now), link.latency()))
             });
-            let Some((host, number, overhead, patience, latency)) = due else { return };
+            let Some((host, number, overhead, pong_timeout, latency)) = due else { return };
             self.event(Event::PmtudStarted { host, link: number });
             if self.config.manual_mtu != 0 {
                 let payload = (self.config.manual_mtu as usize).saturating_sub(overhead);
-                self.explored(now, host, number, Some(self.envelope().max_data(payload)));
+                self.finish_pmtud(now, host, number, Some(self.envelope().max_data(payload)));
                 continue;
             }
-            let wait = patience.min(ANSWER_WAIT + latency * 4);
-            let mut run = Run::new(host, number, self.envelope(), overhead, wait);
+            let wait = pong_timeout.min(ANSWER_WAIT + latency * 4);
+            let mut run = Discovery::new(host, number, self.envelope(), overhead, wait);
             let step = run.probe(now);
             self.step(now, run, step);
         }
     }
 
-    fn step(&mut self, now: Time, mut run: Run, step: Step) {
+    fn step(&mut self, now: Time, mut run: Discovery, step: Step) {
         let (host, number) = (run.host, run.link);
         match step {
-            Step::Done(mtu) => self.explored(now, host, number, Some(mtu)),
-            Step::Failed => self.explored(now, host, number, None),
+            Step::Done(mtu) => self.finish_pmtud(now, host, number, Some(mtu)),
+            Step::Failed => self.finish_pmtud(now, host, number, None),
             Step::Send(probe) => {
                 let Some(to) = self.remote(host, number) else { return };
                 let mut packet = Vec::with_capacity(probe.clear + 128);
@@ -144,8 +143,7 @@ impl Knet {
         }
     }
 
-    /// The end of an exploration.
-    fn explored(&mut self, now: Time, host: u16, number: u8, found: Option<usize>) {
+    fn finish_pmtud(&mut self, now: Time, host: u16, number: u8, found: Option<usize>) {
         let interval = self.config.pmtud_interval;
         let peer = self.peers.get_mut(&host);
         let Some(link) = peer.and_then(|peer| peer.link_mut(number)) else { return };
@@ -167,14 +165,14 @@ impl Knet {
         if was_valid != found.is_some() {
             self.refresh(host);
         }
-        // While others wait for their turn, messages stay small enough for them.
+        // Keep the MTU small while other links are still waiting for discovery.
         let mut others = self.peers.values().flat_map(|peer| peer.links.iter().flatten());
         if !others.any(|link| link.pmtud_at.is_some_and(|at| at <= now)) {
             self.update_data_mtu();
         }
     }
 
-    /// The size that fits all links.
+    /// Sets the data MTU to the minimum over all links.
     pub(super) fn update_data_mtu(&mut self) {
         let links = self.peers.values().flat_map(|peer| peer.links.iter().flatten());
         let fits = links

@@ -1,6 +1,6 @@
-//! Pings, pongs, and what follows when a link comes or goes.
+//! Pings, pongs and link state changes.
 //!
-//! Upstream looks every 200 ms whether something is due; here everything has its own time.
+//! Upstream polls every 200 ms; here each timer has an exact deadline.
 
 use super::{Knet, LINKS, Output, Policy};
 use crate::event::Event;
@@ -13,18 +13,18 @@ impl Knet {
     /// When to call [`Knet::handle_timeout`] at the latest. A time in the past means at once.
     pub fn next_deadline(&self) -> Option<Time> {
         let links = self.peers.values().flat_map(|peer| peer.links.iter().flatten());
-        let exploring = self.run.as_ref().map(|run| run.deadline);
+        let discovery = self.run.as_ref().map(|run| run.deadline);
         links
             .flat_map(|link| {
-                let explore = link.pmtud_at.filter(|_| self.run.is_none());
-                [link.ping_deadline(), link.silence_deadline(), explore]
+                let run_pmtud = link.pmtud_at.filter(|_| self.run.is_none());
+                [link.ping_deadline(), link.pong_deadline(), run_pmtud]
             })
-            .chain([exploring])
+            .chain([discovery])
             .flatten()
             .min()
     }
 
-    /// Time has passed.
+    /// Runs the timers that are due.
     pub fn handle_timeout(&mut self, now: Time) {
         let hosts: Vec<u16> = self.peers.keys().copied().collect();
         for host in hosts {
@@ -32,7 +32,7 @@ impl Knet {
                 let Some(link) = self.peers.get(&host).and_then(|peer| peer.link(number)) else {
                     continue;
                 };
-                let (silent, ping) = (link.is_silent(now), link.ping_deadline());
+                let (silent, ping) = (link.has_timed_out(now), link.ping_deadline());
                 if silent {
                     self.take_down(now, host, number);
                 }
@@ -41,10 +41,10 @@ impl Knet {
                 }
             }
         }
-        self.explore(now);
+        self.run_pmtud(now);
     }
 
-    /// The network says that nobody is there (ICMP): a link need not wait for the silence.
+    /// Takes a link down after an ICMP "unreachable" error, without waiting for the timeout.
     pub fn handle_unreachable(&mut self, now: Time, remote: SocketAddr) {
         let is_there = |at: Option<SocketAddr>| at == Some(remote);
         let found: Vec<(u16, u8)> = self
@@ -57,7 +57,6 @@ impl Knet {
         }
     }
 
-    /// Sends a ping.
     pub(super) fn ping(&mut self, now: Time, host: u16, number: u8, timed: bool) {
         let Some(to) = self.remote(host, number) else { return };
         let beat = Beat { link: number, time: wire::stamp(now), seq: self.seq, timed };
@@ -74,8 +73,7 @@ impl Knet {
         self.out.push_back(Output::Transmit { host, link: number, to, packet });
     }
 
-    /// Takes a ping and answers it.
-    pub(super) fn handle_ping(&mut self, host: u16, beat: &Beat, bytes: usize) {
+    pub(super) fn on_ping(&mut self, host: u16, beat: &Beat, bytes: usize) {
         let number = beat.link % LINKS;
         let Some(peer) = self.peers.get_mut(&host) else { return };
         let Some(link) = peer.link_mut(number) else { return };
@@ -91,8 +89,7 @@ impl Knet {
         self.out.push_back(Output::Transmit { host, link: number, to, packet });
     }
 
-    /// Takes a pong.
-    pub(super) fn handle_pong(&mut self, now: Time, host: u16, beat: &Beat, bytes: usize) {
+    pub(super) fn on_pong(&mut self, now: Time, host: u16, beat: &Beat, bytes: usize) {
         let number = beat.link % LINKS;
         let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number)) else {
             return;
@@ -106,7 +103,7 @@ impl Knet {
                 self.event(Event::LinkUp { host, link: number });
                 self.event(Event::MtuReset { host, link: number });
                 self.data_mtu = self.envelope().minimum();
-                self.explore_link(now, host, number);
+                self.schedule_pmtud(now, host, number);
                 self.refresh(host);
             }
         }
@@ -126,7 +123,7 @@ impl Knet {
         }
     }
 
-    /// Decides anew which links to a peer carry data.
+    /// Selects the links that carry data to a peer.
     pub(super) fn refresh(&mut self, host: u16) {
         let policy = self.config.policy;
         if host == self.config.me {
@@ -139,7 +136,7 @@ impl Knet {
             .map(|(number, link)| (number, link.priority))
             .collect();
         if policy == Policy::Passive {
-            // The first of the highest priority.
+            // The first link with the highest priority.
             let best = candidates.iter().copied().reduce(|a, b| if b.1 > a.1 { b } else { a });
             peer.active = best.iter().map(|(number, _)| *number).collect();
             peer.best = best.unwrap_or(peer.best);
@@ -149,7 +146,7 @@ impl Knet {
         let (count, best) = (peer.active.len(), peer.best);
         let was_reachable = std::mem::replace(&mut peer.is_reachable, count > 0);
         if count == 0 {
-            peer.wipe(0);
+            peer.reset(0);
         }
         if policy == Policy::Passive {
             self.event(Event::BestLink { host, link: best.0, priority: best.1 });
@@ -166,22 +163,22 @@ impl Knet {
 }
 
 impl super::peer::Peer {
-    /// A ping says where the peer's numbers are: one that started anew begins at the beginning.
+    /// Uses the sequence number in a ping to detect that the peer has restarted.
     fn note_seq(&mut self, beat: &Beat) {
         if beat.timed {
             if beat.seq != self.timed_seq {
                 self.timed_seq = beat.seq;
                 if beat.seq == 0 {
-                    self.wipe(0);
+                    self.reset(0);
                 }
             }
         } else if beat.seq != self.untimed_seq {
             self.untimed_seq = beat.seq;
             if !std::mem::take(&mut self.got_data) {
-                self.wipe(beat.seq);
+                self.reset(beat.seq);
             }
             if beat.seq != 0 {
-                self.window.is_new(beat.seq, crate::dedupe::Ring::Delivered);
+                self.window.is_new(beat.seq, crate::dedupe::Bitmap::Delivered);
                 self.defrag.expire(&self.window);
             }
         }

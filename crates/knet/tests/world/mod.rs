@@ -1,5 +1,5 @@
-//! A network in one process: hosts with several links, one virtual clock, one seed. Datagrams are
-//! lost, doubled, delayed and so overtake each other; interfaces and paths have sizes.
+//! A simulated network with a virtual clock and a seed. It drops, duplicates, delays and reorders
+//! datagrams, and enforces interface and path MTUs.
 #![allow(
     dead_code,
     missing_docs,
@@ -51,9 +51,9 @@ pub struct Network {
     pub loss: f64,
     pub doubled: f64,
     pub delay_max_us: u64,
-    /// Largest IP packet of the interface; the kernel refuses more.
+    /// The interface MTU; the kernel rejects larger packets.
     pub interface: usize,
-    /// Largest IP packet of the path; more is lost.
+    /// The path MTU; larger packets are lost.
     pub path: usize,
 }
 
@@ -67,9 +67,9 @@ pub struct World {
     pub now: Time,
     pub nodes: BTreeMap<u16, Knet>,
     pub network: Network,
-    /// Links (network, not host) that carry nothing.
+    /// Link numbers that are down for all hosts.
     pub cut: Vec<u8>,
-    /// Hosts nobody hears.
+    /// Hosts whose packets are dropped.
     pub silent: Vec<u16>,
     pub got: BTreeMap<u16, Vec<(u16, Vec<u8>)>>,
     pub events: Vec<(u16, Event)>,
@@ -151,18 +151,18 @@ impl World {
                         let mtu = Some(self.network.interface);
                         knet.handle_refused(now, peer, link, mtu);
                     } else {
-                        self.fly(host, link, to, packet.as_ref());
+                        self.transmit(host, link, to, packet.as_ref());
                     }
                 }
                 Output::Transmit { link, to, packet, .. } => {
                     assert!(packet.as_ref().len() + 28 <= self.network.interface);
-                    self.fly(host, link, to, packet.as_ref());
+                    self.transmit(host, link, to, packet.as_ref());
                 }
             }
         }
     }
 
-    pub fn fly(&mut self, from: u16, link: u8, to: SocketAddr, packet: &[u8]) {
+    pub fn transmit(&mut self, from: u16, link: u8, to: SocketAddr, packet: &[u8]) {
         let lost = self.rng.random_bool(self.network.loss);
         let SocketAddr::V4(v4) = to else { return };
         let target = u16::from(v4.ip().octets()[3]);
@@ -219,7 +219,7 @@ impl World {
         })
     }
 
-    pub fn take_got(&mut self, host: u16) -> Vec<(u16, Vec<u8>)> {
+    pub fn take_received(&mut self, host: u16) -> Vec<(u16, Vec<u8>)> {
         self.got.remove(&host).unwrap_or_default()
     }
 

@@ -1,189 +1,160 @@
-//! Token hold: when the token stays here for a while before it is used.
+//! Decides how long this node holds the token before processing it.
 //!
-//! On a fast network a token is round in some ten microseconds. One that always goes on keeps the
-//! processors of all members busy, and programs that share them wait. It is held for three reasons, and
-//! goes on as soon as none is left:
+//! On a fast network a rotation takes tens of microseconds. A token that never pauses keeps a CPU
+//! busy on every member and delays other programs. It is held while any of these applies:
 //!
-//! - *Back-off.* While nobody speaks the representative holds it, each time for as long as the silence
-//!   has lasted; once the ring is idle by the protocol's measure (`seqno_unchanged_const` rounds) for
-//!   `hold`. Who wants it calls (hold cancel).
-//! - *Gathering.* A node whose own messages pour in holds it until enough of them wait.
-//! - *A brake.* Programs cannot take their messages as fast as the ring brings them: [`Srp::set_brake`].
+//! - *Back-off.* While no node sends, the representative holds the token for the time since the
+//!   last message. After `seqno_unchanged_const` idle rotations it holds it for `hold`. A node with
+//!   messages requests the token with a hold cancel message.
+//! - *Batching.* A node that is flooded by its clients holds the token until enough messages are
+//!   queued.
+//! - *Flow control.* Clients cannot keep up with the deliveries: see `Srp::set_token_delay`.
 //!
-//! Other members see a holder that is busy for a moment, as any holder may be. What each wait is good
-//! for is shown by the measurement named beside it; what none needs has no place here.
+//! To other members, the holder just appears busy. Each delay must be justified by a benchmark,
+//! which is named at its constant.
 
-use super::{Srp, State, Timer};
+use super::send::SendSide;
+use crate::Config;
 use crate::wire::Token;
 use base::Time;
 use std::time::Duration;
 
-/// The longest back-off of a ring that is not yet idle by the protocol's measure. Upstream's members
-/// call for the token only when it is, so they may wait for this. (`quorate bench engine udpu:3`, 20
-/// messages a second from each: half the processor time of a rest of 1 ms.)
-const BACK_OFF: Duration = Duration::from_millis(20);
+/// The longest back-off before `seqno_unchanged_const` is reached. Upstream nodes do not request
+/// the token until then, so they may wait this long. (`quorate bench engine udpu:3`, 20 messages
+/// per second per node: half the CPU time compared with 1 ms.)
+const BACK_OFF_MAX: Duration = Duration::from_millis(20);
 
-/// Shortest rotation while messages pour in, for each member: every visit costs each of them some work.
-/// (`quorate bench engine udpu:8 ordinary`, floods of 1 KiB; rings of three do not need it.)
-const ROTATION: Duration = Duration::from_micros(100);
-/// So many own messages under way are a flood (which the shell asks for, too: `udpu:3`, 64 B) …
-const FLOOD: usize = 8;
-/// … and for so long after.
-const MEMORY: Duration = Duration::from_millis(5);
-/// Frames that are worth a visit.
-const WORTHWHILE: usize = 12;
+/// Minimum rotation time per member during a flood, since every visit has a fixed cost.
+/// (`quorate bench engine udpu:8 ordinary`, floods of 1 KiB; three-node rings do not need it.)
+const BATCH_ROTATION: Duration = Duration::from_micros(100);
+/// This many of our own messages in flight count as a flood. The shell also uses this state
+/// (`udpu:3`, 64 B).
+const FLOOD_THRESHOLD: usize = 8;
+/// How long the flood state lasts after that.
+const FLOOD_LINGER: Duration = Duration::from_millis(5);
+/// Batching ends when this many frames are queued.
+pub(super) const BATCH_FRAMES: usize = 12;
 
-/// What a node knows of its reasons to hold the token.
 #[derive(Debug, Default)]
 pub(super) struct Hold {
-    /// The token that is here.
     token: Option<Token>,
-    /// When the last one left.
+    /// When the token was last forwarded.
     sent_at: Time,
-    /// Since when nobody has spoken, as far as the token told.
+    /// When the token last showed new messages.
     silent_since: Time,
-    /// The end of the back-off.
-    rests_until: Time,
-    brake: Duration,
+    back_off_until: Time,
+    token_delay: Duration,
     /// Own messages queued and not delivered yet.
-    under_way: usize,
+    in_flight: usize,
     flooded_until: Time,
+    /// The representative may be holding the token: request it when a message is queued.
+    pub(super) must_request_token: bool,
 }
 
-impl Srp {
-    /// Whether this node's messages pile up: it pays to take many requests at once.
-    pub fn is_flooded(&self, now: Time) -> bool {
-        self.state == State::Operational && now < self.hold.flooded_until
+/// The parts of the ring's state that decide how long the token is held.
+pub(super) struct RingView<'a> {
+    pub(super) config: &'a Config,
+    pub(super) send: &'a SendSide,
+    pub(super) members: usize,
+    pub(super) is_rep: bool,
+    pub(super) is_operational: bool,
+    pub(super) idle_rotations: u32,
+}
+
+impl Hold {
+    pub(super) fn is_flooded(&self, now: Time) -> bool {
+        now < self.flooded_until
     }
 
-    /// Whether enough waits for the next visit of the token.
-    pub fn has_worthwhile_backlog(&self) -> bool {
-        self.backlog() >= WORTHWHILE
+    /// Returns whether a held token may now be due earlier.
+    pub(super) fn set_token_delay(&mut self, token_delay: Duration) -> bool {
+        std::mem::replace(&mut self.token_delay, token_delay) > token_delay && self.has_token()
     }
 
-    /// From now on the token leaves here at most once in `brake` (0: as fast as it can), but often
-    /// enough that nobody thinks it lost, even if all members brake.
-    pub fn set_brake(&mut self, brake: Duration) {
-        let members = u32::try_from(self.memb.len()).unwrap_or(u32::MAX).max(1);
-        let brake = brake.min(self.config.token / 2 / members);
-        if std::mem::replace(&mut self.hold.brake, brake) > brake && self.has_token() {
-            self.timers.set(Timer::TokenHold, Time::ZERO);
-        }
+    pub(super) fn put_token(&mut self, token: Token, back_off_until: Time) {
+        self.token = Some(token);
+        self.back_off_until = back_off_until;
     }
 
-    /// A token came that is to be used here.
-    pub(super) fn hold(&mut self, now: Time, token: Token) {
-        self.hold.rests_until = now + self.back_off(now, &token);
-        self.hold.token = Some(token);
-        self.start_token_timers(now);
-        self.go_on(now);
+    pub(super) fn take_token(&mut self, now: Time) -> Option<Token> {
+        let token = self.token.take()?;
+        self.sent_at = now;
+        Some(token)
     }
 
-    /// Whether the token is held here.
+    pub(super) fn discard_token(&mut self) {
+        self.token = None;
+        self.must_request_token = false;
+    }
+
+    pub(super) fn cancel_back_off(&mut self, now: Time) {
+        self.back_off_until = now;
+    }
+
     pub(super) fn has_token(&self) -> bool {
-        self.hold.token.is_some()
+        self.token.is_some()
     }
 
-    /// Uses the token, if it is here and nothing holds it any longer.
-    pub(super) fn go_on(&mut self, now: Time) {
-        if self.hold.token.is_none() {
-            return;
-        }
-        let until = self.held_until(now);
-        if until > now {
-            self.timers.cancel(Timer::Heartbeat);
-            self.timers.set(Timer::TokenHold, until);
-        } else {
-            self.let_go(now);
-        }
+    pub(super) fn held_until(&self, now: Time, ring: &RingView<'_>) -> Time {
+        let is_wanted = ring.send.backlog() > 0;
+        let back_off_until = if is_wanted { Time::ZERO } else { self.back_off_until };
+        let is_batching = ring.is_operational
+            && self.is_flooded(now)
+            && !ring.send.waiting_trans_ack()
+            && ring.send.backlog() < BATCH_FRAMES;
+        let rotation = if is_batching { Self::batch_rotation(ring) } else { Duration::ZERO };
+        back_off_until.max(self.sent_at + rotation.max(self.token_delay))
     }
 
-    /// Uses the token, if it is here.
-    pub(super) fn let_go(&mut self, now: Time) -> bool {
-        self.timers.cancel(Timer::TokenHold);
-        let token = self.hold.token.take();
-        let is_here = token.is_some();
-        if let Some(token) = token {
-            self.hold.sent_at = now;
-            self.use_token(now, token);
-        }
-        is_here
+    fn batch_rotation(ring: &RingView<'_>) -> Duration {
+        let members = u32::try_from(ring.members).unwrap_or(u32::MAX);
+        // The token must not appear lost, even in a large ring with short timeouts.
+        BATCH_ROTATION.saturating_mul(members).min(ring.config.token_retransmit / 2)
     }
 
-    /// The ring is another one.
-    pub(super) fn forget_token(&mut self) {
-        self.timers.cancel(Timer::TokenHold);
-        self.hold.token = None;
-    }
-
-    fn held_until(&self, now: Time) -> Time {
-        let is_wanted = self.backlog() > 0 || self.token_sent_wanted;
-        let rests_until = if is_wanted { Time::ZERO } else { self.hold.rests_until };
-        let gathers =
-            self.is_flooded(now) && !self.waiting_trans_ack && !self.has_worthwhile_backlog();
-        let rotation = if gathers { self.gathering_rotation() } else { Duration::ZERO };
-        rests_until.max(self.hold.sent_at + rotation.max(self.hold.brake))
-    }
-
-    fn gathering_rotation(&self) -> Duration {
-        let members = u32::try_from(self.memb.len()).unwrap_or(u32::MAX);
-        // Nobody may think it lost, however large the ring and short its timeouts.
-        ROTATION.saturating_mul(members).min(self.config.token_retransmit / 2)
-    }
-
-    /// How long the representative holds a token that came just now and brings nothing.
-    fn back_off(&self, now: Time, token: &Token) -> Duration {
-        let idle = self.my_seq_unchanged;
+    /// How long the representative holds a token that has just arrived, if the ring is idle.
+    pub(super) fn back_off(&self, now: Time, token: &Token, ring: &RingView<'_>) -> Duration {
+        let idle = ring.idle_rotations;
         let has_work = !token.rtr.is_empty() || token.backlog > 0 || token.aru != token.seq;
-        if !self.is_rep() || (self.config.cancel_token_hold_on_retransmit && !token.rtr.is_empty())
-        {
+        if !ring.is_rep || (ring.config.cancel_token_hold_on_retransmit && !token.rtr.is_empty()) {
             Duration::ZERO
-        } else if idle > self.config.seqno_unchanged_const {
-            self.config.hold
-        } else if self.state != State::Operational || has_work {
+        } else if idle > ring.config.seqno_unchanged_const {
+            ring.config.hold
+        } else if !ring.is_operational || has_work {
             Duration::ZERO
-        } else if self.memb.len() == 1 && idle > 0 {
-            self.config.hold
+        } else if ring.members == 1 && idle > 0 {
+            ring.config.hold
         } else if idle > 1 {
-            // The first idle round tells everybody that all have everything.
-            self.silence(now).min(BACK_OFF).min(self.config.hold)
+            // The first idle rotation is not delayed: it confirms that all members have all
+            // messages.
+            self.silence(now).min(BACK_OFF_MAX).min(ring.config.hold)
         } else {
             Duration::ZERO
         }
     }
 
-    /// Somebody calls for the token.
-    pub(super) fn on_hold_cancel(&mut self, now: Time) {
-        self.my_seq_unchanged = 0;
-        self.hold.rests_until = now;
-        self.go_on(now);
+    pub(super) fn note_activity(&mut self, now: Time) {
+        self.silent_since = now;
     }
 
-    /// The token tells that somebody spoke.
-    pub(super) fn note_word(&mut self, now: Time) {
-        self.hold.silent_since = now;
-    }
-
-    /// For how long nobody has spoken, as far as the token told.
+    /// Time since the token last showed new messages.
     pub(super) fn silence(&self, now: Time) -> Duration {
-        now.since(self.hold.silent_since)
+        now.since(self.silent_since)
     }
 
-    /// A message was queued.
     pub(super) fn note_queued(&mut self, now: Time) {
-        self.hold.under_way += 1;
-        if self.hold.under_way >= FLOOD {
-            self.hold.flooded_until = now + MEMORY;
+        self.in_flight += 1;
+        if self.in_flight >= FLOOD_THRESHOLD {
+            self.flooded_until = now + FLOOD_LINGER;
         }
     }
 
-    /// A message of ours came back.
     pub(super) fn note_own_delivery(&mut self) {
-        self.hold.under_way = self.hold.under_way.saturating_sub(1);
+        self.in_flight = self.in_flight.saturating_sub(1);
     }
 
-    /// Nothing was sent for a rotation: what is under way is what waits here.
-    pub(super) fn recount_under_way(&mut self) {
-        self.hold.under_way = self.normal_queue.len() + self.trans_queue.len();
+    /// After a rotation without messages, only the queued ones are still in flight.
+    pub(super) fn recount_in_flight(&mut self, send: &SendSide) {
+        self.in_flight = send.queued_messages();
     }
 }

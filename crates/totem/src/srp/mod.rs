@@ -1,29 +1,34 @@
-//! The single ring protocol: one node's machine.
+//! The single ring protocol: the state machine of one node.
 //!
-//! Four states. OPERATIONAL: a ring stands, the token rotates. GATHER: the ring broke or somebody
-//! new appeared; nodes tell each other whom they hear until all agree. COMMIT: the lowest node
-//! sends a commit token round the new ring, twice. RECOVERY: the token rotates again, but first
-//! everybody gets what it missed of the old ring; then OPERATIONAL.
+//! There are four states. OPERATIONAL: the token rotates. GATHER: the ring broke or a new node
+//! appeared, and nodes exchange join messages until they agree on the members. COMMIT: the node
+//! with the lowest id sends a commit token around the new ring twice. RECOVERY: members exchange
+//! the old ring's missing messages, then return to OPERATIONAL.
 //!
-//! How to drive it: feed [`Srp::handle_packet`] and [`Srp::handle_timeout`] (when
-//! [`Srp::next_deadline`] has come), and after each call drain [`Srp::poll_output`] completely,
-//! acting on each output *before* polling the next: what a message does (say, complete the
-//! synchronisation that [`Srp::trans_ack`] reports) decides how the next one is read.
+//! Call [`Srp::handle_packet`] for each packet and [`Srp::handle_timeout`] at
+//! [`Srp::next_deadline`]. After each call, drain [`Srp::poll_output`] and act on each output
+//! *before* polling the next. A message may complete the synchronisation ([`Srp::trans_ack`]),
+//! which changes how the next frame is reassembled.
+//!
+//! The protocol steps are methods of [`Srp`] in `gather`, `install`, `token` and `messages`. The
+//! other modules each own one part of the state and have no access to `Srp`.
 //!
 //! Source: `spec/totem.md` §3 to §8.
 
-mod commit;
 mod deliver;
 mod event;
 mod gather;
+mod gathering;
 mod hold;
-mod operational;
+mod install;
+mod merge_guard;
+mod messages;
 mod output;
-mod queueing;
-mod quiet;
 mod recovery;
+mod rotation;
+mod send;
 mod stats;
-mod timeout;
+mod store;
 mod timers;
 mod token;
 
@@ -34,23 +39,25 @@ pub use event::{Event, GatherReason};
 pub use output::{ConfigChange, ConfigKind, Delivery, Guarantee, Output};
 pub use stats::Stats;
 
-use crate::pg::{Assembler, QueueLevel, SendQueue};
-use crate::pool::Pool;
-use crate::sort_queue::SortQueue;
 use crate::wire::{self, DecodeError, Header, Kind, Message};
 use crate::{Bytes, Config, RingId};
 use base::{NodeId, Time};
-use deliver::Item;
+use deliver::DeliveryQueue;
+use gathering::Gathering;
 use hold::Hold;
+use merge_guard::MergeGuard;
+use recovery::Recovery;
+use rotation::Rotation;
+use send::SendSide;
 use stats::TokenTimes;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Duration;
+use std::collections::VecDeque;
+use store::FrameStore;
 use timers::{Timer, Timers};
 
-/// What the node is doing about its ring.
+/// The state of the membership protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum State {
-    /// The ring stands.
+    /// The ring is established.
     Operational = 1,
     /// Looking for members.
     Gather = 2,
@@ -60,110 +67,65 @@ pub enum State {
     Recovery = 4,
 }
 
-/// More rings than any cluster forms.
+/// Upper bound for a plausible stored ring sequence number.
 const STORED_MAX: u64 = 1 << 48;
 
-/// What is remembered of the last operational ring while new ones are tried.
+/// The last operational ring's counters, saved while a new ring forms.
 #[derive(Clone, Copy, Debug)]
 struct SavedRing {
     aru: u32,
     high_seq: u32,
 }
 
-/// One node's ring.
+/// The protocol state machine of one node.
 #[derive(Debug)]
 pub struct Srp {
     config: Config,
     me: NodeId,
     state: State,
-    random: u64,
 
     ring_id: RingId,
-    /// The last operational ring: the one whose messages the regular queue holds.
+    /// The last operational ring, whose frames are in the regular queue.
     old_ring_id: RingId,
-    token_ring_id_seq: u64,
-    proc_list: Vec<NodeId>,
-    failed_list: Vec<NodeId>,
-    consensus: BTreeSet<NodeId>,
-    new_memb: Vec<NodeId>,
-    trans_memb: Vec<NodeId>,
+    /// Members of the last operational ring.
     memb: Vec<NodeId>,
-    leavers: BTreeSet<NodeId>,
+    /// Members of the ring being formed or in use.
+    new_memb: Vec<NodeId>,
+    /// Nodes that move from the old ring to the new one together.
+    trans_memb: Vec<NodeId>,
     saved: Option<SavedRing>,
-    failed_to_recv: bool,
-    /// How long until this node says again whom it hears.
-    join_again: Duration,
 
-    my_aru: u32,
-    my_high_seq: u32,
-    my_high_delivered: u32,
-    my_last_aru: u32,
-    my_last_seq: u32,
-    my_token_seq: u32,
-    my_aru_count: u32,
-    my_seq_unchanged: u32,
-    my_received_flg: bool,
-    my_install_seq: u32,
-    my_rotation_counter: u32,
-    my_retrans_flg_count: u32,
-    my_set_retrans_flg: bool,
-    last_released: u32,
+    gathering: Gathering,
+    merge_guard: MergeGuard,
+    recovery: Recovery,
+    rotation: Rotation,
+    hold: Hold,
+    send: SendSide,
+    store: FrameStore,
+    delivery: DeliveryQueue,
+    timers: Timers,
+
     this_seqno: u32,
     discard_tokens: bool,
-    initial_token_sent: bool,
-    /// Tokens seen since this ring is operational, as far as that matters: see [`Srp::settled`].
-    rounds: u8,
-    /// How long strangers were not listened to the last time, and until when: see
-    /// [`Srp::keep_aloof`].
-    aloof: Duration,
-    aloof_until: Time,
-    /// The representative may hold the token: who wants it must call.
-    must_call: bool,
-    my_trc: u32,
-    my_pbl: u32,
-    my_cbl: u32,
-
-    regular: SortQueue,
-    recovery: SortQueue,
-    recovery_out: VecDeque<Vec<u8>>,
     stored_token: Option<Bytes>,
-
-    timers: Timers,
     pause_stamp: Time,
     flush_until: Time,
-
-    normal_queue: SendQueue,
-    trans_queue: SendQueue,
-    waiting_trans_ack: bool,
-    /// [`Item::QueueTransitional`] waits to be polled.
-    trans_pending: bool,
-    token_sent_wanted: bool,
-    reserved: usize,
-    level: QueueLevel,
-
-    assemblers: BTreeMap<NodeId, Assembler>,
-    trans_assemblers: BTreeMap<NodeId, Assembler>,
-    assembling_trans: bool,
-    items: VecDeque<Item>,
-    ready: VecDeque<Output>,
+    is_idle: bool,
 
     outputs: VecDeque<Output>,
-    pool: Pool,
-    /// Own multicasts on their way to ourselves.
+    /// Our own control multicasts, waiting to be processed locally.
     loopback: VecDeque<Bytes>,
-    /// A token to ourselves (a ring of one).
+    /// The token in a single-node ring, waiting to be processed locally.
     self_token: Option<Bytes>,
     stats: Stats,
     token_times: TokenTimes,
-    hold: Hold,
-    is_quiet: bool,
 }
 
 impl Srp {
-    /// A node that has not started yet. `stored_ring_seq` is what the last
-    /// [`Output::Persist`] asked to keep (0 the first time); `seed` feeds the join delays.
+    /// Creates a node that has not started yet. `stored_ring_seq` is the value of the last
+    /// [`Output::Persist`], or 0 on the first start. `seed` randomises the join delays.
     pub fn new(config: Config, me: NodeId, stored_ring_seq: u64, seed: u64) -> Srp {
-        // A larger number is no number of a ring but a damaged file; the others would not believe it.
+        // A larger number means that the file is corrupt; other nodes would reject it.
         let stored_ring_seq = if stored_ring_seq < STORED_MAX { stored_ring_seq } else { 0 };
         let seq = stored_ring_seq + 1;
         let ring_id = RingId { rep: me, seq };
@@ -172,88 +134,49 @@ impl Srp {
             config,
             me,
             state: State::Operational,
-            random: seed | 1,
             ring_id,
             old_ring_id: ring_id,
-            token_ring_id_seq: seq,
-            proc_list: vec![me],
-            failed_list: Vec::new(),
-            consensus: BTreeSet::new(),
+            memb: Vec::new(),
             new_memb: Vec::new(),
             trans_memb: Vec::new(),
-            memb: Vec::new(),
-            leavers: BTreeSet::new(),
             saved: None,
-            failed_to_recv: false,
-            join_again: Duration::ZERO,
-            my_aru: 0,
-            my_high_seq: 0,
-            my_high_delivered: 0,
-            my_last_aru: 0,
-            my_last_seq: 0,
-            my_token_seq: u32::MAX,
-            my_aru_count: 0,
-            my_seq_unchanged: 0,
-            my_received_flg: true,
-            my_install_seq: 0,
-            my_rotation_counter: 0,
-            my_retrans_flg_count: 0,
-            my_set_retrans_flg: false,
-            last_released: 0,
+            gathering: Gathering::new(me, seq, seed),
+            merge_guard: MergeGuard::default(),
+            recovery: Recovery::default(),
+            rotation: Rotation::default(),
+            hold: Hold::default(),
+            send: SendSide::new(max_frame),
+            store: FrameStore::default(),
+            delivery: DeliveryQueue::new(me),
+            timers: Timers::default(),
             this_seqno: 0,
             discard_tokens: true,
-            initial_token_sent: false,
-            rounds: 0,
-            aloof: Duration::ZERO,
-            aloof_until: Time::ZERO,
-            must_call: false,
-            my_trc: 0,
-            my_pbl: 0,
-            my_cbl: 0,
-            regular: SortQueue::default(),
-            recovery: SortQueue::default(),
-            recovery_out: VecDeque::new(),
             stored_token: None,
-            timers: Timers::default(),
             pause_stamp: Time::ZERO,
             flush_until: Time::ZERO,
-            normal_queue: SendQueue::new(max_frame),
-            trans_queue: SendQueue::new(max_frame),
-            waiting_trans_ack: true,
-            trans_pending: false,
-            token_sent_wanted: false,
-            reserved: 1,
-            level: QueueLevel::default(),
-            assemblers: BTreeMap::new(),
-            trans_assemblers: BTreeMap::new(),
-            assembling_trans: true,
-            items: VecDeque::new(),
-            ready: VecDeque::new(),
+            is_idle: false,
             outputs: VecDeque::new(),
-            pool: Pool::default(),
             loopback: VecDeque::new(),
             self_token: None,
             stats: Stats::default(),
             token_times: TokenTimes::default(),
-            hold: Hold::default(),
-            is_quiet: false,
         };
         srp.event(Event::LoadedRingId(ring_id));
         srp
     }
 
-    /// The local interface is there, or came or went: look for members. Call it once the
-    /// transport can send (upstream: about 100 ms after start), and at each later change.
+    /// Starts gathering members. Call this once the transport can send (upstream: about 100 ms
+    /// after startup), and whenever the local interface goes up or down.
     pub fn interface_changed(&mut self, now: Time) {
-        if !self.timers.runs(Timer::Pause) {
+        if !self.timers.is_running(Timer::Pause) {
             self.restart_pause(now);
         }
-        self.leave_trial_ring();
+        self.abort_recovery();
         self.enter_gather(now, GatherReason::InterfaceChange);
         self.drain_loopback(now);
     }
 
-    /// Takes in a packet. An error says it was no message of this protocol; it had no effect.
+    /// Processes a packet. On error, the packet was not a valid Totem message and was dropped.
     pub fn handle_packet(&mut self, now: Time, packet: &[u8]) -> Result<(), DecodeError> {
         let result = self.dispatch(now, packet, false);
         self.drain_loopback(now);
@@ -262,7 +185,7 @@ impl Srp {
 
     fn drain_loopback(&mut self, now: Time) {
         while let Some(packet) = self.loopback.pop_front() {
-            // Our own encoding decodes.
+            // Decoding our own packet cannot fail.
             let _ = self.dispatch(now, &packet, true);
         }
     }
@@ -302,7 +225,8 @@ impl Srp {
             }
             Message::HoldCancel { ring_id } => {
                 self.stats.token_hold_cancel_rx += 1;
-                // Upstream never converts this one: in the other byte order it is not ours.
+                // Upstream does not byte-swap this message, so in the other byte order its ring id
+                // never matches.
                 if ring_id == self.ring_id && !header.order.is_foreign() {
                     self.on_hold_cancel(now);
                 }
@@ -311,31 +235,84 @@ impl Srp {
         Ok(())
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted next; a time in the past means at
-    /// once.
+    /// Runs the timers that are due. Early, late and repeated calls are harmless.
+    pub fn handle_timeout(&mut self, now: Time) {
+        if let Some(token) = self.self_token.take() {
+            // Decoding our own packet cannot fail.
+            let _ = self.dispatch(now, &token, true);
+        }
+        while let Some(timer) = self.timers.pop(now) {
+            self.on_timer(now, timer);
+        }
+        self.drain_loopback(now);
+    }
+
+    fn on_timer(&mut self, now: Time, timer: Timer) {
+        match timer {
+            Timer::TokenLoss | Timer::Heartbeat => self.on_token_loss(now),
+            Timer::TokenWarning => {
+                let span = self.config.token * self.config.token_warning / 100;
+                self.event(Event::TokenWarning { ms: span.as_millis() as u64 });
+                self.timers.set(Timer::TokenWarning, now + span);
+            }
+            Timer::TokenRetransmit => {
+                if self.state != State::Gather && !self.release_token(now) {
+                    self.send_stored_token();
+                    self.timers.set(Timer::TokenRetransmit, now + self.config.token_retransmit);
+                }
+            }
+            Timer::TokenHold => self.release_token_if_due(now),
+            Timer::Join => {
+                if matches!(self.state, State::Gather | State::Commit) {
+                    self.repeat_join(now);
+                }
+            }
+            Timer::SendJoin => {
+                if self.state == State::Gather {
+                    self.send_join();
+                }
+            }
+            Timer::Consensus => {
+                if self.state == State::Gather {
+                    self.stats.consensus_timeouts += 1;
+                    self.consensus_expired(now);
+                }
+            }
+            Timer::Merge => self.send_merge_detect(),
+            Timer::Pause => {
+                self.check_pause(now);
+                self.restart_pause(now);
+            }
+        }
+    }
+
+    /// When to call [`handle_timeout`](Self::handle_timeout) next. A time in the past means
+    /// immediately.
     pub fn next_deadline(&self) -> Option<Time> {
         if self.self_token.is_some() { Some(Time::ZERO) } else { self.timers.next() }
     }
 
-    /// The next thing to do; `None` once everything is out.
+    /// Returns the next output, or `None` when there are no more.
     pub fn poll_output(&mut self) -> Option<Output> {
-        self.outputs.pop_front().or_else(|| self.poll_delivery())
+        self.outputs
+            .pop_front()
+            .or_else(|| self.delivery.poll_output(&mut self.send, &mut self.hold, &mut self.stats))
     }
 
-    /// Leaves the ring in order: the others need not wait for a timeout. Nothing more is sent
-    /// after this; flush the transport and stop.
+    /// Sends a leave message, so that other members need not wait for a timeout. Afterwards, flush
+    /// the transport and stop.
     pub fn leave(&mut self, now: Time) {
         self.send_leave(now);
         self.loopback.clear();
     }
 
-    /// New numbers; running timers keep their deadline. The frame size does not change.
+    /// Applies new settings, except for the frame size. Running timers keep their deadline.
     pub fn set_config(&mut self, config: Config) {
         let net_mtu = self.config.net_mtu;
         self.config = Config { net_mtu, ..config };
     }
 
-    /// The numbers in use.
+    /// The current settings.
     pub fn config(&self) -> &Config {
         &self.config
     }
@@ -345,19 +322,19 @@ impl Srp {
         self.me
     }
 
-    /// The state.
+    /// The state of the membership protocol.
     pub fn state(&self) -> State {
         self.state
     }
 
-    /// The ring (the one being formed, while one is).
+    /// The id of the current ring, or of the ring being formed.
     pub fn ring_id(&self) -> RingId {
         self.ring_id
     }
 
     /// Whether messages of ours still wait for the token.
     pub fn has_unsent(&self) -> bool {
-        !self.normal_queue.is_empty() || !self.trans_queue.is_empty()
+        self.send.has_unsent()
     }
 
     /// The members of the last operational ring.
@@ -365,9 +342,9 @@ impl Srp {
         &self.memb
     }
 
-    /// The processors heard of, reachable or not (cfg calls a node "reachable" when in here).
+    /// All known nodes, including failed ones. The cfg service reports these as "reachable".
     pub fn processors(&self) -> &[NodeId] {
-        &self.proc_list
+        self.gathering.processors()
     }
 
     /// The counters.
@@ -430,12 +407,8 @@ impl Srp {
             self.outputs.push_back(Output::Unicast { to, packet });
         }
     }
-
-    /// A number below `bound` from a small generator (xorshift); only join delays need it.
-    fn random_below(&mut self, bound: u64) -> u64 {
-        self.random ^= self.random << 13;
-        self.random ^= self.random >> 7;
-        self.random ^= self.random << 17;
-        if bound == 0 { 0 } else { self.random % bound }
-    }
 }
+
+// `loopback` and `self_token` go through the normal decoder, so even the largest commit token must
+// fit into a packet.
+const _: () = assert!(wire::MAX_PROCESSORS * 28 + 41 < wire::MAX_PACKET);

@@ -1,4 +1,4 @@
-//! What the cluster delivers: joins, leaves, messages, and the lists of a synchronisation.
+//! Handles CPG messages delivered by the ring: joins, leaves, multicasts and synchronisation lists.
 //!
 //! Source: `spec/corosync-services.md` §5.5.
 
@@ -11,15 +11,15 @@ use crate::engine::Ctx;
 use crate::wire::Fields;
 
 impl Cpg {
-    /// A cluster message. Malformed ones are dropped.
-    pub fn deliver(
+    /// Handles a cluster message. Malformed messages are dropped.
+    pub fn handle_delivery(
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,
         function: u16,
         message: &Fields<'_>,
     ) {
-        // `None`: the message is too short for what it claims to hold.
+        // `None` means that the message is truncated.
         let done = match function {
             function::PROCJOIN => self.process_joined(ctx, from, message),
             function::PROCLEAVE => self.process_left(ctx, from, message),
@@ -86,7 +86,7 @@ impl Cpg {
         let pid = message.u32(160)?;
         let body = message.slice(184, message.u32(152)? as usize)?;
         if self.is_deliverable(ctx, from, group) {
-            for client in self.clients.iter().filter(|client| client.hears(group)) {
+            for client in self.clients.iter().filter(|client| client.receives(group)) {
                 ctx.event(client.conn, wire::deliver(group, from, pid, body));
             }
         }
@@ -103,19 +103,19 @@ impl Cpg {
         });
         if self.is_deliverable(ctx, from, group) {
             let fragment = Fragment { total, kind, body };
-            for client in self.clients.iter().filter(|client| client.hears(group)) {
+            for client in self.clients.iter().filter(|client| client.receives(group)) {
                 ctx.event(client.conn, wire::partial_deliver(group, from, pid, fragment));
             }
         }
         Some(())
     }
 
-    /// Whether somebody here listens, and the sender's node is known in the group.
+    /// Whether the group has a local receiver and a member on the sender's node.
     fn is_deliverable(&self, ctx: &mut Ctx<'_>, from: NodeId, group: &[u8]) -> bool {
-        if !self.clients.iter().any(|client| client.hears(group)) {
+        if !self.clients.iter().any(|client| client.receives(group)) {
             return false;
         }
-        // Who was away is known again once the synchronisation is over.
+        // A node that left counts as a member again only after the synchronisation.
         let known = !self.left_nodes.contains(&from)
             && self.processes.iter().any(|p| p.node == from && p.group == group);
         if !known {
@@ -126,14 +126,15 @@ impl Cpg {
         known
     }
 
-    /// Adds a process behind its equals, so that the list is the same on all nodes.
+    /// Inserts a process after those with the same node and pid, so that all nodes have the same
+    /// order.
     pub(super) fn insert(&mut self, process: Process) {
         let key = (process.node, process.pid);
         let at = self.processes.partition_point(|known| (known.node, known.pid) <= key);
         self.processes.insert(at, process);
     }
 
-    /// Tells the local members of a group who left and joined. `processes` is the new state.
+    /// Notifies a group's local members of joins and leaves. `processes` must already be updated.
     pub(super) fn send_confchg(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -149,7 +150,7 @@ impl Cpg {
             }
         }
         let members = self.listed(group);
-        for client in self.clients.iter_mut().filter(|client| client.hears(group)) {
+        for client in self.clients.iter_mut().filter(|client| client.receives(group)) {
             client.transitions += 1;
             ctx.event(client.conn, wire::confchg(group, &members, left, joined));
         }
@@ -161,7 +162,6 @@ impl Cpg {
         }
     }
 
-    /// The members for the log.
     pub(super) fn log_joinlists(&self, ctx: &mut Ctx<'_>) {
         for (nth, process) in self.joinlists.iter().enumerate() {
             ctx.log(Priority::Debug, SUBSYS, || {

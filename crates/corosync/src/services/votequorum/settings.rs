@@ -1,4 +1,4 @@
-//! The keys of `quorum {}` and what they add up to, at start and when they change.
+//! Reads and validates the `quorum {}` settings, at startup and when they change.
 //!
 //! Source: `spec/corosync-services.md` §9.4.
 
@@ -8,9 +8,9 @@ use super::{SUBSYS, TieBreaker, Votequorum};
 use crate::cmap::{Map, Value};
 use crate::engine::Ctx;
 
-/// Whether the service starts (conflicts refuse it) or runs (conflicts are reported).
+/// Conflicting settings are fatal at startup, but only logged at run time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum When {
+pub(super) enum Phase {
     Start,
     Running,
 }
@@ -47,9 +47,9 @@ impl Votequorum {
     ///
     /// # Errors
     /// At start: why the service cannot be loaded.
-    pub(super) fn read_config(&mut self, ctx: &mut Ctx<'_>, when: When) -> Result<(), String> {
+    pub(super) fn read_config(&mut self, ctx: &mut Ctx<'_>, phase: Phase) -> Result<(), String> {
         let flag = |map: &Map, key: &str| map.get_u8(&format!("quorum.{key}")).unwrap_or(0) != 0;
-        let starting = when == When::Start;
+        let starting = phase == Phase::Start;
         if !starting {
             self.tie_breaker = self.start_tie_breaker.clone();
         }
@@ -115,7 +115,7 @@ impl Votequorum {
         if self.tie_breaker != TieBreaker::None && list.expected % 2 == 1 && !self.wait_for_all {
             self.refuse_odd_tie_breaker(ctx)?;
         }
-        self.publish_tie_breaker(ctx, when);
+        self.publish_tie_breaker(ctx, phase);
         if has_device {
             for (set, key) in [
                 (self.last_man_standing, "last_man_standing"),
@@ -125,7 +125,7 @@ impl Votequorum {
                 if set {
                     let text =
                         format!("configuration error: quorum.device is not compatible with {key}");
-                    self.device_conflict(ctx, when, text)?;
+                    self.device_conflict(ctx, phase, text)?;
                 }
             }
         }
@@ -135,12 +135,12 @@ impl Votequorum {
             match device_votes {
                 None if expected.is_some() => self.device_conflict(
                     ctx,
-                    when,
+                    phase,
                     "configuration error: quorum.device.votes must be specified when quorum.expected_votes is set".into(),
                 )?,
                 None if list.present && list.nodes != list.expected => self.device_conflict(
                     ctx,
-                    when,
+                    phase,
                     "configuration error: quorum.device.votes must be specified when not all nodes votes 1".into(),
                 )?,
                 None if list.present => {
@@ -154,7 +154,7 @@ impl Votequorum {
                     {
                         self.device_conflict(
                             ctx,
-                            when,
+                            phase,
                             "configuration error: quorum.device.votes is too high or expected_votes is too low".into(),
                         )?;
                     }
@@ -190,8 +190,8 @@ impl Votequorum {
         node_expected: u32,
         expected: Option<u32>,
     ) {
-        // Who remembers the most votes ever seen starts with no fewer, and with no fewer than the
-        // node list has: `expected_votes` is not for parts of a cluster that start apart.
+        // With `expected_votes_tracking`, start with at least the stored maximum and the nodelist's
+        // total. A lower `expected_votes` could make separately started partitions quorate.
         let (expected, barrier) = match self.ev_tracking {
             true if list.present => (None, self.ev_tracking_barrier),
             true => (expected, self.ev_tracking_barrier),
@@ -243,10 +243,10 @@ impl Votequorum {
         self.start_tie_breaker = self.tie_breaker.clone();
     }
 
-    /// Tells what became of a tie breaker that was asked for; later on of any.
-    fn publish_tie_breaker(&self, ctx: &mut Ctx<'_>, when: When) {
+    /// Publishes the effective tie breaker: at startup only if one is configured, later always.
+    fn publish_tie_breaker(&self, ctx: &mut Ctx<'_>, phase: Phase) {
         let is_wanted = ctx.map.get_u8("quorum.auto_tie_breaker").unwrap_or(0) != 0;
-        if when == When::Start && !is_wanted {
+        if phase == Phase::Start && !is_wanted {
             return;
         }
         let kind = match self.tie_breaker {
@@ -277,7 +277,7 @@ impl Votequorum {
         crit(ctx, "auto_tie_breaker is set and the cluster has an odd number of nodes.");
         crit(ctx, "wait_for_all needs to be set for this configuration but it is missing");
         crit(ctx, "Therefore auto_tie_breaker has been disabled. Please fix your corosync.conf");
-        // Until the votes are even: `start_tie_breaker` remembers what was asked for.
+        // Disabled until the votes are even; `start_tie_breaker` keeps the configured value.
         self.tie_breaker = TieBreaker::None;
         Ok(())
     }
@@ -285,10 +285,10 @@ impl Votequorum {
     fn device_conflict(
         &mut self,
         ctx: &mut Ctx<'_>,
-        when: When,
+        phase: Phase,
         text: String,
     ) -> Result<(), String> {
-        if when == When::Start {
+        if phase == Phase::Start {
             return Err(text);
         }
         crit(ctx, &text);

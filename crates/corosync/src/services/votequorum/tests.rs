@@ -1,4 +1,5 @@
 use super::*;
+use crate::engine::Input;
 use crate::engine::tests::{Cluster, error, id};
 use crate::wire::{Fields, Message};
 
@@ -74,7 +75,7 @@ fn a_late_node_learns_quorum_from_the_quorate() {
     cluster.form(&[&[1, 2, 3]]);
     cluster.form(&[&[1, 2]]);
     assert!(cluster.engine(1).is_quorate());
-    // Node 3 lost it, and gets it back from the others.
+    // Node 3 loses quorum and regains it from the others.
     cluster.form(&[&[1, 2], &[3]]);
     assert!(!cluster.engine(3).is_quorate());
     cluster.form(&[&[1, 2, 3]]);
@@ -169,7 +170,7 @@ fn trackers_get_nodes_and_quorum() {
     let events = cluster.events(1, 6);
     let last = Fields::new(events.last().unwrap());
     assert_eq!((last.i32(0), last.u32(24), last.u64(32)), (Some(3), Some(1), Some(0xabc)));
-    // Upstream's order of a second node.
+    // The second node is listed first, as upstream does.
     assert_eq!((last.u32(40), last.u32(48), last.u32(56)), (Some(2), Some(2), Some(1)));
 }
 
@@ -241,7 +242,7 @@ fn a_quorum_device_brings_a_vote() {
     assert_eq!(info(&mut cluster, 1), [3, 3, 2, 2, lost]);
 }
 
-/// Asks node `node` to register the device `name`; the answer, and what the node logged.
+/// Registers the device `name` on a node. Returns the status and the node's log lines.
 fn register(cluster: &mut Cluster, node: u32, name: &[u8]) -> (i32, Vec<String>) {
     cluster.lines(node);
     cluster.connect(node, 6, ServiceId::Votequorum);
@@ -267,7 +268,7 @@ fn a_cluster_has_one_quorum_device() {
 }
 
 #[test]
-fn a_device_that_must_not_work_is_refused_with_a_word() {
+fn a_disabled_device_is_rejected_and_logged() {
     let mut cluster = Cluster::new(2, &[on("quorum.two_node")]);
     cluster.form(&[&[1, 2]]);
     cluster.engine(1).map_mut().put("quorum.device.model", "net".into());
@@ -293,15 +294,19 @@ fn reload(cluster: &mut Cluster, node: u32, listed: u32) {
     let keys = (0..listed).map(|at| (format!("nodelist.node.{at}.nodeid"), Value::U32(at + 1)));
     let parsed = crate::config::parse::Parsed { keys: keys.collect(), warnings: Vec::new() };
     let now = cluster.now;
-    cluster.engine(node).handle_reload(now, Ok(parsed), &|map| {
-        map.put("nodelist.local_node_pos", Value::U32(node - 1));
-        Ok(())
-    });
+    let input = Input::Reload {
+        read: Ok(parsed),
+        check: &|map| {
+            map.put("nodelist.local_node_pos", Value::U32(node - 1));
+            Ok(())
+        },
+    };
+    cluster.engine(node).handle_input(now, input);
 }
 
-/// While it is here it votes, and its votes are expected; once it is gone it is not missed.
+/// A removed node's votes count while it is a member, and are no longer expected after it leaves.
 #[test]
-fn who_was_taken_out_of_the_list_is_not_expected_back() {
+fn a_removed_node_is_no_longer_expected() {
     for (rest, quorum) in [(3, 2), (2, 2)] {
         let mut cluster = Cluster::new(4, &[]);
         cluster.form(&[&[1, 2, 3, 4]]);
@@ -314,16 +319,16 @@ fn who_was_taken_out_of_the_list_is_not_expected_back() {
         for node in stay {
             assert_eq!(info(&mut cluster, node), [rest, rest, rest, quorum, QUORATE]);
         }
-        // Not even for a moment.
+        // Quorum was never lost in between.
         let lines = cluster.lines(1);
         assert!(!lines.iter().any(|line| line.contains("non-primary")), "{lines:#?}");
         assert!(!cluster.engine(4).is_quorate());
     }
 }
 
-/// Who is listed and lost may be with those who are not, and together they may be the majority.
+/// A lost, listed node could form a majority together with the removed nodes.
 #[test]
-fn who_was_taken_out_counts_while_others_may_be_with_him() {
+fn a_removed_node_counts_while_a_listed_one_is_missing() {
     for was_alone in [false, true] {
         let mut cluster = Cluster::new(5, &[]);
         cluster.form(&[&[1, 2, 3, 4, 5]]);
@@ -360,7 +365,7 @@ fn a_device_in_conflict_keeps_its_votes_and_stays_refused() {
     let conflict =
         [("nodelist.node.0.quorum_votes", Value::U32(2)), ("quorum.device.votes", Value::U32(0))];
     change(&mut cluster, 1, &conflict);
-    // A key that goes is no reason to read the others; this one is.
+    // Deleting a key does not reread the settings, but setting one does.
     change(&mut cluster, 1, &[("quorum.device.timeout", Value::U32(9000))]);
     assert_eq!(info(&mut cluster, 1)[..4], [6, 6, 4, 4]);
     assert_eq!(register(&mut cluster, 1, b"A").0, 11);
@@ -372,21 +377,21 @@ fn a_device_in_conflict_keeps_its_votes_and_stays_refused() {
 }
 
 #[test]
-fn who_leaves_in_order_shrinks_the_cluster_and_loses_nothing_itself() {
+fn a_clean_leave_downscales_without_losing_quorum() {
     let mut cluster = Cluster::new(3, &[on("quorum.allow_downscale")]);
     cluster.form(&[&[1, 2, 3]]);
     for node in [1, 2] {
         cluster.lines(node);
     }
     let now = cluster.now;
-    cluster.engine(1).handle_exit(now);
+    cluster.engine(1).handle_input(now, Input::Exit);
     cluster.run();
     assert_eq!(cluster.lines(1), [""; 0]);
     assert_eq!(info(&mut cluster, 2)[..4], [2, 2, 2, 2]);
 }
 
 #[test]
-fn who_remembers_votes_starts_with_no_fewer_than_are_listed() {
+fn vote_tracking_starts_at_the_nodelist_total() {
     let few = ("quorum.expected_votes", Value::U32(2));
     for (keys, expected) in [
         (vec![few.clone()], 2),
@@ -399,7 +404,7 @@ fn who_remembers_votes_starts_with_no_fewer_than_are_listed() {
 }
 
 #[test]
-fn the_configuration_is_no_news_to_a_service_that_starts() {
+fn startup_reads_the_configuration_once() {
     let mut cluster = Cluster::new(2, &[on("quorum.two_node")]);
     let lines = cluster.lines(1);
     let at_start = lines.iter().take_while(|line| !line.starts_with("Sync members"));
@@ -408,7 +413,7 @@ fn the_configuration_is_no_news_to_a_service_that_starts() {
 }
 
 #[test]
-fn what_became_of_an_option_is_in_the_map() {
+fn effective_options_are_published() {
     let text = |text: &str| Value::text(text);
     let barrier = "runtime.votequorum.ev_tracking_barrier";
     let atb = "runtime.votequorum.atb_type";

@@ -1,5 +1,5 @@
-//! `corosync-notifyd`: tells the log, D-Bus or an SNMP manager when nodes, quorum, links or
-//! clients of the engine change.
+//! `corosync-notifyd`: reports changes of nodes, quorum, links and clients to the log, D-Bus or an
+//! SNMP manager.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.6.
 
@@ -22,7 +22,7 @@ use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
 use qb::log::{Facility, SyslogLine};
 use qb::mainloop::{Interest, Loop, Signals, Token};
 
-use super::{complain, getopt};
+use super::{getopt, print_error};
 use crate::config::host::Host;
 use crate::daemon::{Machine, go_to_background, notify_ready};
 use event::Event;
@@ -54,7 +54,6 @@ struct Options {
     no_names: bool,
 }
 
-/// Runs `corosync-notifyd`.
 pub(super) fn run(args: &[String]) -> i32 {
     let options = match read(args) {
         Ok(options) => options,
@@ -95,14 +94,14 @@ fn read(args: &[String]) -> Result<Options, i32> {
             }
         }
     }
-    if parsed.complain(program) {
+    if parsed.print_error(program) {
         eprintln!("{USAGE}");
         return Err(1);
     }
     Ok(options)
 }
 
-/// Where the program's own lines go.
+/// The destination of this program's own log lines.
 struct Log {
     prints: bool,
     syslog: SyslogLine,
@@ -112,7 +111,7 @@ impl Log {
     fn write(&self, priority: Priority, text: &str) {
         let text = format!("[{}] {text}", priority.as_str());
         if self.prints {
-            complain(&text);
+            print_error(&text);
         }
         self.syslog.send(priority, &text);
     }
@@ -135,7 +134,7 @@ fn start(options: &Options, log: &Log) -> Result<(), String> {
     Notifier::connect(options, log)?.run()
 }
 
-/// The connections to the engine, and the ways to tell.
+/// The connections to the engine and to the notification targets.
 struct Notifier<'a> {
     options: &'a Options,
     log: &'a Log,
@@ -231,7 +230,7 @@ impl<'a> Notifier<'a> {
         while let Some(event) = self.quorum.dispatch().map_err(|error| gone("quorum", error))? {
             let quorum::Event::Quorum { quorate, .. } = event else { continue };
             if self.is_quorate.replace(quorate) != Some(quorate) {
-                self.tell(&Event::Quorum { is_quorate: quorate });
+                self.report(&Event::Quorum { is_quorate: quorate });
             }
         }
         while let Some(change) = self.map.dispatch().map_err(|error| gone("cmap", error))? {
@@ -260,7 +259,7 @@ impl<'a> Notifier<'a> {
                 }
             }
         };
-        self.tell(&Event::Node { name, id, ip, state: state.clone() });
+        self.report(&Event::Node { name, id, ip, state: state.clone() });
     }
 
     fn statistic_changed(&mut self, change: &Notification) {
@@ -269,14 +268,14 @@ impl<'a> Notifier<'a> {
             let program = value.and_then(Value::as_str).unwrap_or_default();
             if let Some(name) = event::application_of(&change.key, program) {
                 let is_connected = change.event == TRACK_ADD_EVENTS;
-                self.tell(&Event::Application { name, is_connected });
+                self.report(&Event::Application { name, is_connected });
             }
             return;
         }
         let Some(link) = event::link_of(&change.key) else { return };
         match change.event {
             TRACK_ADD_EVENTS => {
-                // A new link is watched from now on; should it go at once there is nothing to do.
+                // Track the new link. A failure only means that it has been removed again.
                 if !self.links.contains_key(&link)
                     && let Ok(track) = self.stats.track(&change.key, TRACK_MODIFY_EVENTS)
                 {
@@ -285,18 +284,18 @@ impl<'a> Notifier<'a> {
             }
             TRACK_DELETE_EVENTS => {
                 if let Some(track) = self.links.remove(&link) {
-                    // The key is gone, its tracker may be, too.
+                    // The tracker may have been removed with its key.
                     let _ = self.stats.untrack(track);
                 }
             }
             _ => {
                 let is_connected = value.and_then(Value::as_i128).is_some_and(|value| value != 0);
-                self.tell(&Event::Link { id: link.0, link: link.1, is_connected });
+                self.report(&Event::Link { id: link.0, link: link.1, is_connected });
             }
         }
     }
 
-    fn tell(&mut self, event: &Event) {
+    fn report(&mut self, event: &Event) {
         if self.options.logs {
             self.log.write(Priority::Notice, &event.line(&self.host, self.me));
         }
@@ -331,7 +330,7 @@ impl<'a> Notifier<'a> {
     }
 }
 
-/// A socket for traps and where they go: `host`, `host:port` or an IPv6 address.
+/// Opens a socket for traps and resolves the manager: `host`, `host:port` or an IPv6 address.
 fn trap_socket(options: &Options) -> Result<(UdpSocket, SocketAddr), String> {
     let manager = options.manager.as_deref().unwrap_or("localhost");
     let found = (manager, TRAP_PORT)
@@ -339,12 +338,13 @@ fn trap_socket(options: &Options) -> Result<(UdpSocket, SocketAddr), String> {
         .or_else(|_| manager.to_socket_addrs())
         .map(Iterator::collect::<Vec<_>>);
     let found = found.unwrap_or_default();
-    // IPv4 first: that is where managers listen.
+    // Prefer IPv4, on which managers usually listen.
     let to = found.iter().find(|address| address.is_ipv4()).or(found.first()).copied();
-    let to = to.ok_or_else(|| format!("the SNMP manager `{manager}` is not known"))?;
+    let to = to.ok_or_else(|| format!("cannot resolve the SNMP manager `{manager}`"))?;
     let any: SocketAddr =
         if to.is_ipv4() { ([0, 0, 0, 0], 0).into() } else { ([0u16; 8], 0).into() };
-    let socket = UdpSocket::bind(any).map_err(|error| format!("no socket for traps: {error}"))?;
+    let socket =
+        UdpSocket::bind(any).map_err(|error| format!("cannot open a socket for traps: {error}"))?;
     Ok((socket, to))
 }
 
@@ -368,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_refused() {
+    fn invalid_combinations_are_rejected() {
         let log = Log { prints: false, syslog: SyslogLine::new("x", Facility::DAEMON) };
         let text = |line: &str| start(&read(&words(line)).unwrap(), &log).unwrap_err();
         assert!(text("-o").contains("run in the background"));

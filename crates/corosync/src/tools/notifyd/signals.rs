@@ -9,13 +9,12 @@ use dbus::{Bus, CallError, Value};
 
 use super::event::{Event, link_word, quorum_word};
 
-/// A bus that takes longer is gone.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Connects to the system bus.
 pub(super) fn connect() -> Result<Bus, CallError> {
     let mut bus = Bus::system()?;
-    bus.set_patience(PATIENCE)?;
+    bus.set_patience(TIMEOUT)?;
     Ok(bus)
 }
 
@@ -25,9 +24,9 @@ pub(super) fn send(bus: &mut Bus, event: &Event, host: &str, me: u32) -> io::Res
     bus.tell("/org/corosync", "org.corosync", member, args)
 }
 
-/// The signal that tells of an event.
+/// The name and arguments of an event's signal.
 fn signal(event: &Event, host: &str, me: u32) -> (&'static str, Vec<Value>) {
-    // A NUL would end it for the reader.
+    // D-Bus strings must not contain NUL.
     let text = |value: &str| Value::Str(value.replace('\0', ""));
     match event {
         Event::Node { name, id, ip, state } => {
@@ -40,7 +39,7 @@ fn signal(event: &Event, host: &str, me: u32) -> (&'static str, Vec<Value>) {
             let word = if *is_connected { "connected" } else { "disconnected" };
             ("ConnectionStateChange", vec![text(host), Value::U32(me), text(name), text(word)])
         }
-        // Under this name, as the original does.
+        // Upstream uses this signal name for link events too.
         Event::Link { id, link, is_connected } => (
             "QuorumStateChange",
             vec![
@@ -62,7 +61,7 @@ mod tests {
     fn events_are_signals() {
         let quorum = Event::Quorum { is_quorate: true };
         let text = |text: &str| Value::Str(text.to_owned());
-        let told = ("QuorumStateChange", vec![text("node"), Value::U32(7), text("quorate")]);
-        assert_eq!(signal(&quorum, "node", 7), told);
+        let expected = ("QuorumStateChange", vec![text("node"), Value::U32(7), text("quorate")]);
+        assert_eq!(signal(&quorum, "node", 7), expected);
     }
 }

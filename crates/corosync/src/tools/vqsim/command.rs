@@ -1,32 +1,30 @@
-//! What is typed at the simulator.
+//! Parses the commands of `corosync-vqsim`.
 
-/// Nodes, and the partition they are to be in.
+/// Nodes and their target partition.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct Placement {
     pub(super) partition: u32,
     pub(super) nodes: Vec<u32>,
 }
 
-/// A command.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Command {
     /// Start nodes.
-    Up(Vec<Place>),
+    Up(Vec<Placement>),
     /// Shut nodes down.
     Down(Vec<u32>),
-    /// Bring nodes to other partitions.
-    Split(Vec<Place>),
-    /// Bring all nodes of the others to the first partition.
+    /// Move nodes to other partitions.
+    Split(Vec<Placement>),
+    /// Merges the listed partitions into the first.
     Join(Vec<u32>),
-    /// The quorum device votes for these nodes, or no longer does.
+    /// Turn the quorum device's vote for these nodes on or off.
     Device(bool, Vec<u32>),
     /// Whether nodes without quorum are shut down after a split.
     Autofence(bool),
-    /// Taken for the sake of scripts: here, every command is complete when the next one is read.
+    /// Accepted for compatibility with scripts. Our commands always complete synchronously.
     Settled,
     /// Show all nodes.
     Show,
-    /// End.
     Exit,
     /// An empty line or a comment.
     Nothing,
@@ -35,7 +33,7 @@ pub(super) enum Command {
 /// Reads a line.
 ///
 /// # Errors
-/// What was expected; empty when the command itself is unknown.
+/// A description of the expected input; empty for an unknown command.
 pub(super) fn read(line: &str) -> Result<Command, String> {
     let mut words = line.split_whitespace();
     let Some(first) = words.next().filter(|word| !word.starts_with('#')) else {
@@ -73,12 +71,12 @@ fn switch(command: &str, word: Option<&str>) -> Result<bool, String> {
     }
 }
 
-/// `PARTITION:NODE,NODE`, each word by itself; without a partition it is 0.
-fn places(words: &[&str]) -> Result<Vec<Place>, String> {
+/// Parses words of the form `PARTITION:NODE,NODE`. The default partition is 0.
+fn places(words: &[&str]) -> Result<Vec<Placement>, String> {
     let place = |word: &&str| {
         let (partition, list) = word.split_once(':').unwrap_or(("0", word));
         let nodes = list.split(',').map(node).collect::<Result<_, _>>()?;
-        Ok(Place { partition: number(partition)?, nodes })
+        Ok(Placement { partition: number(partition)?, nodes })
     };
     if words.is_empty() {
         return Err("expected nodes, as in 1,2 or 1:3".into());
@@ -92,7 +90,7 @@ fn nodes(words: &[&str]) -> Result<Vec<u32>, String> {
 
 fn node(word: &str) -> Result<u32, String> {
     match number(word)? {
-        0 => Err("no node has the id 0".into()),
+        0 => Err("0 is not a valid node id".into()),
         id => Ok(id),
     }
 }
@@ -101,8 +99,8 @@ fn node(word: &str) -> Result<u32, String> {
 mod tests {
     use super::*;
 
-    fn place(partition: u32, nodes: &[u32]) -> Place {
-        Place { partition, nodes: nodes.to_vec() }
+    fn place(partition: u32, nodes: &[u32]) -> Placement {
+        Placement { partition, nodes: nodes.to_vec() }
     }
 
     #[test]

@@ -1,8 +1,8 @@
-//! `corosync-vqsim`: how the votes of a configuration turn out when nodes come, go and lose each
-//! other, without a cluster.
+//! `corosync-vqsim`: simulates votequorum for a configuration as nodes start, stop and are
+//! partitioned.
 //!
-//! It has the commands and lines of upstream's, where every node is a process of its own and what
-//! is shown depends on which of them was fast. Here all nodes have settled when they are shown.
+//! Commands and output match upstream's. Upstream runs each node as a process, so its output
+//! depends on timing; here the state is shown after all nodes have settled.
 
 mod command;
 mod world;
@@ -14,7 +14,7 @@ use std::time::Instant;
 
 use base::Time;
 
-use super::{complain, getopt, say};
+use super::{getopt, print_error, print_out};
 use crate::cmap::Map;
 use crate::daemon::read_config;
 use command::Command;
@@ -27,7 +27,7 @@ corosync-vqsim [-c <config-file>] [-o <output-file>]
 
     -c     config file. defaults to /etc/corosync/corosync.conf
     -o     output file. defaults to stdout
-    -n     taken, without effect
+    -n     accepted and ignored
     -h     display this help text
 
 ";
@@ -40,9 +40,9 @@ up         [<partition>:]<nodeid>[,<nodeid>...] ...
 down       <nodeid>[,<nodeid>...] ...
            shut nodes down
 move/split [<partition>:]<nodeid>[,<nodeid>...] ...
-           bring nodes to another partition (netsplit)
+           move nodes to another partition (netsplit)
 join       <partition> <partition> ...
-           bring partitions together again
+           merge partitions
 qdevice    on|off <nodeid>[,<nodeid>...] ...
            let the quorum device vote for nodes; needs quorum.device.model
 autofence  on|off
@@ -50,18 +50,17 @@ autofence  on|off
 show       show the nodes
 exit
 
-timeout, sync and assert are taken without effect: every command is complete at once.
+timeout, sync and assert are accepted and ignored: every command completes immediately.
 
 ";
 
-/// Runs `corosync-vqsim`.
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("corosync-vqsim", String::as_str);
     let opt = |short, has_arg| getopt::Opt { short, long: "", has_arg };
     let known = [opt('c', true), opt('o', true), opt('n', false), opt('h', false)];
     let parsed = getopt::parse(args.get(1..).unwrap_or_default(), &known);
-    if parsed.complain(program) {
-        say(USAGE);
+    if parsed.print_error(program) {
+        print_out(USAGE);
         return 1;
     }
     let (mut config, mut output) = (base::paths::COROSYNC_CONF.to_owned(), None);
@@ -71,7 +70,7 @@ pub(super) fn run(args: &[String]) -> i32 {
             'o' => output = value,
             'n' => {}
             _ => {
-                say(USAGE);
+                print_out(USAGE);
                 return 0;
             }
         }
@@ -79,7 +78,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     let done = open(output.as_deref()).and_then(|output| simulate(Path::new(&config), output));
     done.map_or_else(
         |text| {
-            complain(text);
+            print_error(text);
             1
         },
         |()| 0,
@@ -107,23 +106,23 @@ fn simulate(config: &Path, mut output: Box<dyn Write>) -> Result<(), String> {
         sim.world.start(id, 0)?;
     }
     sim.world.form();
-    // A reader that went away ends this like the end of the input.
-    let mut tell = |text: &str| output.write_all(text.as_bytes()).and_then(|()| output.flush());
+    // A closed output ends the simulation like the end of input.
+    let mut report = |text: &str| output.write_all(text.as_bytes()).and_then(|()| output.flush());
     let begin = Instant::now();
     let is_asked = io::stdin().is_terminal();
     let mut answer = sim.state();
     let mut lines = io::stdin().lock().lines();
-    while tell(&answer).is_ok() && (!is_asked || tell("vqsim> ").is_ok()) {
+    while report(&answer).is_ok() && (!is_asked || report("vqsim> ").is_ok()) {
         let Some(Ok(line)) = lines.next() else { break };
         let passed = u64::try_from(begin.elapsed().as_nanos()).unwrap_or(u64::MAX);
         sim.world.advance(Time::from_nanos(passed));
         answer = if is_asked { String::new() } else { format!("#vqsim> {line}\n") };
         match command::read(&line) {
             Ok(Command::Exit) => {
-                let _ = tell(&answer);
+                let _ = report(&answer);
                 break;
             }
-            Ok(command) => answer.push_str(&sim.obey(command)),
+            Ok(command) => answer.push_str(&sim.execute(command)),
             Err(why) if why.is_empty() => answer.push_str(HELP),
             Err(why) => answer.push_str(&format!("ERR: {why}\n")),
         }
@@ -143,8 +142,8 @@ impl Simulation {
         format!("{}#autofence: {autofence}\n", self.world.show())
     }
 
-    /// Does it, and says what came of it.
-    fn obey(&mut self, command: Command) -> String {
+    /// Executes a command and returns its output.
+    fn execute(&mut self, command: Command) -> String {
         let mut text = String::new();
         match command {
             Command::Up(places) => {
@@ -161,7 +160,7 @@ impl Simulation {
                 for place in places {
                     for id in place.nodes {
                         text.push_str(&self.missing(id));
-                        self.world.bring(id, place.partition);
+                        self.world.move_node(id, place.partition);
                     }
                 }
                 self.world.form();

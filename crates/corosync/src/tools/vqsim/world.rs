@@ -1,5 +1,5 @@
-//! Engines without a network: all nodes of a partition are one ring, and everything a change sets
-//! going has ended before the next one.
+//! Runs engines without a network. Each partition is one ring, and each change is fully processed
+//! before the next.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -9,12 +9,12 @@ use base::{NodeId, Time};
 
 use crate::cmap::{Map, Value};
 use crate::engine::{
-    Admission, ConnId, Engine, Membership, NodeStatus, Output, ServiceId, Surroundings,
+    Admission, ConnId, Engine, Environment, Input, Membership, NodeStatus, Output, ServiceId,
 };
 use crate::ring::RingId;
 use crate::wire::Message;
 
-/// What votequorum calls the device, and its client's connection.
+/// The quorum device's name and client connection.
 const DEVICE: &[u8] = b"vqsim";
 const DEVICE_CLIENT: ConnId = ConnId(1);
 /// Requests of votequorum's clients; source: `spec/corosync-services.md` §9.8.
@@ -22,8 +22,8 @@ const REGISTER: (i32, usize) = (5, 272);
 const UNREGISTER: (i32, usize) = (6, 272);
 const POLL: (i32, usize) = (8, 296);
 
-struct Nowhere;
-impl Surroundings for Nowhere {
+struct FakeEnvironment;
+impl Environment for FakeEnvironment {
     fn is_root(&self, _: ConnId) -> bool {
         true
     }
@@ -58,19 +58,19 @@ pub(super) struct World {
     /// Ring numbers, by partition.
     seqs: BTreeMap<u32, u64>,
     now: Time,
-    /// What votequorum has against the configuration, each line once.
-    complaints: Vec<String>,
+    /// Configuration errors that have already been printed.
+    errors: Vec<String>,
 }
 
 impl World {
-    /// Nobody is up yet. The map has the configuration.
+    /// Creates a simulation with no running nodes from a configuration.
     pub(super) fn new(mut map: Map) -> World {
         map.put("quorum.provider", "corosync_votequorum".into());
         let (nodes, seqs) = (Vec::new(), BTreeMap::new());
-        World { map, nodes, seqs, now: Time::ZERO, complaints: Vec::new() }
+        World { map, nodes, seqs, now: Time::ZERO, errors: Vec::new() }
     }
 
-    /// The nodes of the configuration, with their places in it.
+    /// The id and position of each nodelist entry.
     pub(super) fn listed(&self) -> Vec<(u32, u32)> {
         let entries = self.map.iter("nodelist.node.").filter_map(|(key, value)| {
             let (place, name) = key["nodelist.node.".len()..].split_once('.')?;
@@ -84,15 +84,11 @@ impl World {
         nodes
     }
 
-    /// Whether a node is up.
     pub(super) fn is_up(&self, id: u32) -> bool {
         self.nodes.iter().any(|node| node.id.0 == id)
     }
 
-    /// Starts a node; [`form`](Self::form) lets it meet the others.
-    ///
-    /// # Errors
-    /// Why not.
+    /// Starts a node. It joins a ring at the next [`form`](Self::form).
     pub(super) fn start(&mut self, id: u32, partition: u32) -> Result<(), String> {
         if let Some(node) = self.nodes.iter().find(|node| node.id.0 == id) {
             return Err(format!("nodeid {id} already exists in partition {}", node.partition));
@@ -111,31 +107,30 @@ impl World {
         Ok(())
     }
 
-    /// Shuts a node down in order.
+    /// Shuts a node down cleanly.
     pub(super) fn stop(&mut self, id: u32) {
         let now = self.now;
         if let Some(node) = self.nodes.iter_mut().find(|node| node.id.0 == id) {
-            node.engine.handle_exit(now);
+            node.engine.handle_input(now, Input::Exit);
         }
         self.run();
         self.nodes.retain(|node| node.id.0 != id);
     }
 
-    /// Brings a node to a partition.
-    pub(super) fn bring(&mut self, id: u32, partition: u32) {
+    pub(super) fn move_node(&mut self, id: u32, partition: u32) {
         for node in self.nodes.iter_mut().filter(|node| node.id.0 == id) {
             node.partition = partition;
         }
     }
 
-    /// Brings all nodes of some partitions to the first of them.
+    /// Merges the listed partitions into the first.
     pub(super) fn join(&mut self, partitions: &[u32]) {
         for node in self.nodes.iter_mut().filter(|node| partitions.contains(&node.partition)) {
             node.partition = partitions[0];
         }
     }
 
-    /// A new ring in each partition whose nodes are not those of its ring.
+    /// Forms a new ring in each partition whose membership has changed.
     pub(super) fn form(&mut self) {
         let mut rings: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
         for node in &self.nodes {
@@ -158,7 +153,6 @@ impl World {
         self.run();
     }
 
-    /// Lets time pass.
     pub(super) fn advance(&mut self, now: Time) {
         self.now = now;
         for node in &mut self.nodes {
@@ -167,20 +161,21 @@ impl World {
         self.run();
     }
 
-    /// Lets the quorum device vote for a node, or no longer.
+    /// Turns the quorum device's vote for a node on or off.
     pub(super) fn set_device(&mut self, id: u32, wanted: bool) {
         let now = self.now;
         for node in self.nodes.iter_mut().filter(|node| node.id.0 == id) {
             if node.has_device != wanted {
                 node.has_device = wanted;
-                node.engine.handle_connect(DEVICE_CLIENT, ServiceId::Votequorum);
+                let input = Input::Connect { conn: DEVICE_CLIENT, service: ServiceId::Votequorum };
+                node.engine.handle_input(now, input);
                 node.ask(now, if wanted { REGISTER } else { UNREGISTER });
             }
         }
         self.run();
     }
 
-    /// Delivers messages, and the device's votes, until nothing is under way.
+    /// Delivers all pending messages and device votes.
     fn run(&mut self) {
         self.deliver();
         for node in self.nodes.iter_mut().filter(|node| node.has_device) {
@@ -193,16 +188,16 @@ impl World {
         let mut queue = VecDeque::new();
         loop {
             for node in &mut self.nodes {
-                for output in node.engine.take_outputs() {
+                while let Some(output) = node.engine.poll_output() {
                     match output {
-                        Output::Mcast { group, payload } => {
+                        Output::Send { group, payload } => {
                             queue.push_back((node.id, node.ring, group, payload));
                         }
                         Output::Log { priority: Priority::Crit, text, .. }
-                            if !self.complaints.contains(&text) =>
+                            if !self.errors.contains(&text) =>
                         {
                             eprintln!("{text}");
-                            self.complaints.push(text);
+                            self.errors.push(text);
                         }
                         _ => {}
                     }
@@ -210,12 +205,13 @@ impl World {
             }
             let Some((from, ring, group, payload)) = queue.pop_front() else { return };
             for node in self.nodes.iter_mut().filter(|node| node.ring == ring) {
-                node.engine.handle_delivery(self.now, from, group, &payload, false);
+                let input = Input::Delivery { from, group, payload: &payload, swapped: false };
+                node.engine.handle_input(self.now, input);
             }
         }
     }
 
-    /// Nodes without quorum, when somebody has it.
+    /// The inquorate nodes, provided that some partition is quorate.
     pub(super) fn to_fence(&self) -> Vec<u32> {
         let (safe, lost): (Vec<&Node>, Vec<&Node>) =
             self.nodes.iter().partition(|node| node.engine.is_quorate());
@@ -251,10 +247,11 @@ impl Node {
     ) {
         let old = std::mem::replace(&mut self.members, members.to_vec());
         let came_along = |node: &&NodeId| old.contains(node) && before[*node] == before[&self.id];
-        let along: Vec<NodeId> = members.iter().filter(came_along).copied().collect();
+        let survivors: Vec<NodeId> = members.iter().filter(came_along).copied().collect();
         self.ring = ring;
-        for change in Membership::changes(ring, &old, &along, members) {
-            self.engine.handle_membership(now, &change, &|_| String::new());
+        for change in Membership::changes(ring, &old, &survivors, members) {
+            let input = Input::Membership { change: &change, ip_text: &|_| String::new() };
+            self.engine.handle_input(now, input);
         }
     }
 
@@ -268,6 +265,12 @@ impl Node {
             request.put_u64(288, self.ring.seq);
         }
         let bytes = request.into_bytes();
-        self.engine.handle_request(now, &Nowhere, DEVICE_CLIENT, &bytes, Admission::Room);
+        let input = Input::Request {
+            env: &FakeEnvironment,
+            conn: DEVICE_CLIENT,
+            bytes: &bytes,
+            admission: Admission::Room,
+        };
+        self.engine.handle_input(now, input);
     }
 }

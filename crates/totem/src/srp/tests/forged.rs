@@ -1,18 +1,18 @@
-//! One packet of a stranger, or a damaged one, on a network without encryption: what it does must end.
-//! The fuzz target `ring` looks for more of them.
+//! On an unencrypted network, the ring must recover from any single forged or corrupt packet. The
+//! `ring` fuzz target searches for more cases.
 
 use super::*;
 
-/// A token comes, from node 2 as it seems.
+/// Injects a token that claims to come from node 2.
 fn take_token(node: &mut Srp, now: Time, token: wire::Token) {
     let header = Header::own(Kind::Token, NodeId(2), 0);
     node.handle_packet(now, &wire::encode(&header, &Message::Token(token))).unwrap();
 }
 
-/// On a network without encryption anybody can send anything. What is kept for it has an end.
+/// Without encryption, any sender id can be forged. The state kept per sender must be bounded.
 #[test]
-fn a_stranger_of_many_names_costs_no_memory() {
-    let mut bench = Bench::new(2);
+fn forged_sender_ids_use_no_memory() {
+    let mut bench = TestRing::new(2);
     bench.run(1000);
     let now = bench.now;
     let one = &mut bench.nodes[0];
@@ -22,7 +22,7 @@ fn a_stranger_of_many_names_costs_no_memory() {
         packet.extend([0, 0, 0, 0, 1, 0, 1, 0, 4, 0, b'l', b'o', b'n', b'g']);
         let mcast = wire::McastHeader {
             system_from: NodeId(name),
-            seq: one.my_high_delivered.wrapping_add(1),
+            seq: one.store.high_delivered().wrapping_add(1),
             this_seqno: 0,
             ring_id: one.ring_id,
             node_id: 0,
@@ -32,7 +32,7 @@ fn a_stranger_of_many_names_costs_no_memory() {
         one.handle_packet(now, &packet).unwrap();
         while one.poll_output().is_some() {}
     }
-    assert!(one.assemblers.len() <= 2, "{} senders", one.assemblers.len());
+    assert!(one.delivery.assemblers.len() <= 2, "{} senders", one.delivery.assemblers.len());
     for name in 1000..3000u32 {
         let leave = Message::Join(wire::Join {
             system_from: NodeId(name),
@@ -42,23 +42,24 @@ fn a_stranger_of_many_names_costs_no_memory() {
         });
         let header = Header { nodeid: 0, ..Header::own(Kind::Join, NodeId(0), 0) };
         one.handle_packet(now, &wire::encode(&header, &leave)).unwrap();
-        let (proc_list, failed_list) = (one.proc_list.clone(), one.failed_list.clone());
+        let (proc_list, failed_list) =
+            (one.gathering.proc_list.clone(), one.gathering.failed_list.clone());
         let system_from = NodeId(name);
         let join = wire::Join { system_from, ring_seq: 1, proc_list, failed_list };
         let header = Header::own(Kind::Join, system_from, 0);
         one.handle_packet(now, &wire::encode(&header, &Message::Join(join))).unwrap();
         while one.poll_output().is_some() {}
     }
-    assert!(one.leavers.len() <= 2, "{} leavers", one.leavers.len());
+    assert!(one.gathering.leavers.len() <= 2, "{} leavers", one.gathering.leavers.len());
     let most = wire::MAX_PROCESSORS;
-    assert!(one.consensus.len() <= most, "{} agree", one.consensus.len());
+    assert!(one.gathering.consensus.len() <= most, "{} agree", one.gathering.consensus.len());
 }
 
-/// Numbers of rings only grow, and are kept on disk: one absurd packet must not use them up.
+/// Ring sequence numbers only grow and are stored on disk, so one packet must not exhaust them.
 #[test]
-fn an_absurd_ring_number_does_not_end_all_rings() {
+fn an_implausible_ring_seq_is_rejected() {
     for ring_seq in [u64::MAX, u64::MAX - 3, 1 << 63] {
-        let mut bench = Bench::new(2);
+        let mut bench = TestRing::new(2);
         bench.run(1000);
         let (system_from, proc_list) = (NodeId(9), vec![NodeId(9)]);
         let join = wire::Join { system_from, ring_seq, proc_list, failed_list: Vec::new() };
@@ -76,18 +77,18 @@ fn an_absurd_ring_number_does_not_end_all_rings() {
     }
 }
 
-/// The sums of flow control go round with the token. Wrong ones must not silence a ring for good.
+/// Wrong flow control sums in the token must not block the ring permanently.
 #[test]
-fn wrong_sums_in_a_token_are_forgotten() {
+fn wrong_flow_control_sums_are_reset() {
     for (fcc, backlog) in [(u32::MAX - 2, 4), (1000, 0), (50, 400)] {
-        let mut bench = Bench::new(2);
+        let mut bench = TestRing::new(2);
         bench.run(1000);
         let now = bench.now;
         let one = &mut bench.nodes[0];
         let token = wire::Token {
-            seq: one.my_high_seq,
-            token_seq: one.my_token_seq.wrapping_add(5),
-            aru: one.my_aru,
+            seq: one.store.high_seq,
+            token_seq: one.rotation.token_seq.wrapping_add(5),
+            aru: one.store.aru,
             ring_id: one.ring_id,
             fcc,
             backlog,
@@ -104,15 +105,15 @@ fn wrong_sums_in_a_token_are_forgotten() {
 }
 
 #[test]
-fn a_second_token_that_knows_less_is_no_token() {
-    let mut bench = Bench::new(2);
+fn a_token_with_a_lower_seq_is_dropped() {
+    let mut bench = TestRing::new(2);
     bench.run(1000);
     bench.send(1, b"before");
     bench.run(1000);
     let now = bench.now;
     let one = &mut bench.nodes[0];
     let token = wire::Token {
-        token_seq: one.my_token_seq.wrapping_add(1000),
+        token_seq: one.rotation.token_seq.wrapping_add(1000),
         ring_id: one.ring_id,
         ..wire::Token::default()
     };
@@ -125,13 +126,12 @@ fn a_second_token_that_knows_less_is_no_token() {
     assert!(bench.delivered(1) == bench.delivered(2));
 }
 
-/// Who still has messages of the old ring says so in the token, and takes that back. A damaged word is
-/// taken back by nobody.
+/// `retrans_flg` is normally cleared by the node that set it. A corrupted flag has no such owner.
 #[test]
 fn a_damaged_flag_does_not_keep_a_ring_from_becoming_operational() {
     const FLAG: std::ops::Range<usize> = wire::HEADER_LEN + 36..wire::HEADER_LEN + 40;
     for flag in [1u32, 18] {
-        let mut bench = Bench::new(2);
+        let mut bench = TestRing::new(2);
         let mut flying: VecDeque<(usize, Vec<u8>)> = VecDeque::new();
         let mut is_damaged = false;
         for _ in 0..2000 {
@@ -168,17 +168,17 @@ fn a_damaged_flag_does_not_keep_a_ring_from_becoming_operational() {
     }
 }
 
-/// One packet of a stranger on a network without encryption, and nobody could say anything any more.
+/// If such a token were accepted, no member could send again.
 #[test]
-fn a_token_that_no_member_can_have_written_is_no_token() {
+fn an_implausible_token_is_dropped() {
     for (ahead, aru_addr) in [(1 << 31, 0), (1 << 20, 1), (3, 77), (1 << 31, u32::MAX)] {
-        let mut bench = Bench::new(2);
+        let mut bench = TestRing::new(2);
         bench.run(1000);
         let now = bench.now;
         let one = &mut bench.nodes[0];
         let token = wire::Token {
-            seq: one.my_high_seq.wrapping_add(ahead),
-            token_seq: one.my_token_seq.wrapping_add(5),
+            seq: one.store.high_seq.wrapping_add(ahead),
+            token_seq: one.rotation.token_seq.wrapping_add(5),
             aru: u32::MAX,
             aru_addr,
             ring_id: one.ring_id,
@@ -194,20 +194,21 @@ fn a_token_that_no_member_can_have_written_is_no_token() {
     }
 }
 
-/// A request is taken off the list by who has the message: of one that there is not, by nobody.
+/// A request is normally removed by a node that has the message, so one for a nonexistent message
+/// would stay.
 #[test]
-fn requests_for_messages_that_nobody_sent_are_forgotten() {
-    let mut bench = Bench::new(2);
+fn requests_for_unsent_messages_are_dropped() {
+    let mut bench = TestRing::new(2);
     bench.run(1000);
     bench.send(1, b"the only one");
     bench.run(1000);
     let now = bench.now;
     let one = &mut bench.nodes[0];
-    let (seq, ring_id) = (one.my_high_seq, one.ring_id);
+    let (seq, ring_id) = (one.store.high_seq, one.ring_id);
     let request = |seq| wire::RtrItem { ring_id, seq };
     let token = wire::Token {
         seq,
-        token_seq: one.my_token_seq.wrapping_add(5),
+        token_seq: one.rotation.token_seq.wrapping_add(5),
         aru: seq,
         ring_id,
         rtr: vec![request(seq.wrapping_add(19)), request(seq.wrapping_sub(19))],

@@ -1,8 +1,8 @@
-//! Whose packets a ring over UDP reads: with a node list, those of listed addresses only.
+//! Filters incoming udp and udpu packets by source address and node id.
 //!
-//! Two clusters may share a multicast group by mistake. Upstream filters with `udpu` and `knet`
-//! only; with `udp`, an unlisted node stops its ring for good. A node under another one's id keeps a
-//! ring from ever coming to rest, whatever the transport. Both are told here, once for an address.
+//! Two clusters may share a multicast group by mistake. Upstream filters only with `udpu` and
+//! `knet`; with `udp`, an unlisted node blocks its ring permanently. On any transport, a node that
+//! uses another node's id keeps the ring from stabilising. Both cases are logged once per address.
 //!
 //! Source: `spec/totem.md` §10; two rings of Debian's corosync 3.1.7 in one group.
 
@@ -12,38 +12,36 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use totem::wire::{Header, Kind};
 
-/// Addresses remembered as told; anybody can make up more.
-const TOLD_MAX: usize = 32;
+/// Limits the remembered addresses, since source addresses can be forged.
+const LOGGED_MAX: usize = 32;
 
-/// Why a packet is not read.
+/// Why a packet is dropped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Refusal {
     /// Its sender is not in the node list.
     Unlisted,
-    /// Its sender calls itself by an id that is another node's.
+    /// Its sender uses another node's id.
     WrongId {
-        /// What it says.
-        says: NodeId,
-        /// What the list says, or ours where there is none.
+        claimed: NodeId,
+        /// The id for that address in the nodelist; `None` if it is unlisted and uses our id.
         known: Option<NodeId>,
     },
 }
 
-/// How packets of `quorate doctor` begin: it tries the ring's own port, and is no intruder.
+/// The prefix of `quorate doctor` packets, which legitimately probe the ring's port.
 const DOCTOR: &[u8] = b"QDOC";
 
-/// The filter, and what it told already.
 #[derive(Debug, Default)]
-pub(super) struct Gate {
-    told: BTreeSet<IpAddr>,
-    /// Who had a wrong id when it last said which.
+pub(super) struct SourceFilter {
+    logged: BTreeSet<IpAddr>,
+    /// Addresses whose last identifying packet had a wrong id.
     wrong: BTreeSet<IpAddr>,
     refused: u64,
 }
 
-/// Whether a packet may be read, and whether it tells who sent it. Without a list (`members`)
-/// everybody is a member.
-fn judge(
+/// Checks a packet, and returns whether it identifies its sender. If `members` is empty, every
+/// address is allowed.
+fn check_source(
     me: Member,
     members: &[Member],
     block_unlisted: bool,
@@ -54,25 +52,27 @@ fn judge(
     if listed.is_none() && block_unlisted && !members.is_empty() {
         return Err(Refusal::Unlisted);
     }
-    // Who sends these says who it is. The others are many, and follow from them.
+    // Only these two types are checked. They identify their sender, are rare, and precede all other
+    // traffic.
     if !matches!(data.get(3), Some(kind) if [Kind::Join as u8, Kind::MergeDetect as u8].contains(kind))
     {
         return Ok(false);
     }
-    let Some(says) = Header::decode(data).ok().and_then(|header| NodeId::from_wire(header.nodeid))
+    let Some(claimed) =
+        Header::decode(data).ok().and_then(|header| NodeId::from_wire(header.nodeid))
     else {
         return Ok(false);
     };
     let is_wrong = match listed {
-        Some(known) => known != says,
-        None => says == me.node && from != me.addr,
+        Some(known) => known != claimed,
+        None => claimed == me.node && from != me.addr,
     };
-    if is_wrong { Err(Refusal::WrongId { says, known: listed }) } else { Ok(true) }
+    if is_wrong { Err(Refusal::WrongId { claimed, known: listed }) } else { Ok(true) }
 }
 
-impl Gate {
-    /// Whether a packet may be read. All packets of a node with a wrong id are refused, or its own
-    /// ring would keep disturbing this one.
+impl SourceFilter {
+    /// Whether to accept a packet. All packets of a node with a wrong id are dropped, or its ring
+    /// would keep disturbing this one.
     pub(super) fn admit(
         &mut self,
         me: Member,
@@ -84,9 +84,9 @@ impl Gate {
         if data.starts_with(DOCTOR) {
             return false;
         }
-        match judge(me, members, block_unlisted, from, data) {
-            Ok(tells) => {
-                if tells {
+        match check_source(me, members, block_unlisted, from, data) {
+            Ok(has_valid_id) => {
+                if has_valid_id {
                     self.wrong.remove(&from);
                 }
                 let is_wrong = !self.wrong.is_empty() && self.wrong.contains(&from);
@@ -94,7 +94,7 @@ impl Gate {
                 !is_wrong
             }
             Err(refusal) => {
-                if matches!(refusal, Refusal::WrongId { .. }) && self.wrong.len() < TOLD_MAX {
+                if matches!(refusal, Refusal::WrongId { .. }) && self.wrong.len() < LOGGED_MAX {
                     self.wrong.insert(from);
                 }
                 self.refuse(from, refusal);
@@ -103,10 +103,10 @@ impl Gate {
         }
     }
 
-    /// Counts a refusal, and tells of the first one of an address.
+    /// Counts a rejected packet, and logs the first one from each address.
     fn refuse(&mut self, from: IpAddr, refusal: Refusal) {
         self.refused += 1;
-        if self.told.len() >= TOLD_MAX || !self.told.insert(from) {
+        if self.logged.len() >= LOGGED_MAX || !self.logged.insert(from) {
             base::debug!(sub: "TOTEM", "Packet rejected from {from}");
             return;
         }
@@ -116,22 +116,22 @@ impl Gate {
                 "Packets from {from} are ignored: it is not in the nodelist. Add it and reload \
                  (corosync-cfgtool -R), or give the other cluster another mcastport."
             ),
-            Refusal::WrongId { says, known: Some(known) } => base::warning!(
+            Refusal::WrongId { claimed, known: Some(known) } => base::warning!(
                 sub: "TOTEM",
-                "Packets from {from} are ignored: it says it is node {says}, but the nodelist here \
+                "Packets from {from} are ignored: it says it is node {claimed}, but the nodelist here \
                  says node {known}. Make corosync.conf the same on both."
             ),
-            Refusal::WrongId { says, known: None } => base::warning!(
+            Refusal::WrongId { claimed, known: None } => base::warning!(
                 sub: "TOTEM",
-                "Packets from {from} are ignored: it is node {says}, as this node is. Give each node \
+                "Packets from {from} are ignored: it uses this node's id {claimed}. Give each node \
                  its own nodeid."
             ),
         }
     }
 
-    /// The list has changed: who is still refused is told anew.
-    pub(super) fn forget(&mut self) {
-        self.told.clear();
+    /// Resets the state after a nodelist change, so that rejections are logged again.
+    pub(super) fn reset(&mut self) {
+        self.logged.clear();
         self.wrong.clear();
     }
 
@@ -158,63 +158,65 @@ mod tests {
     }
 
     #[test]
-    fn strangers_and_wrong_ids_are_refused() {
+    fn unlisted_addresses_and_wrong_ids_are_rejected() {
         let list = [member(1), member(2), member(3)];
-        let wrong = |says, known: Option<u32>| {
-            Err(Refusal::WrongId { says: NodeId(says), known: known.map(NodeId) })
+        let wrong = |claimed, known: Option<u32>| {
+            Err(Refusal::WrongId { claimed: NodeId(claimed), known: known.map(NodeId) })
         };
-        for (members, block, from, kind, says, expected) in [
+        for (members, block, from, kind, claimed, expected) in [
             (&list[..], true, 2, Kind::Join, 2, Ok(true)),
             (&list, true, 4, Kind::Join, 4, Err(Refusal::Unlisted)),
             (&list, true, 4, Kind::Token, 4, Err(Refusal::Unlisted)),
             (&list, false, 4, Kind::Join, 4, Ok(true)),
             (&list, false, 4, Kind::Join, 1, wrong(1, None)),
             (&list, true, 3, Kind::Join, 2, wrong(2, Some(3))),
-            // A leave message has no sender, and multicasts are sent again by others.
+            // A leave message has no sender id, and other nodes may retransmit multicasts.
             (&list, true, 3, Kind::Join, 0, Ok(false)),
             (&list, true, 3, Kind::Mcast, 2, Ok(false)),
-            // Nobody is listed: rings of corosync 1 and 2.
+            // No nodelist, as with Corosync 1 and 2.
             (&[], true, 2, Kind::Join, 2, Ok(true)),
             (&[], true, 2, Kind::MergeDetect, 1, wrong(1, None)),
-            // One's own broadcasts come back.
+            // Our own broadcasts are looped back.
             (&[], true, 1, Kind::Join, 1, Ok(true)),
         ] {
             let from = member(from).addr;
-            let verdict = judge(member(1), members, block, from, &message(kind, says));
-            assert_eq!(verdict, expected, "{from} as {says}, {kind:?}");
+            let verdict = check_source(member(1), members, block, from, &message(kind, claimed));
+            assert_eq!(verdict, expected, "{from} as {claimed}, {kind:?}");
         }
     }
 
     #[test]
-    fn a_wrong_id_is_forgiven_when_it_is_mended() {
+    fn a_corrected_id_is_accepted() {
         let list = [member(1), member(2), member(3)];
-        let mut gate = Gate::default();
-        let mut admit =
-            |kind, says| gate.admit(member(1), &list, true, member(3).addr, &message(kind, says));
+        let mut source_filter = SourceFilter::default();
+        let mut admit = |kind, claimed| {
+            source_filter.admit(member(1), &list, true, member(3).addr, &message(kind, claimed))
+        };
         assert!(admit(Kind::Mcast, 3));
         assert!(!admit(Kind::Join, 2));
         assert!(!admit(Kind::Mcast, 2));
         assert!(admit(Kind::Join, 3));
         assert!(admit(Kind::Mcast, 3));
         assert!(
-            !gate.admit(member(1), &list, true, member(2).addr, b"QDOC...") && gate.refused() == 2
+            !source_filter.admit(member(1), &list, true, member(2).addr, b"QDOC...")
+                && source_filter.refused() == 2
         );
     }
 
     #[test]
-    fn noise_is_for_others_to_judge() {
+    fn invalid_packets_are_left_to_the_ring() {
         for length in 0..20 {
             let data = vec![3; length];
-            assert_eq!(judge(member(1), &[], true, member(2).addr, &data), Ok(false));
+            assert_eq!(check_source(member(1), &[], true, member(2).addr, &data), Ok(false));
         }
     }
 
     #[test]
-    fn many_strangers_are_counted_but_not_remembered() {
-        let mut gate = Gate::default();
+    fn remembered_addresses_are_bounded() {
+        let mut source_filter = SourceFilter::default();
         for number in 0..10_000u32 {
-            gate.refuse(IpAddr::from(number.to_be_bytes()), Refusal::Unlisted);
+            source_filter.refuse(IpAddr::from(number.to_be_bytes()), Refusal::Unlisted);
         }
-        assert_eq!((gate.refused(), gate.told.len()), (10_000, TOLD_MAX));
+        assert_eq!((source_filter.refused(), source_filter.logged.len()), (10_000, LOGGED_MAX));
     }
 }

@@ -1,5 +1,5 @@
-//! The loop: what comes from sockets, clients, signals and the clock goes into the ring and the
-//! engine; what they put out is done, until nothing is left; then it waits again.
+//! The event loop. It passes packets, client requests, signals and timeouts to the ring and the
+//! engine, and performs all their outputs before it waits again.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -10,36 +10,36 @@ use qb::log::Logger;
 use qb::mainloop::{Event, Interest, Loop, Signals, Token, now};
 use totem::Srp;
 
-use super::files::{self, strerror};
+use super::files;
 use super::ipc::Ipc;
 use super::nozzle::{self, Nozzle};
 use super::watchdog::Watchdog;
 use super::zero_copy::Buffers;
-use super::{process, status, watchdog};
+use super::{process, status};
 use crate::cmap::Map;
+use crate::config::host::strerror;
 use crate::config::totem::TotemConfig;
-use crate::engine::{ConnId, Engine};
+use crate::engine::{ConnId, Engine, Input};
 use crate::transport::{Link, Member, Transport, Udp, UdpConfig, Udpu, UdpuConfig};
 
 const RING: Token = Token(0);
 const SIGNALS: Token = Token(1);
 const FIRST_IPC: u64 = 16;
 
-/// Gatherings in a row, and refused datagrams in a row, that are a fault of the network.
+/// More consecutive gather rounds or send failures than this indicate a network fault.
 const GATHERS_MAX: u32 = 3;
 const SEND_FAILURES_MAX: u32 = 30;
 const NETWORK_WARNING_EVERY: Duration = Duration::from_millis(1500);
-/// Batches of packets taken before clients and timers have their turn.
+/// Maximum number of packet batches per loop iteration.
 const BATCHES_MAX: usize = 8;
-/// How often the ring's port is tried; before each next time the wait is longer by [`BIND_WAIT`].
+/// Attempts to bind the ring's port. The pause grows by [`BIND_WAIT`] each time.
 const BIND_ATTEMPTS: u32 = 10;
 const BIND_WAIT: Duration = Duration::from_millis(100);
-/// Times not scheduled that are kept for the statistics.
+/// The number of scheduling pauses kept for the statistics.
 const SCHED_MISSES_MAX: usize = 10;
-/// Complaints about packets that are none of ours, at most.
-const COMPLAINT_EVERY: Duration = Duration::from_secs(1);
+const BAD_PACKET_LOG_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a daemon is made of.
+/// The arguments of [`Daemon::new`].
 pub(super) struct Parts {
     pub(super) map: Map,
     pub(super) config: TotemConfig,
@@ -49,7 +49,6 @@ pub(super) struct Parts {
     pub(super) logger: Logger,
 }
 
-/// The running daemon.
 pub(super) struct Daemon {
     pub(super) lp: Loop,
     pub(super) signals: Signals,
@@ -62,15 +61,15 @@ pub(super) struct Daemon {
     pub(super) state_dir: PathBuf,
     pub(super) config_path: PathBuf,
     pub(super) logger: Logger,
-    /// Messages of services that found no room in the ring's queue.
+    /// Service messages that did not fit into the ring's queue.
     pub(super) overflow: VecDeque<(&'static [u8], Vec<u8>)>,
-    /// Multicasts of clients that found no room, or came during a synchronisation.
+    /// Client multicasts that did not fit, or that arrived during a synchronisation.
     pub(super) parked: VecDeque<(ConnId, Vec<u8>)>,
-    /// Datagrams in a row that the kernel refused.
+    /// Consecutive datagrams that the kernel rejected.
     pub(super) send_failures: u32,
     pub(super) is_alone: bool,
     pub(super) downcheck_at: Time,
-    pub(super) complained_at: Option<Time>,
+    pub(super) bad_packet_logged_at: Option<Time>,
     pub(super) barrier: u32,
     pub(super) exit: Option<i32>,
     pub(super) is_leaving: bool,
@@ -85,7 +84,7 @@ pub(super) struct Daemon {
 }
 
 impl Daemon {
-    /// Opens the sockets; the error is text and exit status.
+    /// Opens the sockets. The error is a message and an exit status.
     pub(super) fn new(parts: Parts) -> Result<Daemon, (String, i32)> {
         let Parts { map, config, stored_ring_seq, state_dir, config_path, logger } = parts;
         let fatal = |what: &str, error: std::io::Error| {
@@ -96,13 +95,14 @@ impl Daemon {
             .map_err(|error| fatal("Can't set up signals", error))?;
         lp.add(&signals, SIGNALS, Interest::READ)
             .map_err(|error| fatal("Can't watch signals", error))?;
-        let srp = Srp::new(ring_config(&config), config.node_id, stored_ring_seq, files::seed());
+        let ring_config = config.timing.ring_config(config.net_mtu);
+        let srp = Srp::new(ring_config, config.node_id, stored_ring_seq, files::seed());
         let transport =
             open_when_free(&config).map_err(|error| fatal("Can't open the transport", error))?;
         if transport.link() == Link::Down {
             base::error!(
                 sub: "TOTEM",
-                "The local address {} is on no interface that is up.", config.bind
+                "The local address {} is not assigned to an interface that is up.", config.bind
             );
             return Err((
                 "One of your ip addresses are now bound to localhost. Corosync would not work \
@@ -113,8 +113,8 @@ impl Daemon {
         }
         let ipc = Ipc::new(map.get_text("system.qb_ipc_type").as_deref(), FIRST_IPC);
         let now = now();
-        let beside = |name| config_path.parent().unwrap_or(Path::new(".")).join(name);
-        let nozzle = Nozzle::new(beside("updown.d"));
+        let sibling = |name| config_path.parent().unwrap_or(Path::new(".")).join(name);
+        let nozzle = Nozzle::new(sibling("updown.d"));
         let engine = Engine::new(config.node_id, map);
         let mut daemon = Daemon {
             lp,
@@ -134,7 +134,7 @@ impl Daemon {
             parked: VecDeque::new(),
             send_failures: 0,
             is_alone: true,
-            complained_at: None,
+            bad_packet_logged_at: None,
             exit: None,
             is_leaving: false,
             warned_at: None,
@@ -146,11 +146,11 @@ impl Daemon {
             sched_misses: VecDeque::new(),
         };
         daemon.watch_ring();
-        daemon.follow_nozzle();
+        daemon.configure_nozzle();
         Ok(daemon)
     }
 
-    /// Runs until the end; gives the exit status.
+    /// Runs until shutdown and returns the exit status.
     pub(super) fn run(&mut self) -> i32 {
         if let Err(error) = self.engine.load(now(), self.barrier) {
             self.pump(now());
@@ -162,18 +162,19 @@ impl Daemon {
         let mut events: Vec<Event> = Vec::new();
         while self.exit.is_none() {
             let deadline = self.next_deadline();
-            self.nap(deadline);
+            self.wait_for_ring_only(deadline);
             if let Err(error) = self.lp.wait(deadline, &mut events) {
                 base::error!(sub: "MAIN", "The event loop failed: {}", strerror(&error));
                 return status::FATAL;
             }
             let woken = now();
             self.watch_schedule(deadline, woken);
-            // Requests first: what they bring goes with the token that may be waiting.
+            // Read requests first, so that their messages can leave with a token that has just
+            // arrived.
             let ring_waits = events.iter().any(|event| event.token == RING);
             let is_flooded = self.srp.is_flooded(woken);
-            if !is_flooded && (ring_waits || self.ipc.has_asked(&events)) {
-                self.serve_at_once();
+            if !is_flooded && (ring_waits || self.ipc.has_client_events(&events)) {
+                self.serve_fast_path();
                 if ring_waits {
                     self.receive();
                 } else {
@@ -199,18 +200,17 @@ impl Daemon {
             {
                 self.nozzle.send(knet);
             }
-            self.time_passed();
+            self.run_timers();
         }
         self.exit.unwrap_or(status::OK)
     }
 
     fn next_deadline(&self) -> Option<Time> {
         let downcheck = self.wants_downcheck().then_some(self.downcheck_at);
-        let (stats, sample) = (self.engine.stats_deadline(), self.engine.sample_deadline());
         let (ring, engine) = (self.srp.next_deadline(), self.engine.next_deadline());
         let links = self.transport.next_deadline();
-        let clients = self.ipc.look_again_at;
-        [links, ring, engine, clients, stats, sample, self.watchdog.deadline(), downcheck]
+        let clients = self.ipc.recheck_at;
+        [links, ring, engine, clients, self.watchdog.next_deadline(), downcheck]
             .into_iter()
             .flatten()
             .min()
@@ -228,13 +228,13 @@ impl Daemon {
         self.is_alone || self.transport.link() == Link::Down
     }
 
-    /// The kernel let us sleep longer than the ring can bear: administrators must know.
+    /// Warns if the process woke up late enough to risk a token timeout.
     fn watch_schedule(&mut self, deadline: Option<Time>, woken: Time) {
         let Some(late) = deadline.filter(|at| *at > Time::ZERO).map(|at| woken.since(at)) else {
             return;
         };
         let token = Duration::from_millis(self.config.timing.token.into());
-        // Asked at every turn, so without fractions.
+        // Integer arithmetic, because this runs on every iteration.
         let threshold = token * 4 / 5;
         if late > threshold {
             let epoch = std::time::SystemTime::now()
@@ -253,7 +253,7 @@ impl Daemon {
         }
     }
 
-    /// A ring that cannot form is nearly always a packet filter: say so.
+    /// Warns if the ring cannot form. The cause is nearly always a firewall.
     fn watch_network(&mut self, now: Time) {
         let is_gathering = self.srp.state() == totem::State::Gather;
         let reason = if is_gathering && self.srp.stats(now).continuous_gather > GATHERS_MAX {
@@ -275,7 +275,7 @@ impl Daemon {
         );
     }
 
-    fn time_passed(&mut self) {
+    fn run_timers(&mut self) {
         let now = now();
         if self.transport.next_deadline().is_some_and(|at| at <= now) {
             self.transport.handle_timeout(now);
@@ -286,16 +286,10 @@ impl Daemon {
         if self.engine.next_deadline().is_some_and(|at| at <= now) {
             self.engine.handle_timeout(now);
         }
-        if self.engine.stats_deadline().is_some_and(|at| at <= now) {
-            self.poll_stats(now);
-        }
-        if self.engine.sample_deadline().is_some_and(|at| at <= now) {
-            self.engine.handle_sample(now, &watchdog::sample());
-        }
         self.watchdog.handle_timeout(now);
         self.watch_network(now);
         if self.wants_downcheck() && self.downcheck_at <= now {
-            // While the token comes round, an address that is away for a moment does no harm.
+            // While the token circulates, a temporarily missing address is harmless.
             if self.is_cut_off() || self.transport.has_lost_group() {
                 self.check_interface(now);
             } else {
@@ -313,7 +307,7 @@ impl Daemon {
 
     pub(super) fn watch(&self, fds: &[std::os::fd::RawFd]) {
         for fd in fds {
-            if let Err(error) = self.lp.add(process::watched(*fd), RING, Interest::READ) {
+            if let Err(error) = self.lp.add(process::borrow_fd(*fd), RING, Interest::READ) {
                 base::error!(sub: "TOTEM", "Can't watch a socket: {}", strerror(&error));
             }
         }
@@ -338,7 +332,7 @@ impl Daemon {
     }
 
     fn receive(&mut self) {
-        // A flood must not keep clients and timers waiting: the loop comes back here.
+        // Bounded, so that a flood cannot starve clients and timers.
         for _ in 0..BATCHES_MAX {
             let count = self.transport.recv_batch();
             if let Some(knet) = self.transport.knet() {
@@ -347,15 +341,15 @@ impl Daemon {
             if count == 0 {
                 return;
             }
-            self.take_in(count);
+            self.process_batch(count);
             if self.transport.is_drained() {
                 return;
             }
         }
     }
 
-    /// Hands the packets of the last batch to the ring, and does what comes of it.
-    fn take_in(&mut self, count: usize) {
+    /// Passes the last batch of packets to the ring and performs the outputs.
+    fn process_batch(&mut self, count: usize) {
         let now = now();
         if self.srp.next_deadline().is_some_and(|at| at <= now) {
             self.srp.handle_timeout(now);
@@ -363,14 +357,15 @@ impl Daemon {
         for index in 0..count {
             let (packet, from) = self.transport.packet(index);
             if let Err(error) = self.srp.handle_packet(now, packet)
-                && self.complained_at.is_none_or(|at| now.since(at) >= COMPLAINT_EVERY)
+                && self
+                    .bad_packet_logged_at
+                    .is_none_or(|at| now.since(at) >= BAD_PACKET_LOG_INTERVAL)
             {
-                self.complained_at = Some(now);
-                let text = error.to_string();
-                if text.starts_with("Received ") {
-                    base::warning!(sub: "TOTEM", "{text}");
+                self.bad_packet_logged_at = Some(now);
+                if error.is_complete_line() {
+                    base::warning!(sub: "TOTEM", "{error}");
                 } else {
-                    base::warning!(sub: "TOTEM", "Message received from {from} {text}");
+                    base::warning!(sub: "TOTEM", "Message received from {from} {error}");
                 }
             }
         }
@@ -397,7 +392,7 @@ impl Daemon {
         );
     }
 
-    /// Leaves the ring in order.
+    /// Unloads the services and leaves the ring cleanly.
     pub(super) fn shut_down(&mut self) {
         if self.is_leaving {
             return;
@@ -405,9 +400,9 @@ impl Daemon {
         self.is_leaving = true;
         base::notice!(sub: "SERV", "Unloading all Corosync service engines.");
         let now = now();
-        self.engine.handle_exit(now);
+        self.engine.handle_input(now, Input::Exit);
         self.pump(now);
-        self.send_the_rest(now);
+        self.flush_unsent(now);
         for service in self.engine.unload_order() {
             if service.ipc.is_some() {
                 base::info!(sub: "QB", "withdrawing server sockets");
@@ -422,41 +417,16 @@ impl Daemon {
         self.exit = Some(status::OK);
     }
 
-    /// What was said last waits for the token like everything else: with `allow_downscale` it tells
-    /// the others to need fewer votes. A token's timeout is enough, or there is no ring.
-    fn send_the_rest(&mut self, since: Time) {
+    /// Waits until the final messages are sent; with `allow_downscale`, they lower the other nodes'
+    /// expected votes. Gives up after one token timeout, since the ring is then broken.
+    fn flush_unsent(&mut self, since: Time) {
         let until = since + Duration::from_millis(self.config.timing.token.into());
         while self.srp.has_unsent() && now() < until {
             let deadline = self.next_deadline().map_or(until, |at| at.min(until));
             self.wait_for_ring(deadline.since(now()));
             self.receive();
-            self.time_passed();
+            self.run_timers();
         }
-    }
-}
-
-/// The ring's numbers.
-pub(super) fn ring_config(config: &TotemConfig) -> totem::Config {
-    let timing = &config.timing;
-    let ms = |millis: u32| Duration::from_millis(millis.into());
-    totem::Config {
-        token: ms(timing.token),
-        token_warning: timing.token_warning,
-        token_retransmit: ms(timing.token_retransmit),
-        hold: ms(timing.hold),
-        join: ms(timing.join),
-        send_join: ms(timing.send_join),
-        consensus: ms(timing.consensus),
-        merge: ms(timing.merge),
-        fail_recv_const: timing.fail_recv_const,
-        seqno_unchanged_const: timing.seqno_unchanged_const,
-        heartbeat_failures_allowed: timing.heartbeat_failures_allowed,
-        max_network_delay: ms(timing.max_network_delay),
-        window_size: timing.window_size,
-        max_messages: timing.max_messages,
-        miss_count_const: timing.miss_count_const,
-        cancel_token_hold_on_retransmit: timing.cancel_token_hold_on_retransmit,
-        net_mtu: config.net_mtu as usize,
     }
 }
 
@@ -465,8 +435,8 @@ pub(super) fn members(config: &TotemConfig) -> Vec<Member> {
     config.nodes.iter().map(|node| Member { node: node.id, addr: node.addr }).collect()
 }
 
-/// Opens the transport; while another program has the port (a doctor that answers, an engine that is
-/// about to end) tries again for some seconds, as upstream does.
+/// Opens the transport. As upstream, retries for a few seconds while the port is in use, for
+/// example by `quorate doctor` or by an engine that is exiting.
 fn open_when_free(config: &TotemConfig) -> std::io::Result<Transport> {
     for attempt in 1..BIND_ATTEMPTS {
         match open_transport(config) {
@@ -484,7 +454,6 @@ fn open_when_free(config: &TotemConfig) -> std::io::Result<Transport> {
     open_transport(config)
 }
 
-/// The sockets that the configuration asks for.
 fn open_transport(config: &TotemConfig) -> std::io::Result<Transport> {
     if let Some(knet) = &config.knet {
         base::notice!(sub: "TOTEM", "Initializing transport (Kronosnet).");

@@ -1,0 +1,53 @@
+//! Delays merging after a ring has formed, so that two rings cannot keep breaking each other up.
+
+use crate::Config;
+use base::Time;
+use std::time::Duration;
+
+/// Token visits after which all members are operational; they are at most one rotation apart.
+const SETTLE_ROUNDS: u8 = 2;
+
+#[derive(Debug, Default)]
+pub(super) struct MergeGuard {
+    /// Token rotations since the ring became operational, up to [`SETTLE_ROUNDS`].
+    rounds: u8,
+    ignore_foreign_for: Duration,
+    ignore_foreign_until: Time,
+}
+
+impl MergeGuard {
+    pub(super) fn reset_rounds(&mut self) {
+        self.rounds = 0;
+    }
+
+    pub(super) fn count_round(&mut self) {
+        self.rounds = self.rounds.saturating_add(1).min(SETTLE_ROUNDS);
+    }
+
+    /// Whether messages from non-members may start a merge. The token must first complete a
+    /// rotation, which shows that all members are operational.
+    ///
+    /// Gathering earlier would interrupt members that are still recovering and still list the other
+    /// node as failed. Two large rings that form at the same time could do that to each other
+    /// indefinitely. Non-members repeat their messages, so waiting loses nothing. (Upstream reacts
+    /// immediately.)
+    pub(super) fn allows_merge(&self, now: Time, members: usize) -> bool {
+        now >= self.ignore_foreign_until && (members < 2 || self.rounds >= SETTLE_ROUNDS)
+    }
+
+    /// Starts ignoring non-members after a ring has formed by excluding a node.
+    ///
+    /// Two nodes that mark each other as failed form separate rings and clear their lists. Then the
+    /// delayed join messages arrive: first one that includes the receiver, then one that lists it
+    /// as failed. The receiver gathers for the first, marks the sender as failed for the second,
+    /// and so sends the same two messages back. With constant latency this never ends. It stops
+    /// when one side ignores the other for a round trip. That time is unknown, so the period starts
+    /// at `join` and doubles whenever it was too short.
+    pub(super) fn start_ignoring(&mut self, now: Time, config: &Config) {
+        // This is too soon for a timeout, so a delayed message caused the exclusion.
+        let is_echo = now < self.ignore_foreign_until + config.consensus;
+        let longer = if is_echo { self.ignore_foreign_for * 2 } else { Duration::ZERO };
+        self.ignore_foreign_for = longer.max(config.join).min(config.token);
+        self.ignore_foreign_until = now + self.ignore_foreign_for;
+    }
+}
