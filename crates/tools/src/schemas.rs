@@ -8,6 +8,7 @@ use std::fs;
 use std::path::Path;
 
 use base::CrmExit;
+use base::options::{self, Opt, UsageError, value};
 use cib::schema::{Version, relaxng};
 
 const USAGE: &str = "Usage: quorate schemas DIRECTORY [--newest VERSION]
@@ -18,32 +19,31 @@ versions.rng, and in the directory api what the tools answer in XML.
   --newest VERSION  end with this version, such as 3.9, which is then pacemaker.rng.
                     Without it there are files for all versions, and pacemaker.rng is 3.9.";
 
-/// The applet.
+const OPTIONS: &[Opt] = &[value("newest", ' ', "VERSION", "", "")];
+
 pub fn main(args: &[String]) -> i32 {
-    let mut directory = None;
+    let parsed = match options::parse(OPTIONS, args.get(1..).unwrap_or_default()) {
+        Ok(parsed) => parsed,
+        // Help is not a row of `OPTIONS`, so that whatever follows it is ignored.
+        Err(UsageError::Unknown(option)) if option == "--help" || option == "-h" => {
+            println!("{USAGE}");
+            return CrmExit::Ok.code();
+        }
+        Err(error) => return usage(&error.to_string()),
+    };
     let mut newest = None;
-    let mut args = args.iter().skip(1);
-    while let Some(arg) = args.next() {
-        match arg.as_str() {
-            "--help" | "-h" => {
-                println!("{USAGE}");
-                return CrmExit::Ok.code();
-            }
-            "--newest" => {
-                let name = args.next().map(|version| format!("pacemaker-{version}"));
-                match name.as_deref().and_then(cib::schema::version_of) {
-                    Some(version) => newest = Some(version),
-                    None => return usage("--newest wants a version, such as 3.9 or 4.0"),
-                }
-            }
-            other if other.starts_with('-') || directory.is_some() => {
-                return usage(&format!("unexpected argument `{other}`"));
-            }
-            other => directory = Some(other.to_owned()),
+    for version in parsed.values("newest") {
+        newest = cib::schema::version_of(&format!("pacemaker-{version}"));
+        if newest.is_none() {
+            return usage("--newest requires a schema version, such as 3.9 or 4.0");
         }
     }
-    let Some(directory) = directory else { return usage("no directory given") };
-    match write(Path::new(&directory), newest) {
+    let directory = match parsed.rest.as_slice() {
+        [] => return usage("no directory given"),
+        [directory] if directory != "-" => directory,
+        [extra] | [_, extra, ..] => return usage(&format!("unexpected argument `{extra}`")),
+    };
+    match write(Path::new(directory), newest) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
             eprintln!("quorate schemas: {directory}: {error}");
