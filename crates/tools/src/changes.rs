@@ -35,9 +35,14 @@ const CHANGES: Table = Table {
 const UNDO: Table = Table {
     tool: "quorate undo",
     summary: "take a change of the configuration back; what was changed after it stays",
-    usage: "[CHANGE]",
+    usage: "[--plan] [CHANGE]",
     groups: &[],
-    options: &[],
+    options: &[flag(
+        "plan",
+        ' ',
+        "",
+        "Show what would change, but change nothing (must come first)",
+    )],
     formats: &[],
     notes: "CHANGE is the number that `quorate changes` gives it, without one the last that an\n\
             administrator made.\n\
@@ -145,6 +150,10 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 }
 
 fn take_back(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+    // A leading `--plan` has already been removed by the caller.
+    if parsed.has("plan") {
+        return Err(Fail::usage("--plan must come first: quorate undo --plan [CHANGE]"));
+    }
     let mut source = open(location, OpenMode::ReadWrite)?;
     let (journal, now) = journal(&mut source)?;
     let version = match parsed.rest.as_slice() {
@@ -176,4 +185,17 @@ fn take_back(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<C
     let lines = step.map(|step| summarize(&step.after, &step.before)).unwrap_or_default();
     lines.iter().chain(&left).for_each(|line| out.line(&format!("    {line}")));
     Ok(CrmExit::Ok)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn undo_lists_plan_in_its_help_and_rejects_it_after_the_change_number() {
+        assert!(UNDO.help(false, None).contains("quorate undo [--plan] [CHANGE]"));
+        let location = CibLocation { file: Some("missing.xml".into()), ..CibLocation::default() };
+        let args = ["undo", "7", "--plan"].map(str::to_owned);
+        assert_eq!(undo_one(&location, &args), CrmExit::Usage.code());
+    }
 }
