@@ -15,7 +15,7 @@ const USUAL: [&str; 5] = [
 ];
 
 /// Of larger logs only the end is read, of packed ones the beginning.
-const MAX: u64 = 256 << 20;
+const MAX: u64 = if cfg!(test) { 1 << 20 } else { 256 << 20 };
 
 /// The logs of a host: the usual ones and those its configuration names, each once.
 pub fn of_host(root: &Path) -> Vec<PathBuf> {
@@ -114,6 +114,36 @@ pub fn is_cut(path: &Path) -> bool {
     !is_packed(path) && fs::metadata(path).is_ok_and(|meta| meta.len() > MAX)
 }
 
+/// A warning if [`read`] omits a part of the log that may fall between `from` and `to` (Unix time).
+/// `time_of` parses the time stamp of a line.
+pub fn truncation_warning(
+    path: &Path,
+    (from, to): (i64, i64),
+    time_of: impl Fn(&str) -> Option<i64>,
+) -> Option<String> {
+    let (part, omitted, time) = if is_packed(path) {
+        let size = io::copy(&mut open(path).ok()?.take(MAX + 1), &mut io::sink()).ok()?;
+        if size <= MAX {
+            return None;
+        }
+        let last = read(path).ok()?.lines().rev().find_map(time_of);
+        ("first", "after", last.filter(|last| *last <= to)?)
+    } else if is_cut(path) {
+        // The first line is probably incomplete.
+        let first = read(path).ok()?.lines().skip(1).find_map(time_of);
+        ("last", "before", first.filter(|first| *first >= from)?)
+    } else {
+        return None;
+    };
+    Some(format!(
+        "{} is too large: only its {part} {} MiB were read. For lines {omitted} {}, read the file \
+         directly",
+        path.display(),
+        MAX >> 20,
+        status::clock::iso_local(time)
+    ))
+}
+
 /// What tells of the cluster's life among all a log says.
 pub fn is_event(line: &str) -> bool {
     // Words of Pacemaker's and Corosync's messages for members, roles, fencing and decisions.
@@ -187,6 +217,27 @@ mod tests {
         let texts: Vec<String> =
             with_rotated(&log, 1_500).iter().map(|path| read(path).unwrap()).collect();
         assert_eq!(texts, ["oldest\n", "older\n", "new\n"]);
+        fs::remove_dir_all(dir).unwrap();
+    }
+
+    #[test]
+    fn truncation_is_reported_if_it_affects_the_time_span() {
+        let dir = std::env::temp_dir().join(format!("truncated-logs-{}", std::process::id()));
+        fs::create_dir_all(&dir).unwrap();
+        // One line of 1 KiB per second, twice as many as are read.
+        let log = (0..2048).map(|time| format!("{time:<1023}\n")).collect::<Vec<_>>().concat();
+        fs::write(dir.join("small"), &log[..4096]).unwrap();
+        fs::write(dir.join("log"), &log).unwrap();
+        fs::write(dir.join("log.zst"), zstd::encode_all(log.as_bytes(), 1).unwrap()).unwrap();
+        let warning =
+            |name, span| truncation_warning(&dir.join(name), span, |line| line.trim().parse().ok());
+        for (name, side, time) in [("log", "before", 1025), ("log.zst", "after", 1023)] {
+            let text = warning(name, (0, 2048)).unwrap();
+            assert!(text.contains(&format!("{side} {}", status::clock::iso_local(time))), "{text}");
+        }
+        assert_eq!(warning("small", (0, 2048)), None);
+        assert_eq!(warning("log", (1500, 2048)), None);
+        assert_eq!(warning("log.zst", (0, 500)), None);
         fs::remove_dir_all(dir).unwrap();
     }
 }

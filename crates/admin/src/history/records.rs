@@ -100,6 +100,15 @@ impl Node {
         })
     }
 
+    /// One warning for each log that is too large for [`lines`](Self::lines) to cover all of `span`.
+    pub fn truncation_warnings(&self, span: Span, clock: &Clock) -> Vec<String> {
+        let time_of = |line: &str| times::of_line(line, clock.now, &clock.zone);
+        let files = self.logs.iter().flat_map(|log| logs::with_rotated(log, span.from));
+        files
+            .filter_map(|file| logs::truncation_warning(&file, (span.from, span.to), time_of))
+            .collect()
+    }
+
     /// The lines of its logs, by time. What cannot be read is no line.
     pub fn lines(&self, span: Span, clock: &Clock) -> Vec<Line> {
         let mut lines: Vec<Line> = Vec::new();
