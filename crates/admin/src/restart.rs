@@ -9,10 +9,12 @@ use std::iter;
 use std::time::Instant;
 
 use ecow::EcoString;
+use scheduler::PlanOptions;
 use scheduler::ids::RscIx;
 use scheduler::model::Variant;
+use scheduler::summary::Item;
 use scheduler::whatif::{self, Placement, Play};
-use status::clock;
+use status::{View, clock};
 
 use crate::cluster::Cluster;
 use crate::error::AdminError;
@@ -62,6 +64,43 @@ pub fn restart(
     };
     wait(cluster, wish, &stops, is_missing, AdminError::NotStarted)?;
     wait_idle::until_idle(&mut cluster.source, cluster.tool, wish.deadline)
+}
+
+/// One warning for each resource that will restart because of the configuration changes made since
+/// `cluster` was last read. Returns none if the CIB cannot be read.
+pub fn warnings(cluster: &mut Cluster) -> Vec<String> {
+    let Ok(mut changed) = cluster.source.document() else { return Vec::new() };
+    // Use the old status: the cluster may already be stopping the resources.
+    if let Some(status) = cluster.view.cib.child("status") {
+        changed.child_or_new("status").clone_from(status);
+    }
+    let before = scheduled_restarts(&cluster.view);
+    let after = scheduled_restarts(&View::new(changed, cluster.view.now, None));
+    let mut nodes: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (resource, node) in after.difference(&before) {
+        nodes.entry(resource).or_default().push(node);
+    }
+    nodes
+        .iter()
+        .map(|(resource, nodes)| format!("this restarts {resource} on {}", nodes.join(", ")))
+        .collect()
+}
+
+fn scheduled_restarts(view: &View) -> BTreeSet<Place> {
+    let options = PlanOptions { input: scheduler_input(view), ..PlanOptions::default() };
+    let changes = scheduler::schedule(&view.cib, options).changes;
+    let restarts = changes.iter().filter_map(|item| match item {
+        Item::Rsc(change) if change.verb == "Restart" && !change.blocked => {
+            Some((scheduler::text::base_id(&change.rsc).into(), change.from.as_deref()?.into()))
+        }
+        _ => None,
+    });
+    restarts.collect()
+}
+
+fn scheduler_input(view: &View) -> scheduler::Input {
+    let (now, local_offset) = (view.now, clock::local_offset(view.now));
+    scheduler::Input { now, local_offset, ..Default::default() }.in_cluster(&view.cib)
 }
 
 /// What a restart will do.
@@ -131,10 +170,7 @@ impl Count {
 
 /// Where everything runs when the cluster has done what the document wants.
 fn outcome(cluster: &Cluster) -> Count {
-    let now = cluster.view.now;
-    let input =
-        scheduler::Input { now, local_offset: clock::local_offset(now), ..Default::default() };
-    let input = input.in_cluster(&cluster.view.cib);
+    let input = scheduler_input(&cluster.view);
     let settled = whatif::settle(&cluster.view.cib, Play { input, brief: true, ..Play::default() });
     Count::of(&settled.placement())
 }
@@ -413,5 +449,20 @@ mod tests {
         cluster.refresh().unwrap();
         let text = cluster.view.cib.at(&["configuration", "constraints"]).unwrap().to_text();
         assert!(text.contains("cli-ban-m-on-n1") && text.contains("cli-prefer-m"), "{text}");
+    }
+
+    #[test]
+    fn a_parameter_change_warns_of_the_restarts_it_causes() {
+        for (resource, kind, expected) in [
+            ("kk", Kind::Instance, &["this restarts kk on n1, n2, n3"][..]),
+            ("c", Kind::Instance, &["this restarts c on n1"]),
+            ("c", Kind::Meta, &[]),
+            ("free", Kind::Instance, &[]),
+        ] {
+            let mut cluster = cluster();
+            let parameter = Parameter { resource, kind, name: "port", ..Parameter::default() };
+            params::set(&mut cluster, &parameter, "80", &mut |_| {}).unwrap();
+            assert_eq!(warnings(&mut cluster), expected, "{resource}");
+        }
     }
 }
