@@ -10,6 +10,7 @@ use pacemaker_client::brake::Notice;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Message, NodeKind, Variant};
 use scheduler::present::Style;
+use scheduler::text::{base_id, parse_op_key};
 use scheduler::{Input, Sched};
 use xml::Element;
 
@@ -108,15 +109,30 @@ pub struct Live {
     pub repeated: Option<Notice>,
 }
 
-impl Live {
-    /// A line about an action that is repeated in vain.
-    pub fn repeated_words(&self, now: i64) -> Option<String> {
-        let notice = self.repeated.as_ref()?;
-        let next = match notice.until.saturating_sub(now) {
+impl View {
+    /// Describes the action whose retries the DC is delaying, with the reason if it keeps failing.
+    pub fn retry_delay_text(&self) -> Option<String> {
+        let notice = self.live.as_ref()?.repeated.as_ref()?;
+        let next = match notice.until.saturating_sub(self.now) {
             left if left > 0 => format!("next try in {left}s"),
             _ => "being tried again".to_owned(),
         };
-        Some(format!("{}; {next}", notice.story()))
+        let reason = match notice.fails.then(|| self.exit_reason(&notice.key, &notice.node)) {
+            None => String::new(),
+            Some(Some(reason)) => format!("; last exit reason: {reason}"),
+            // Some failures, such as those of notifications, are not recorded in the CIB.
+            Some(None) => format!("; for the reason, run `crm history log {}`", notice.node),
+        };
+        Some(format!("{}; {next}{reason}", notice.story()))
+    }
+
+    /// The latest exit reason recorded on `node` for the resource of an operation key.
+    fn exit_reason(&self, key: &str, node: &str) -> Option<String> {
+        let resource = base_id(parse_op_key(key)?.0);
+        let failures = self.failures(&Show::everything()).into_iter().filter(|failure| {
+            failure.node == node && base_id(&failure.rsc) == resource && !failure.reason.is_empty()
+        });
+        failures.max_by_key(|failure| failure.last_rc_change).map(|failure| failure.reason)
     }
 }
 
@@ -325,5 +341,32 @@ mod tests {
         assert_eq!(status(true, "member").count_online(), 2);
         assert_eq!(status(false, "down").count_online(), 1);
         assert!(status(false, "member").is_unclean("b") && !status(false, "down").is_unclean("a"));
+    }
+
+    #[test]
+    fn a_delayed_retry_shows_the_exit_reason_or_where_to_find_it() {
+        let cib = xml::parse(
+            "<cib validate-with='pacemaker-3.9' have-quorum='1'><configuration><crm_config/>\
+             <nodes><node id='1' uname='n1'/></nodes><resources><primitive id='db' class='ocf' \
+             provider='heartbeat' type='pgsql'/></resources><constraints/></configuration><status>\
+             <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' \
+             expected='member'><lrm id='1'><lrm_resources><lrm_resource id='db' class='ocf' \
+             provider='heartbeat' type='pgsql'><lrm_rsc_op id='db_last_failure_0' \
+             operation_key='db_start_0' operation='start' transition-key='1:1:0:x' call-id='1' \
+             rc-code='1' op-status='0' interval='0' exit-reason='no pgdata'/></lrm_resource>\
+             </lrm_resources></lrm></node_state></status></cib>",
+        )
+        .unwrap();
+        for (notice, end) in [
+            ("8 8 5 1 n1 db_start_0", "; last exit reason: no pgdata"),
+            ("8 8 5 1 n1 db:0_pre_notify_demote_0", "; last exit reason: no pgdata"),
+            ("8 8 5 1 n2 db_start_0", "`crm history log n2`"),
+            ("8 8 5 0 n1 db_start_0", "; next try in 8s"),
+        ] {
+            let repeated = Notice::parse(notice);
+            let live = Live { pacemakerd: None, node: None, fencing: Ok(Vec::new()), repeated };
+            let text = View::new(cib.clone(), 0, Some(live)).retry_delay_text().unwrap();
+            assert!(text.ends_with(end), "{text}");
+        }
     }
 }

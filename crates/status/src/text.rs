@@ -170,7 +170,7 @@ impl View {
             items.push(item(1, text));
         }
         if show.sections.has(Sections::SUMMARY) {
-            let words = self.live.as_ref().and_then(|live| live.repeated_words(self.now));
+            let words = self.retry_delay_text();
             items.extend(words.map(|words| item(1, format!("Slowed down: {words}"))));
         }
         push_list(blocks, "Cluster Summary", items);

@@ -315,7 +315,7 @@ fn one_shot(
     admin::log::scheduler_messages(&view);
     restrict(parsed, &view, &mut show);
     if out.format == Format::Xml
-        && let Some(words) = view.live.as_ref().and_then(|live| live.repeated_words(view.now))
+        && let Some(words) = view.retry_delay_text()
     {
         // Where every version of the schema has room for it.
         out.err(&words);
