@@ -1,4 +1,4 @@
-//! Times as tools print them.
+//! The current time, and the time formats used in tool output.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -21,13 +21,13 @@ pub fn ctime(epoch: i64) -> String {
         .map_or_else(|| epoch.to_string(), |time| time.strftime("%a %b %e %H:%M:%S %Y").to_string())
 }
 
-/// Reads what [`ctime`] writes.
+/// Parses the output of [`ctime`].
 pub fn from_ctime(text: &str) -> Option<i64> {
     let time = jiff::civil::DateTime::strptime("%a %b %e %H:%M:%S %Y", text).ok()?;
     time.to_zoned(TimeZone::system()).ok().map(|time| time.timestamp().as_second())
 }
 
-/// ISO layout in local time with the zone: `2026-11-21 00:18:30Z`, `… +01:00`.
+/// Local time in ISO format with the UTC offset: `2026-11-21 00:18:30Z`, `… +01:00`.
 pub fn iso_local(epoch: i64) -> String {
     let Some(time) = zoned(epoch) else { return epoch.to_string() };
     let zone = match time.offset().seconds() {

@@ -1,16 +1,16 @@
-//! The XML that commands answer programs with: their elements between `<pacemaker-result>` and
-//! `<status>`. Source: `spec/cli-pacemaker.md` §2.2.
+//! Writes the `<pacemaker-result>` document of `--output-as=xml`.
+//!
+//! Source: `spec/cli-pacemaker.md` §2.2.
 
 use base::CrmExit;
 use base::text::shown_lines;
 use xml::{Element, Node};
 
-/// The version of the XML interface that documents claim.
 pub const API_VERSION: &str = "2.38";
 
 pub use base::options::VERSION;
 
-/// The document that answers a request: what was found, how it ended, and what is to be said of it.
+/// Wraps `elements` in a result document, followed by the exit status and error messages.
 pub fn result(request: &str, elements: &[Element], exit: CrmExit, messages: &[String]) -> String {
     let mut root =
         Element::new("pacemaker-result").with("api-version", API_VERSION).with("request", request);
@@ -33,7 +33,7 @@ pub fn result(request: &str, elements: &[Element], exit: CrmExit, messages: &[St
     text
 }
 
-/// The old form of a cluster's status: a root of its own, and no verdict.
+/// The legacy format of `crm_mon --as-xml`: a `<crm_mon>` root and no `<status>` element.
 pub fn old_status(elements: Vec<Element>) -> String {
     let mut root = Element::new("crm_mon").with("version", VERSION);
     elements.into_iter().for_each(|element| root.push(element));
@@ -50,7 +50,7 @@ fn write(element: &Element, depth: usize, out: &mut String) {
         out.push_str(&"  ".repeat(depth));
         out.push_str(start_of(element).trim_end_matches("/>"));
         out.push_str("><![CDATA[");
-        // There are no references in it either.
+        // CDATA has no character references, so `]]>` is split across two sections.
         let text = element.text().replace("]]>", "]]]]><![CDATA[>");
         out.push_str(&shown_lines(&text));
         out.push_str("]]></");
@@ -74,7 +74,7 @@ fn write(element: &Element, depth: usize, out: &mut String) {
     }
 }
 
-/// An element's name and attributes, as an empty one.
+/// An element without its content, as a self-closing tag.
 fn start_of(element: &Element) -> String {
     let mut bare = Element::new(element.name());
     for (name, value) in element.attrs() {

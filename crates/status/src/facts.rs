@@ -1,4 +1,5 @@
-//! Facts that both the text and the XML display need: history, failures, attributes, bans.
+//! Extracts the data shared by text and XML output: operation history, failures, attributes and
+//! bans.
 
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::Variant;
@@ -8,24 +9,20 @@ use xml::Element;
 
 use super::{Show, View};
 
-/// A resource's history on a node.
+/// A resource's history on one node.
 pub struct ResourceHistory {
-    /// The id it is recorded under.
+    /// The id in the status section.
     pub id: String,
-    /// Nothing configured any more.
+    /// The resource is no longer configured.
     pub orphan: bool,
-    /// Failures after which it moves away.
     pub migration_threshold: i32,
-    /// Failures so far.
     pub fail_count: i32,
-    /// Time of the last failure, 0 if none.
+    /// In seconds since 1970; 0 if it has not failed.
     pub last_failure: i64,
-    /// What was done, oldest first.
+    /// Oldest first.
     pub operations: Vec<Operation>,
 }
 
-/// One recorded operation.
-#[allow(missing_docs, reason = "named as recorded")]
 pub struct Operation {
     pub call: i64,
     pub task: String,
@@ -36,11 +33,10 @@ pub struct Operation {
     pub queue_ms: Option<String>,
 }
 
-/// One failed operation.
-#[allow(missing_docs, reason = "named as recorded")]
+/// A failed operation.
 pub struct Failure {
     pub op_key: String,
-    /// The record has no key; what stands in for it is its id.
+    /// The record has no operation key, so `op_key` holds its id.
     pub no_key: bool,
     pub rsc: String,
     pub task: String,
@@ -56,7 +52,6 @@ pub struct Failure {
 }
 
 /// A constraint that keeps a resource off a node.
-#[allow(missing_docs, reason = "named as configured")]
 pub struct Ban {
     pub id: String,
     pub resource: String,
@@ -71,7 +66,7 @@ fn number(element: &Element, name: &str) -> Option<i64> {
 }
 
 impl View {
-    /// The histories of all wanted nodes, in the order of the status section.
+    /// The histories on all selected nodes, in the order of the status section.
     pub fn histories(&mut self, show: &Show) -> Vec<(NodeIx, Vec<ResourceHistory>)> {
         let cib = self.cib.clone();
         let mut all = Vec::new();
@@ -106,9 +101,9 @@ impl View {
         let (fail_count, last_failure) = self.sched.failcount(rsc, node, false);
         let r = &self.sched.rscs[rsc];
         let mut operations: Vec<Operation> = entry.children().filter_map(operation).collect();
-        // One that has not ended has no number yet.
+        // Pending operations have no call id yet; sort them last.
         operations.sort_by_key(|op| if op.call < 0 { i64::MAX } else { op.call });
-        // The last failure is kept beside the operation itself.
+        // A failed operation is recorded twice: also as the last failure.
         operations.dedup_by(|a, b| {
             a.call == b.call && a.task == b.task && a.interval_ms == b.interval_ms
         });
@@ -122,8 +117,8 @@ impl View {
         })
     }
 
-    /// Histories are recorded under names that instances share: naming one means all of them, and
-    /// a part of a bundle means the bundle.
+    /// Clone instances share one history id, so selecting one instance selects all. Selecting part
+    /// of a bundle selects the bundle.
     fn wants_history(&self, show: &Show, rsc: RscIx) -> bool {
         if self.wants_resource(show, rsc) {
             return true;
@@ -147,8 +142,8 @@ impl View {
         self.sched.rscs[bundle].variant == Variant::Bundle && self.wants_resource(show, bundle)
     }
 
-    /// The resource that a history is about: an instance of an anonymous clone is recorded under
-    /// the name they share.
+    /// Finds the resource for a history id. Anonymous clone instances are recorded under their
+    /// shared id.
     fn recorded_resource(&self, id: &str, node: NodeIx) -> Option<RscIx> {
         let shared = |rsc: &RscIx| {
             let r = &self.sched.rscs[*rsc];
@@ -160,7 +155,7 @@ impl View {
             .or_else(|| self.sched.rscs.ids().find(shared))
     }
 
-    /// What failed and was not cleaned up.
+    /// The failed operations that have not been cleaned up.
     pub fn failures(&self, show: &Show) -> Vec<Failure> {
         let mut failures = Vec::new();
         for failed in &self.sched.failed_ops {
@@ -179,8 +174,8 @@ impl View {
             }
             let attr = |name: &str| op.get(name).unwrap_or("").to_owned();
             let (task, interval_ms) = (attr("operation"), number(op, "interval").unwrap_or(0));
-            // A probe that finds software missing is no failure: it only rules the node out. But
-            // why a remote node is not connected is told nowhere else.
+            // A probe that finds software missing only rules out the node and is not listed. Remote
+            // connections are the exception: nothing else shows why they are down.
             if task == "monitor"
                 && interval_ms == 0
                 && matches!(failed.rc, 2 | 5)
@@ -211,7 +206,8 @@ impl View {
         failures
     }
 
-    /// The attributes of a node that people care for, with the value a ping resource expects.
+    /// A node's attributes, except internal ones: name, value, and the value that a ping resource
+    /// expects.
     pub fn attributes(&self, node: NodeIx) -> Vec<(String, String, Option<i64>)> {
         let hidden = |name: &str| {
             ["shutdown", "terminate", "standby"].contains(&name)
@@ -228,7 +224,7 @@ impl View {
         list
     }
 
-    /// What a connectivity attribute should be where its ping resource runs.
+    /// The value of a connectivity attribute when the node's ping resource reaches all hosts.
     fn expected(&self, node: NodeIx, attribute: &str) -> Option<i64> {
         for rsc in &self.sched.nodes[node].running {
             let (_, _, agent) = self.sched.agent(*rsc);
@@ -249,13 +245,13 @@ impl View {
         None
     }
 
-    /// The parameters that a resource's agent gets where the resource runs, or where nothing is known
-    /// of a node: rules decide which sets count.
+    /// A resource's parameters, with rules evaluated for its current node, or without a node if it
+    /// is stopped.
     pub fn parameters(&self, rsc: RscIx) -> Vec<(String, String)> {
         self.parameters_on(rsc, self.sched.rscs[rsc].active.first().copied())
     }
 
-    /// The parameters that a resource's agent gets on a node.
+    /// A resource's parameters, with rules evaluated for `node`.
     pub fn parameters_on(&self, rsc: RscIx, node: Option<NodeIx>) -> Vec<(String, String)> {
         let params = match node {
             Some(_) => self.sched.params(rsc, node),
@@ -264,7 +260,6 @@ impl View {
         params.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
     }
 
-    /// Location constraints that keep resources off nodes.
     pub fn bans(&self, show: &Show) -> Vec<Ban> {
         let mut bans = Vec::new();
         for constraint in
@@ -305,8 +300,8 @@ impl View {
         bans
     }
 
-    /// The nodes a location constraint is about, with their scores: its own, or those for which its
-    /// rule holds now.
+    /// The nodes and scores of a location constraint: the named node, or those that its rule
+    /// currently matches.
     pub fn located(&self, constraint: &Element) -> Vec<(NodeIx, i32)> {
         let score_of = |element: &Element| {
             element.get("score").and_then(base::Score::parse).map_or(0, base::Score::value)
@@ -351,7 +346,7 @@ fn operation(entry: &Element) -> Option<Operation> {
     let interval_ms = number(entry, "interval").unwrap_or(0);
     let rc = i32::try_from(number(entry, "rc-code").unwrap_or(0)).unwrap_or(1);
     let probe = recorded == "monitor" && interval_ms == 0;
-    // Notifications say nothing of the resource; neither does a probe that found it as expected.
+    // Omit notifications, and probes that found the resource stopped.
     if recorded == "notify" || probe && rc == 7 {
         return None;
     }

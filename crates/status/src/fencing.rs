@@ -1,10 +1,9 @@
-//! The fencing history.
+//! Entries of the fencing history.
 
 use xml::Element;
 
-/// One past or pending act of fencing.
+/// A completed or pending fencing operation.
 #[derive(Clone, Debug, Default)]
-#[allow(missing_docs, reason = "named as shown")]
 pub struct FenceEvent {
     pub action: String,
     pub target: String,
@@ -17,20 +16,16 @@ pub struct FenceEvent {
     pub reason: Option<String>,
 }
 
-/// How far an act of fencing came.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum FenceState {
-    /// It worked.
     #[default]
     Success,
-    /// It did not.
     Failed,
-    /// Nobody knows yet.
     Pending,
 }
 
 impl FenceEvent {
-    /// An entry of the fencing history, read from the fencer's answer.
+    /// Parses a history entry from the fencer's reply.
     pub fn of(record: &Element) -> FenceEvent {
         let text = |name: &str| record.get(name).filter(|text| !text.is_empty()).map(str::to_owned);
         let state = match record.get("st_state").and_then(|state| state.parse::<i32>().ok()) {

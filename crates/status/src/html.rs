@@ -1,4 +1,4 @@
-//! The sections as a web page. Source: `spec/cli-pacemaker.md` §2.2.
+//! Renders the status as HTML. Source: `spec/cli-pacemaker.md` §2.2.
 
 use scheduler::present::{About, Condition};
 use xml::{escape_attr, escape_text};
@@ -6,7 +6,7 @@ use xml::{escape_attr, escape_text};
 use super::text::Block;
 use super::{Show, View};
 
-/// What the page's head says.
+/// Options for the page header.
 #[derive(Clone, Debug, Default)]
 pub struct Page {
     /// The title; `Cluster Status` when empty.
@@ -15,7 +15,7 @@ pub struct Page {
     pub stylesheet: Option<String>,
     /// Write a CGI header first.
     pub cgi: bool,
-    /// Reload after so many seconds.
+    /// The reload interval, in seconds.
     pub refresh: Option<u64>,
 }
 
@@ -24,7 +24,7 @@ const STYLE: &str = "<style>.bold { font-weight: bold }\n.online { color: green 
 .rsc-failed { color: red }\n.rsc-failure-ignored { color: DarkGreen }\n.rsc-managed { color: blue }\n\
 .rsc-multiple { color: orange }\n.rsc-ok { color: green }\n.warning { color: red; font-weight: bold }</style>\n";
 
-/// The class of a line.
+/// The CSS class of a line.
 fn class(about: &About) -> Option<&'static str> {
     let (About::Node(_, condition) | About::Resource(condition)) = about else { return None };
     Some(match condition {
@@ -40,7 +40,6 @@ fn class(about: &About) -> Option<&'static str> {
     })
 }
 
-/// Writes the page.
 pub fn page(view: &mut View, show: &Show, page: &Page) -> String {
     let mut out = String::new();
     if page.cgi {

@@ -1,6 +1,7 @@
-//! What a cluster looks like: what to show ([`Show`]), what it is made from ([`View`]: the document
-//! and the daemons' answers), and the sections as lines ([`text`]), as XML ([`xml_view`]) and as a
-//! page ([`html`]). Nothing here asks a daemon or prints: `admin` does the asking, who calls prints.
+//! Renders the cluster status as [`text`], XML ([`xml_view`]) or [`html`].
+//!
+//! A [`View`] holds the state and [`Show`] the display options. This crate neither queries daemons
+//! nor prints: `admin` collects the state, and the caller prints the result.
 //!
 //! Source: `spec/cli-pacemaker.md` §6.
 
@@ -34,33 +35,29 @@ pub use one_line::OneLine;
 pub use sections::Sections;
 pub use words::Words;
 
-/// What to show.
+/// Display options.
 #[derive(Clone, Debug)]
 pub struct Show {
-    /// Which sections.
     pub sections: Sections,
-    /// Also resources that are not running.
+    /// Include inactive resources.
     pub inactive: bool,
-    /// Resources below their nodes.
+    /// Group resources by node.
     pub by_node: bool,
-    /// Resources counted by agent.
+    /// Show only resource counts per agent.
     pub brief: bool,
-    /// Ids, each instance, technical lines.
+    /// Show node ids, individual clone instances and technical details.
     pub detail: bool,
-    /// Descriptions of resources.
+    /// Show resource descriptions.
     pub description: bool,
-    /// Operations with their times.
+    /// Show the timing of operations.
     pub timing: bool,
-    /// What operations are under way.
+    /// Show pending operations.
     pub pending: bool,
-    /// How much of the fencing history: 0 none, 1 failures and what is pending, 2 also successes,
-    /// 3 everything.
+    /// The fencing history to show: 0 none, 1 failed and pending, 2 also successful, 3 everything.
     pub fence_level: u8,
-    /// Bans whose id begins so; empty for all.
+    /// Show only bans whose id has this prefix.
     pub ban_prefix: String,
-    /// Only these nodes.
     pub only_nodes: Option<Vec<String>>,
-    /// Only these resources.
     pub only_resources: Option<Vec<String>>,
 }
 
@@ -84,7 +81,7 @@ impl Default for Show {
 }
 
 impl Show {
-    /// What programs get unless they say otherwise.
+    /// The default for XML output.
     pub fn everything() -> Show {
         Show {
             sections: Sections::ALL,
@@ -96,16 +93,16 @@ impl Show {
     }
 }
 
-/// What only a running cluster can tell.
+/// State that comes from running daemons rather than the CIB.
 #[derive(Clone, Debug)]
 pub struct Live {
-    /// pacemakerd's state in words, and its word.
+    /// The state of pacemakerd: its description and its keyword.
     pub pacemakerd: Option<(String, String)>,
-    /// The node that was asked.
+    /// The local node's name.
     pub node: Option<String>,
-    /// The fencing history, or why it cannot be had.
+    /// The fencing history, or an error message.
     pub fencing: Result<Vec<FenceEvent>, String>,
-    /// An action that the cluster repeats in vain, and therefore more slowly.
+    /// Set while the DC is delaying retries of an action.
     pub repeated: Option<Notice>,
 }
 
@@ -136,20 +133,17 @@ impl View {
     }
 }
 
-/// A state to be shown.
+/// A cluster state, ready for display.
 pub struct View {
-    /// The state.
     pub sched: Sched,
-    /// The document it was read from.
     pub cib: Arc<Element>,
     /// Effective time.
     pub now: i64,
-    /// Present when the cluster was asked, not a file.
+    /// `None` unless the state is that of the local cluster.
     pub live: Option<Live>,
 }
 
 impl View {
-    /// Works out the state that a document describes.
     pub fn new(cib: Element, now: i64, live: Option<Live>) -> View {
         let cib = Arc::new(cib);
         let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
@@ -161,12 +155,12 @@ impl View {
         View { sched, cib, now, live }
     }
 
-    /// The words that fit the document.
+    /// The wording that matches the CIB's feature set.
     pub fn words(&self) -> Words {
         Words::of(&self.cib)
     }
 
-    /// What the scheduler had to say, in the words that fit the document.
+    /// The scheduler's messages, in the wording that matches the CIB.
     pub fn messages(&self) -> Vec<Message> {
         match self.words() {
             Words::Pacemaker2 => self.sched.messages.clone(),
@@ -174,7 +168,7 @@ impl View {
         }
     }
 
-    /// The words and the depth for resource lines.
+    /// The formatting options for resource lines.
     pub fn style(&self, show: &Show) -> Style {
         Style {
             inactive: show.inactive,
@@ -185,7 +179,7 @@ impl View {
         }
     }
 
-    /// Names that a word for nodes stands for: itself, or what is tagged with it.
+    /// Expands a node name or tag to node names.
     pub fn nodes_of(&self, word: &str) -> Vec<String> {
         if self.sched.node_by_name(word).is_some() {
             return vec![word.to_owned()];
@@ -199,7 +193,7 @@ impl View {
             .collect()
     }
 
-    /// Ids that a word for resources stands for: itself, or what is tagged with it.
+    /// Expands a resource id or tag to resource ids.
     pub fn resources_of(&self, word: &str) -> Vec<String> {
         let tagged = self.tagged(word);
         if tagged.is_empty() { vec![word.to_owned()] } else { tagged }
@@ -213,7 +207,6 @@ impl View {
             .unwrap_or_default()
     }
 
-    /// Whether a node is to be shown.
     pub fn wants_node(&self, show: &Show, node: NodeIx) -> bool {
         let name = &self.sched.nodes[node].name;
         show.only_nodes
@@ -221,7 +214,7 @@ impl View {
             .is_none_or(|only| only.iter().any(|wanted| wanted == name.as_str()))
     }
 
-    /// Whether a resource was named itself, by its id or its base id.
+    /// Whether the resource filter names this resource, with or without its instance number.
     pub fn names_resource(&self, show: &Show, rsc: RscIx) -> bool {
         let Some(only) = &show.only_resources else { return true };
         let r = &self.sched.rscs[rsc];
@@ -229,7 +222,7 @@ impl View {
         only.iter().any(|wanted| wanted == r.id.as_str() || wanted == base)
     }
 
-    /// Whether a resource or something above or below it was named.
+    /// Whether the resource filter names this resource, an ancestor or a descendant.
     pub fn wants_resource(&self, show: &Show, rsc: RscIx) -> bool {
         if show.only_resources.is_none() {
             return true;
@@ -249,7 +242,7 @@ impl View {
         self.is_below_named(show, rsc)
     }
 
-    /// Whether it belongs to something that is asked for.
+    /// Whether the resource filter names an ancestor of this resource.
     fn is_below_named(&self, show: &Show, rsc: RscIx) -> bool {
         let mut above = self.sched.rscs[rsc].parent;
         while let Some(parent) = above {
@@ -267,7 +260,7 @@ impl View {
         self.sched.current_node(launcher)
     }
 
-    /// A node's name as lists show it: with its host if it is a guest, with its id if asked for.
+    /// A node's display name. `detail` adds its id and, for a guest node, its host.
     pub fn node_name(&self, node: NodeIx, detail: bool) -> String {
         let n = &self.sched.nodes[node];
         let mut text = n.name.to_string();
@@ -285,18 +278,18 @@ impl View {
         text
     }
 
-    /// Whether a node takes part in the cluster. The CIB's manager answers long before.
+    /// Whether a node has fully joined the cluster. Its CIB manager responds well before that.
     pub fn takes_part(&self, node: &str) -> bool {
         let found = self.sched.node_by_name(node).map(|node| &self.sched.nodes[node]);
         found.is_some_and(|node| node.online && !node.pending)
     }
 
-    /// Whether a node was lost, and nobody knows that it is off.
+    /// Whether a node was lost and is not confirmed to be down.
     pub fn is_unclean(&self, node: &str) -> bool {
         self.sched.node_by_name(node).is_some_and(|node| self.sched.nodes[node].unclean)
     }
 
-    /// How many nodes take part.
+    /// The number of nodes that have fully joined.
     pub fn count_online(&self) -> usize {
         self.sched.nodes.iter().filter(|node| node.online && !node.pending).count()
     }
@@ -311,7 +304,7 @@ impl View {
     }
 }
 
-/// The resources a replica of a bundle is made of, in the order they are shown.
+/// The resources of a bundle replica, in display order.
 pub fn replica_members(replica: &scheduler::model::Replica) -> impl Iterator<Item = RscIx> {
     [replica.ip, replica.child, Some(replica.container), replica.remote].into_iter().flatten()
 }

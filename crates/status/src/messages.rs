@@ -1,4 +1,4 @@
-//! What the scheduler has to say of a document, in the words of a version.
+//! Converts scheduler messages to the wording of newer Pacemaker releases.
 
 use scheduler::model::{Matter, Message};
 
@@ -6,7 +6,7 @@ const NO_FENCING: &str = "Resource start-up disabled since no fencing resources 
      some or disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need fencing to ensure \
      data integrity.";
 
-/// What the scheduler found, in the words of newer versions: three messages of old are one.
+/// Newer releases merge the three messages about missing fence devices into one.
 pub fn in_new_words(messages: &[Message]) -> Vec<Message> {
     let mut new = Vec::with_capacity(messages.len());
     let mut is_said = false;

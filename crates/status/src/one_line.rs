@@ -1,4 +1,4 @@
-//! A cluster in one line, as plug-ins of Nagios say it. Source: `spec/cli-pacemaker.md` §6.8.
+//! The one-line status for Nagios-style monitoring. Source: `spec/cli-pacemaker.md` §6.8.
 
 use std::fmt::{self, Display};
 
@@ -6,19 +6,15 @@ use scheduler::model::NodeKind;
 
 use crate::View;
 
-/// The line, by how the cluster is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OneLine {
-    /// Nothing is wrong with its nodes.
     Ok(String),
-    /// What is.
     Warning(String),
-    /// Nobody knows.
+    /// The cluster is unreachable.
     Critical(String),
 }
 
 impl OneLine {
-    /// The line when the cluster does not answer.
     pub fn unreachable(why: &dyn Display) -> OneLine {
         OneLine::Critical(format!("Connection to cluster failed: {why}"))
     }
@@ -28,7 +24,7 @@ impl Display for OneLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             OneLine::Ok(text) => write!(f, "CLUSTER OK: {text}"),
-            // What is wrong begins with a blank.
+            // Each warning already starts with a space.
             OneLine::Warning(text) => write!(f, "CLUSTER WARN:{text}"),
             OneLine::Critical(text) => write!(f, "CLUSTER CRIT: {text}"),
         }
@@ -36,7 +32,6 @@ impl Display for OneLine {
 }
 
 impl View {
-    /// The state in one line.
     pub fn one_line(&self) -> OneLine {
         let sched = &self.sched;
         let mut warnings = String::new();

@@ -1,4 +1,4 @@
-//! Resources as lines: the whole list, filtered lists, counts by agent, what runs on a node.
+//! Renders resources as text: full or filtered lists, counts per agent, and lists per node.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use scheduler::present::Line;
 use super::{Show, View, replica_members};
 
 impl View {
-    /// Whether a resource belongs into the list of running ones, nodes considered.
+    /// Whether a resource is active on a selected node.
     fn is_shown_active(&self, show: &Show, rsc: RscIx) -> bool {
         if !self.sched.is_active(rsc, false) {
             return false;
@@ -22,7 +22,6 @@ impl View {
         })
     }
 
-    /// The items of the resource list.
     pub fn resource_items(&self, show: &Show, level: usize) -> Vec<Line> {
         let mut lines = Vec::new();
         if show.brief && !show.by_node {
@@ -34,7 +33,7 @@ impl View {
             if r.removed && !self.sched.is_active(rsc, false) {
                 continue;
             }
-            // Below the nodes everything that runs was shown already.
+            // When grouping by node, active resources have already been listed.
             let complete = self.sched.is_active(rsc, true);
             if show.by_node {
                 let partially = self.sched.is_active(rsc, false) && !complete;
@@ -57,7 +56,7 @@ impl View {
         lines
     }
 
-    /// Primitives that are part of nothing.
+    /// The selected top-level primitives.
     fn plain_top(&self, show: &Show) -> Vec<RscIx> {
         let top = self.sched.top.iter().copied();
         top.filter(|rsc| {
@@ -66,7 +65,7 @@ impl View {
         .collect()
     }
 
-    /// The lines of one resource, restricted to what was named.
+    /// The lines of one resource, after applying the resource filter.
     pub fn resource_lines(&self, rsc: RscIx, level: usize, show: &Show) -> Vec<Line> {
         let style = self.style(show);
         let r = &self.sched.rscs[rsc];
@@ -87,7 +86,7 @@ impl View {
                         .any(|below| self.names_resource(show, below))
                 };
                 let children: Vec<RscIx> = r.children.iter().copied().filter(named).collect();
-                // An inner resource named by its base id means every instance: the usual lists.
+                // An id without instance number selects all instances, so use the normal layout.
                 let by_base = children.len() == r.children.len();
                 if by_base && !show.detail {
                     return self.sched.lines_of(rsc, level, style);
@@ -109,12 +108,12 @@ impl View {
         }
     }
 
-    /// The lines of a resource without what they say of nodes nobody asked for.
+    /// Applies the node filter to a resource's lines.
     fn on_wanted_nodes(&self, rsc: RscIx, lines: Vec<Line>, show: &Show) -> Vec<Line> {
         let Some(only) = &show.only_nodes else { return lines };
         let r = &self.sched.rscs[rsc];
         if r.variant == Variant::Bundle {
-            // One line a replica follows the heading.
+            // The heading is followed by one line per replica.
             let here = |at: usize| {
                 let Some(replica) = at.checked_sub(1).and_then(|at| r.bundle.replicas.get(at))
                 else {
@@ -174,7 +173,7 @@ impl View {
             if members.is_empty() {
                 continue;
             }
-            // A single replica needs no heading, but its members stay one level deeper.
+            // A single replica has no heading, but its members keep their indentation.
             if replicas.len() > 1 {
                 lines.push(Line::plain(level + 1, format!("Replica[{}]", replica.index)));
             }
@@ -227,7 +226,7 @@ impl View {
         }
     }
 
-    /// What runs on a node, for the display by node.
+    /// The resources active on a node, for grouping by node.
     pub fn running_items(&self, node: NodeIx, show: &Show, level: usize) -> Vec<Line> {
         let running = self.sched.nodes[node].running.iter().copied();
         let running: Vec<RscIx> = running.filter(|rsc| self.wants_resource(show, *rsc)).collect();

@@ -1,10 +1,9 @@
-//! The sections of the status display and the language that selects them (`--include`).
+//! The sections of the status display, and their selection with `--include` and `--exclude`.
 
-/// A set of sections.
+/// A bit set of sections.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Sections(u32);
 
-#[allow(missing_docs, reason = "named as the words of --include")]
 impl Sections {
     pub const STACK: Sections = Sections(1);
     pub const DC: Sections = Sections(1 << 1);
@@ -40,7 +39,7 @@ impl Sections {
     );
 }
 
-/// All words, in the order `--include=list` shows them.
+/// Section names, in the order of `--include=list`.
 const WORDS: &[(&str, Sections)] = &[
     ("attributes", Sections::ATTRIBUTES),
     ("bans", Sections::BANS),
@@ -64,31 +63,27 @@ const WORDS: &[(&str, Sections)] = &[
 ];
 
 impl Sections {
-    /// Whether any of these is in the set.
+    /// Whether any section of `other` is in the set.
     pub fn has(self, other: Sections) -> bool {
         self.0 & other.0 != 0
     }
 
-    /// With these as well.
     pub fn with(self, other: Sections) -> Sections {
         Sections(self.0 | other.0)
     }
 
-    /// Without these.
     pub fn without(self, other: Sections) -> Sections {
         Sections(self.0 & !other.0)
     }
 
-    /// With these if they were not in it, without them if they were.
     pub fn toggled(self, other: Sections) -> Sections {
         if self.has(other) { self.without(other) } else { self.with(other) }
     }
 
-    /// Applies the words of an `--include` (or `--exclude`) to the set; `bans:PREFIX` also says
-    /// which bans.
+    /// Applies the argument of `--include` or `--exclude`. `bans:PREFIX` also sets the ban prefix.
     ///
     /// # Errors
-    /// The message for an unknown word, which is also the answer to `list`.
+    /// For an unknown section or `list`, a message that lists the valid sections.
     pub fn apply(
         self,
         option: &str,

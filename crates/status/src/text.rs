@@ -1,4 +1,4 @@
-//! The sections as lists of lines. Source: `spec/cli-pacemaker.md` §6.3–6.6.
+//! Renders the status as text. Source: `spec/cli-pacemaker.md` §6.3–6.6.
 
 use base::text::shown_lines;
 use scheduler::present::{About, Line};
@@ -7,11 +7,10 @@ use super::facts::Failure;
 use super::{FenceEvent, FenceState, Sections, Show, View, Words};
 use crate::clock::{ctime, iso_local};
 
-/// A part of the display.
 pub enum Block {
     /// A title and its items; the items start at level 1.
     List(String, Vec<Line>),
-    /// Text as it is.
+    /// Text that is printed verbatim.
     Plain(String),
 }
 
@@ -19,7 +18,7 @@ fn item(level: usize, text: impl Into<String>) -> Line {
     Line::plain(level, text)
 }
 
-/// All blocks as text, a blank line between them.
+/// Joins the blocks with blank lines.
 pub fn render(blocks: &[Block]) -> String {
     let mut out = String::new();
     for (at, block) in blocks.iter().enumerate() {
@@ -39,7 +38,7 @@ pub fn render(blocks: &[Block]) -> String {
 }
 
 impl View {
-    /// The display in the order people know.
+    /// The selected sections, in upstream's order.
     pub fn blocks(&mut self, show: &Show) -> Vec<Block> {
         let mut blocks = Vec::new();
         self.summary(show, &mut blocks);
@@ -70,7 +69,7 @@ impl View {
             let operations = show.sections.has(Sections::OPERATIONS);
             let title = if operations { "Operations" } else { "Migration Summary" };
             let items = self.history_items(show, operations);
-            // Who has heard of no node has nothing to sum up.
+            // Omit an empty summary if the status section has no nodes.
             let has_status = self.cib.child("status").is_some_and(|status| !status.is_leaf());
             if !items.is_empty() || !operations && has_status {
                 blocks.push(Block::List(title.into(), items));
@@ -95,7 +94,7 @@ impl View {
         blocks
     }
 
-    /// The designated controller's version, as the cluster recorded it.
+    /// The DC's version, as recorded in the CIB.
     pub fn dc_version(&self) -> String {
         let version = self.sched.options.dc_version.as_ref();
         version.map_or_else(|| "unknown".to_owned(), ToString::to_string)
@@ -227,7 +226,7 @@ impl View {
         if show.only_nodes.is_none() {
             return self.sched.node_lines(1);
         }
-        // The lists hold only wanted names; lists that become empty go.
+        // Keep only the selected nodes, and drop lists that become empty.
         let is_wanted = |name: &str| {
             show.only_nodes.as_ref().is_some_and(|only| only.iter().any(|wanted| wanted == name))
         };
@@ -257,7 +256,7 @@ impl View {
                 continue;
             }
             let below = self.running_items(node, show, 3);
-            // A guest is there when its host is.
+            // Omit offline guest nodes that have no resources to show.
             if self.sched.is_guest(node) && !self.sched.nodes[node].online && below.is_empty() {
                 continue;
             }
@@ -446,7 +445,7 @@ fn wanted<'a>(
     let mut kept: Vec<&FenceEvent> =
         events.iter().filter(|event| state(event.state)).filter(of_node).collect();
     if show.fence_level < 2 {
-        // Of each flavour (what, whom, how it ended) only the newest: the history is newest first.
+        // Keep only the newest of equivalent events. The history is sorted newest first.
         let mut seen = Vec::new();
         kept.retain(|event| {
             let flavour = (&event.action, &event.target, &event.client, &event.origin, event.state);
@@ -462,7 +461,6 @@ fn fence_items(events: &[&FenceEvent], show: &Show) -> Vec<Line> {
     events.iter().map(|event| item(1, fence_text(event, show.fence_level >= 2))).collect()
 }
 
-/// An act of fencing in a sentence.
 pub fn fence_text(event: &FenceEvent, full: bool) -> String {
     let action = match event.action.as_str() {
         "off" => "turning off",
@@ -484,7 +482,7 @@ pub fn fence_text(event: &FenceEvent, full: bool) -> String {
     )
 }
 
-/// A failed action in a sentence, or with `technical` as a record.
+/// Describes a failed action as a sentence or, with `technical`, as `key=value` fields.
 pub fn failure_text(failure: &Failure, technical: bool, words: Words) -> String {
     let result = words.exit(failure.rc);
     if technical {
@@ -531,7 +529,7 @@ pub fn failure_text(failure: &Failure, technical: bool, words: Words) -> String 
     text
 }
 
-/// Milliseconds for people: `76ms`, `20.003s`, `1m30s`.
+/// Formats a duration: `76ms`, `20.003s`, `1m30s`.
 pub fn readable(ms: i64) -> String {
     let (days, hours, minutes) = (ms / 86_400_000, ms / 3_600_000 % 24, ms / 60_000 % 60);
     let (seconds, rest) = (ms / 1000 % 60, ms % 1000);

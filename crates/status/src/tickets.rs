@@ -1,8 +1,8 @@
-//! Tickets that somebody waits for.
+//! Finds tickets that constraints refer to but that have no state yet.
 
 use xml::Element;
 
-/// States of the tickets that constraints name and the status does not know.
+/// Default states for the tickets that appear in constraints but not in the status section.
 pub fn awaited(document: &Element) -> Vec<Element> {
     let known = document.at(&["status", "tickets"]);
     let mut found: Vec<Element> = Vec::new();

@@ -1,22 +1,21 @@
-//! In which version's words a cluster is told about.
+//! Selects which Pacemaker version's wording the output uses.
 //!
-//! A cluster of ours is one of Pacemaker 2.1.5 (its feature set says so): other nodes, exporters and
-//! plug-ins expect that version's words, and attributes in its order. Documents of any other version
-//! are told about in the newest words.
+//! A Quorate cluster has the feature set of Pacemaker 2.1.5, so other nodes, exporters and plug-ins
+//! expect that version's texts and attribute order. CIBs with any other feature set get the newest
+//! wording.
 
 use base::CrmExit;
 use xml::Element;
 
-/// A version's words.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Words {
-    /// Those of 2.1.5.
+    /// Pacemaker 2.1.5.
     Pacemaker2,
-    /// Those of 3.0.
+    /// Pacemaker 3.0.
     Newest,
 }
 
-/// Attributes that 2.1.5 has, in its order, where new ones would stand between them.
+/// The attribute order of 2.1.5, for elements in which newer attributes would come in between.
 const ORDER: &[(&str, &[&str])] = &[(
     "cluster_options",
     &[
@@ -30,18 +29,17 @@ const ORDER: &[(&str, &[&str])] = &[(
     ],
 )];
 
-/// Attributes that came later, and where.
+/// Attributes added after 2.1.5, and the elements that have them.
 const LATER: &[&str] = &["removed", "maintenance"];
 const LATER_IN: &[&str] = &["resource", "group", "clone", "bundle", "resource_history"];
 
 impl Words {
-    /// Those for a document.
     pub fn of(cib: &Element) -> Words {
         let is_ours = cib.get("crm_feature_set") == Some(cib::version::FEATURE_SET);
         if is_ours { Words::Pacemaker2 } else { Words::Newest }
     }
 
-    /// An exit status of an agent. Found by experiment with Debian's `crm_mon`.
+    /// The text for an agent's exit status, as observed with Debian's `crm_mon`.
     pub fn exit(self, rc: i32) -> String {
         let text = match (self, rc) {
             (Words::Newest, _) => {
@@ -67,7 +65,7 @@ impl Words {
         text.to_owned()
     }
 
-    /// An execution status.
+    /// The text for an execution status.
     pub fn status(self, status: i32) -> &'static str {
         match (self, status) {
             (Words::Pacemaker2, -1) => "pending",
@@ -97,8 +95,8 @@ impl Words {
         }
     }
 
-    /// Puts the attributes that 2.1.5 has where it has them, new ones behind: there are readers who
-    /// go by their places.
+    /// Orders attributes as 2.1.5 does, with newer ones last, because some consumers rely on their
+    /// position.
     pub fn arrange(self, element: &mut Element) {
         if self == Words::Newest {
             return;

@@ -1,4 +1,4 @@
-//! Resources as XML. Source: `spec/cli-pacemaker.md` §6.7.
+//! Renders resources as XML. Source: `spec/cli-pacemaker.md` §6.7.
 
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Resource, Role, Variant};
@@ -15,8 +15,7 @@ impl View {
     pub fn resources_xml(&self, show: &Show) -> Option<Element> {
         let mut list = Element::new("resources");
         for rsc in self.sched.top.iter().copied() {
-            // What is configured no more and runs nowhere is history; below something that is
-            // still there it is listed.
+            // Omit inactive orphans at the top level. Inside a configured parent, they are listed.
             if self.sched.rscs[rsc].removed && !self.sched.is_active(rsc, false) {
                 continue;
             }
@@ -28,7 +27,7 @@ impl View {
         (!list.is_leaf()).then_some(list)
     }
 
-    /// Active only where nobody asked.
+    /// Whether a resource is active only on nodes that the filter excludes.
     fn is_elsewhere(&self, show: &Show, rsc: RscIx) -> bool {
         show.only_nodes.is_some()
             && self.sched.is_active(rsc, false)
@@ -37,7 +36,7 @@ impl View {
             })
     }
 
-    /// The primitives of a resource, those a bundle makes up included.
+    /// The primitives of a resource, including a bundle's implicit ones.
     pub fn parts_of(&self, rsc: RscIx) -> Vec<RscIx> {
         let r = &self.sched.rscs[rsc];
         match r.variant {
@@ -46,7 +45,7 @@ impl View {
         }
     }
 
-    /// One resource with what is below it.
+    /// A resource and its descendants.
     pub fn resource_xml(&self, rsc: RscIx, show: &Show) -> Option<Element> {
         let r = &self.sched.rscs[rsc];
         if !self.wants_resource(show, rsc) {
@@ -147,7 +146,7 @@ impl View {
         }
     }
 
-    /// A primitive; below its node (`on`) the nodes are left out.
+    /// When the primitive is listed under a node (`on`), its own node list is omitted.
     pub fn primitive_xml(&self, rsc: RscIx, on: Option<NodeIx>, show: &Show) -> Element {
         let r = &self.sched.rscs[rsc];
         let promotable = self.sched.rscs[self.sched.uber(rsc)].promotable;

@@ -1,4 +1,4 @@
-//! The sections as XML. Source: `spec/cli-pacemaker.md` §6.7.
+//! Renders the status as XML. Source: `spec/cli-pacemaker.md` §6.7.
 
 use scheduler::ids::NodeIx;
 use scheduler::model::NodeKind;
@@ -10,7 +10,7 @@ use super::{FenceEvent, FenceState, Sections, Show, View};
 use crate::clock::{ctime, iso_local};
 
 impl View {
-    /// The sections that were asked for, in the order of the schema.
+    /// The selected sections, in schema order.
     pub fn elements(&mut self, show: &Show) -> Vec<Element> {
         let mut list = Vec::new();
         let summary = self.summary_xml(show);
@@ -269,7 +269,7 @@ impl View {
                 .with("call", failure.call)
                 .with("status", self.words().status(failure.status));
             if let Some(at) = failure.last_rc_change {
-                // Without its time nothing is known of its course.
+                // These attributes are written only if the record has a time stamp.
                 element = element
                     .with("last-rc-change", iso_local(at))
                     .with("queued", failure.queue_ms.to_string())
@@ -338,7 +338,6 @@ impl View {
     }
 }
 
-/// One act of fencing as XML.
 pub fn fence_event_xml(event: &FenceEvent) -> Element {
     let state = match event.state {
         FenceState::Success => "success",
