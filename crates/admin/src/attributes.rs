@@ -1,4 +1,4 @@
-//! Attributes of nodes: those in the configuration, and those that go with a node's next start.
+//! Reads and changes permanent and transient node attributes.
 
 use cib::Rc;
 use pacemaker_client::attrd::{Attrd, Update, Which};
@@ -9,26 +9,22 @@ use crate::nvpairs::{self, AttributeError, Found, Section, Selector};
 use crate::source::{CibLocation, OpenMode, PATIENCE, Source, result_code};
 use crate::stale;
 
-/// Until when an attribute counts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Lifetime {
-    /// Until somebody takes it back: it is in the configuration.
+    /// Permanent: stored in the configuration.
     Forever,
-    /// Until the node's next start: the attribute managers have it.
+    /// Transient: held by the attribute managers until the node restarts.
     Reboot,
 }
 
-/// The attributes of one node.
+/// The permanent attributes, transient attributes or utilization of one node.
 pub struct Attributes {
     source: Source,
     section: Section,
     tool: &'static str,
 }
 
-/// Where the attributes of a node are; without a name those of the node that we are on.
-///
-/// # Errors
-/// [`AttributeError::NoLocalName`], [`AttributeError::NoNode`], [`AttributeError::Cib`].
+/// The CIB section that holds a node's attributes. `node` defaults to the local node.
 pub fn section_of(
     source: &mut Source,
     node: Option<&str>,
@@ -48,10 +44,6 @@ pub fn section_of(
 }
 
 impl Attributes {
-    /// Opens those of a node.
-    ///
-    /// # Errors
-    /// [`AttributeError::NoCib`], and as [`section_of`].
     pub fn open(
         location: &CibLocation,
         tool: &'static str,
@@ -64,15 +56,11 @@ impl Attributes {
         Ok(Attributes { source, section, tool })
     }
 
-    /// Where they are.
     pub fn section(&self) -> &Section {
         &self.section
     }
 
-    /// Those of a name.
-    ///
-    /// # Errors
-    /// [`AttributeError::Cib`]; also when there is none.
+    /// All attributes with this name. Fails with `ENXIO` if none exists.
     pub fn get(&mut self, name: &str) -> Result<Vec<Found>, AttributeError> {
         let found = nvpairs::find(&mut self.source, &self.section, &named(name));
         match found.map_err(AttributeError::Cib)? {
@@ -81,43 +69,31 @@ impl Attributes {
         }
     }
 
-    /// Whether there is one of this name.
-    ///
-    /// # Errors
-    /// [`AttributeError::Cib`].
     pub fn has(&mut self, name: &str) -> Result<bool, AttributeError> {
         let found = nvpairs::find(&mut self.source, &self.section, &named(name));
         found.map(|found| !found.is_empty()).map_err(AttributeError::Cib)
     }
 
-    /// Sets one.
-    ///
-    /// # Errors
-    /// As [`set`].
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), AttributeError> {
         set(&mut self.source, self.tool, &self.section, &named(name), value, 0)
     }
 
-    /// Takes one back, and tells which it was if it was in the configuration.
-    ///
-    /// # Errors
-    /// As [`delete`].
+    /// Deletes an attribute. See [`delete`] for the return value.
     pub fn delete(&mut self, name: &str) -> Result<Vec<Found>, AttributeError> {
         delete(&mut self.source, self.tool, &self.section, &named(name))
     }
 }
 
-/// What a node can be excused from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NodeMode {
-    /// From running resources: they go elsewhere.
+    /// The node may not run resources; they move elsewhere.
     Standby,
-    /// From the cluster's care: what runs there stays, and nobody looks after it.
+    /// The node's resources keep running, but the cluster does not manage or monitor them.
     Maintenance,
 }
 
 impl NodeMode {
-    /// The attribute that says so.
+    /// The node attribute that enables this mode.
     pub fn attribute(self) -> &'static str {
         match self {
             NodeMode::Standby => "standby",
@@ -126,10 +102,6 @@ impl NodeMode {
     }
 }
 
-/// Excuses a node.
-///
-/// # Errors
-/// As [`Attributes::open`] and [`set`].
 pub fn enter_mode(
     location: &CibLocation,
     tool: &'static str,
@@ -140,11 +112,8 @@ pub fn enter_mode(
     Attributes::open(location, tool, node, until, false)?.set(what.attribute(), "on")
 }
 
-/// Takes a node back to work: also where the excuse was to end with its next start, which would go
-/// before what the configuration says.
-///
-/// # Errors
-/// As [`enter_mode`].
+/// Ends standby or maintenance. Also deletes the transient attribute, which would override the
+/// permanent one.
 pub fn leave_mode(
     location: &CibLocation,
     tool: &'static str,
@@ -168,11 +137,8 @@ fn named(name: &str) -> Selector {
     Selector { name: Some(name.to_owned()), ..Selector::default() }
 }
 
-/// Sets what is selected, where it lives: transient attributes in the attribute managers, all others
-/// in the document.
-///
-/// # Errors
-/// As [`nvpairs::set`].
+/// Sets the selected attribute. In a live cluster, transient attributes go through the attribute
+/// manager; all others are written to the CIB.
 pub fn set(
     source: &mut Source,
     tool: &'static str,
@@ -189,10 +155,8 @@ pub fn set(
     }
 }
 
-/// Removes what is selected, where it lives, and tells what was removed from the document.
-///
-/// # Errors
-/// As [`nvpairs::delete`].
+/// Deletes the selected attributes and returns them. The list is empty if the deletion goes through
+/// the attribute manager.
 pub fn delete(
     source: &mut Source,
     tool: &'static str,
@@ -213,11 +177,8 @@ pub fn delete(
     }
 }
 
-/// Removes a transient attribute that no attribute manager knows on a node (without one: here) and
-/// the document has all the same.
-///
-/// # Errors
-/// As [`section_of`] and [`delete`].
+/// Deletes matching transient attributes that are in the CIB but unknown to the attribute managers.
+/// `node` defaults to the local node.
 pub fn delete_forgotten(
     location: &CibLocation,
     tool: &'static str,

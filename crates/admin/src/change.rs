@@ -1,7 +1,7 @@
-//! Writing a change so that nothing is lost that others did meanwhile.
+//! Commits a change without overwriting concurrent changes.
 //!
-//! The document is read, the change merged into it ([`cib::merge`]), and the difference sent as a
-//! patch that fits this version of the document only. When somebody was faster, all begins anew.
+//! A commit reads the CIB, merges the change into it ([`cib::merge`]), and sends a patch that
+//! applies only to the version it read. If another client wrote first, the commit is retried.
 
 use cib::Rc;
 use cib::merge::{self, Conflict};
@@ -9,41 +9,35 @@ use xml::Element;
 
 use crate::source::{Call, Source, call};
 
-/// Patches that are tried. Every refusal means that somebody else's change went through; on a busy
-/// cluster these are mostly results of actions.
+/// Each retry means that another change was applied first. On a busy cluster, most of those are
+/// action results.
 const TRIES_MAX: u32 = 200;
 
-/// Who keeps the document.
+/// A CIB that can be read and patched.
 pub trait CibStore {
-    /// The document as it is now. `Err` is a sentence for people.
+    /// Returns the current CIB, or an error message for the user.
     fn read(&mut self) -> Result<Element, String>;
 
-    /// Applies a patch to the version of the document that it names.
-    ///
-    /// # Errors
-    /// Nothing was changed then.
+    /// Applies a patch to the CIB version that it names. On error, nothing is changed.
     fn patch(&mut self, patch: &Element) -> Result<(), Refusal>;
 }
 
-/// Why a keeper did not apply a patch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Refusal {
-    /// The document is no longer the one that the patch is for.
+    /// The CIB has changed since the patch was made.
     Outdated,
-    /// Anything else, as a sentence for people.
+    /// An error message for the user.
     Other(String),
 }
 
-/// Why a change was not written. The document is as it was.
+/// Why a commit failed. The CIB is unchanged.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum CommitError {
-    /// Somebody else changed the same things.
     #[error("somebody else changed the same meanwhile, in {} places", .0.len())]
     Conflicts(Vec<Conflict>),
-    /// The document cannot be read, or the keeper refused.
+    /// The CIB could not be read, or the patch was rejected.
     #[error("could not commit the changes: {0}")]
     Refused(String),
-    /// Others were faster each time.
     #[error(
         "could not commit the changes: others changed the CIB before each of {0} tries; try again"
     )]
@@ -72,10 +66,8 @@ impl CibStore for Source {
     }
 }
 
-/// Writes what changed from `read` to `wanted`. What others changed since `read` stays.
-///
-/// # Errors
-/// See [`CommitError`]; nothing was written then.
+/// Commits the difference between `read` and `wanted`, preserving changes made by other clients
+/// since `read`.
 pub fn commit(
     keeper: &mut dyn CibStore,
     read: &Element,
@@ -98,7 +90,7 @@ pub fn commit(
 mod tests {
     use super::*;
 
-    /// A document that others change between reading and writing.
+    /// A CIB that other clients change between a read and the following patch.
     struct Busy {
         cib: Element,
         others: u32,

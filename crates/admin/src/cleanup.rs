@@ -1,4 +1,4 @@
-//! Histories and failures are forgotten, or made up.
+//! Clears the operation history and fail counts of resources, and injects failures.
 //! Source: `spec/cli-pacemaker.md` §8.2, `spec/pacemaker-ipc.md` §7.3.
 
 use std::time::{Duration, Instant};
@@ -18,29 +18,27 @@ use crate::progress::{OnProgress, Progress};
 use crate::source::{FEATURE_SET, PATIENCE, result_code};
 use crate::stale::{self, Pair};
 
-/// How long a node may take to answer.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What is to be forgotten.
+/// Selects the history to clear.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Cleanup<'a> {
-    /// Of this resource; none for all.
+    /// `None` selects all resources.
     pub resource: Option<&'a str>,
-    /// On this node; none for all.
+    /// `None` selects all nodes.
     pub node: Option<&'a str>,
-    /// Of this operation only, with its interval.
+    /// An operation name and its interval; `None` selects all operations.
     pub operation: Option<(&'a str, &'a str)>,
-    /// Only where something failed.
     pub failures_only: bool,
-    /// Of the resource itself, not of the collective it is in.
+    /// Clear only the named resource, not the group, clone or bundle that contains it.
     pub force: bool,
 }
 
-/// Has the cluster forget what it knows of resources, and look again.
+/// Clears resource history, which makes the cluster probe the resources again.
 ///
 /// # Errors
-/// The resource or the node is not there, or a daemon did not do its part; what was told before is
-/// done.
+/// The resource or node does not exist, or a request to a daemon failed. Steps already reported as
+/// progress remain in effect.
 pub fn clear_history(
     cluster: &mut Cluster,
     what: &Cleanup<'_>,
@@ -68,7 +66,7 @@ fn forget_known(
     let nodes = node.map_or_else(|| sched.node_order.clone(), |node| vec![node]);
     for leaf in targets(cluster, subject) {
         for node in &nodes {
-            // Each node is told of the instance it runs, if it runs one.
+            // If the node runs an instance of this resource, name that instance.
             let shared = sched.rscs[leaf].xml.id();
             let is_it = |rsc: &RscIx| {
                 sched.rscs[*rsc].xml.id() == shared && sched.uber(*rsc) == sched.uber(leaf)
@@ -80,12 +78,11 @@ fn forget_known(
     requests.wait(tell)
 }
 
-/// How long the attribute managers may take to delete a fail count.
+/// How long to wait for the attribute managers to delete fail counts.
 const DELETION: Duration = Duration::from_secs(10);
 
-/// Fail counts and times of failures in the document that are to be forgotten.
+/// The `fail-count-*` and `last-failure-*` attributes that a cleanup must remove from the CIB.
 struct Records {
-    /// The nodes that have some, and what is recorded there.
     found: Vec<(Node, Vec<Pair>)>,
 }
 
@@ -121,7 +118,7 @@ impl Records {
         Ok(Records { found })
     }
 
-    /// Removes those that the attribute managers cannot delete, as they do not know them.
+    /// Removes the attributes that are unknown to the attribute managers, which cannot delete them.
     fn remove_unknown(&self, cluster: &mut Cluster) -> Result<(), AdminError> {
         self.found.iter().try_for_each(|(node, pairs)| {
             let is_meant = |name: &str| pairs.iter().any(|pair| pair.name == name);
@@ -129,7 +126,7 @@ impl Records {
         })
     }
 
-    /// Waits until all are gone, or have been made anew by another failure.
+    /// Waits until each attribute is deleted or overwritten by a new failure.
     fn wait_until_gone(&self, cluster: &mut Cluster) -> Result<(), AdminError> {
         let deadline = Instant::now() + DELETION;
         loop {
@@ -137,7 +134,8 @@ impl Records {
             for (node, pairs) in &self.found {
                 let now = stale::in_document(&mut cluster.source, node, &|_| true);
                 let now = now.map_err(in_attributes)?;
-                // A count can be the same again; the time of the failure says whether it is.
+                // A new failure can produce the same count, so compare the failure time if there is
+                // one.
                 let is_left = |pair: &&Pair| {
                     pair.name.starts_with("last-failure-") && now.contains(pair)
                         || pair.name.starts_with("fail-count-")
@@ -167,8 +165,8 @@ fn in_attributes(trouble: nvpairs::AttributeError) -> AdminError {
     }
 }
 
-/// Whether a node's attribute records failures: of these resources, or of all; of this operation, or
-/// of all.
+/// Whether a node attribute records failures of the given resources and operation. `None` matches
+/// all.
 fn is_record(name: &str, resources: Option<&[String]>, operation: Option<(&str, &str)>) -> bool {
     let rest = name.strip_prefix("fail-count-").or_else(|| name.strip_prefix("last-failure-"));
     let Some(rest) = rest else { return false };
@@ -184,10 +182,7 @@ fn is_record(name: &str, resources: Option<&[String]>, operation: Option<(&str, 
         && operation.is_none_or(is_wanted)
 }
 
-/// Tells the cluster that a resource failed on a node.
-///
-/// # Errors
-/// As [`clear_history`].
+/// Makes the cluster treat a resource as failed on a node.
 pub fn fail(
     cluster: &Cluster,
     resource: &str,
@@ -202,7 +197,7 @@ pub fn fail(
     requests.wait(tell)
 }
 
-/// Requests to controllers whose replies are still to come.
+/// Sends requests to controllers and counts the outstanding replies.
 struct Requests {
     tool: &'static str,
     controller: Option<Controld>,
@@ -235,7 +230,7 @@ impl Requests {
         Ok(())
     }
 
-    /// Asks the controller of a node to do something to a resource there.
+    /// Sends a request about a resource to a node's controller.
     fn ask(
         &mut self,
         cluster: &Cluster,
@@ -247,7 +242,7 @@ impl Requests {
         let n = &sched.nodes[node];
         let (known, own) = names(cluster, rsc);
         let (class, provider, kind) = sched.agent(rsc);
-        // A node without controller is reached through the node that holds its connection.
+        // A remote node has no controller. Route through the node that hosts its connection.
         let router = match n.kind {
             NodeKind::Cluster => Some(node),
             NodeKind::Remote => n.connection.and_then(|connection| sched.current_node(connection)),
@@ -303,7 +298,7 @@ impl Requests {
     }
 }
 
-/// The id under which the executor knows a resource, and its own.
+/// The resource's id in the executor, and its id in the scheduler.
 fn names(cluster: &Cluster, rsc: RscIx) -> (String, String) {
     let sched = &cluster.view.sched;
     let own = sched.rscs[rsc].id.to_string();
@@ -313,7 +308,8 @@ fn names(cluster: &Cluster, rsc: RscIx) -> (String, String) {
     (known, own)
 }
 
-/// What a name stands for: the collective it is in, unless it shall be the resource alone.
+/// The resource to clean up: the group, clone or bundle containing `name`, or with `force` the
+/// named resource itself.
 fn subject(cluster: &Cluster, name: &str, force: bool) -> Result<RscIx, AdminError> {
     let rsc = cluster.resource(name)?;
     if force {
@@ -325,8 +321,7 @@ fn subject(cluster: &Cluster, name: &str, force: bool) -> Result<RscIx, AdminErr
     Ok(group.unwrap_or(whole))
 }
 
-/// The primitives to be cleaned: every instance where it is active, and one of an anonymous
-/// clone's on each node.
+/// The primitives to clean up. For an anonymous clone, one instance represents all of them.
 fn targets(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
     let sched = &cluster.view.sched;
     let mut chosen: Vec<RscIx> = Vec::new();
@@ -342,7 +337,7 @@ fn targets(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
     chosen
 }
 
-/// Whether something failed there that was not forgotten.
+/// Whether the resource has failures on the node that have not been cleared.
 fn has_failures(cluster: &Cluster, rsc: RscIx, node: NodeIx) -> bool {
     let sched = &cluster.view.sched;
     let (count, last) = sched.raw_failcount(rsc, node);
@@ -355,7 +350,7 @@ fn has_failures(cluster: &Cluster, rsc: RscIx, node: NodeIx) -> bool {
         })
 }
 
-/// Has the attribute manager forget failures.
+/// Asks the attribute manager to clear fail counts.
 fn forget_failures(
     cluster: &Cluster,
     what: &Cleanup<'_>,

@@ -1,4 +1,4 @@
-//! A cluster that is worked on.
+//! An open CIB and the cluster state derived from it, with lookups of resources and nodes.
 
 use std::fmt::{self, Display};
 use std::sync::Arc;
@@ -14,21 +14,16 @@ use crate::error::AdminError;
 use crate::log;
 use crate::source::{Call, CibLocation, OpenMode, Source};
 
-/// An open document, and the state that it described when it was last read.
 pub struct Cluster {
-    /// The document.
     pub source: Source,
-    /// The state.
+    /// The state when the CIB was last read.
     pub view: View,
-    /// On whose behalf the daemons are asked.
+    /// The client name used in requests to daemons.
     pub(crate) tool: &'static str,
 }
 
 impl Cluster {
-    /// Opens the document that the environment names, to change it.
-    ///
-    /// # Errors
-    /// [`AdminError::NoCib`], [`AdminError::Unread`].
+    /// Opens the CIB for writing and reads the state.
     pub fn open(location: &CibLocation, tool: &'static str) -> Result<Cluster, AdminError> {
         let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AdminError::NoCib)?;
         let view = read(&mut source)?;
@@ -36,18 +31,12 @@ impl Cluster {
         Ok(Cluster { source, view, tool })
     }
 
-    /// A copy of the document as it was read last. What is done to it changes nothing.
-    ///
-    /// # Errors
-    /// [`AdminError::Unread`].
+    /// An in-memory copy of the CIB as last read, for trying out changes.
     pub(crate) fn on_paper(&self) -> Result<Cluster, AdminError> {
         Cluster::of_document(self.view.cib.clone(), self.tool)
     }
 
-    /// A cluster that is only this document.
-    ///
-    /// # Errors
-    /// [`AdminError::Unread`].
+    /// A cluster backed only by an in-memory CIB.
     pub(crate) fn of_document(
         document: Arc<Element>,
         tool: &'static str,
@@ -57,16 +46,13 @@ impl Cluster {
         Ok(Cluster { source, view, tool })
     }
 
-    /// Reads the state again.
-    ///
-    /// # Errors
-    /// [`AdminError::Unread`].
+    /// Reads the CIB again and updates `view`.
     pub fn refresh(&mut self) -> Result<(), AdminError> {
         self.view = read(&mut self.source)?;
         Ok(())
     }
 
-    /// A resource by id. What an anonymous clone holds is known by its shared id, too.
+    /// Finds a resource by id. Instances of an anonymous clone also match the id that they share.
     pub fn find(&self, name: &str) -> Option<RscIx> {
         let sched = &self.view.sched;
         sched
@@ -78,39 +64,28 @@ impl Cluster {
             })
     }
 
-    /// As [`find`](Self::find).
-    ///
-    /// # Errors
-    /// [`AdminError::NoResource`].
+    /// Like [`find`](Self::find), but a missing resource is an error.
     pub fn resource(&self, name: &str) -> Result<RscIx, AdminError> {
         self.find(name).ok_or_else(|| AdminError::NoResource(name.to_owned()))
     }
 
-    /// As [`resource`](Self::resource), but the id that the instances of a unique clone share
-    /// stands for them, too: what a configuration says is the same for all.
-    ///
-    /// # Errors
-    /// [`AdminError::NoResource`].
+    /// Like [`resource`](Self::resource), but also accepts the id shared by the instances of a
+    /// unique clone, since they all have the same configuration.
     pub fn configured_as(&self, name: &str) -> Result<RscIx, AdminError> {
         let sched = &self.view.sched;
         let inner = || sched.rscs.ids().find(|rsc| sched.rscs[*rsc].xml.id() == Some(name));
         self.find(name).or_else(inner).ok_or_else(|| AdminError::NoResource(name.to_owned()))
     }
 
-    /// A node by name.
-    ///
-    /// # Errors
-    /// [`AdminError::NoNode`].
     pub fn node(&self, name: &str) -> Result<NodeIx, AdminError> {
         self.view.sched.node_by_name(name).ok_or_else(|| AdminError::NoNode(name.to_owned()))
     }
 
-    /// A node's name.
     pub fn name_of(&self, node: NodeIx) -> String {
         self.view.sched.nodes[node].name.to_string()
     }
 
-    /// Whether a name is that of an instance (`x:0`).
+    /// Whether `name` refers to a single clone instance, such as `x:0`.
     pub fn is_instance_name(&self, rsc: RscIx, name: &str) -> bool {
         self.view.sched.rscs[rsc].xml.id() != Some(name)
     }
@@ -120,13 +95,12 @@ impl Cluster {
         self.view.sched.rscs[rsc].xml.id().unwrap_or("").to_owned()
     }
 
-    /// The element of a resource as configured.
+    /// A resource's element in the configuration.
     pub fn configured(&self, id: &str) -> Option<&Element> {
         self.view.cib.at(&["configuration", "resources"])?.find_id(id)
     }
 
-    /// The name of the element that a resource is configured with: a promotable clone may be a
-    /// `<master>`.
+    /// The tag of a resource's element. A promotable clone may use the legacy `<master>`.
     pub fn element_name(&self, rsc: RscIx) -> String {
         let r = &self.view.sched.rscs[rsc];
         let configured = r.xml.id().and_then(|id| self.configured(id));
@@ -139,14 +113,11 @@ impl Cluster {
         configured.map_or(usual, Element::name).to_owned()
     }
 
-    /// Where a resource runs, in the order of the nodes' names.
-    ///
-    /// # Errors
-    /// [`AdminError::NoResource`].
+    /// The nodes on which a resource is active, sorted by name.
     pub fn running_on(&self, name: &str) -> Result<Vec<Place>, AdminError> {
         let rsc = self.resource(name)?;
         let sched = &self.view.sched;
-        // The inner id of an anonymous clone stands for all its instances.
+        // The id of an anonymous clone's child refers to all its instances.
         let uber = sched.uber(rsc);
         let instance = self.is_instance_name(rsc, name);
         let is_whole = !instance && (sched.is_anonymous_clone(uber) || sched.rscs[uber].promotable);
@@ -168,7 +139,7 @@ impl Cluster {
         Ok(found)
     }
 
-    /// The nodes a resource runs on, or is promoted on.
+    /// The nodes on which a resource is active or, with `promoted_only`, promoted.
     pub(crate) fn places(&self, rsc: RscIx, promoted_only: bool) -> Vec<NodeIx> {
         let sched = &self.view.sched;
         let mut nodes: Vec<NodeIx> = Vec::new();
@@ -188,20 +159,16 @@ impl Cluster {
         nodes
     }
 
-    /// One operation on the document.
-    ///
-    /// # Errors
-    /// [`AdminError::Refused`].
+    /// Performs a CIB operation. Any result other than OK is an error.
     pub fn change(&mut self, call: &Call<'_>) -> Result<(), AdminError> {
         let answer = self.source.call(call).map_err(AdminError::Refused)?;
         if answer.rc == Rc::OK { Ok(()) } else { Err(AdminError::Refused(answer.rc)) }
     }
 }
 
-/// A node that a resource runs on.
+/// A node on which a resource is active.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// Its name.
     pub node: String,
     /// Whether the resource is promoted there.
     pub promoted: bool,

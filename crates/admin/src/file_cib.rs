@@ -1,7 +1,7 @@
-//! A CIB in a file: the same operations as the daemon's, on a document on disk.
+//! Performs the CIB manager's operations on a file.
 //!
-//! The program that names the file may hold it open, and others may work on it at the same time: each
-//! change is made to what is in the file then, and written into it ([`in_place`]).
+//! The calling program may hold the file open, and other tools may use it concurrently. Each change
+//! is therefore applied to the file's current content and written in place ([`in_place`]).
 //!
 //! Source: `spec/cli-pacemaker.md` §4, `spec/cib.md` §8.5.
 
@@ -19,20 +19,20 @@ use crate::in_place::{self, Open, Seen};
 use crate::log::print_error;
 use crate::source::{self, Answer, Call};
 
-/// An open file.
 pub struct FileCib {
-    /// None: the document came on stdin and is not written back.
+    /// `None` for a CIB from stdin or in memory, which is not written back.
     path: Option<PathBuf>,
     document: Arc<Element>,
-    /// The file as the document was read from it.
+    /// The state of the file when `document` was read.
     seen: Seen,
 }
 
 impl FileCib {
-    /// Reads the document. `-` is stdin. What is wrong with it is said.
+    /// Reads a CIB from a file, or from stdin if `path` is `-`.
     ///
     /// # Errors
-    /// `ENXIO` when there is no such file, a code of schema trouble when it holds no CIB.
+    /// `ENXIO` if the file does not exist. `SCHEMA_VALIDATION` if it is unreadable or not a CIB;
+    /// the reason is printed to stderr.
     pub fn open(path: &str) -> Result<FileCib, Rc> {
         if path == "-" {
             let text =
@@ -47,15 +47,16 @@ impl FileCib {
         Ok(FileCib { path: Some(path), document, seen })
     }
 
-    /// A document that is in no file: what is done to it is only tried.
+    /// A CIB whose changes are not saved.
     pub fn on_paper(document: Arc<Element>) -> FileCib {
         FileCib { path: None, document, seen: Seen::default() }
     }
 
-    /// Performs an operation and writes the file when it changed.
+    /// Performs an operation and writes the file if the CIB changed.
     ///
     /// # Errors
-    /// The file cannot be written, which is said; what the operation itself came to is in the answer.
+    /// The file cannot be written; the reason is printed to stderr. The result of the operation
+    /// itself is in the reply.
     pub fn call(&mut self, call: &Call<'_>, user: Option<&str>) -> Result<Answer, Rc> {
         let Some(op) = Op::parse(call.op) else { return Err(Rc::EOPNOTSUPP) };
         let stays = !op.modifies() || call.options & call::DRYRUN != 0;
@@ -72,7 +73,7 @@ impl FileCib {
             (self.document, self.seen) = (parsed(path, bytes)?, seen);
         }
         let user = user.unwrap_or("");
-        // Only the daemon says who wrote when.
+        // Only the CIB manager records the author and time of a change.
         let request = Request {
             section: call.section.unwrap_or(""),
             input: call.data,
@@ -105,7 +106,7 @@ impl FileCib {
 
 fn unreadable(path: &Path, error: &io::Error) -> Rc {
     if error.kind() == io::ErrorKind::NotFound {
-        // Who looks whether there is one need not hear that there is none.
+        // Print nothing: the caller may only be testing whether the file exists.
         return Rc::ENXIO;
     }
     print_error(&format!("Cannot read {}: {}", path.display(), reason(error)));
@@ -117,7 +118,7 @@ fn unwritable(path: &Path, error: &io::Error) -> Rc {
     Rc::of_io(error)
 }
 
-/// The system's words for an error of its own.
+/// The error text without the "(os error N)" suffix.
 fn reason(error: &io::Error) -> String {
     error
         .raw_os_error()
@@ -140,22 +141,19 @@ fn document_of(path: &Path, text: &str) -> Result<Arc<Element>, Rc> {
         let why = format!("the root element is <{}>, not <cib>", document.name());
         return Err(no_document(why));
     }
-    // A file may leave its status out; operations on the status need the section.
+    // A file may omit the status section, but operations on the status need it.
     document.child_or_new("status");
     Ok(Arc::new(document))
 }
 
-/// Whether this is the document that the daemon of this host keeps.
+/// Whether `path` is the local CIB manager's own `cib.xml`.
 fn is_live(path: &Path) -> bool {
     let live = cib::store::DIRECTORY.path().join("cib.xml");
     path.canonicalize().is_ok_and(|path| live.canonicalize().is_ok_and(|live| path == live))
 }
 
-/// Writes a document into its file, so that the old or the new one is there whatever happens. One that
-/// has a signature beside it gets a new one.
-///
-/// # Errors
-/// What the system says; it was also said in words.
+/// Saves a CIB so that a crash leaves either the old or the new content. Updates the signature file
+/// if one exists. Errors are also printed to stderr.
 pub fn save(path: &Path, document: &Element) -> Result<(), Rc> {
     if is_live(path) {
         return save_live(path, document);
@@ -180,7 +178,8 @@ fn write_into(open: &mut Open, path: &Path, document: &Element) -> Result<(), Rc
         .map_err(|error| unwritable(path, &error))
 }
 
-/// A copy of the daemon's files is to stay one that a daemon accepts.
+/// Updates an existing `.sig` file, so that the CIB manager still accepts a copy of its files after
+/// editing.
 fn sign(path: &Path, document: &Element) -> io::Result<()> {
     let mut signature = path.as_os_str().to_owned();
     signature.push(".sig");
@@ -194,8 +193,8 @@ fn sign(path: &Path, document: &Element) -> io::Result<()> {
     }
 }
 
-/// Writes the daemon's own document as the daemon does: signed, with the former one as a backup, and
-/// its own.
+/// Writes the CIB manager's own file as it would: signed, owned by the daemon user, and with a
+/// backup of the previous version.
 fn save_live(path: &Path, document: &Element) -> Result<(), Rc> {
     let store = cib::store::Store::new(cib::store::DIRECTORY.path(), account::daemon_ids());
     store.write(document, &status::clock::ctime(status::clock::now())).map_err(|trouble| {

@@ -1,28 +1,27 @@
-//! Memory for big documents, in big pages.
+//! Preallocates the heap in huge pages for large CIBs.
 //!
-//! A tool that reads a document of some megabytes takes tens of megabytes from the kernel, page by
-//! page; a fifth of its time went there, and a page costs the same however little is done with it.
-//! So the tool first says how much it may want: the C library's heap is extended once, and the
-//! kernel may give it big pages. Memory that is not used costs nothing but addresses.
+//! A CIB of a few megabytes needs tens of megabytes of heap. Faulting that in page by page took a
+//! fifth of a tool's run time. Instead, the C library's heap is extended once and marked as
+//! eligible for huge pages. Unused memory costs only address space.
 #![allow(unsafe_code)]
 
-/// Smaller documents are read before this would pay.
+/// Preallocation does not pay off for documents below this size, in bytes.
 const DOCUMENT_MIN: u64 = 100_000;
 
-/// The heap is extended by pieces of this size; the C library takes bigger ones from elsewhere.
+/// The heap grows in chunks of this size. The C library would map larger ones separately.
 const PIECE: usize = 31 << 20;
 
-/// No kernel has bigger pages as its ordinary ones.
+/// The largest base page size of any supported kernel.
 const PAGE_MAX: usize = 1 << 16;
 
-/// A cluster's plan takes up to so many times the memory of its document.
+/// Scheduling needs up to this multiple of the document's size.
 const TIMES: u64 = 64;
 
-/// Addresses for the biggest documents.
+/// Limits the address space reserved for the largest documents.
 const PIECES_MAX: u64 = 32;
 
-/// Prepares the heap for working on a document of that many bytes. Call it before reading it.
-/// Where the kernel or the C library do not want to, nothing changes.
+/// Prepares the heap for a document of the given size in bytes. Call it before reading the
+/// document. Has no effect without support from the kernel and the C library.
 pub(crate) fn make_room(document: u64) {
     if document < DOCUMENT_MIN || !keep_all() {
         return;
@@ -39,11 +38,11 @@ pub(crate) fn make_room(document: u64) {
     for piece in &mut taken {
         use_big_pages(piece);
     }
-    // Given back to the C library, which keeps them for what comes.
+    // Dropping the chunks returns them to the C library, which keeps them for reuse.
 }
 
-/// Has the C library use one heap for all threads, not give back what is free, and take requests
-/// up to [`PIECE`] from it.
+/// Makes the C library use one heap for all threads, never trim it, and serve requests up to
+/// [`PIECE`] from it.
 #[cfg(target_env = "gnu")]
 fn keep_all() -> bool {
     let settings = [
@@ -51,8 +50,8 @@ fn keep_all() -> bool {
         (libc::M_TRIM_THRESHOLD, i32::MAX),
         (libc::M_MMAP_THRESHOLD, PIECE as i32 + 4096),
     ];
-    // SAFETY: mallopt changes numbers that later calls of malloc and free look at; it has no
-    // demands on the caller.
+    // SAFETY: mallopt only changes parameters that later calls of malloc and free read. It has no
+    // preconditions.
     settings.iter().all(|(name, value)| unsafe { libc::mallopt(*name, *value) } == 1)
 }
 
@@ -61,14 +60,14 @@ fn keep_all() -> bool {
     false
 }
 
-/// Asks for big pages where the piece will be written to.
+/// Requests huge pages for the page-aligned part of a chunk.
 fn use_big_pages(piece: &mut Vec<u8>) {
     let room = piece.spare_capacity_mut();
     let skip = room.as_ptr().align_offset(PAGE_MAX);
     let Some(rest) = room.len().checked_sub(skip) else { return };
     let length = rest / PAGE_MAX * PAGE_MAX;
     let from = room.as_mut_ptr().wrapping_add(skip).cast();
-    // SAFETY: the range lies inside the piece, which nobody else uses, and the advice changes
-    // neither what is in memory nor what may be done with it. An error means: no big pages.
+    // SAFETY: the range lies inside the exclusively borrowed chunk, and this advice changes neither
+    // its content nor its protection. On error, ordinary pages are used.
     let _ = unsafe { rustix::mm::madvise(from, length, rustix::mm::Advice::LinuxHugepage) };
 }

@@ -1,8 +1,8 @@
-//! What a cluster did: from what its nodes kept, or from a report of that.
+//! Reconstructs what a cluster did from the files on its nodes or in a report.
 //!
-//! [`records`] is what there is: the scheduler's inputs and the logs of each node. [`lines`] reads the
-//! logs, [`transitions`] finds what the cluster decided and when, [`incident`] tells what failed last
-//! and what became of it.
+//! [`records`] finds each node's scheduler inputs and logs, [`lines`] parses log lines,
+//! [`transitions`] lists the transitions, and [`incident`] describes the last failure and the
+//! recovery from it.
 
 pub mod archive;
 pub mod incident;

@@ -1,17 +1,17 @@
-//! Writing into a file that others hold open, without ever losing what is in it.
+//! Crash-safe replacement of a file's content while other programs hold it open.
 //!
-//! Programs give tools a file to work on (`CIB_file`) and read it back through the descriptor they
-//! have: it must stay the same file, with its owner, its mode and its links. So its content is
-//! replaced where it is, in steps that can be finished after an interruption at any of them:
+//! Programs pass a file in `CIB_file` and read it back through their own descriptor, so its inode,
+//! owner, mode and links must not change. The content is replaced in place, in steps that can be
+//! completed after an interruption:
 //!
-//! 1. the new content goes into a copy beside the file, complete on the medium;
-//! 2. the first byte becomes 0, which no document begins with: the file is **torn**;
-//! 3. it grows to the new length: a disk that is full says so here, and the first byte comes back;
-//! 4. the rest is written, then the first byte;
-//! 5. the copy goes.
+//! 1. Write the new content to a copy next to the file, and sync it.
+//! 2. Set the first byte to 0, which no document starts with. The file is now **torn**.
+//! 3. Grow the file to the new length. If the disk is full, restore the first byte and fail.
+//! 4. Write the rest, then the first byte.
+//! 5. Remove the copy.
 //!
-//! Whoever finds a torn file finds a complete copy beside it. A copy beside a whole file means
-//! nothing: either the work had not begun, or it was done, or somebody else wrote since.
+//! A torn file always has a complete copy. A copy next to an intact file is ignored: the
+//! replacement had not started, had finished, or was overwritten by another program.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read};
@@ -19,39 +19,34 @@ use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// How long another tool may have the file. A change takes milliseconds.
+/// How long to wait for another tool's lock. A change normally takes milliseconds.
 const LOCK_TIME: Duration = Duration::from_secs(10);
 
-/// How long a file must have been left alone for its times to tell whether it has changed: the
-/// kernel's clock for them ticks every few milliseconds.
+/// A file's ctime reveals later changes only once it is this old, because the kernel's clock for
+/// file times ticks every few milliseconds.
 const SETTLED: Duration = Duration::from_millis(50);
 
-/// The file and the copy beside it, as the steps need them. Each call is one step that is done, not
-/// done, or interrupted.
+/// Operations on the file and its copy. Tests inject failures and interruptions at each call.
 trait Medium {
-    /// Writes a new copy and has it on the medium, name and content.
+    /// Writes a new copy and syncs its content and directory entry.
     fn write_copy(&mut self, content: &[u8]) -> io::Result<()>;
-    /// The copy's content, if there is one that may be trusted.
+    /// The copy's content, if it exists and can be trusted.
     fn read_copy(&mut self) -> io::Result<Option<Vec<u8>>>;
-    /// Removes the copy, if there is one.
+    /// Succeeds if the copy does not exist.
     fn remove_copy(&mut self) -> io::Result<()>;
-    /// The length of the file.
     fn length(&mut self) -> io::Result<u64>;
     /// The first byte of the file.
     fn first(&mut self) -> io::Result<Option<u8>>;
-    /// Writes into the file.
     fn write(&mut self, at: u64, bytes: &[u8]) -> io::Result<()>;
-    /// Cuts the file.
     fn cut(&mut self, length: u64) -> io::Result<()>;
-    /// Has what was written to the file on the medium.
     fn sync(&mut self) -> io::Result<()>;
 }
 
-/// Replaces the file's content once the copy is there: steps 2 to 5.
+/// Steps 2 to 5. The copy must already exist.
 fn replace(medium: &mut impl Medium, content: &[u8]) -> io::Result<()> {
     let (old, first) = (medium.length()?, medium.first()?);
     if let Err(error) = tear_and_grow(medium, old, content.len() as u64) {
-        // None of this needs room on the disk.
+        // Rolling back needs no free disk space.
         medium.cut(old)?;
         medium.write(0, first.as_slice())?;
         medium.sync()?;
@@ -68,7 +63,7 @@ fn tear_and_grow(medium: &mut impl Medium, old: u64, new: u64) -> io::Result<()>
     medium.write(old, &vec![0; more])
 }
 
-/// What is left to do with a torn file. It can be done again as often as it takes.
+/// Steps 4 and 5. They are idempotent.
 fn finish(medium: &mut impl Medium, content: &[u8]) -> io::Result<()> {
     medium.write(1, content.get(1..).unwrap_or_default())?;
     medium.cut(content.len() as u64)?;
@@ -78,7 +73,7 @@ fn finish(medium: &mut impl Medium, content: &[u8]) -> io::Result<()> {
     medium.remove_copy()
 }
 
-/// Finishes what was interrupted.
+/// Completes an interrupted replacement, if any.
 fn settle(medium: &mut impl Medium) -> io::Result<()> {
     match lost(medium)? {
         Some(content) => finish(medium, &content),
@@ -86,12 +81,11 @@ fn settle(medium: &mut impl Medium) -> io::Result<()> {
     }
 }
 
-/// The content of a torn file; `None` if the file is whole.
+/// The intended content of a torn file; `None` if the file is intact.
 fn lost(medium: &mut impl Medium) -> io::Result<Option<Vec<u8>>> {
     if medium.first()? == Some(0) { medium.read_copy() } else { Ok(None) }
 }
 
-/// A file of this host, open and locked.
 #[derive(Debug)]
 struct Place {
     file: File,
@@ -99,7 +93,7 @@ struct Place {
 }
 
 impl Place {
-    /// Where the copy is: beside the file itself, not beside a link to it.
+    /// Resolves symbolic links, so that the copy is next to the real file.
     fn new(file: File, path: &Path) -> io::Result<Place> {
         let real = path.canonicalize()?;
         let mut name = std::ffi::OsString::from(".");
@@ -114,7 +108,7 @@ impl Medium for Place {
         self.remove_copy()?;
         let owner = self.file.metadata()?;
         let copy = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&self.copy)?;
-        // Only root may give files away, and only root's file would be another's.
+        // Best effort: only root can change the owner, and normally only root needs to.
         let _ = fchown(&copy, Some(owner.uid()), Some(owner.gid()));
         let written = copy.write_all_at(content, 0).and_then(|()| copy.sync_all()).and_then(|()| {
             let directory = self.copy.parent().unwrap_or(Path::new("."));
@@ -136,7 +130,7 @@ impl Medium for Place {
             other => other?,
         };
         let (copy_is, file_is) = (copy.metadata()?, self.file.metadata()?);
-        // In a directory for everybody anybody can put a file of that name.
+        // In a world-writable directory, any user could have created a file with this name.
         let ours = rustix::process::geteuid().as_raw();
         if !copy_is.is_file() || ![0, ours, file_is.uid()].contains(&copy_is.uid()) {
             return Ok(None);
@@ -175,7 +169,7 @@ impl Medium for Place {
     }
 }
 
-/// Waits until no other tool writes the file (or, to write it, has it at all).
+/// Waits up to [`LOCK_TIME`] for a shared or exclusive lock.
 fn lock(file: &File, exclusively: bool) -> io::Result<()> {
     let until = Instant::now() + LOCK_TIME;
     loop {
@@ -191,13 +185,13 @@ fn lock(file: &File, exclusively: bool) -> io::Result<()> {
                     "another program has had it locked for 10 seconds",
                 ));
             }
-            // Some file systems have no locks; there one goes without.
+            // Some file systems do not support locks. Continue without one.
             Err(TryLockError::Error(_)) => return Ok(()),
         }
     }
 }
 
-/// By what a file is known to be as it was read.
+/// The metadata used to detect that a file has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Times {
     inode: u64,
@@ -206,7 +200,7 @@ struct Times {
 }
 
 impl Times {
-    /// `None` if the file was changed just now, and may be once more without its times telling.
+    /// `None` if the file changed so recently that another change could get the same ctime.
     fn of(file: &File) -> io::Result<Option<Times>> {
         let meta = file.metadata()?;
         let changed = (meta.ctime(), meta.ctime_nsec());
@@ -221,14 +215,11 @@ impl Times {
     }
 }
 
-/// What was read, to be asked later whether it still holds.
+/// The state of a file when it was read, for detecting later changes.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Seen(Option<Times>);
 
-/// Reads a file that tools may be writing; a torn one is finished, if that is ours to do.
-///
-/// # Errors
-/// What the system says, and what [`xml::read_bytes`] does.
+/// Reads a file that other tools may be writing. Repairs a torn file if it is writable.
 pub(crate) fn read(path: &Path) -> io::Result<(Vec<u8>, Seen)> {
     let file = File::open(path)?;
     if !file.metadata()?.is_file() {
@@ -238,7 +229,7 @@ pub(crate) fn read(path: &Path) -> io::Result<(Vec<u8>, Seen)> {
     let mut place = Place::new(file, path)?;
     if let Some(content) = lost(&mut place)? {
         drop(place);
-        // Who may not write the file still reads what it is to be.
+        // Without write permission, return the intended content and leave the file torn.
         if let Ok(open) = Open::new(path) {
             return open.read();
         }
@@ -248,15 +239,12 @@ pub(crate) fn read(path: &Path) -> io::Result<(Vec<u8>, Seen)> {
     Ok((xml::read_bytes(&place.file)?, Seen(seen)))
 }
 
-/// A file that nobody else reads or writes until this is dropped.
+/// A file that is locked exclusively until this value is dropped.
 #[derive(Debug)]
 pub(crate) struct Open(Place);
 
 impl Open {
-    /// Opens a file to write it; a torn one is finished first.
-    ///
-    /// # Errors
-    /// What the system says.
+    /// Opens a file for writing, and repairs it if it is torn.
     pub(crate) fn new(path: &Path) -> io::Result<Open> {
         let file = OpenOptions::new().read(true).write(true).open(path)?;
         lock(&file, true)?;
@@ -265,32 +253,24 @@ impl Open {
         Ok(Open(place))
     }
 
-    /// Whether the file is as it was read.
     pub(crate) fn is_as_seen(&self, seen: Seen) -> bool {
         seen.0.is_some() && Times::of(&self.0.file).is_ok_and(|times| times == seen.0)
     }
 
-    /// Reads the file.
-    ///
-    /// # Errors
-    /// As [`read`].
     pub(crate) fn read(&self) -> io::Result<(Vec<u8>, Seen)> {
         let seen = Times::of(&self.0.file)?;
-        // Another handle, because this one's place in the file is shared with who reads next.
+        // Use a separate offset, so that later reads also start at the beginning.
         let mut at = 0;
         let bytes = xml::read_bytes(ReadAt { file: &self.0.file, at: &mut at })?;
         Ok((bytes, Seen(seen)))
     }
 
-    /// Replaces the content.
-    ///
-    /// # Errors
-    /// What the system says. The file then has the old content, or the next tool that opens it
-    /// gives it the new one.
+    /// Replaces the content. After an error, either the file has the old content or the next tool
+    /// to open it completes the replacement.
     pub(crate) fn replace(&mut self, content: &[u8]) -> io::Result<()> {
         match self.0.write_copy(content) {
             Ok(()) => replace(&mut self.0, content),
-            // Files may be writable where directories are not.
+            // The file may be writable even though its directory is not.
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
                 self.replace_without_copy(content)
             }
@@ -298,7 +278,7 @@ impl Open {
         }
     }
 
-    /// Replaces the content where no copy can be; an error brings the old one back.
+    /// The fallback if no copy can be created. Restores the old content on error.
     fn replace_without_copy(&mut self, content: &[u8]) -> io::Result<()> {
         let (old, _) = self.read()?;
         let file = &self.0.file;
@@ -311,10 +291,7 @@ impl Open {
     }
 }
 
-/// Makes a file with that content, which is whole once it has its name.
-///
-/// # Errors
-/// What the system says.
+/// Creates a file atomically.
 pub(crate) fn create(path: &Path, content: &[u8]) -> io::Result<()> {
     let mut name = path.file_name().unwrap_or_default().to_os_string();
     name.push(format!(".{}", std::process::id()));
@@ -325,13 +302,13 @@ pub(crate) fn create(path: &Path, content: &[u8]) -> io::Result<()> {
         std::fs::rename(&temporary, path)
     });
     if made.is_err() {
-        // What matters is why there is no file.
+        // Report the original error even if the cleanup fails.
         let _ = std::fs::remove_file(&temporary);
     }
     made
 }
 
-/// Reads a file from its begin without moving anybody's place in it.
+/// Reads a file without moving the descriptor's offset.
 struct ReadAt<'a> {
     file: &'a File,
     at: &'a mut u64,

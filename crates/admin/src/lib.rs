@@ -1,7 +1,8 @@
-//! Looks at a cluster and changes it: a function for each thing an administrator does, with typed
-//! arguments and a typed answer. Commands, the shell and whatever else people use stand on it.
+//! Administrative operations on a cluster, shared by the command line tools and the crm shell.
 //!
-//! [`source`] is where the document is: the cluster, a file, a shadow copy. [`query`] reads the state.
+//! [`source`] selects and opens the CIB: a cluster, a file or a shadow CIB. [`query`] reads the
+//! cluster state. Operations report [`progress`] through a callback and return a typed
+//! [`error`](mod@error).
 
 pub mod attributes;
 pub mod change;

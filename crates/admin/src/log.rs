@@ -1,7 +1,7 @@
-//! The log of a command line tool: stderr, and only as loud as `-V` asks.
+//! Logging to stderr for command line tools.
 //!
-//! Lines look like upstream's: `(function)` TAB `level: text`. Without `-V` only critical errors
-//! show; each `-V` adds a level. `PCMK_stderr=1` shows errors even without.
+//! Lines have upstream's format: `(function)` TAB `level: text`. By default only critical errors
+//! are shown, or all errors with `PCMK_stderr=1`. Each `-V` adds a level.
 //! Source: `spec/cli-pacemaker.md` §2.1.
 
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -9,12 +9,12 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use base::log::{Priority, Record, Sink, set_sink};
 use base::text::shown_lines;
 
-/// Writes a message for people to stderr, as [`shown_lines`] has it.
+/// Prints a message to stderr, with terminal control characters escaped.
 pub fn print_error(text: &str) {
     eprintln!("{}", shown_lines(text));
 }
 
-/// As loud as the last command of this process wants it: the shell runs several.
+/// Set by each command, because the crm shell runs several in one process.
 static THRESHOLD: AtomicU8 = AtomicU8::new(Priority::Crit as u8);
 
 struct Stderr;
@@ -37,18 +37,18 @@ pub fn start(verbosity: usize) {
     let base = if to_stderr { Priority::Error } else { Priority::Crit };
     let threshold = (base as u8).saturating_add(u8::try_from(verbosity).unwrap_or(u8::MAX));
     THRESHOLD.store(threshold, Ordering::Relaxed);
-    // One that is there already is ours, or that of a daemon that has its own.
+    // Keep an existing sink: an earlier command or a daemon installed it.
     drop(set_sink(Box::new(Stderr)));
 }
 
-/// True if the environment wants every line of an upstream function (`PCMK_trace_functions`).
+/// Whether `PCMK_trace_functions` enables all messages of this upstream function.
 fn is_traced(function: &str) -> bool {
     std::env::var("PCMK_trace_functions")
         .is_ok_and(|names| names.split(',').any(|name| name == function))
 }
 
-/// Tells what a schema upgrade did: the messages of its transformations from the first `-V` (those
-/// for debugging from the second), the rest as upstream's routines would log it.
+/// Logs a schema upgrade as upstream does. Messages from transformations need `-V`, and their debug
+/// messages `-VV`.
 pub fn schema_upgrade(steps: &[cib::upgrade::Step], document: &xml::Element) {
     use cib::schema::name_of;
     use cib::upgrade::Level;
@@ -74,7 +74,7 @@ pub fn schema_upgrade(steps: &[cib::upgrade::Step], document: &xml::Element) {
     info("pcmk__update_schema", &format!("Transformed the configuration schema to {name}"));
 }
 
-/// Logs what the scheduler found, as its routines would.
+/// Logs a scheduler message under the name of the upstream function that emits it.
 pub fn scheduler_message(message: &scheduler::model::Message) {
     use scheduler::model::Severity;
     let (priority, word) = match message.severity {
@@ -89,7 +89,6 @@ pub fn scheduler_message(message: &scheduler::model::Message) {
     }
 }
 
-/// Logs what the scheduler found in the document of a view.
 pub fn scheduler_messages(view: &status::View) {
     view.messages().iter().for_each(scheduler_message);
 }

@@ -1,4 +1,4 @@
-//! Moving resources: location constraints whose ids begin with `cli-`, made and removed.
+//! Moves and bans resources by creating and removing `cli-*` location constraints.
 //! Source: `spec/cli-pacemaker.md` §8.2.
 
 use base::dates::{DateTime, Duration};
@@ -13,39 +13,35 @@ use crate::error::AdminError;
 use crate::progress::{OnProgress, Progress};
 use crate::source::{Call, call};
 
-/// What is to be moved, and how.
+/// The arguments of a move or ban.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Move<'a> {
-    /// The resource.
     pub resource: &'a str,
-    /// The node it shall be on, or not be on; none for where it runs.
+    /// The node to move to or ban from. `None` bans the resource from its current node.
     pub node: Option<&'a str>,
-    /// Only the promoted role counts.
+    /// Apply only to the promoted role.
     pub promoted: bool,
-    /// For how long, as ISO 8601 has it; none for ever.
+    /// An ISO 8601 duration. With `None`, the constraint does not expire.
     pub lifetime: Option<&'a str>,
-    /// Also away from where it runs, whatever speaks against it.
+    /// When moving, also ban the resource from its current node.
     pub force: bool,
 }
 
-/// Which constraints of earlier moves are to go.
+/// Selects the move and ban constraints to remove.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Clear<'a> {
-    /// Those of this resource.
     pub resource: Option<&'a str>,
-    /// Those about this node.
     pub node: Option<&'a str>,
-    /// Only those whose time is over.
+    /// Remove only expired constraints.
     pub expired: bool,
-    /// Preferences for other nodes, too.
+    /// Also remove preferences for nodes other than `node`.
     pub force: bool,
 }
 
-/// Keeps a resource off a node, or off the one it runs on.
+/// Bans a resource from the given node, or from its current one.
 ///
 /// # Errors
-/// The resource or the node is not there, it is not clear which node is meant, or the change was
-/// refused.
+/// The resource or node does not exist, the current node is ambiguous, or the change was rejected.
 pub fn ban(cluster: &mut Cluster, wish: &Move<'_>, tell: OnProgress<'_>) -> Result<(), AdminError> {
     let rsc = subject(cluster, wish.resource)?;
     match wish.node {
@@ -57,10 +53,10 @@ pub fn ban(cluster: &mut Cluster, wish: &Move<'_>, tell: OnProgress<'_>) -> Resu
     }
 }
 
-/// Moves a resource to a node, or away from where it is.
+/// Moves a resource to the given node, or away from its current one.
 ///
 /// # Errors
-/// As [`ban`]; besides, it is there already, or in several places at once.
+/// As for [`ban`]. Also fails if the resource is already there or is active on several nodes.
 pub fn relocate(
     cluster: &mut Cluster,
     wish: &Move<'_>,
@@ -87,7 +83,7 @@ pub fn relocate(
     if is_single && cluster.view.parts_of(rsc).into_iter().any(is_in_several) {
         return Err(AdminError::TooActive(name.to_owned()));
     }
-    // What moves of a promotable clone is its primary.
+    // Moving a promotable clone means moving its promoted instance.
     let primaries = if promotable { cluster.places(rsc, true) } else { Vec::new() };
     let from = match (primaries.as_slice(), here.as_slice()) {
         ([from], _) | (_, [from]) => Some(*from),
@@ -97,7 +93,7 @@ pub fn relocate(
     if there && !wish.force {
         return Err(AdminError::ThereAlready(name.to_owned(), to));
     }
-    // Earlier wishes for the resource are forgotten, and that it shall not be there.
+    // Remove earlier preferences, and any ban from the destination.
     let about = |id: &str, node: Option<&str>| id.starts_with(PREFER) || node == Some(to.as_str());
     remove(cluster, Some(name), false, &about, &mut |_| {})?;
     prefer(cluster, wish, &to, promotable, tell)?;
@@ -109,10 +105,7 @@ pub fn relocate(
     Ok(())
 }
 
-/// Removes constraints that moves and bans have made.
-///
-/// # Errors
-/// The resource or the node is not there, or the change was refused.
+/// Removes constraints created by moves and bans.
 pub fn clear(
     cluster: &mut Cluster,
     which: &Clear<'_>,
@@ -129,11 +122,8 @@ pub fn clear(
     remove(cluster, which.resource, which.expired, &about, tell)
 }
 
-/// Keeps a resource off a node until [`let_back`]. The constraint has an id of its own, so that a ban
-/// that stands already is neither replaced nor removed; `crm_resource --clear` finds it all the same.
-///
-/// # Errors
-/// [`AdminError::Refused`].
+/// Bans a resource from a node until [`let_back`] is called. The constraint has a distinct id, so
+/// an existing ban is neither replaced nor removed. `crm_resource --clear` still finds it.
 pub(crate) fn hold_off(
     cluster: &mut Cluster,
     resource: &str,
@@ -156,10 +146,6 @@ pub(crate) fn hold_off(
     Ok(())
 }
 
-/// Ends what [`hold_off`] began.
-///
-/// # Errors
-/// [`AdminError::Refused`].
 pub(crate) fn let_back(
     cluster: &mut Cluster,
     resource: &str,
@@ -179,7 +165,7 @@ fn held_id(resource: &str, node: &str) -> String {
 const BAN: &str = "cli-ban-";
 const PREFER: &str = "cli-prefer-";
 
-/// The resource a constraint is about: the collective of an inner one.
+/// Finds the resource to move. A single clone instance is rejected.
 fn subject(cluster: &Cluster, name: &str) -> Result<RscIx, AdminError> {
     let rsc = cluster.resource(name)?;
     if cluster.is_instance_name(rsc, name) {
@@ -197,7 +183,7 @@ fn put(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), AdminError
     }
 }
 
-/// When a constraint with a lifetime ends.
+/// Calculates and reports when a constraint with this lifetime expires.
 fn end_of_life(lifetime: Option<&str>, tell: OnProgress<'_>) -> Result<Option<String>, AdminError> {
     let Some(text) = lifetime else { return Ok(None) };
     let span = Duration::parse(text).ok_or_else(|| AdminError::Lifetime(text.to_owned()))?;
@@ -206,7 +192,7 @@ fn end_of_life(lifetime: Option<&str>, tell: OnProgress<'_>) -> Result<Option<St
     Ok(Some(end))
 }
 
-/// A location constraint and the ids of its parts.
+/// A location constraint and the ids of its child elements.
 struct Location<'a> {
     id: &'a str,
     rule: String,
@@ -286,7 +272,7 @@ fn prefer(
     let name = wish.resource;
     let end = end_of_life(wish.lifetime, tell)?;
     let id = format!("{PREFER}{name}");
-    // A constraint of the other form must not stay beside its successor's parts.
+    // Delete the old constraint first, so that forms with and without a rule are not merged.
     put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id.as_str()))?;
     let location = Location {
         id: &id,
@@ -301,7 +287,7 @@ fn prefer(
     put(cluster, "cib_modify", &location.element(end.as_deref()))
 }
 
-/// Bans a resource from where it runs, if that is one place.
+/// Fails unless the resource has exactly one current node.
 fn ban_where_it_runs(
     cluster: &mut Cluster,
     wish: &Move<'_>,
@@ -323,8 +309,7 @@ fn ban_where_it_runs(
     forbid(cluster, wish, node, tell)
 }
 
-/// Removes the constraints that moves have made, of one resource or all, if `is_meant` says so of
-/// the id and the node they are about.
+/// Removes the `cli-*` constraints of one or all resources whose id and node satisfy the predicate.
 fn remove(
     cluster: &mut Cluster,
     resource: Option<&str>,

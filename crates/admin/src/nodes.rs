@@ -1,4 +1,4 @@
-//! Names and ids of nodes, as tools need them.
+//! Looks up node names and ids, and purges removed nodes.
 
 use std::time::Duration;
 
@@ -14,32 +14,29 @@ use xml::Element;
 use crate::error::AdminError;
 use crate::source::{Call, CibLocation, OpenMode, PATIENCE, Source, result_code};
 
-/// How long the controller may take to answer.
+/// How long to wait for the controller's reply.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What kind of member a node is.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Kind {
-    /// Runs the cluster's daemons.
+    /// Runs the full cluster stack.
     Cluster,
-    /// A resource's inside.
+    /// Runs inside a resource, such as a virtual machine or container.
     Guest,
     /// Runs only the remote executor.
     Remote,
 }
 
-/// A node the configuration or the status knows.
+/// A node listed in the configuration or the status section.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Node {
-    /// Its kind.
     pub kind: Kind,
-    /// Its name.
     pub name: String,
-    /// Its id: the ring's number for cluster nodes, the name for others.
+    /// The Corosync node id of a cluster node; the name of any other node.
     pub id: String,
 }
 
-/// The local node's name: what an agent's environment says, else what the controller says.
+/// The local node's name, from a resource agent's environment or else from the controller.
 pub fn local_name() -> Result<String, Rc> {
     for variable in ["OCF_RESKEY_CRM_meta_on_node", "OCF_RESKEY_CRM_meta_on_node_uuid"] {
         if let Ok(name) = std::env::var(variable)
@@ -54,7 +51,7 @@ pub fn local_name() -> Result<String, Rc> {
     info.uname.ok_or(Rc::ENXIO)
 }
 
-/// This host among the nodes of a state.
+/// The node that corresponds to this host.
 pub fn on_this_host(location: &CibLocation, view: &View) -> Option<NodeIx> {
     let host = base::paths::host_name();
     let by_cluster = || {
@@ -64,12 +61,12 @@ pub fn on_this_host(location: &CibLocation, view: &View) -> Option<NodeIx> {
     view.sched.node_by_name(&host).or_else(by_cluster)
 }
 
-/// Whether a word stands for the node that the command runs on.
+/// Whether `word` is an alias for the local node.
 pub fn is_here(word: &str) -> bool {
     matches!(word, "localhost" | "auto")
 }
 
-/// All nodes of a document: cluster nodes in its order, then guests, then remotes.
+/// All nodes in a CIB: cluster nodes in document order, then guest and remote nodes.
 pub fn all(cib: &Element) -> Vec<Node> {
     let mut nodes: Vec<Node> = Vec::new();
     let mut add = |kind, name: &str, id: &str| {
@@ -108,13 +105,13 @@ pub fn all(cib: &Element) -> Vec<Node> {
     nodes
 }
 
-/// A node by its name (in any case of letters), or the node whose id it is.
+/// Finds a node by name, ignoring case, or else by id.
 pub fn find<'a>(nodes: &'a [Node], name: &str) -> Option<&'a Node> {
     let named = nodes.iter().find(|node| node.name.eq_ignore_ascii_case(name));
     named.or_else(|| nodes.iter().find(|node| node.id == name))
 }
 
-/// A node of the CIB by its name or id, see [`find`].
+/// Reads the CIB and looks up a node with [`find`].
 pub fn of_name(source: &mut Source, name: &str) -> Result<Option<Node>, Rc> {
     let answer = source.call(&Call { op: "cib_query", ..Call::default() })?;
     if answer.rc != Rc::OK {
@@ -124,11 +121,11 @@ pub fn of_name(source: &mut Source, name: &str) -> Result<Option<Node>, Rc> {
     Ok(find(&all(&cib), name).cloned())
 }
 
-/// Makes Pacemaker forget a node that left the ring for good, called by its name or id: its entries
-/// in the CIB, its attributes, what the daemons remember.
+/// Removes a node that has left permanently from the CIB, the attribute managers and the daemons'
+/// caches. `name` may also be a node id.
 ///
 /// # Errors
-/// A daemon did not do its part; those before it did.
+/// A request to a daemon failed. Earlier steps remain in effect.
 pub fn purge(location: &CibLocation, tool: &'static str, name: &str) -> Result<(), AdminError> {
     let id = name.parse::<u32>().ok();
     let attr = if id.is_some() { "id" } else { "uname" };

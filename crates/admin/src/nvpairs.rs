@@ -1,7 +1,7 @@
-//! Name-value pairs in the CIB's sections: where they live, how they are found, written, removed.
+//! Finds, sets and deletes the name-value pairs that `crm_attribute` edits: cluster options,
+//! resource and operation defaults, node attributes and ticket attributes.
 //!
-//! What `crm_attribute` edits: cluster options, resource and operation defaults, permanent node
-//! attributes, transient ones, tickets. Source: `spec/cli-pacemaker.md` §7.2.
+//! Source: `spec/cli-pacemaker.md` §7.2.
 
 use base::CrmExit;
 use base::text::shown;
@@ -13,59 +13,48 @@ use crate::log::print_error;
 use crate::nodes::{Kind, Node};
 use crate::source::{Call, Source, call};
 
-/// Which part of the CIB holds the pairs.
+/// The part of the CIB that holds the pairs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Section {
     /// Cluster options.
     CrmConfig,
-    /// Defaults of resources.
     RscDefaults,
-    /// Defaults of operations.
     OpDefaults,
     /// Permanent attributes (or utilization) of a node.
     Nodes {
-        /// The node.
         node: Node,
-        /// Whether the pairs are its utilization.
         utilization: bool,
     },
     /// Transient attributes of a node.
     Status {
-        /// The node.
         node: Node,
     },
-    /// Attributes of tickets.
     Tickets,
 }
 
-/// One pair that was found.
+/// A pair that matches a [`Selector`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Found {
-    /// Id of the set it is in.
+    /// The id of the enclosing set.
     pub set: String,
-    /// Its id.
     pub id: String,
-    /// Its name.
     pub name: String,
-    /// Its value.
     pub value: String,
 }
 
-/// Which pairs are meant.
+/// Criteria for selecting pairs.
 #[derive(Clone, Debug, Default)]
 pub struct Selector {
-    /// By name.
     pub name: Option<String>,
-    /// By a regular expression on the name.
+    /// A regular expression for the name.
     pub pattern: Option<String>,
-    /// By XML id.
     pub id: Option<String>,
-    /// By the id of the set.
+    /// The id of the enclosing set.
     pub set: Option<String>,
 }
 
 impl Section {
-    /// The word for it in `cib_section` and in output.
+    /// The section's name in output.
     pub fn name(&self) -> &'static str {
         match self {
             Section::CrmConfig => "crm_config",
@@ -77,7 +66,7 @@ impl Section {
         }
     }
 
-    /// The section to ask the CIB for.
+    /// The section's name in CIB requests.
     fn cib_section(&self) -> &'static str {
         match self {
             Section::Tickets => "status",
@@ -108,7 +97,7 @@ impl Section {
         }
     }
 
-    /// The sets of this section within `whole`, the section's element.
+    /// The attribute sets within `whole`, the section's element.
     fn sets<'a>(&self, whole: &'a Element) -> Vec<&'a Element> {
         let tag = self.set_tag();
         match self {
@@ -143,7 +132,7 @@ impl Section {
         match self {
             Section::CrmConfig | Section::RscDefaults | Section::OpDefaults => set,
             Section::Tickets => Element::new("tickets").with_child(set),
-            // Those without an entry of their own in the section get one.
+            // Remote and guest nodes may not have a `<node>` entry yet.
             Section::Nodes { node, .. } if node.kind != Kind::Cluster => Element::new("node")
                 .with("type", "remote")
                 .with("id", node.id.as_str())
@@ -163,13 +152,13 @@ impl Section {
 }
 
 impl Section {
-    /// The line about a pair. Two blanks after the scope: the layout scripts have known since 1.x.
+    /// Formats a pair. Scripts have relied on the two spaces after the scope since Pacemaker 1.x.
     pub fn line(&self, name: &str, value: &str) -> String {
         format!("scope={}  name={} value={}", self.name(), shown(name), shown(value))
     }
 
-    /// The line about a pair that was removed. One selected by its id is reported without it;
-    /// scripts compare this line.
+    /// Formats a deleted pair. If it was selected by id, the id is printed as `(null)`; scripts
+    /// compare this line.
     pub fn deleted_line(&self, found: &Found, selector: &Selector) -> String {
         let shown = if selector.id.is_some() { "(null)" } else { found.id.as_str() };
         let kind = match self {
@@ -182,8 +171,8 @@ impl Section {
     }
 }
 
-/// Reads the pairs that are selected, in document order. Pairs of nested rules' sets count as
-/// their set's. An absent section holds none.
+/// Returns the selected pairs in document order, including those nested deeper in a set. A missing
+/// section counts as empty.
 pub fn find(source: &mut Source, section: &Section, selector: &Selector) -> Result<Vec<Found>, Rc> {
     let answer = source.call(&Call {
         op: "cib_query",
@@ -232,31 +221,25 @@ fn select(whole: &Element, section: &Section, selector: &Selector) -> Result<Vec
     Ok(found)
 }
 
-/// Why nothing was written or removed.
 #[derive(Debug, thiserror::Error)]
 pub enum AttributeError {
-    /// Several pairs match; the caller must say which.
     #[error("several attributes match; name one by its id")]
     Several(Vec<Found>),
-    /// Nobody answers for the document.
     #[error("Could not connect to the CIB: {0}")]
     NoCib(Rc),
-    /// The CIB said no to reading, or the attribute manager to writing.
+    /// Reading the CIB or updating the attribute manager failed.
     #[error("Error performing operation: {0}")]
     Cib(Rc),
-    /// The CIB said no to the change.
+    /// The CIB manager rejected the change.
     #[error("Error performing operation: {0}")]
     Refused(Rc),
-    /// Nobody knows the name of this node.
     #[error("Could not get local node name: {0}")]
     NoLocalName(Rc),
-    /// There is no such node.
     #[error("Could not map name={0} to a UUID")]
     NoNode(String),
 }
 
 impl AttributeError {
-    /// The exit status of a command that ends so.
     pub fn exit(&self) -> CrmExit {
         match self {
             AttributeError::Several(_) => CrmExit::Multiple,
@@ -269,10 +252,10 @@ impl AttributeError {
     }
 }
 
-/// Writes a value: to the one pair that is selected, or to a new one.
+/// Updates the selected pair, or creates it.
 ///
 /// # Errors
-/// [`AttributeError::Several`] when more than one pair matches; nothing is written then.
+/// [`AttributeError::Several`] if more than one pair matches. Nothing is written in that case.
 pub fn set(
     source: &mut Source,
     section: &Section,
@@ -316,10 +299,11 @@ pub fn set(
     Ok(())
 }
 
-/// Removes the pairs that are selected and returns them; none is no error.
+/// Deletes the selected pairs, if any, and returns them.
 ///
 /// # Errors
-/// [`AttributeError::Several`] when more than one pair matches a name; nothing is removed then.
+/// [`AttributeError::Several`] if more than one pair matches a name. Nothing is deleted in that
+/// case.
 pub fn delete(
     source: &mut Source,
     section: &Section,
@@ -348,7 +332,7 @@ pub fn delete(
     Ok(matches)
 }
 
-/// Makes a text fit to be an XML id: what is no name character becomes `.` (`_` at the start).
+/// Makes a valid XML id by replacing invalid characters with `.`, or with `_` at the start.
 pub fn sanitized_id(text: &str) -> String {
     let mut id = String::with_capacity(text.len());
     for (at, c) in text.chars().enumerate() {

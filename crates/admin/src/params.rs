@@ -1,5 +1,7 @@
-//! What a resource is configured with: instance attributes, meta-attributes, utilization, and the
-//! attributes of its element. Source: `spec/cli-pacemaker.md` §8.2.
+//! Reads and changes a resource's instance attributes, meta-attributes, utilization and XML
+//! attributes.
+//!
+//! Source: `spec/cli-pacemaker.md` §8.2.
 
 use cib::Rc;
 use scheduler::ids::RscIx;
@@ -12,15 +14,14 @@ use crate::nvpairs::sanitized_id;
 use crate::progress::{OnProgress, Progress, Setting};
 use crate::source::{Call, call};
 
-/// Which kind of parameter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Kind {
-    /// For the agent.
+    /// Passed to the agent.
     #[default]
     Instance,
-    /// For the cluster.
+    /// Interpreted by the cluster.
     Meta,
-    /// What it needs of a node.
+    /// The node capacity that the resource requires.
     Utilization,
     /// An attribute of the resource's own element.
     Element,
@@ -36,29 +37,22 @@ impl Kind {
     }
 }
 
-/// A parameter of a resource.
+/// Selects a parameter of a resource.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Parameter<'a> {
-    /// The resource.
     pub resource: &'a str,
-    /// The kind.
     pub kind: Kind,
-    /// The name.
     pub name: &'a str,
-    /// The id of the set it is in.
+    /// The id of the enclosing set.
     pub set: Option<&'a str>,
-    /// Its own id.
+    /// The id of the `<nvpair>`.
     pub pair: Option<&'a str>,
-    /// Also of what must be where the resource is (meta-attributes only).
+    /// Also set it on resources colocated with this one (meta-attributes only).
     pub recursive: bool,
-    /// Of the very resource, whatever the one it is in or the one in it has.
+    /// Use exactly this resource, never its parent or child.
     pub force: bool,
 }
 
-/// The value of a parameter, if it has one.
-///
-/// # Errors
-/// [`AdminError::NoResource`].
 pub fn get(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<Option<String>, AdminError> {
     let rsc = cluster.configured_as(wanted.resource)?;
     let name = wanted.name;
@@ -77,10 +71,6 @@ pub fn get(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<Option<String>, 
     })
 }
 
-/// Sets a parameter.
-///
-/// # Errors
-/// [`AdminError::NoResource`], [`AdminError::Refused`].
 pub fn set(
     cluster: &mut Cluster,
     wanted: &Parameter<'_>,
@@ -95,7 +85,7 @@ pub fn set(
         return Ok(());
     }
     let target = better_target(cluster, rsc, wanted, "update", tell);
-    // Members of a group that say otherwise are changed with it.
+    // Also update group members that override the attribute.
     let sched = &cluster.view.sched;
     if wanted.kind == Kind::Meta && sched.rscs[target].variant == Variant::Group && !wanted.force {
         for member in sched.rscs[target].children.clone() {
@@ -120,10 +110,7 @@ pub fn set(
     Ok(())
 }
 
-/// Removes a parameter; one that is not there is no error.
-///
-/// # Errors
-/// [`AdminError::NoResource`], [`AdminError::Refused`].
+/// Deletes a parameter. Succeeds if it is not set.
 pub fn delete(
     cluster: &mut Cluster,
     wanted: &Parameter<'_>,
@@ -145,19 +132,18 @@ pub fn delete(
     Ok(())
 }
 
-/// The value that the very resource has in the configuration, whatever it inherits.
+/// The value configured on the resource itself, ignoring inherited values.
 pub(crate) fn own_value(cluster: &Cluster, wanted: &Parameter<'_>) -> Option<String> {
     pairs(cluster, wanted.resource, wanted, false).into_iter().next().map(|pair| pair.value)
 }
 
-/// A pair that is set in the configuration.
 struct Pair {
     set: String,
     id: String,
     value: String,
 }
 
-/// The pairs of a name that a resource has itself, or (`deep`) it or what is in it.
+/// The matching pairs of a resource and, with `deep`, of its descendants.
 fn pairs(cluster: &Cluster, id: &str, wanted: &Parameter<'_>, deep: bool) -> Vec<Pair> {
     let Some(element) = cluster.configured(id) else { return Vec::new() };
     let is_id = |element: &Element, id: Option<&str>| id.is_none() || element.id() == id;
@@ -179,7 +165,6 @@ fn change(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), AdminEr
     cluster.change(&Call { op, section: Some("resources"), data: Some(data), ..Call::default() })
 }
 
-/// Replaces a resource's element by an edited one.
 fn replace_element(
     cluster: &mut Cluster,
     rsc: RscIx,
@@ -198,8 +183,7 @@ fn replace_element(
     })
 }
 
-/// Which resource a meta-attribute of another is better set on: a clone and what it holds share
-/// them.
+/// Chooses whether to change a meta-attribute on a clone or on its child, which inherits it.
 fn better_target(
     cluster: &Cluster,
     rsc: RscIx,
@@ -243,7 +227,7 @@ fn better_target(
     rsc
 }
 
-/// Resources that must be where this one is, in the order of the constraints.
+/// The resources that are colocated with this one.
 fn followers(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
     let id = cluster.config_id(rsc);
     let constraints = cluster.view.cib.at(&["configuration", "constraints"]);

@@ -1,4 +1,4 @@
-//! Asking for a password on a terminal, without showing it, once for each run of a command.
+//! Prompts for a password on the terminal, with echo disabled.
 //!
 //! Source: `spec/cli-pacemaker.md` §4 (`CIB_passwd`).
 
@@ -7,10 +7,9 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use pacemaker_client::cib::remote::Password;
 use rustix::termios::{self, LocalModes, OptionalActions, Termios};
 
-/// The longest password that is read.
 const LEN_MAX: u64 = 1023;
 
-/// Restores the terminal, whatever happens.
+/// Disables terminal echo until dropped.
 struct Quiet {
     before: Termios,
 }
@@ -27,7 +26,7 @@ impl Quiet {
 
 impl Drop for Quiet {
     fn drop(&mut self) {
-        // If the terminal went meanwhile there is nothing to restore.
+        // If the terminal has been closed, nothing needs restoring.
         let _ = termios::tcsetattr(io::stdin(), OptionalActions::Flush, &self.before);
     }
 }

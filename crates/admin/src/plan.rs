@@ -1,5 +1,5 @@
-//! Trying a command without changing anything: it works on a copy of the configuration, and what the
-//! cluster would do about the difference is for the scheduler to say.
+//! Dry runs for `--plan`: the command works on a temporary shadow CIB, which is then compared with
+//! the original.
 
 use std::fs::{DirBuilder, OpenOptions};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
@@ -13,17 +13,17 @@ use xml::Element;
 use crate::file_cib;
 use crate::source::{CibLocation, OpenMode, Source};
 
-/// The copies' names begin with this.
+/// The name prefix of the temporary shadow CIBs.
 const PREFIX: &str = "plan-";
 /// Keeps the names of concurrent copies in one process distinct.
 static NEXT_SERIAL: AtomicU64 = AtomicU64::new(0);
 
-/// Whether this process only tries.
+/// Whether `location` is the temporary copy of a dry run.
 pub fn is_dry_run(location: &CibLocation) -> bool {
     location.shadow.as_ref().is_some_and(|name| name.starts_with(PREFIX))
 }
 
-/// A trial under way. The copy goes with it.
+/// A dry run in progress. Dropping it deletes the copy.
 pub struct DryRun {
     before: Element,
     is_live: bool,
@@ -31,21 +31,16 @@ pub struct DryRun {
     location: CibLocation,
 }
 
-/// What a trial came to.
+/// The CIB before and after a dry run.
 pub struct Outcome {
-    /// The document as it is.
     pub before: Element,
-    /// As the command would have left it.
     pub after: Element,
-    /// It is a cluster's, not a file's.
+    /// Whether the original came from a running cluster rather than a file.
     pub is_live: bool,
 }
 
 impl DryRun {
-    /// From now on this process works on a copy.
-    ///
-    /// # Errors
-    /// The document cannot be read, or there is no room for a copy.
+    /// Copies the CIB at `location` to a temporary shadow CIB.
     pub fn begin(location: &CibLocation) -> Result<DryRun, Rc> {
         let mut source = location.open("quorate", OpenMode::ReadOnly)?;
         let before = source.document()?;
@@ -63,10 +58,7 @@ impl DryRun {
         &self.location
     }
 
-    /// The command is over.
-    ///
-    /// # Errors
-    /// The copy cannot be read any more.
+    /// Reads the result and deletes the copy.
     pub fn end(self) -> Result<Outcome, Rc> {
         let mut copy = Source::open_file(&self.file.to_string_lossy(), None)?;
         let after = copy.document()?;
@@ -74,12 +66,12 @@ impl DryRun {
     }
 }
 
-/// An empty file that nobody else reads: configurations hold passwords.
+/// Creates an empty file that only its owner can read, because a CIB can contain passwords.
 fn make_private(file: &Path) -> io::Result<()> {
     if let Some(dir) = file.parent() {
         DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
     }
-    // One of a process that was killed and had the same number.
+    // A killed process with the same pid may have left this file behind.
     match std::fs::remove_file(file) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
@@ -89,7 +81,7 @@ fn make_private(file: &Path) -> io::Result<()> {
 
 impl Drop for DryRun {
     fn drop(&mut self) {
-        // Whatever is left of it is only a copy.
+        // A leftover copy is harmless.
         let _ = std::fs::remove_file(&self.file);
     }
 }

@@ -1,60 +1,57 @@
-//! What is told while something is done: facts, which say themselves in the words that people and
-//! scripts know.
+//! Progress reports of administrative operations. `Display` produces the lines that users and
+//! scripts expect.
 
 use std::fmt::{self, Display};
 
 use base::text::shown;
 
-/// One fact.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields are what the names say")]
 pub enum Progress {
-    /// A constraint of a move ends by itself.
+    /// The constraint of a move or ban expires at `end`.
     Until { end: String },
-    /// A resource will not run (or not be promoted) on a node until somebody says otherwise.
+    /// A resource may not run, or be promoted, on a node until the ban is cleared.
     Banned { constraint: String, resource: String, node: String, only_promoted: bool },
-    /// A resource is kept off a node until it has stopped there.
+    /// A resource is banned from a node until it has stopped there.
     HeldOff { constraint: String, resource: String, node: String },
-    /// These resources are to stop before they start again.
+    /// A restart is waiting for these resources to stop.
     Stopping { resources: Vec<String> },
-    /// These resources are to start again.
+    /// A restart is waiting for these resources to start.
     Starting { resources: Vec<String> },
-    /// What was asked of the promoted role counts for the resource.
+    /// `--promoted` is ignored because the resource is not promotable.
     NotPromotable { resource: String },
-    /// A constraint of an earlier move is taken away.
+    /// A move or ban constraint was removed.
     Removed { constraint: String },
-    /// There is nobody who could forget a failure.
+    /// A cleanup was skipped because the CIB is a file.
     DryRun { what: String },
-    /// What was recorded of a resource on a node is forgotten.
+    /// A resource's history on a node was cleared.
     Cleaned { resource: String, node: String },
-    /// What was recorded of failures is forgotten.
+    /// The failures of all resources were cleared.
     CleanedAll { place: String },
-    /// Controllers have been asked.
+    /// Requests were sent to controllers.
     Waiting { replies: usize },
-    /// One of them has answered.
+    /// A controller replied.
     Answered { left: usize },
-    /// A parameter is set.
+    /// A parameter was set.
     Set(Setting),
-    /// An attribute of a resource's element is set.
+    /// An XML attribute of a resource was set.
     SetElement { name: String, value: String },
-    /// A parameter is gone.
+    /// A parameter was deleted.
     Unset { resource: String, pair: String, name: String },
-    /// An attribute of a resource's element is gone.
+    /// An XML attribute of a resource was deleted.
     UnsetElement { name: String },
-    /// A clone and what is in it both have a value.
+    /// Both a clone and its child have a value.
     Several { name: String, pairs: Vec<(String, String)> },
-    /// The value is set on the clone that holds the resource.
+    /// The change is applied to the resource's parent clone.
     OnParent { doing: &'static str, name: String, parent: String, resource: String },
-    /// The value is set on what the clone holds, which has one already.
+    /// The change is applied to the clone's child, which already has a value.
     OnChild { doing: &'static str, name: String, child: String, resource: String },
 }
 
-/// A parameter that a resource has now.
+/// A parameter that was set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {
-    /// The name of the resource's element.
+    /// The tag of the resource's element.
     pub element: String,
-    /// The resource.
     pub resource: String,
     /// The name of the set's element.
     pub kind: &'static str,
@@ -62,16 +59,13 @@ pub struct Setting {
     pub set: String,
     /// The id of the pair.
     pub pair: String,
-    /// Its name.
     pub name: String,
-    /// Its value.
     pub value: String,
-    /// There was none before.
+    /// Whether the pair was created rather than updated.
     pub is_new: bool,
 }
 
 impl Progress {
-    /// Whether also those hear it who want to hear little.
     pub fn is_for_all(&self) -> bool {
         matches!(
             self,
@@ -154,5 +148,5 @@ fn waiting(f: &mut fmt::Formatter<'_>, resources: &[String], what: &str) -> fmt:
     resources.iter().try_for_each(|name| write!(f, "\n * {name}"))
 }
 
-/// Who is told.
+/// The callback that receives progress reports.
 pub type OnProgress<'a> = &'a mut dyn FnMut(Progress);

@@ -1,4 +1,4 @@
-//! Looking at a cluster: the document, and what the daemons of this host have to say.
+//! Reads the cluster state from the CIB and the local daemons.
 
 use std::time::Duration;
 
@@ -13,9 +13,8 @@ use status::{FenceEvent, FenceState, Live, View};
 use crate::nodes;
 use crate::source::{CibLocation, OpenMode, result_code};
 
-/// Reads the state once.
 pub fn cluster_state(location: &CibLocation, tool: &'static str) -> Result<View, Rc> {
-    // The daemons of this host know nothing of a file or of another host's cluster.
+    // The local daemons have no information about a file or another cluster.
     if !location.is_local() {
         let document = location.open(tool, OpenMode::ReadOnly)?.document()?;
         return Ok(View::new(document, now(), None));
@@ -25,12 +24,13 @@ pub fn cluster_state(location: &CibLocation, tool: &'static str) -> Result<View,
     Ok(View::new(document, now(), Some(live)))
 }
 
-/// What pacemakerd and the fencer have to say; `node` is this host's name, if it is known already.
+/// Queries the local daemons for state that is not in the CIB. `node` is the local node's name, if
+/// already known.
 pub fn ask_daemons(tool: &'static str, node: Option<String>) -> Result<Live, Rc> {
     let ping = Pacemakerd::connect(tool).and_then(|mut daemon| daemon.ping(Duration::from_secs(5)));
     let pacemakerd = match ping.map_err(result_code) {
         Ok(status) => Some((status.friendly().to_owned(), status.state.clone())),
-        // A remote node has none, but is connected with the cluster.
+        // A remote node has no pacemakerd but is still connected to the cluster.
         Err(Rc::EREMOTEIO) => None,
         Err(rc) => return Err(rc),
     };
@@ -38,7 +38,7 @@ pub fn ask_daemons(tool: &'static str, node: Option<String>) -> Result<Live, Rc>
     Ok(Live { pacemakerd, node, fencing: fence_history(tool), repeated: repeated(tool) })
 }
 
-/// What the DC's controller tells of an action that it repeats in vain. Others' tell nothing.
+/// The DC's notice that it is delaying retries of an action. Upstream's controller publishes none.
 fn repeated(tool: &'static str) -> Option<Notice> {
     let values = Attrd::connect(tool).ok()?.query(brake::ATTRIBUTE, None).ok()??;
     let notices = values.into_iter().filter_map(|(_, value)| Notice::parse(&value?));

@@ -1,11 +1,8 @@
-//! The key with which this node connects to remote nodes.
+//! Checks for the key that this node uses to connect to remote nodes.
 
 use pacemaker_client::remote::key::{Key, KeyError};
 
-/// Whether this node has one.
-///
-/// # Errors
-/// It has none; the text says where it was looked for.
+/// If the key is missing, the error names the paths that were searched.
 pub fn check() -> Result<(), KeyError> {
     Key::find(|name| std::env::var(name).ok()).map(|_| ())
 }

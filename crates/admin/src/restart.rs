@@ -1,7 +1,6 @@
-//! Restarting a resource: it stops with what depends on it, and all of these start again. Nothing else
-//! is touched.
+//! Restarts a resource and the resources that depend on it, and no others.
 //!
-//! What will stop is worked out on a copy of the document before anything is changed.
+//! The affected resources are determined on a copy of the CIB before anything is changed.
 //! Source: `spec/cli-pacemaker.md` §8.2.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,26 +22,24 @@ use crate::params::{self, Kind, Parameter};
 use crate::progress::{OnProgress, Progress};
 use crate::wait_idle::{self, Work};
 
-/// So often in a row an idle controller was asked that has something left to do: it will not do it.
+/// Give up on pending actions after the controller was idle for this many consecutive polls.
 const IDLE_ENOUGH: u32 = 20;
 
-/// What is to be restarted.
+/// The arguments of a restart.
 pub struct Restart<'a> {
-    /// The resource.
     pub resource: &'a str,
-    /// Only where it runs on this node.
+    /// Restart only on this node.
     pub node: Option<&'a str>,
-    /// When to give up.
     pub deadline: Instant,
     /// Whether the user interrupted the command.
     pub is_interrupted: &'a dyn Fn() -> bool,
 }
 
-/// Restarts a resource, or what of it runs on a node.
+/// Restarts a resource, or its instances on one node.
 ///
 /// # Errors
-/// It does not run there, the cluster would not stop it, or something did not stop or start. What kept
-/// it from running is taken back in any case.
+/// It is not running there, the cluster would not stop it, or a resource failed to stop or start.
+/// The temporary target role or ban is reverted even on error.
 pub fn restart(
     cluster: &mut Cluster,
     wish: &Restart<'_>,
@@ -103,14 +100,14 @@ fn scheduler_input(view: &View) -> scheduler::Input {
     scheduler::Input { now, local_offset, ..Default::default() }.in_cluster(&view.cib)
 }
 
-/// What a restart will do.
+/// The predicted effect of a restart.
 struct Plan {
     hold: Hold,
-    /// What runs now.
+    /// The current placement.
     before: Count,
-    /// What runs when the cluster is left alone.
+    /// The placement that the cluster would reach without the restart.
     usual: Count,
-    /// What runs while the resource is held.
+    /// The placement while the resource is kept stopped.
     held: Count,
     /// What stops, and where.
     stops: Vec<Place>,
@@ -133,10 +130,10 @@ impl Plan {
     }
 }
 
-/// A resource (all instances of a clone's member together) on a node.
+/// A resource id, without instance number, and a node name.
 type Place = (EcoString, EcoString);
 
-/// How many instances run where.
+/// The number of active instances per resource and node.
 struct Count(BTreeMap<Place, usize>);
 
 impl Count {
@@ -158,7 +155,7 @@ impl Count {
         self.0.iter().filter(|((other, _), _)| other == unit).map(|(_, times)| times).sum()
     }
 
-    /// The places where fewer instances run in `other`.
+    /// The entries that have fewer instances in `other`.
     fn lost_in(&self, other: &Count) -> Vec<Place> {
         self.0
             .iter()
@@ -168,14 +165,15 @@ impl Count {
     }
 }
 
-/// Where everything runs when the cluster has done what the document wants.
+/// The placement after all scheduled actions have completed.
 fn outcome(cluster: &Cluster) -> Count {
     let input = scheduler_input(&cluster.view);
     let settled = whatif::settle(&cluster.view.cib, Play { input, brief: true, ..Play::default() });
     Count::of(&settled.placement())
 }
 
-/// Waits until `is_left` holds nowhere; `left` makes an error of those where it stays so.
+/// Waits until `is_pending` is false for all `places`. If the cluster goes idle first, `to_error`
+/// builds the error from the remaining ones.
 fn wait(
     cluster: &mut Cluster,
     wish: &Restart<'_>,
@@ -185,7 +183,7 @@ fn wait(
 ) -> Result<(), AdminError> {
     let mut work = Work::watch(&cluster.source, cluster.tool, IDLE_ENOUGH)?;
     loop {
-        // Whether the cluster is at work is asked first: what it does meanwhile is seen.
+        // Check for idleness before reading the CIB, so that no final action is missed.
         let is_over = work.is_over(&mut cluster.source)?;
         cluster.refresh()?;
         let now = Count::of(&cluster.view.sched.placement());
@@ -209,16 +207,17 @@ fn wait(
     }
 }
 
-/// What keeps a resource from running until it has stopped.
+/// The temporary change that makes the cluster stop a resource.
 enum Hold {
-    /// A target role, by the resources that have to have it, with their own before.
+    /// `target-role=Stopped` on these resources, each listed with its previous value.
     Role(Vec<(String, Option<String>)>),
-    /// A constraint, which only one node heeds.
+    /// A ban, for a restart on a single node.
     Ban { resource: String, node: String },
 }
 
 impl Hold {
-    /// The way to stop what is meant and no more, and the ids of the primitives that are meant.
+    /// Chooses a change that stops only what was requested. Also returns the ids of the requested
+    /// primitives.
     fn for_restart(
         cluster: &Cluster,
         wish: &Restart<'_>,
@@ -241,7 +240,7 @@ impl Hold {
         let whole = whole.last();
         let node = match wish.node {
             Some(node) => Some(cluster.name_of(cluster.node(node)?)),
-            // An instance is where it runs.
+            // Naming a clone instance selects the node that it runs on.
             None if whole.is_some() && cluster.is_instance_name(rsc, name) => {
                 let place = sched.current_node(rsc).map(|node| cluster.name_of(node));
                 Some(place.ok_or_else(|| not_running(None))?)
@@ -267,9 +266,9 @@ impl Hold {
         }
     }
 
-    /// Takes all back, also when something of it fails.
+    /// Reverts all changes, continuing after errors.
     fn end(&self, cluster: &mut Cluster, tell: OnProgress<'_>) -> Result<(), AdminError> {
-        // Where the pairs are is looked up in what was read last.
+        // The pairs are looked up in `cluster.view`, which must be current.
         cluster.refresh()?;
         match self {
             Hold::Role(all) => {
@@ -293,7 +292,7 @@ fn target_role(id: &str) -> Parameter<'_> {
     Parameter { resource: id, kind, name: "target-role", force: true, ..Parameter::default() }
 }
 
-/// The resource, and what in it has a target role of its own, which would go before the other's.
+/// The target roles of the resource and of any descendants that override it.
 fn own_roles(cluster: &Cluster, id: &str) -> Vec<(String, Option<String>)> {
     let own = |id: &str| (id.to_owned(), params::own_value(cluster, &target_role(id)));
     let inner = cluster.configured(id).into_iter().flat_map(|element| element.descendants());
@@ -312,8 +311,8 @@ mod tests {
     use super::*;
     use crate::moves::{Move, relocate};
 
-    /// Three nodes. A group `g` of `a`, `b` and `c` and `w`, which needs `b`, run on n1; `k` holds `kk`
-    /// and `m` the promotable `s` (n1 has the primary) on all of them; `free` is not managed.
+    /// Three nodes. Group `g` (`a`, `b`, `c`) and `w` (ordered after `b`) run on n1. Clone `k` of
+    /// `kk` and promotable clone `m` of `s` run on all nodes, promoted on n1. `free` is unmanaged.
     fn cluster() -> Cluster {
         let runs = [
             ("a", "start", 1),
@@ -386,7 +385,7 @@ mod tests {
         Cluster::of_document(Arc::new(xml::parse(&text).unwrap()), "test").unwrap()
     }
 
-    /// What a restart stops: resource and node.
+    /// What a restart would stop, as "resource node".
     fn stops(resource: &str, node: Option<&str>) -> Result<Vec<String>, AdminError> {
         let (cluster, deadline) = (cluster(), Instant::now());
         let plan =

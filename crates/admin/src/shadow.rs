@@ -1,4 +1,4 @@
-//! Shadow copies: documents to try things on, each in a file of its own.
+//! Shadow CIBs: named copies of the CIB in which changes can be prepared and then committed.
 //! Source: `spec/cli-pacemaker.md` §7.3.
 
 use std::os::unix::fs::DirBuilderExt;
@@ -11,36 +11,27 @@ use xml::Element;
 use crate::file_cib;
 use crate::source::{Call, CibLocation, OpenMode, call};
 
-/// Why a shadow copy was not read or written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ShadowError {
-    /// Its file cannot be read.
     #[error("Could not access shadow instance '{0}': {1}")]
     Unread(String, Rc),
-    /// There is something else in its file.
     #[error("Shadow instance '{0}' is no XML: {1}")]
     NoXml(String, String),
-    /// There is no place for it.
     #[error("Couldn't create user-specific shadow directory {0}: {1}")]
     NoFolder(String, Rc),
-    /// Its file cannot be written.
     #[error("Could not create shadow instance '{0}': {1}")]
     Unwritten(String, Rc),
-    /// Its file cannot be removed.
     #[error("Could not remove shadow instance '{0}': {1}")]
     Kept(String, Rc),
-    /// It has nothing that could be the cluster's.
     #[error("Shadow instance '{0}' holds no configuration")]
     Empty(String),
-    /// The cluster cannot be reached.
     #[error("Could not connect to CIB: {0}")]
     NoCluster(Rc),
-    /// The cluster does not want it.
     #[error("Could not commit shadow instance '{0}' to the CIB: {1}")]
     Refused(String, Rc),
 }
 
-/// The names of all.
+/// The names of all shadow CIBs, sorted.
 pub fn names(location: &CibLocation) -> Vec<String> {
     let files = std::fs::read_dir(location.effective_shadow_dir()).into_iter().flatten().flatten();
     let names = files
@@ -50,30 +41,24 @@ pub fn names(location: &CibLocation) -> Vec<String> {
     names
 }
 
-/// Reads one.
-///
-/// # Errors
-/// [`ShadowError::Unread`], [`ShadowError::NoXml`].
 pub fn read(location: &CibLocation, name: &str) -> Result<Element, ShadowError> {
     let text = std::fs::read_to_string(location.shadow_file(name))
         .map_err(|error| ShadowError::Unread(name.to_owned(), Rc::of_io(&error)))?;
     xml::parse(&text).map_err(|error| ShadowError::NoXml(name.to_owned(), error.to_string()))
 }
 
-/// Writes one, new or not.
-///
-/// # Errors
-/// [`ShadowError::NoFolder`], [`ShadowError::Unwritten`].
+/// Creates or overwrites a shadow CIB.
 pub fn save(location: &CibLocation, name: &str, document: &Element) -> Result<(), ShadowError> {
     let file = location.shadow_file(name);
     make_own_dir(location, &file)?;
-    // The configuration may hold passwords: whatever the caller's umask, it is not for everybody.
+    // The CIB may contain passwords, so it must not be world-readable regardless of the caller's
+    // umask.
     rustix::process::umask(Mode::from_raw_mode(0o026));
     file_cib::save(&file, document).map_err(|rc| ShadowError::Unwritten(name.to_owned(), rc))
 }
 
-/// Makes the user's own directory for shadow copies, which nobody else looks into. One that
-/// `CIB_shadow_dir` names is for whoever named it to make.
+/// Creates `~/.cib` with mode 0700 if needed. A directory named by `CIB_shadow_dir` is never
+/// created.
 fn make_own_dir(location: &CibLocation, file: &Path) -> Result<(), ShadowError> {
     let is_own = |dir: &Path| dir.file_name().is_some_and(|name| name == ".cib");
     let Some(dir) = file.parent().filter(|dir| is_own(dir) && !dir.exists()) else {
@@ -88,10 +73,7 @@ fn make_own_dir(location: &CibLocation, file: &Path) -> Result<(), ShadowError> 
         .map_err(|error| ShadowError::NoFolder(dir.display().to_string(), Rc::of_io(&error)))
 }
 
-/// Removes one. That there is none is no error.
-///
-/// # Errors
-/// [`ShadowError::Kept`].
+/// Deletes a shadow CIB. Succeeds if it does not exist.
 pub fn remove(location: &CibLocation, name: &str) -> Result<(), ShadowError> {
     match std::fs::remove_file(location.shadow_file(name)) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
@@ -101,10 +83,8 @@ pub fn remove(location: &CibLocation, name: &str) -> Result<(), ShadowError> {
     }
 }
 
-/// Makes the configuration of one that of the cluster; with `all` also the status.
-///
-/// # Errors
-/// It cannot be read, is empty, or the cluster refuses it.
+/// Replaces the cluster's configuration with the shadow CIB's. With `all`, also replaces the
+/// status.
 pub fn commit(
     location: &CibLocation,
     tool: &'static str,

@@ -1,7 +1,6 @@
-//! Where a tool's CIB comes from: the cluster (this host's, or with `CIB_port` another one's),
-//! `CIB_file`, or a shadow copy.
+//! Selects and opens a CIB: the local cluster, a remote cluster, a file or a shadow CIB.
 //!
-//! One call shape for all of them (that of the CIB manager's IPC), so that tools do not care.
+//! All of them accept the same requests, modeled on the CIB manager's IPC.
 //! Source: `spec/cli-pacemaker.md` §4, `spec/pacemaker-ipc.md` §4.
 
 use std::io::{self, Read};
@@ -25,16 +24,16 @@ use crate::password;
 pub use cib::FEATURE_SET;
 pub use cib::operation::call;
 
-/// How long a daemon that only starts is waited for.
+/// How long to wait for a daemon that is still starting.
 pub const PATIENCE: Duration = Duration::from_secs(5);
-/// How long the CIB manager may take to answer.
+/// The default timeout for a reply from the CIB manager.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Stands between a tool's name and the resource whose agent runs it. What agents write down is not
-/// an administrator's change.
+/// Separates tool and resource in the client name when a resource agent runs a tool. This
+/// distinguishes an agent's changes from an administrator's.
 pub const AGENT: char = '@';
 
-/// The name that a tool's changes are recorded under. An agent's has its resource.
+/// The client name recorded with changes: `TOOL`, or `TOOL@RESOURCE` inside a resource agent.
 fn client_name(tool: &str) -> String {
     match variable("OCF_RESOURCE_INSTANCE") {
         Some(resource) => format!("{tool}{AGENT}{resource}"),
@@ -49,27 +48,24 @@ pub enum OpenMode {
     ReadWrite,
 }
 
-/// One operation.
+/// A CIB request.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Call<'a> {
     /// `cib_query`, `cib_modify`, ….
     pub op: &'a str,
-    /// A section, or an XPath when the option says so.
+    /// A section name, or an XPath expression if `options` has the XPath flag.
     pub section: Option<&'a str>,
-    /// What belongs to the operation.
     pub data: Option<&'a Element>,
-    /// See [`call`].
+    /// Flags from [`call`].
     pub options: u32,
-    /// The node that shall do it.
+    /// The node that should process the request.
     pub host: Option<&'a str>,
 }
 
-/// How an operation ended.
 #[derive(Clone, Debug)]
 pub struct Answer {
-    /// The result.
     pub rc: Rc,
-    /// What was asked for, or what explains a failure.
+    /// The requested data, or details of a failure.
     pub output: Option<Element>,
 }
 
@@ -199,7 +195,6 @@ impl CibLocation {
     }
 }
 
-/// The login name of a user.
 pub fn user_name(uid: u32) -> Option<String> {
     account::user_name(uid)
 }
@@ -213,7 +208,7 @@ pub fn result_code(error: ClientError) -> Rc {
     }
 }
 
-/// Why there is no connection to a daemon of this host, as far as tools tell.
+/// The result code that tools report when they cannot connect to a local daemon.
 pub fn no_connection(error: ClientError) -> Rc {
     if result_code(error) == Rc::EACCES { Rc::CONNECTION_DENIED } else { Rc::ENOTCONN }
 }
@@ -223,7 +218,7 @@ impl Source {
         Ok(Source { inner: Inner::File(FileCib::open(path)?), user, timeout: TIMEOUT })
     }
 
-    /// A copy that changes can be tried on.
+    /// A CIB whose changes are not saved.
     pub(crate) fn on_paper(document: Arc<Element>) -> Source {
         Source { inner: Inner::File(FileCib::on_paper(document)), user: None, timeout: TIMEOUT }
     }
@@ -240,10 +235,8 @@ impl Source {
         Ok(Source { inner: Inner::Live(Box::new(live)), user, timeout: TIMEOUT })
     }
 
-    /// Opens the CIB of another host's cluster. Asks for the password if nobody gave it.
-    ///
-    /// # Errors
-    /// `ENOTCONN` when nobody answers, `EPERM` when TLS fails, `EPROTO` when the login is refused.
+    /// Fails with `ENOTCONN` if the host is unreachable, `EPERM` if TLS fails, and `EPROTO` if the
+    /// login is rejected.
     fn open_remote(tool: &str, target: &Target, user: Option<String>) -> Result<Source, Rc> {
         match Live::connect_to(target, tool) {
             Ok(live) => Ok(Source { inner: Inner::Remote(Box::new(live)), user, timeout: TIMEOUT }),
@@ -260,17 +253,17 @@ impl Source {
         }
     }
 
-    /// How long an operation may take from now on.
+    /// Sets the timeout for subsequent requests.
     pub fn set_timeout(&mut self, timeout: Duration) {
         self.timeout = timeout;
     }
 
-    /// Whether this is a cluster's CIB, this host's or another one's.
+    /// Whether this is the CIB of a running cluster, local or remote.
     pub fn is_live(&self) -> bool {
         matches!(self.inner, Inner::Live(_) | Inner::Remote(_))
     }
 
-    /// Whether this is the CIB of the cluster that this host is in.
+    /// Whether this is the CIB of the local cluster.
     pub fn is_local(&self) -> bool {
         matches!(self.inner, Inner::Live(_))
     }
@@ -278,7 +271,8 @@ impl Source {
     /// Performs an operation.
     ///
     /// # Errors
-    /// Only what kept the operation from being answered; its own result is in the [`Answer`].
+    /// The request could not be processed at all. The result of the operation itself is in the
+    /// [`Answer`].
     pub fn call(&mut self, call: &Call<'_>) -> Result<Answer, Rc> {
         match &mut self.inner {
             Inner::File(file) => file.call(call, self.user.as_deref()),
@@ -304,7 +298,7 @@ impl Source {
         }
     }
 
-    /// The whole document.
+    /// Reads the whole CIB.
     pub fn document(&mut self) -> Result<Element, Rc> {
         let answer = self.call(&Call { op: "cib_query", ..Call::default() })?;
         match (answer.rc, answer.output) {
@@ -314,13 +308,14 @@ impl Source {
         }
     }
 
-    /// Asks for notifications of changes; they come as events of [`connection`](Self::connection).
+    /// Subscribes to change notifications, which arrive as events on
+    /// [`connection`](Self::connection).
     pub fn subscribe(&mut self) -> Result<(), Rc> {
         let Some(live) = self.connection() else { return Err(Rc::EOPNOTSUPP) };
         live.subscribe().map_err(result_code)
     }
 
-    /// The connection to the cluster.
+    /// `None` for a file.
     pub fn connection(&mut self) -> Option<&mut Live> {
         match &mut self.inner {
             Inner::Live(live) | Inner::Remote(live) => Some(live),
@@ -329,11 +324,11 @@ impl Source {
     }
 }
 
-/// What to do about a request that the cluster's messages have no room for.
+/// The error message for a request that exceeds the IPC size limit.
 fn too_long(call: &Call<'_>) -> String {
     let limit = default_buffer();
     let size = call.data.map_or(0, |data| frame::compress(&data.to_text()).len());
-    // Room for what goes with the data, rounded as people write it.
+    // Allow for the message envelope and round up to whole MiB.
     let wanted = (size + size / 8).next_multiple_of(1 << 20);
     format!(
         "The request has {size} bytes when compressed, and messages to the cluster may have {limit}. \
@@ -342,13 +337,12 @@ fn too_long(call: &Call<'_>) -> String {
     )
 }
 
-/// Whether access control took the attributes of the root out of a document: its versions, the schema,
-/// and whether there is quorum.
+/// Whether ACLs hide the root element's attributes: the version, schema and quorum state.
 pub fn hides_root(cib: &Element) -> bool {
     cib.get("epoch").is_none() && cib.get("validate-with").is_none()
 }
 
-/// A new document with nothing in it; `None` when there is no such schema.
+/// An empty CIB, or `None` if the schema is unknown.
 pub fn empty_cib(schema: Option<&str>) -> Option<Element> {
     let mut document = cib::empty(1);
     order_counters(&mut document);
@@ -365,7 +359,7 @@ pub fn empty_cib(schema: Option<&str>) -> Option<Element> {
     Some(document)
 }
 
-/// Puts a new document's counters into the order newer versions write.
+/// Orders the version attributes as newer Pacemaker releases do.
 pub fn order_counters(document: &mut Element) {
     for counter in ["admin_epoch", "epoch", "num_updates"] {
         let value = document.unset(counter).unwrap_or_else(|| "0".into());
@@ -373,21 +367,20 @@ pub fn order_counters(document: &mut Element) {
     }
 }
 
-/// Documents become a tenth of their size when packed, the most monotonous ones a hundredth. What
-/// becomes less was made to fill somebody's memory, and is not unpacked to its end.
+/// CIBs compress by a factor of 10 to 100. A file that exceeds this ratio is rejected as a
+/// decompression bomb.
 const UNPACKED_TIMES: usize = 1000;
-/// So much is unpacked in any case.
+/// The ratio limit applies only above this decompressed size.
 const UNPACKED_MIN: usize = 16 << 20;
 
-/// Whether the name of a file says that it is packed.
 fn is_packed(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "bz2")
 }
 
-/// The text in the bytes of a file; one whose name ends in `.bz2` is unpacked.
+/// Decodes a file's content, decompressing it if the name ends in `.bz2`.
 ///
 /// # Errors
-/// Invalid data: no bzip2, no text, or more than [`TEXT_MAX`](base::limits::TEXT_MAX).
+/// Invalid bzip2 data, invalid text, or more than [`TEXT_MAX`](base::limits::TEXT_MAX) bytes.
 pub fn text_of(path: &Path, bytes: Vec<u8>) -> io::Result<String> {
     if is_packed(path) {
         let most = bytes.len().saturating_mul(UNPACKED_TIMES).max(UNPACKED_MIN) as u64;
@@ -403,10 +396,7 @@ pub fn text_of(path: &Path, bytes: Vec<u8>) -> io::Result<String> {
     }
 }
 
-/// The bytes that a file of that name has for a text.
-///
-/// # Errors
-/// There is no memory for it.
+/// The inverse of [`text_of`].
 pub fn packed(path: &Path, text: String) -> io::Result<Vec<u8>> {
     if !is_packed(path) {
         return Ok(text.into_bytes());
@@ -416,29 +406,21 @@ pub fn packed(path: &Path, text: String) -> io::Result<Vec<u8>> {
     Ok(packed)
 }
 
-/// Prepares the heap for the document in a file.
 pub(crate) fn make_room_for(path: &Path) {
     if let Ok(file) = std::fs::metadata(path) {
-        // Documents become a tenth of their size when packed, or less.
+        // CIBs compress by a factor of 10 or more.
         let times = if is_packed(path) { 10 } else { 1 };
         crate::heap::make_room(file.len().saturating_mul(times));
     }
 }
 
-/// Reads a text file, in whatever encoding it declares; one whose name ends in `.bz2` is unpacked.
-///
-/// # Errors
-/// What the system says; invalid data for what is no text, or too long.
+/// Reads an XML file in its declared encoding, decompressing it if the name ends in `.bz2`.
 pub fn read_file(path: &str) -> io::Result<String> {
     let path = Path::new(path);
     make_room_for(path);
     text_of(path, crate::in_place::read(path)?.0)
 }
 
-/// Reads all of stdin.
-///
-/// # Errors
-/// As [`read_file`].
 pub fn read_stdin() -> io::Result<String> {
     xml::read(io::stdin().lock())
 }

@@ -1,8 +1,8 @@
-//! Transient attributes as the document has them, apart from what the attribute managers know.
+//! Removes stale transient attributes: those that are in the CIB but unknown to the attribute
+//! managers.
 //!
-//! The managers hold these attributes and write them into the document. They forget those of a node
-//! that left; one that stays in the document all the same cannot be deleted through them, since they
-//! write nothing about what they do not know.
+//! The attribute managers drop a node's attributes when it leaves. If one remains in the CIB, it
+//! must be deleted directly, because they ignore requests to delete unknown attributes.
 
 use cib::Rc;
 use pacemaker_client::attrd::Attrd;
@@ -12,21 +12,15 @@ use crate::nodes::Node;
 use crate::nvpairs::AttributeError;
 use crate::source::{Call, PATIENCE, Source, call, result_code};
 
-/// One that the document has.
+/// A transient attribute in the CIB.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pair {
-    /// Its XML id.
     id: String,
-    /// Its name.
     pub(crate) name: String,
-    /// Its value.
     pub(crate) value: String,
 }
 
-/// A node's attributes in the document whose names are meant.
-///
-/// # Errors
-/// [`AttributeError::Cib`].
+/// A node's transient attributes in the CIB whose names satisfy the predicate.
 pub(crate) fn in_document(
     source: &mut Source,
     node: &Node,
@@ -55,11 +49,8 @@ pub(crate) fn in_document(
     Ok(pairs.filter(|pair| is_meant(&pair.name)).collect())
 }
 
-/// Removes those of a node that are meant and that no attribute manager knows. Call it before the
-/// managers are asked to delete the others: afterwards they know none.
-///
-/// # Errors
-/// [`AttributeError::Cib`], [`AttributeError::Refused`].
+/// Removes a node's matching stale attributes. Call this before deleting through the attribute
+/// manager; afterwards, all of them would look stale.
 pub fn remove(
     source: &mut Source,
     tool: &'static str,

@@ -1,4 +1,4 @@
-//! What was changed in the configuration, and taking it back.
+//! Describes and undoes configuration changes recorded in the change journal.
 
 use cib::CibVersion;
 use cib::journal::{HIDDEN, Journal, Missing, is_secret};
@@ -8,24 +8,24 @@ use xml::Element;
 use crate::change::{self, CibStore, CommitError};
 use crate::source;
 
-/// Why a change was not taken back. The configuration is as it was.
+/// Why an undo failed. The configuration is unchanged.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum UndoError {
-    /// It is too old, or never was.
+    /// The change is too old or never existed.
     #[error("there is no change {}: `quorate changes` lists those that are kept", number(*.0))]
     Unknown(CibVersion),
-    /// This node was away, or the journal cannot be read.
+    /// The journal has a gap because this node was offline, or is unreadable.
     #[error("this node does not know what was before change {}: try another one", number(*.0))]
     Broken(CibVersion),
-    /// The journal is not written yet.
+    /// The latest change is not in the journal yet.
     #[error("the configuration was changed a moment ago: try again in some seconds")]
     Behind,
-    /// Later changes stand in the way, or the cluster refuses.
+    /// A later change conflicts, or the cluster rejected the patch.
     #[error(transparent)]
     Commit(#[from] CommitError),
 }
 
-/// What people call a change: its version, without the counters that were not raised.
+/// The change number shown to users: `[ADMIN_EPOCH.]EPOCH[+NUM_UPDATES]`.
 pub fn number(version: CibVersion) -> String {
     let mut number = match version.admin_epoch {
         0 => version.epoch.to_string(),
@@ -37,7 +37,7 @@ pub fn number(version: CibVersion) -> String {
     number
 }
 
-/// The change that people call so.
+/// Parses a change [`number`].
 pub fn version_of(number: &str) -> Option<CibVersion> {
     let (number, num_updates) = match number.split_once('+') {
         Some((number, updates)) => (number, updates.parse().ok()?),
@@ -50,8 +50,8 @@ pub fn version_of(number: &str) -> Option<CibVersion> {
     Some(CibVersion { admin_epoch, epoch: epoch.parse().ok()?, num_updates })
 }
 
-/// Whether an administrator made a change with that program. Controllers keep some options and the
-/// list of nodes, agents keep notes ([`source::AGENT`]).
+/// Whether a change by this client was made by an administrator, rather than by the controller or a
+/// resource agent ([`source::AGENT`]).
 pub fn is_manual(client: &str) -> bool {
     client != "crmd" && !client.contains(source::AGENT)
 }
@@ -61,11 +61,8 @@ pub fn last_by_hand(journal: &Journal) -> Option<CibVersion> {
     journal.changes().find(|change| is_manual(&change.client)).map(|change| change.version)
 }
 
-/// Takes a change back as a patch: what was changed after it stays. Returns what could not be taken
-/// back, in sentences.
-///
-/// # Errors
-/// See [`UndoError`].
+/// Undoes a change while preserving later ones. Returns a message for each value that could not be
+/// restored.
 pub fn undo(
     keeper: &mut dyn CibStore,
     journal: &Journal,
@@ -83,7 +80,7 @@ pub fn undo(
     Ok(left)
 }
 
-/// Former passwords are not known: the present ones stay.
+/// The journal does not store old passwords, so keep the current ones.
 fn keep_passwords(before: &mut Element, after: &Element, left: &mut Vec<String>) {
     before.retain_children(|pair| {
         let is_lost = pair.name() == "nvpair" && pair.get("value") == Some(HIDDEN);
@@ -109,11 +106,10 @@ fn keep_passwords(before: &mut Element, after: &Element, left: &mut Vec<String>)
     }
 }
 
-/// So many characters of a value are shown to people.
+/// Longer values are truncated to this many characters.
 const SHOWN_MAX: usize = 200;
 
-/// What a change did, a line for each object, as people read it: one line is one, and long values
-/// are cut.
+/// Like [`describe`], but for a terminal: line breaks are escaped and long values truncated.
 pub fn summarize(before: &Element, after: &Element) -> Vec<String> {
     let mut all = describe(&brief(before), &brief(after));
     for line in &mut all {
@@ -122,7 +118,8 @@ pub fn summarize(before: &Element, after: &Element) -> Vec<String> {
     all
 }
 
-/// A document with the beginnings of its long values. Those that differ only behind it still do.
+/// A copy of the CIB with long values truncated. Values that differ only in the removed part remain
+/// distinct.
 fn brief(cib: &Element) -> Element {
     let mut brief = cib.clone();
     let is_long = |value: &str| value.len() > SHOWN_MAX && value.chars().count() > SHOWN_MAX;
@@ -138,7 +135,7 @@ fn brief(cib: &Element) -> Element {
     brief
 }
 
-/// What a change did, a line for each object.
+/// Describes a change, one line per object.
 pub fn describe(before: &Element, after: &Element) -> Vec<String> {
     let Some(patch) = cib::diff::diff(before, after) else { return Vec::new() };
     patch::changes(&patch)
@@ -178,7 +175,7 @@ fn shown(element: &Element, name: &str) -> String {
     if is_hidden { HIDDEN.to_owned() } else { element.get(name).unwrap_or_default().to_owned() }
 }
 
-/// An object as a line names it.
+/// How an element is named in a description.
 fn object(element: &Element, owner: Option<&str>) -> String {
     let own = element.id().unwrap_or_default();
     let of = match owner {
@@ -212,7 +209,7 @@ fn last_id(path: &str) -> Option<&str> {
     ids(path).last()
 }
 
-/// The object that an address leads into: a resource, a node, a constraint, a set of options.
+/// The id of the outermost object in a patch path: a resource, node, constraint or option set.
 fn owner(path: &str) -> Option<&str> {
     ids(path).next()
 }
@@ -235,7 +232,7 @@ mod tests {
         fn patch(&mut self, patch: &Element) -> Result<(), Refusal> {
             let mut new =
                 patch::apply(&self.cib, patch).map_err(|rc| Refusal::Other(rc.to_string()))?;
-            // As the CIB manager does for every change of the configuration.
+            // The CIB manager increments the epoch for every configuration change.
             new.set("epoch", (CibVersion::of(&self.cib).epoch + 1).to_string());
             self.becomes(new);
             Ok(())
@@ -257,7 +254,7 @@ mod tests {
             self.cib = new;
         }
 
-        /// Other resources, in another version.
+        /// Replaces the resources section and increments the epoch.
         fn change(&mut self, resources: &str) -> CibVersion {
             let mut new = self.cib.clone();
             let epoch = CibVersion::of(&new).epoch + 1;

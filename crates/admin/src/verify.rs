@@ -1,4 +1,4 @@
-//! Is a configuration one that the cluster can work with?
+//! Checks a configuration against its schema and with the scheduler.
 
 use std::sync::Arc;
 
@@ -8,27 +8,23 @@ use scheduler::{Input, PlanOptions};
 use status::{Words, clock, messages};
 use xml::Element;
 
-/// What was found in a configuration.
 #[derive(Clone, Debug)]
 pub struct Findings {
-    /// Where it breaks the rules of its schema. What follows is only known without such.
+    /// Schema violations. If there are any, the scheduler is not run.
     pub problems: Vec<Problem>,
-    /// What the scheduler has to say.
+    /// The scheduler's messages.
     pub messages: Vec<Message>,
 }
 
 impl Findings {
-    /// What must be mended.
     pub fn errors(&self) -> usize {
         self.problems.len() + self.count(Severity::ConfigError)
     }
 
-    /// What may be meant so.
     pub fn warnings(&self) -> usize {
         self.count(Severity::ConfigWarning)
     }
 
-    /// Whether nothing speaks against it.
     pub fn is_clean(&self) -> bool {
         self.errors() + self.warnings() == 0
     }
@@ -38,7 +34,7 @@ impl Findings {
     }
 }
 
-/// Checks a whole document, and says what was found in these words.
+/// Checks a whole CIB. `words` selects the Pacemaker version whose wording is used.
 pub fn verify(mut cib: Element, words: Words) -> Findings {
     cib.child_or_new("status");
     if let Err(problems) = cib::schema::validate(&cib) {

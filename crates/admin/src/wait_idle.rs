@@ -1,4 +1,4 @@
-//! Waiting until the cluster is where it was told to go.
+//! Waits until the cluster has no pending actions.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -12,27 +12,22 @@ use xml::Element;
 use crate::error::AdminError;
 use crate::source::{CibLocation, OpenMode, PATIENCE, Source, result_code};
 
-/// How often the cluster is asked.
 pub const STEP: Duration = Duration::from_millis(500);
-/// How long people wait who do not say how long.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(3600);
-/// So often in a row the controller is idle, whatever there might be to do.
+/// Ignore pending actions after the controller was idle for this many consecutive polls.
 const IDLE_ENOUGH: u32 = 4;
 
-/// Waits until the cluster that the environment names has nothing left to do.
-///
-/// # Errors
-/// [`AdminError::Unsettled`] after that time; what keeps from asking.
+/// Opens the CIB and calls [`until_idle`].
 pub fn wait(location: &CibLocation, tool: &'static str, span: Duration) -> Result<(), AdminError> {
     let deadline = Instant::now() + span;
     let mut source = location.open(tool, OpenMode::ReadOnly).map_err(AdminError::Refused)?;
     until_idle(&mut source, tool, deadline)
 }
 
-/// Waits until the designated controller is idle and the scheduler finds nothing left to do.
+/// Waits until the DC is idle and the scheduler has no actions left.
 ///
 /// # Errors
-/// As [`wait`].
+/// [`AdminError::Unsettled`] on timeout, or the error of a failed query.
 pub fn until_idle(
     source: &mut Source,
     tool: &'static str,
@@ -48,22 +43,20 @@ pub fn until_idle(
     Ok(())
 }
 
-/// What a cluster has to do. A change may have reached the CIB and not the controller yet; on the
-/// other hand there are actions that an idle controller will never do.
+/// Polls both the DC and the scheduler. Neither is enough alone: the DC may not have seen a CIB
+/// change yet, and it never executes some scheduled actions.
 pub(crate) struct Work {
-    /// A file has none: no cluster works on it.
+    /// `None` if the CIB is a file.
     controller: Option<Controld>,
     idle: u32,
     idle_enough: u32,
-    /// What was left to do when it was asked last.
+    /// The pending actions at the last poll.
     pub(crate) pending: Vec<String>,
 }
 
 impl Work {
-    /// Begins to watch; a controller that was idle `idle_enough` times in a row will do nothing more.
-    ///
-    /// # Errors
-    /// [`AdminError::Unasked`].
+    /// Pending actions are ignored once the DC has been idle for `idle_polls_max` consecutive
+    /// polls.
     pub(crate) fn watch(
         source: &Source,
         tool: &'static str,
@@ -79,10 +72,8 @@ impl Work {
         Ok(Work { controller, idle: 0, idle_enough, pending: Vec::new() })
     }
 
-    /// Whether nothing is left to do, or nothing that the cluster will do.
-    ///
-    /// # Errors
-    /// [`AdminError::Unasked`], [`AdminError::Unread`].
+    /// Polls once. Returns whether the cluster has finished all actions that it is going to
+    /// execute.
     pub(crate) fn is_over(&mut self, source: &mut Source) -> Result<bool, AdminError> {
         let ping = self.controller.as_mut().map(|controller| {
             controller
@@ -93,7 +84,7 @@ impl Work {
         let is_idle = match ping {
             None => true,
             Some(Ok(state)) => state == "S_IDLE",
-            // No DC now: there will be an election.
+            // The cluster has no DC; an election will follow.
             Some(Err(Rc::ETIMEDOUT)) => false,
             Some(Err(rc)) => return Err(AdminError::Unasked(rc)),
         };
@@ -104,7 +95,7 @@ impl Work {
     }
 }
 
-/// What the scheduler would have done now, a line each, the last first.
+/// The actions that the scheduler would plan now, one per line, highest id first.
 fn pending_actions(cib: Element) -> Vec<String> {
     let now = clock::now();
     let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };

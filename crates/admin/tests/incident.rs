@@ -1,4 +1,4 @@
-//! The last incident, told from the scheduler's inputs alone: no log is there to help.
+//! Reconstructs incidents from scheduler inputs alone, without logs.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use admin::history::incident::{self, Edit, Evidence, Incident, Problem};
@@ -9,8 +9,8 @@ use xml::Element;
 /// 2026-11-21 08:00:00 UTC
 const BEGUN: i64 = 1_795_248_000;
 
-/// One node's state: whether it is there, and what was done with `web` on it: operation, exit status,
-/// seconds after the beginning, milliseconds that it took.
+/// A node's name, whether it is online, and its history of `web`: operation, exit status, start in
+/// seconds after `BEGUN`, and duration in milliseconds.
 type State<'a> = (&'a str, bool, &'a [(&'a str, i32, i64, i64)]);
 
 fn document(after: i64, states: &[State<'_>]) -> Element {
@@ -69,7 +69,7 @@ impl Evidence for Inputs {
     }
 }
 
-/// The last document is that of today, the others are inputs of transitions.
+/// The last document is the current CIB; the others are scheduler inputs.
 fn told(documents: Vec<Element>) -> Option<Incident> {
     let transitions: Vec<Transition> = documents[..documents.len() - 1]
         .iter()
@@ -119,7 +119,7 @@ fn a_failed_service_is_news_once() {
     let bad = document(1, &[("n1", true, &[STARTED, failed]), ("n2", true, &[])]);
     let again = ("start", 0, 2, 1000);
     let mended = document(9, &[("n1", true, &[failed, again]), ("n2", true, &[])]);
-    // The failure is kept until somebody cleans up. That is no news.
+    // The failure stays in the CIB until a cleanup, but is not a new incident.
     let later = document(900, &[("n1", true, &[failed, again]), ("n2", true, &[])]);
     let incident = told(vec![well.clone(), bad, mended, later]).unwrap();
     assert_eq!(incident.transition, "n2:1");

@@ -1,5 +1,4 @@
-//! Whatever an administrator changed, taking it back gives the configuration from before, with what
-//! others changed meanwhile.
+//! Undoing a random change restores the previous configuration and preserves later changes.
 
 #![allow(clippy::unwrap_used)]
 
@@ -15,7 +14,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::{Element, Node};
 
-/// One request of an administrator.
+/// A CIB request by an administrator.
 struct Change {
     op: Op,
     section: String,
@@ -44,9 +43,9 @@ fn option(name: &str, value: usize) -> Change {
     )
 }
 
-/// Something that people do, to a document of [`sample::document`].
+/// A typical change to a [`sample::document`].
 fn random_change(random: &mut StdRng, serial: usize) -> Change {
-    // Resources that stand alone; those below are in a group.
+    // Pick a resource that is not in a group.
     let resource = format!("rsc{}", random.random_range(0..10));
     match random.random_range(0..7) {
         0 => option("batch-limit", serial),
@@ -107,7 +106,7 @@ impl CibStore for Cluster {
     }
 }
 
-/// The configuration; the order of options among each other means nothing.
+/// The configuration section, with options sorted because their order is irrelevant.
 fn configuration(cib: &Element) -> Element {
     let mut configuration = cib.child("configuration").cloned().unwrap();
     let options = configuration.at_mut(&["crm_config", "cluster_property_set"]).unwrap();
@@ -125,7 +124,7 @@ fn undo_gives_the_configuration_from_before_and_keeps_what_came_after() {
     for serial in 0..2000 {
         let start = sample::document(10, 3);
         let mut cluster = Cluster { cib: Arc::new(start), journal: Journal::default() };
-        // Some history, so that the change is not the first one.
+        // Make sure that the change is not the first in the journal.
         cluster.change(&option("node-health-base", serial));
         let before = cluster.cib.clone();
         let change = random_change(&mut random, serial);

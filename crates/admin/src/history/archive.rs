@@ -1,7 +1,7 @@
-//! Writing a directory as a tar archive, compressed with bzip2, and reading it back.
+//! Creates and extracts the compressed tar archives of reports.
 //!
-//! Only what a report consists of: directories and plain files. What is read comes from another node
-//! and is not trusted: it can only make directories and new files below the place it was given.
+//! Archives come from other nodes and are not trusted: extraction creates only directories and new
+//! regular files, and only below the destination.
 
 use std::fs;
 use std::io::{self, Read, Write};
@@ -12,17 +12,17 @@ use std::time::{Duration, UNIX_EPOCH};
 use super::logs;
 use tar::{Archive, Builder, EntryType, Header};
 
-/// No node's part is larger than this, unpacked.
+/// The maximum extracted size of an archive, in bytes.
 const ALL_MAX: u64 = 8 << 30;
 
-/// Writes `dir` with all below it to `archive`; names in it begin with `top`.
+/// Archives `dir` recursively, under the top-level directory name `top`.
 pub fn pack(dir: &Path, top: &str, archive: &Path) -> io::Result<()> {
-    // Only for the one who asked: masked or not, it is about the inside of a cluster.
+    // Owner only: even with secrets masked, a report reveals the cluster's internals.
     let file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(archive)?;
     pack_to(dir, top, file)?.sync_all()
 }
 
-/// Writes `dir` with all below it to anything; returns that.
+/// Like [`pack`], but writes to `out` and returns it.
 pub fn pack_to<W: Write>(dir: &Path, top: &str, out: W) -> io::Result<W> {
     let out = bzip2::write::BzEncoder::new(out, bzip2::Compression::best());
     let mut out = Builder::new(out);
@@ -47,7 +47,7 @@ fn tree(out: &mut Builder<impl Write>, path: &Path, name: &Path) -> io::Result<(
             tree(out, &entry.path(), &name.join(entry.file_name()))?;
         }
     } else if meta.is_file() {
-        // It may still be written to.
+        // The file may still be growing, so take the size from the content read.
         let content = fs::read(path)?;
         header.set_entry_type(EntryType::Regular);
         header.set_mode(0o600);
@@ -57,12 +57,12 @@ fn tree(out: &mut Builder<impl Write>, path: &Path, name: &Path) -> io::Result<(
     Ok(())
 }
 
-/// Reads an archive whose names begin with `top` into `dest`; returns how many entries it had.
+/// Extracts an archive into `dest` and returns the number of entries. All must be under `top`.
 pub fn unpack(archive: impl Read, top: &str, dest: &Path) -> io::Result<usize> {
     unpack_tar(bzip2::read::BzDecoder::new(archive), dest, &|name| is_below(name, top))
 }
 
-/// Reads a report that somebody sent into `dest`, whatever packed it.
+/// Extracts a report into `dest`, with any supported compression and any top-level directory.
 pub fn unpack_report(archive: &Path, dest: &Path) -> io::Result<usize> {
     let is_inside = |name: &Path| {
         name.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
@@ -94,7 +94,7 @@ fn unpack_tar(
                 if io::copy(&mut entry, &mut file)? < entry.size() {
                     return Err(io::ErrorKind::UnexpectedEof.into());
                 }
-                // When a file was written says when what it tells of happened.
+                // Preserve the modification time: it is used to date transitions.
                 let written = Duration::from_secs(entry.header().mtime().unwrap_or(0));
                 file.set_modified(UNIX_EPOCH + written)?;
             }
@@ -105,7 +105,7 @@ fn unpack_tar(
     if count == 0 {
         return Err(bad("this is no archive"));
     }
-    // The rest is read too, so that the other end does not see a closed pipe.
+    // Drain the input so that the sender does not get a broken pipe.
     io::copy(&mut archive.into_inner(), &mut io::sink())?;
     Ok(count)
 }
@@ -140,7 +140,7 @@ mod tests {
             let read = |top: &str| fs::read(dir.join(top).join(name)).unwrap();
             assert_eq!(read("in"), read("out/n1"), "{name}");
         }
-        // Nothing is overwritten, no other top is taken, nothing is made of half an archive.
+        // Existing files, a different top-level directory and a truncated archive are all errors.
         assert!(unpack(packed.as_slice(), "n1", &dir.join("out")).is_err());
         assert!(unpack(packed.as_slice(), "n2", &dir.join("out")).is_err());
         assert!(unpack(&packed[..packed.len() / 2], "n1", &dir.join("in")).is_err());

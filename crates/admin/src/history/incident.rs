@@ -1,9 +1,9 @@
-//! The last incident: what failed, what the cluster decided and why, what moved, how long each service
-//! was away.
+//! Finds the last incident: what failed, what the cluster decided and why, and each service's
+//! downtime.
 //!
-//! The scheduler's inputs say what was wrong when, since each has the whole state; what is wrong in one
-//! and was not in the one before is news. Logs say when to the millisecond; where there are none, the
-//! operations recorded in the next document have to do.
+//! Each scheduler input holds the whole cluster state, so a problem is new if the previous input
+//! does not have it. Logs provide times to the millisecond. Without logs, times come from the
+//! operation history in the next CIB.
 
 mod away;
 mod words;
@@ -26,105 +26,93 @@ use super::transitions::Transition;
 use crate::undo;
 use away::{Absence, Change, RING};
 
-/// Whatever fails so soon after the last failure belongs to it, in milliseconds.
+/// Failures at most this far apart belong to the same incident.
 const CALM: i64 = 60_000;
-/// A change of the configuration may have to do with what fails so soon after it, in seconds.
+/// A configuration change at most this long before an incident is reported as a possible cause.
 const SUSPICIOUS: i64 = 3600;
-/// So many transitions are looked through.
+/// How many of the latest transitions are searched.
 const LOOKED_THROUGH: usize = 2000;
-/// In so many inputs before an incident the configuration before its last change is looked for.
+/// How many earlier inputs are searched for the configuration that preceded the last change.
 const LOOKED_BACK: usize = 10;
 
-/// Something that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Problem {
-    /// A node is away that should be there.
+    /// A node is unexpectedly offline.
     Lost(String),
-    /// Too few nodes.
     NoQuorum,
-    /// An operation failed.
     Failed {
-        /// The resource.
         resource: String,
         /// `start`, `monitor`, ….
         task: String,
-        /// Where.
         node: String,
-        /// What came of it, with the agent's reason.
+        /// The result, with the agent's exit reason.
         outcome: String,
-        /// When it began, in seconds since 1970.
+        /// Start time, in seconds since 1970.
         at: i64,
-        /// How long it took, in milliseconds.
+        /// Duration, in milliseconds.
         took: i64,
     },
 }
 
-/// How long a service was away.
+/// A service that had downtime.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Service {
-    /// Its id.
     pub id: String,
-    /// Where it ran before.
+    /// Its nodes before the incident.
     pub from: Vec<String>,
-    /// Where it runs afterwards.
+    /// Its nodes after the incident.
     pub to: Vec<String>,
-    /// How long it ran nowhere.
     pub away: Absence,
 }
 
-/// What happened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Incident {
-    /// When it began, in milliseconds since 1970.
+    /// Start time, in milliseconds since 1970.
     pub begun: i64,
-    /// When the last transition that it caused was over, or planned.
+    /// When the last resulting transition ended or, if that is unknown, was calculated.
     pub ended: i64,
-    /// What failed.
     pub troubles: Vec<Problem>,
-    /// What the cluster decided.
     pub decisions: Vec<String>,
-    /// Why so.
+    /// The reason for the most important decision.
     pub why: Option<String>,
-    /// The services that were touched.
     pub services: Vec<Service>,
-    /// Who changed the configuration shortly before, and what.
+    /// Describes a configuration change made shortly before the incident.
     pub change: Option<String>,
-    /// What still is not as it should be.
+    /// Problems that still exist.
     pub left: Vec<String>,
-    /// Nodes of which nobody knows when they fell silent, only when they were missed.
+    /// Lost nodes for which only the time of detection is known, not the time of failure.
     pub missed: Vec<String>,
     /// The first transition that it caused.
     pub transition: String,
 }
 
-/// A change of the configuration that somebody made.
+/// A configuration change by an administrator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Edit {
-    /// When, in seconds since 1970.
+    /// In seconds since 1970.
     pub written: i64,
-    /// Who.
     pub user: String,
-    /// With which program.
+    /// The program that made the change.
     pub client: String,
-    /// On which node.
+    /// The node on which it was made.
     pub origin: String,
-    /// What it did, a line for each object.
+    /// One line per changed object.
     pub what: Vec<String>,
 }
 
-/// Where the search looks things up.
+/// The data from which an incident is reconstructed.
 pub trait Evidence {
-    /// The last change that somebody made up to this version of the document, where changes are kept.
+    /// The last manual change up to this CIB version, if a change journal is available.
     fn last_change(&self, cib: &Element) -> Option<Edit>;
-    /// The scheduler's input of a transition.
+    /// The scheduler input of a transition.
     fn input(&self, transition: &Transition) -> Option<Element>;
-    /// The lines of all logs of a time, in milliseconds since 1970.
+    /// The log lines of all nodes between two times, in milliseconds since 1970.
     fn lines(&self, from: i64, to: i64) -> Vec<Line>;
-    /// The state now, or when the report was made.
+    /// The current CIB, or the one saved in the report.
     fn present(&self) -> Option<Element>;
 }
 
-/// A state of the cluster at a time.
+/// The cluster state at one point in time.
 struct Scene {
     view: View,
     troubles: BTreeSet<Problem>,
@@ -138,7 +126,7 @@ impl Scene {
         Scene { view, troubles }
     }
 
-    /// Where everything ran before nodes were lost: as if those still were there.
+    /// The placement of resources as if the lost nodes were still online.
     fn placement_before(&self, news: &[Problem]) -> Placement {
         let lost = |state: &Element| {
             let name = state.get("uname").unwrap_or("").to_owned();
@@ -184,8 +172,8 @@ fn troubles(view: &View) -> BTreeSet<Problem> {
     all
 }
 
-/// Finds the last incident; `None` when nothing failed in all that is kept. `transitions` are in the
-/// order of time.
+/// Finds the last incident, or `None` if no failure is on record. `transitions` must be sorted by
+/// time.
 pub fn last(transitions: &[Transition], past: &dyn Evidence) -> Option<Incident> {
     let kept = decisive(transitions, past);
     let mut scenes: BTreeMap<usize, Scene> = BTreeMap::new();
@@ -202,7 +190,7 @@ pub fn last(transitions: &[Transition], past: &dyn Evidence) -> Option<Incident>
             scene.troubles.iter().any(|one| before.is_none_or(|b| !b.troubles.contains(one)))
         })
     };
-    // The last transition with news, then those before it that belong to it.
+    // Find the last transition with a new problem, then earlier ones of the same incident.
     let (mut first, mut last): (Option<usize>, Option<usize>) = (None, None);
     for at in (0..kept.len()).rev().take(LOOKED_THROUGH) {
         if let Some(first) = first
@@ -218,13 +206,13 @@ pub fn last(transitions: &[Transition], past: &dyn Evidence) -> Option<Incident>
             first = Some(at);
             last = last.or(first);
         }
-        // What is long over needs no memory.
+        // Free the snapshots that come after the incident.
         if first.is_none() {
             scenes.retain(|seen, _| *seen <= at);
         }
     }
     let (first, mut end) = (first?, last?);
-    // What was decided because of it: until the cluster was at rest.
+    // Include follow-up transitions until the cluster was idle for a second.
     while let Some(next) = kept.get(end + 1)
         && next.begun - kept[end].ended.unwrap_or(kept[end].begun) < 1000
     {
@@ -236,8 +224,8 @@ pub fn last(transitions: &[Transition], past: &dyn Evidence) -> Option<Incident>
     Some(tell(&kept, (first, end), &scenes, past))
 }
 
-/// The transitions whose input is kept. A part of the cluster that was cut off plans, too: where the
-/// others had quorum at that time, theirs count.
+/// The transitions whose input file still exists. Those of an inquorate partition are skipped if
+/// another partition had quorum at the time.
 fn decisive<'a>(transitions: &'a [Transition], past: &dyn Evidence) -> Vec<&'a Transition> {
     let kept: Vec<&Transition> =
         transitions.iter().filter(|transition| transition.file.is_some()).collect();
@@ -265,7 +253,7 @@ fn decisive<'a>(transitions: &'a [Transition], past: &dyn Evidence) -> Vec<&'a T
     decisive
 }
 
-/// What is wrong in a state, in sentences: what `crm status` lists as failures.
+/// Describes the lost nodes, lost quorum and failed operations in a CIB.
 pub fn current_problems(document: Element) -> Vec<String> {
     Scene::new(document).troubles.iter().map(words::trouble).collect()
 }
@@ -305,7 +293,8 @@ fn tell(
     let gone = changes.iter().filter(|change| !change.is_up).map(|change| change.at).min();
     incident.begun = incident.begun.min(gone.unwrap_or(i64::MAX));
     incident.ended = changes.last().map_or(ended, |change| ended.max(change.at));
-    // What came only during the incident may have failed, too. What was before does not concern it.
+    // A service first started during the incident may also have failed. Earlier events do not count
+    // toward its downtime.
     let mut was: BTreeMap<EcoString, (Places, i64)> = BTreeMap::new();
     let mut since = i64::MIN;
     let mut note = |placement: Placement, since: i64| {
@@ -338,8 +327,8 @@ fn tell(
     incident
 }
 
-/// Those that ran before, and were stopped, or lost. `was` has where each ran, and since when that is
-/// known.
+/// The services that were running and were then stopped or lost. `was` holds each service's nodes
+/// and the time from which it is known to have run there.
 fn services(
     was: &BTreeMap<EcoString, (Places, i64)>,
     is: Option<&Placement>,
@@ -347,7 +336,7 @@ fn services(
 ) -> Vec<Service> {
     let mut services = Vec::new();
     for (id, (places, since)) in was {
-        // A service that can be promoted is away while it is promoted nowhere.
+        // A promotable service is down while no instance is promoted.
         let promoted = places.iter().any(|(_, role)| *role == Role::Promoted);
         let counts = |role: Role| !promoted || role == Role::Promoted;
         let names = |places: &[(EcoString, Role)]| -> Vec<String> {
@@ -365,7 +354,7 @@ fn services(
             continue;
         };
         let to = is.map_or(end, |is| names(is.of(id)));
-        // A failure that the cluster was told to ignore.
+        // Skip failures that the cluster is configured to ignore.
         if away.is_over || to != from {
             services.push(Service { id: id.to_string(), from, to, away });
         }
@@ -373,7 +362,7 @@ fn services(
     services
 }
 
-/// What of a plan is explained first: who is promoted, then services, then fence devices.
+/// Which action to explain, lowest first: promotions, then other services, then fence devices.
 fn rank(verb: &str, is_fence_device: bool) -> u8 {
     match (verb, is_fence_device) {
         (_, true) => 2,
@@ -382,7 +371,7 @@ fn rank(verb: &str, is_fence_device: bool) -> u8 {
     }
 }
 
-/// What the plans say, each thing once, and why what matters most of it is so.
+/// The scheduled actions without duplicates, and the reason for the most important one.
 fn decisions(plans: &[&Scene]) -> (Vec<String>, Option<String>) {
     let mut groups: Vec<(String, Vec<String>, String)> = Vec::new();
     let mut seen = BTreeSet::new();
@@ -407,7 +396,7 @@ fn decisions(plans: &[&Scene]) -> (Vec<String>, Option<String>) {
             {
                 let rank = rank(change.verb, plan.sched.rscs[rsc].fence_device);
                 if why.as_ref().is_none_or(|(known, _)| rank < *known) {
-                    // The first sentences say where it runs and what becomes of it.
+                    // Skip the first two sentences, which give the current and planned state.
                     let reason = plan.sched.explain_resource(rsc, None).summary.into_iter().nth(2);
                     why = reason.map(|reason| (rank, reason)).or(why);
                 }
@@ -424,8 +413,8 @@ fn decisions(plans: &[&Scene]) -> (Vec<String>, Option<String>) {
     (told.collect(), why.map(|(_, reason)| reason))
 }
 
-/// The last change as the document names it, and what it did, if the configuration before is in one of
-/// these transitions' inputs.
+/// The last change according to the CIB's own attributes. Includes the differences if an earlier
+/// input has the previous configuration.
 fn told_by_inputs(earlier: &[&Transition], now: &View, past: &dyn Evidence) -> Option<Edit> {
     let get = |name: &str| now.cib.get(name).unwrap_or("").to_owned();
     if !undo::is_manual(&get("update-client")) {
@@ -449,7 +438,7 @@ fn told_by_inputs(earlier: &[&Transition], now: &View, past: &dyn Evidence) -> O
     })
 }
 
-/// What is not as it should be: nodes that are away, services that do not run, with the reason.
+/// Describes the remaining problems: lost nodes, and stopped services with the reason.
 fn left(scene: Scene) -> Vec<String> {
     let sched = &scene.view.sched;
     let nodes = scene.troubles.iter().filter_map(|trouble| match trouble {
@@ -476,7 +465,7 @@ fn left(scene: Scene) -> Vec<String> {
     left
 }
 
-/// Instances of clones that failed, and run no more where they should: the clone itself runs on.
+/// Failed clone instances that have not been restarted, even if the clone runs elsewhere.
 fn missing_instances(scene: &Scene) -> Vec<String> {
     let sched = &scene.view.sched;
     let mut seen = BTreeSet::new();
@@ -500,7 +489,7 @@ fn missing_instances(scene: &Scene) -> Vec<String> {
 }
 
 impl Incident {
-    /// The story, in ten lines at most.
+    /// Describes the incident in at most ten lines. `now` is in milliseconds since 1970.
     pub fn report(&self, now: i64) -> Vec<String> {
         words::report(self, now)
     }

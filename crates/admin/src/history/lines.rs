@@ -1,19 +1,19 @@
-//! Lines of the cluster's logs: how loud they are, what they say, and what of that is known.
+//! Parses cluster log lines into priority, message and known events.
 //! Source: the messages of `spec/pacemaker-cluster.md`.
 
 use base::log::Priority;
 
-/// How loud a line is, and what it says without what stands before and behind that. Lines that are
-/// nobody's are loud to no degree.
+/// Returns a line's priority and its message, without the prefix and the details after `|`. A line
+/// in an unknown format is returned whole, with no priority.
 pub fn split(line: &str) -> (Option<Priority>, &str) {
     let mut from = 0;
-    // Nobody's name stands before so many words.
+    // In all known formats, the priority is among the first 12 words.
     for word in line.split_whitespace().take(12) {
         let Some(at) = line[from..].find(word).map(|at| from + at) else { break };
         from = at + word.len();
         let rest = line[from..].trim_start();
         let name = word.strip_suffix(':').unwrap_or(word);
-        // `notice: …`, or as Corosync has it, `notice  [TOTEM ] …`
+        // Pacemaker writes `notice: …`, Corosync `notice [TOTEM ] …`.
         let is_one = word.ends_with(':') || rest.starts_with('[');
         if let Some(priority) = Priority::parse(name).filter(|_| is_one) {
             let message = rest.split_once(" | ").map_or(rest, |(message, _)| message);
@@ -23,9 +23,8 @@ pub fn split(line: &str) -> (Option<Priority>, &str) {
     (None, line.trim_end())
 }
 
-/// How many actions of a transition came how far.
+/// The action counts logged at the end of a transition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[allow(missing_docs, reason = "named as logged")]
 pub struct Counts {
     pub complete: u32,
     pub pending: u32,
@@ -34,67 +33,52 @@ pub struct Counts {
     pub incomplete: u32,
 }
 
-/// What a message says, as far as it is known.
+/// A recognized log message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event<'a> {
-    /// The scheduler has planned a transition, from the input in this file.
-    Planned {
-        /// The transition's number.
-        number: i64,
-        /// The input.
-        file: &'a str,
-    },
-    /// A transition is over.
+    /// The scheduler calculated a transition and saved its input in `file`.
+    Planned { number: i64, file: &'a str },
+    /// A transition ended.
     Ended {
-        /// Its number.
         number: i64,
-        /// What became of its actions.
         counts: Counts,
         /// `Complete`, `Stopped` or `Terminated`.
         how: &'a str,
     },
-    /// An operation was executed.
     Operation {
-        /// The resource, with the number of its instance.
+        /// Includes the instance number, if any.
         resource: &'a str,
         /// `start`, `monitor`, ….
         task: &'a str,
-        /// Where.
         node: &'a str,
         /// `ok`, `not running`, ….
         outcome: &'a str,
-        /// Whether that was what the cluster had reckoned with.
+        /// Whether the cluster expected this outcome.
         expected: bool,
     },
     /// A node is `member` or `lost`.
-    Node {
-        /// Its name.
-        name: &'a str,
-        /// What it is now.
-        state: &'a str,
-    },
-    /// A node was fenced, or was not.
+    Node { name: &'a str, state: &'a str },
+    /// A fencing operation ended.
     Fenced {
-        /// Its name.
         target: &'a str,
         /// `reboot`, `off` or `on`.
         action: &'a str,
-        /// Whether that worked.
+        /// Whether it succeeded.
         done: bool,
     },
-    /// The ring noticed that somebody is silent, so many milliseconds after he fell silent.
+    /// Corosync's token timed out.
     TokenLost {
-        /// The timeout, if the line tells it.
+        /// The token timeout, or 0 if the line does not include it.
         after_ms: i64,
     },
 }
 
-/// What stands between two texts, and the rest.
+/// The text between two delimiters, and the text after the second.
 fn between<'a>(text: &'a str, before: &str, behind: &str) -> Option<(&'a str, &'a str)> {
     text.split_once(before)?.1.split_once(behind)
 }
 
-/// Reads a message ([`split`]).
+/// Parses a message as returned by [`split`].
 pub fn event(message: &str) -> Option<Event<'_>> {
     if let Some(rest) = message.strip_prefix("Calculated transition ") {
         let (number, file) = rest.split_once(", saving inputs in ")?;

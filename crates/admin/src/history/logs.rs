@@ -1,11 +1,11 @@
-//! Logs: which there are, those of before they were rotated too, and the journal.
+//! Finds and reads log files, including rotated and compressed ones.
 
 use std::fs;
 use std::io::{self, Read, Seek};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// Logs of a cluster, where they usually are; those of the cluster itself first.
+/// The cluster's own logs come before the system logs.
 const USUAL: [&str; 5] = [
     "var/log/pacemaker/pacemaker.log",
     "var/log/pacemaker.log",
@@ -14,10 +14,11 @@ const USUAL: [&str; 5] = [
     "var/log/syslog",
 ];
 
-/// Of larger logs only the end is read, of packed ones the beginning.
+/// The number of bytes read per log: from the end of a plain file, from the start of a compressed
+/// one.
 const MAX: u64 = if cfg!(test) { 1 << 20 } else { 256 << 20 };
 
-/// The logs of a host: the usual ones and those its configuration names, each once.
+/// A host's existing logs, at configured and default paths, without duplicates.
 pub fn of_host(root: &Path) -> Vec<PathBuf> {
     let mut paths: Vec<PathBuf> = Vec::new();
     let mut add = |path: &str| {
@@ -45,8 +46,8 @@ fn settings(text: &str, mark: char) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// The files a log was rotated into that were written to at `from` or later, oldest first, and the
-/// log itself: `NAME.1`, `NAME-20261121`, each also packed.
+/// A log's rotated files (`NAME.1` or `NAME-20261121`, possibly compressed) modified at or after
+/// `from`, oldest first, followed by the log itself.
 pub fn with_rotated(path: &Path, from: i64) -> Vec<PathBuf> {
     let mut found: Vec<(i64, PathBuf)> = Vec::new();
     if let (Some(dir), Some(name)) = (path.parent(), path.file_name()) {
@@ -69,7 +70,7 @@ pub fn with_rotated(path: &Path, from: i64) -> Vec<PathBuf> {
     paths
 }
 
-/// Whether a name's end is what rotation adds.
+/// Whether log rotation produces this file name suffix.
 fn is_rotation(suffix: &str) -> bool {
     let packed = [".gz", ".bz2", ".xz", ".zst"];
     let plain = packed.iter().find_map(|end| suffix.strip_suffix(end)).unwrap_or(suffix);
@@ -77,7 +78,7 @@ fn is_rotation(suffix: &str) -> bool {
     !digits.is_empty() && digits.chars().all(|c| c.is_ascii_digit() || c == '-')
 }
 
-/// Opens a file, unpacking it when its name says that it is packed.
+/// Opens a file, decompressing it according to its extension.
 pub fn open(path: &Path) -> io::Result<Box<dyn Read>> {
     let file = fs::File::open(path)?;
     Ok(match path.extension().and_then(|end| end.to_str()) {
@@ -93,7 +94,7 @@ fn is_packed(path: &Path) -> bool {
     path.extension().is_some_and(|end| ["gz", "bz2", "xz", "zst"].iter().any(|e| end == *e))
 }
 
-/// Reads a log, unpacking it when its name says that it is packed.
+/// Reads up to 256 MiB of a log, decompressing it according to its extension.
 pub fn read(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
     if is_packed(path) {
@@ -144,9 +145,10 @@ pub fn truncation_warning(
     ))
 }
 
-/// What tells of the cluster's life among all a log says.
+/// Whether a line reports a major cluster event.
 pub fn is_event(line: &str) -> bool {
-    // Words of Pacemaker's and Corosync's messages for members, roles, fencing and decisions.
+    // Fragments of Pacemaker and Corosync messages about membership, state, fencing and
+    // transitions.
     const WORDS: [&str; 12] = [
         "State transition",
         "A new membership",

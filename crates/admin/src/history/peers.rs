@@ -1,5 +1,5 @@
-//! What another node kept, fetched through the cluster: the CIB managers pass the questions on, so that
-//! no node has to log in to another one.
+//! Fetches another node's logs and scheduler inputs. The CIB managers relay the requests, so ssh is
+//! not needed.
 
 use std::fs::{self, File as Local};
 use std::io::Write;
@@ -13,25 +13,21 @@ use xml::Element;
 use super::records::{Clock, Span};
 use super::times;
 
-/// How long a node may take for an answer.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// So many inputs of the scheduler are fetched at most …
+/// The maximum number of scheduler inputs to fetch.
 const INPUTS_MAX: usize = 1000;
-/// … with so many from before the time that is asked for: the last incident may be old.
+/// How many of them may predate the requested span. The last incident may be older than the span.
 const OLDER_MAX: usize = 50;
-/// Of a longer log only the end is fetched.
+/// At most this many bytes are fetched from the end of an uncompressed log.
 const LOG_MAX: u64 = 64 << 20;
 
-/// A node that is asked.
 struct Peer<'a> {
     manager: Live,
     name: &'a str,
 }
 
-/// Fetches what a node kept of a time into a folder, as a report has it. Returns what is left out.
-///
-/// # Errors
-/// Why there is nothing of that node, in words for people.
+/// Fetches a node's files for `span` into `folder`, laid out as in a report. Returns a note for
+/// each limit that was reached, or an error message for the user.
 pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec<String>, String> {
     let manager = Live::connect("cib_ro", "crm")
         .map_err(|error| format!("this node's CIB manager does not answer: {error}"))?;
@@ -54,7 +50,7 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
         save(&folder.join("pengine").join(&input.name), input, &bytes).map_err(written)?;
     }
     for log in logs {
-        // Those that were rotated away earlier have nothing of the time.
+        // Skip logs that were rotated before the span began.
         if log.written < span.from {
             continue;
         }
@@ -68,7 +64,7 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
     Ok(left_out)
 }
 
-/// When a file was written says when something was decided.
+/// Preserves the modification time, which is used to date transitions.
 fn save(path: &Path, file: &File, bytes: &[u8]) -> std::io::Result<()> {
     let mut local = Local::create(path)?;
     local.write_all(bytes)?;
@@ -100,7 +96,7 @@ impl Peer<'_> {
             .map_err(|error| format!("{name} arrived damaged: {error}"))
     }
 
-    /// A file from that byte on.
+    /// Reads a file from byte offset `from` to its end.
     fn read(&mut self, file: &File, from: u64) -> Result<Vec<u8>, String> {
         let mut bytes = Vec::new();
         while from + (bytes.len() as u64) < file.size {
@@ -113,7 +109,7 @@ impl Peer<'_> {
         Ok(bytes)
     }
 
-    /// The end of a log, from the first line of the time on, or a little earlier.
+    /// Reads a log backwards from its end until the start of `span` is covered.
     fn tail(&mut self, log: &File, span: Span, clock: &Clock) -> Result<Vec<u8>, String> {
         let mut start = log.size;
         let mut parts: Vec<Vec<u8>> = Vec::new();
@@ -122,7 +118,7 @@ impl Peer<'_> {
             let mut part = self.part(&log.name, begin)?;
             part.truncate(usize::try_from(start - begin).unwrap_or(usize::MAX));
             start = begin;
-            // The first line may be half of one.
+            // The first line may be incomplete.
             let text = String::from_utf8_lossy(&part);
             let first =
                 text.lines().skip(1).find_map(|line| times::moment(line, clock.now, &clock.zone));

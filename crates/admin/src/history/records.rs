@@ -1,5 +1,5 @@
-//! What nodes kept of their past: the scheduler's inputs, logs, the document. On this host, or in the
-//! folder of a report, whichever program made it.
+//! Finds a node's scheduler inputs, logs and CIB, on this host or in an extracted report. Reports
+//! made by upstream's tools work too.
 
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
@@ -8,71 +8,63 @@ use jiff::tz::TimeZone;
 
 use super::{logs, times};
 
-/// Where a host has the scheduler's inputs.
 const INPUTS: &str = "var/lib/pacemaker/pengine";
 
-/// What the names of logs begin with, those that tell the most first. One of them is read: they say
-/// the same.
+/// Prefixes of log file names, most detailed first. Only the first match is read, because the logs
+/// overlap.
 const LOGS: &[&str] =
     &["pacemaker.log", "ha-log.txt", "cluster-log.txt", "journal.log", "messages", "syslog"];
-/// The engine has a log of its own.
+/// Corosync logs to a separate file.
 const ENGINE: &[&str] = &["corosync.log"];
 
 /// A time span, in seconds since 1970.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
-    /// From when.
     pub from: i64,
-    /// Until when.
     pub to: i64,
 }
 
-/// What times in logs are read with: most say neither year nor zone.
+/// The context for parsing log time stamps, most of which lack the year and time zone.
 #[derive(Clone, Debug)]
 pub struct Clock {
-    /// The time now, or of the report.
+    /// The current time or the time of the report, in seconds since 1970.
     pub now: i64,
-    /// The zone of the hosts.
     pub zone: TimeZone,
 }
 
-/// A saved input of the scheduler.
+/// A saved scheduler input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Input {
     /// `pe-input-5`.
     pub name: String,
-    /// The file.
     pub path: PathBuf,
-    /// When it was written, in seconds since 1970.
+    /// In seconds since 1970.
     pub written: i64,
 }
 
-/// One node's part.
+/// The files of one node.
 #[derive(Clone, Debug, Default)]
 pub struct Node {
-    /// Its name.
     pub name: String,
     /// The scheduler's inputs, oldest first.
     pub inputs: Vec<Input>,
-    /// Its logs.
     pub logs: Vec<PathBuf>,
-    /// The cluster's document, where it lies in a file.
+    /// The CIB file, in a report.
     pub document: Option<PathBuf>,
 }
 
-/// A line of a log.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Line {
-    /// When it was written, in milliseconds since 1970.
+    /// In milliseconds since 1970.
     pub at: i64,
-    /// The node whose log has it.
+    /// The node that logged it.
     pub node: String,
-    /// All of it, with the lines that continue it.
+    /// The whole line, including continuation lines.
     pub text: String,
 }
 
 impl Node {
-    /// What a host keeps whose files are below `root`.
+    /// The files of a host whose file system is at `root`.
     pub fn of_host(root: &Path, name: &str) -> Node {
         Node {
             name: name.to_owned(),
@@ -82,11 +74,11 @@ impl Node {
         }
     }
 
-    /// What a report has of a node; `None` for other folders.
+    /// The files in a node's directory of a report; `None` for any other directory.
     pub fn of_report(dir: &Path) -> Option<Node> {
         let mut files: Vec<PathBuf> =
             std::fs::read_dir(dir).ok()?.flatten().map(|entry| entry.path()).collect();
-        // A log stands before those that it was rotated into.
+        // This puts each log before its rotated files.
         files.sort();
         let has = |name: &str| dir.join(name).exists();
         if !has("pengine") && !has("cib.xml") && !has("corosync.conf") {
@@ -109,7 +101,7 @@ impl Node {
             .collect()
     }
 
-    /// The lines of its logs, by time. What cannot be read is no line.
+    /// The log lines within `span`, sorted by time. Unreadable files are skipped.
     pub fn lines(&self, span: Span, clock: &Clock) -> Vec<Line> {
         let mut lines: Vec<Line> = Vec::new();
         for log in &self.logs {
@@ -141,10 +133,7 @@ impl Node {
     }
 }
 
-/// The nodes of a report, which may lie in a folder of its own name.
-///
-/// # Errors
-/// The folder cannot be read, or is no report.
+/// The nodes of the report in `dir` or in its only subdirectory.
 pub fn nodes_of_report(dir: &Path) -> Result<Vec<Node>, String> {
     let folders = |dir: &Path| -> Result<Vec<PathBuf>, String> {
         let entries =

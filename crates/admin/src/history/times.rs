@@ -1,4 +1,4 @@
-//! Times of the past: what people type, and what begins the lines of logs.
+//! Parses times in command line arguments and log lines.
 
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
@@ -8,8 +8,8 @@ fn stamp(time: DateTime, zone: &TimeZone) -> Option<Timestamp> {
     zone.to_ambiguous_timestamp(time).compatible().ok()
 }
 
-/// A time as typed: `Y-M-D H:M:S`, `Sep 5 12:30`, a date, a time of today (also `2pm`), so long ago
-/// (`-12H`, `-5d`), or `@SECONDS` since 1970.
+/// Parses `Y-M-D H:M:S`, `Sep 5 12:30`, a date, a time today (`14:00`, `2pm`), a relative time
+/// (`-12H`, `-5d`) or `@SECONDS`. Returns seconds since 1970.
 pub fn parse_argument(text: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     let today = Timestamp::from_second(now).ok()?.to_zoned(zone.clone()).date();
     let text = text.trim();
@@ -67,7 +67,7 @@ fn seconds_of(text: &str) -> Option<i64> {
     Some(i64::from(number) * seconds)
 }
 
-/// `H:M`, `H:M:S`, with a fraction; or of half a day: `2pm`, `2:30pm`.
+/// Parses `H:M`, `H:M:S` with an optional fraction, or a 12-hour time such as `2:30pm`.
 fn clock(text: &str) -> Option<Time> {
     let (text, later) = match (text.strip_suffix("am"), text.strip_suffix("pm")) {
         (Some(text), _) => (text, Some(0)),
@@ -108,7 +108,7 @@ fn month_of(name: &str) -> Option<i8> {
     i8::try_from(month + 1).ok()
 }
 
-/// The last time that it was that day and time, in seconds.
+/// The most recent occurrence of a date without a year, in seconds since 1970.
 fn latest(month: i8, day: i8, time: Time, now: i64, zone: &TimeZone) -> Option<i64> {
     latest_stamp(month, day, time, now, zone).map(Timestamp::as_second)
 }
@@ -118,17 +118,17 @@ fn latest_stamp(month: i8, day: i8, time: Time, now: i64, zone: &TimeZone) -> Op
     let in_year = |year| {
         Date::new(year, month, day).ok().and_then(|date| stamp(date.to_datetime(time), zone))
     };
-    // A day of grace for clocks that are not alike.
+    // Allow one day of clock skew.
     in_year(year).filter(|at| at.as_second() <= now + 86_400).or_else(|| in_year(year - 1))
 }
 
-/// When a log line was written, in seconds: see [`moment`].
+/// Like [`moment`], in seconds.
 pub fn of_line(line: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     moment(line, now, zone).map(|ms| ms.div_euclid(1000))
 }
 
-/// When a log line was written, in milliseconds: `Nov 21 07:55:16[.123] …` (of the last year that
-/// fits) or `2026-11-21[T ]07:55:16…`. `None` for lines that continue the one before.
+/// A log line's time stamp, in milliseconds since 1970: `Nov 21 07:55:16[.123] …` (in the most
+/// recent matching year) or `2026-11-21[T ]07:55:16…`. `None` for continuation lines.
 pub fn moment(line: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     let mut words = line.split_ascii_whitespace();
     let first = words.next()?;
@@ -141,7 +141,7 @@ pub fn moment(line: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     if !matches!(line.as_bytes().get(10), Some(b'T' | b' ')) {
         return None;
     }
-    // An offset that is written wins over the zone here.
+    // An explicit UTC offset overrides `zone`.
     if let Some(offset) = first.strip_prefix(date)
         && let Ok(stamp) = format!("{date}{offset}").parse::<Timestamp>()
     {
@@ -153,7 +153,7 @@ pub fn moment(line: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     stamp(date.to_datetime(clock(time)?), zone).map(Timestamp::as_millisecond)
 }
 
-/// The lines of a log that were written from `from` to `to`, with the lines that continue them.
+/// The log lines written between `from` and `to`, with their continuation lines.
 pub fn cut(log: &str, from: i64, to: i64, now: i64, zone: &TimeZone) -> String {
     let mut inside = false;
     let mut out = String::new();

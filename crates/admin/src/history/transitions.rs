@@ -1,5 +1,4 @@
-//! What the cluster decided, and when: from the logs of the nodes that led it, and the scheduler's
-//! inputs that they kept.
+//! Lists past transitions, using the logs and saved scheduler inputs of the DCs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -7,33 +6,31 @@ use std::path::{Path, PathBuf};
 use super::lines::{self, Counts, Event};
 use super::records::{Clock, Line, Node, Span, number_of};
 
-/// A transition: one plan, and its execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Transition {
-    /// The node that led the cluster.
+    /// The DC at the time.
     pub node: String,
-    /// The name of the input, `pe-input-5`.
+    /// The name of the scheduler input, such as `pe-input-5`.
     pub name: String,
-    /// The input, while it is kept.
+    /// The input file, if it still exists.
     pub file: Option<PathBuf>,
-    /// When it was planned, in milliseconds since 1970.
+    /// When it was calculated, in milliseconds since 1970.
     pub begun: i64,
-    /// When it was over.
     pub ended: Option<i64>,
-    /// What became of its actions, and how it ended.
+    /// The action counts and the final status.
     pub outcome: Option<(Counts, String)>,
-    /// Resources and nodes that something was done to, or that failed.
+    /// The resources and nodes that were acted on or failed.
     pub tags: BTreeSet<String>,
 }
 
 impl Transition {
-    /// `n2:pe-input-5`, which is one transition of the whole cluster.
+    /// A cluster-wide name, such as `n2:pe-input-5`.
     pub fn title(&self) -> String {
         format!("{}:{}", self.node, self.name)
     }
 }
 
-/// The transitions that a node led, and those of which it has only the input.
+/// The transitions in a node's logs, plus those known only from its input files.
 pub fn of_node(node: &Node, span: Span, clock: &Clock) -> Vec<Transition> {
     let mut found: Vec<Transition> = Vec::new();
     let mut open: BTreeMap<i64, usize> = BTreeMap::new();
@@ -70,7 +67,7 @@ pub fn of_node(node: &Node, span: Span, clock: &Clock) -> Vec<Transition> {
             _ => {}
         }
     }
-    // Numbers begin anew some day: a file is that of the last transition which it was written for.
+    // Input numbers wrap around, so a file belongs to the latest transition that used its name.
     let mut files: BTreeMap<&str, &Path> =
         node.inputs.iter().map(|input| (input.name.as_str(), input.path.as_path())).collect();
     for transition in found.iter_mut().rev() {
@@ -91,7 +88,7 @@ pub fn of_node(node: &Node, span: Span, clock: &Clock) -> Vec<Transition> {
     found
 }
 
-/// Those of all nodes, oldest first.
+/// The transitions of all nodes, oldest first.
 pub fn of_all(nodes: &[Node], span: Span, clock: &Clock) -> Vec<Transition> {
     let mut all: Vec<Transition> =
         nodes.iter().flat_map(|node| of_node(node, span, clock)).collect();
@@ -104,25 +101,19 @@ fn name_of(file: &str) -> String {
     name.strip_suffix(".bz2").unwrap_or(name).to_owned()
 }
 
-/// Why a word names no transition.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotFound {
-    /// There are none.
     #[error("no transitions found in the source")]
     None,
-    /// Not so many.
     #[error("PE input file for index {0} not found")]
     Index(i64),
-    /// No such name or number.
     #[error("PE file {0} not found")]
     Name(String),
 }
 
-/// The transition that a word means: its input's name or a part of that, with or without its node, a
-/// number above 0, or 0, -1, -2 … from the last one backwards. Of several the last is meant.
-///
-/// # Errors
-/// There is none.
+/// Finds a transition by its input's name (whole or partial, with or without the node), by its
+/// positive input number, or by an index counting back from the latest (0, -1, -2, …). If several
+/// match, returns the latest.
 pub fn named<'a>(all: &'a [Transition], word: &str) -> Result<&'a Transition, NotFound> {
     if all.is_empty() {
         return Err(NotFound::None);

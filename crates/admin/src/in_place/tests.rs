@@ -1,23 +1,23 @@
-//! The steps on a medium that fails, stops or loses power at every call in turn; then on real files.
+//! Injects an error, a kill or a power loss at each step of a replacement, then tests real files.
 
 use std::os::unix::fs::{PermissionsExt, symlink};
 
 use super::*;
 
-/// What happens at the chosen call.
+/// The fault to inject at the chosen call.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Fault {
-    /// There is no room from this call on until the next restart; what was there can be written over.
+    /// The disk is full from this call until the restart. Overwriting still works.
     Full,
     /// This call fails.
     Once,
-    /// The process is killed before it.
+    /// The process is killed before the call.
     Kill,
-    /// The process is killed in the middle of it.
+    /// The process is killed during the call.
     Torn,
-    /// The power goes; what was not synchronised is lost.
+    /// Power is lost, along with all unsynced writes.
     Power,
-    /// The power goes; of what was not synchronised, only the last write is there.
+    /// Power is lost, along with all unsynced writes except the last.
     PowerButLast,
 }
 
@@ -40,7 +40,7 @@ fn put(file: &mut Vec<u8>, at: usize, bytes: &[u8]) {
 }
 
 impl Fake {
-    /// Counts a call; how much of it is done, in halves.
+    /// Counts a call and returns how much of it takes effect, in halves.
     fn step(&mut self, grows: bool) -> io::Result<usize> {
         let at = self.calls;
         self.calls += 1;
@@ -142,14 +142,14 @@ fn no_interruption_leaves_half_a_document() {
                 medium.fault = Some((at, fault));
                 let done = change(&mut medium, new);
                 if fault == Fault::Full && done.is_err() {
-                    // Nothing needs to be finished, and other programs read it.
+                    // Other programs must be able to read the file without recovery.
                     assert_eq!(medium.file, old, "{what}");
                 }
                 medium.restart();
                 settle(&mut medium).unwrap();
                 assert!(medium.file == old || medium.file == new, "{what}: {:?}", medium.file);
                 assert!(done.is_err() || medium.file == new, "{what}: lost");
-                // And life goes on.
+                // Later changes still work.
                 change(&mut medium, b"<next/>").unwrap();
                 assert_eq!(medium.file, b"<next/>", "{what}");
                 tried += 1;
@@ -208,10 +208,10 @@ fn a_torn_file_is_finished_by_whoever_opens_it_next() {
         (std::fs::read(&path).unwrap().as_slice(), copy.exists()),
         (&b"<whole/>"[..], false)
     );
-    // A copy beside a whole file is of no account.
+    // A copy next to an intact file is ignored.
     std::fs::write(&copy, "<stale/>").unwrap();
     assert_eq!(read(&path).unwrap().0, b"<whole/>");
-    // Without a copy it is what it is.
+    // Without a copy, a torn file is returned unchanged.
     std::fs::remove_file(&copy).unwrap();
     std::fs::write(&path, "\0half").unwrap();
     assert_eq!(read(&path).unwrap().0, b"\0half");
@@ -222,7 +222,7 @@ fn a_change_by_others_is_noticed() {
     let dir = Dir::new("seen");
     let path = dir.0.join("f.xml");
     std::fs::write(&path, "<a/>").unwrap();
-    // Written just now: it may be written again without its times telling.
+    // A file that was just written could change again without getting a new ctime.
     let (_, seen) = read(&path).unwrap();
     assert!(!Open::new(&path).unwrap().is_as_seen(seen));
     std::thread::sleep(2 * SETTLED);

@@ -1,4 +1,4 @@
-//! How long services were away: what came up and went down, when, from logs and recorded operations.
+//! Calculates the downtime of services from logs and operation history.
 
 use std::collections::BTreeSet;
 
@@ -9,37 +9,35 @@ use super::Problem;
 use crate::history::lines::{self, Event};
 use crate::history::records::Line;
 
-/// A ring that loses a node says so this long before the cluster does at most, in milliseconds.
+/// The longest assumed delay between a node's failure and Pacemaker reporting it as lost.
 pub const RING: i64 = 60_000;
-/// The nodes of a ring notice the same within this time, in milliseconds.
+/// Token losses logged at most this far apart count as the same event.
 const TOGETHER: i64 = 3000;
 
-/// Something came up or went down.
+/// A resource came up or went down, or a node was lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// When, in milliseconds since 1970.
+    /// In milliseconds since 1970.
     pub at: i64,
-    /// Where.
     pub node: String,
-    /// What; all that ran there if it is the node that was lost.
+    /// `None` if the node was lost with all its resources.
     pub resource: Option<String>,
-    /// Whether it came up.
     pub is_up: bool,
-    /// Whether it was promoted or demoted, or started or stopped; `None`: both.
+    /// `true` for promote or demote, `false` for start or stop, `None` for a failure, which affects
+    /// both roles.
     pub promotion: Option<bool>,
 }
 
-/// How long something ran nowhere.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Absence {
-    /// In milliseconds; if it is not over, until the end of what is known.
+    /// If the service is still down, this counts up to the last known event.
     pub ms: i64,
-    /// Whether it runs again.
+    /// Whether the service is running again.
     pub is_over: bool,
 }
 
-/// What the logs tell, and what must have been for these troubles; and the nodes of which only is known
-/// when they were missed.
+/// Returns the state changes found in the logs or implied by the problems, and the lost nodes for
+/// which only the time of detection is known.
 pub fn of_lines(lines: &[Line], begun: i64, troubles: &[Problem]) -> (Vec<Change>, Vec<String>) {
     let mut changes: Vec<Change> = Vec::new();
     let mut missed: Vec<String> = Vec::new();
@@ -104,13 +102,13 @@ fn lost(node: &str, at: i64) -> Change {
     Change { at, node: node.to_owned(), resource: None, is_up: false, promotion: None }
 }
 
-/// When the node fell silent that the cluster missed at `lost`.
+/// Estimates from token losses when a node failed that was reported lost at time `lost`.
 fn fell_silent(silent: &[i64], lost: i64) -> Option<i64> {
     let last = silent.iter().filter(|at| (lost - RING..=lost).contains(*at)).max()?;
     silent.iter().filter(|at| (last - TOGETHER..=*last).contains(*at)).min().copied()
 }
 
-/// What a document records from `begun` on, where `known` does not tell it.
+/// The state changes since `begun` that are in the CIB's operation history but not in `known`.
 pub fn of_document(cib: &Element, begun: i64, known: &[Change]) -> Vec<Change> {
     let mut found = Vec::new();
     let states = cib.child("status").into_iter().flat_map(|all| all.children_named("node_state"));
@@ -145,8 +143,8 @@ pub fn of_document(cib: &Element, begun: i64, known: &[Change]) -> Vec<Change> {
     found
 }
 
-/// How long something that ran on these nodes ran on none, and where it runs in the end. `None` if it
-/// ran somewhere all the time.
+/// The downtime and final nodes of a service that initially ran on `from`. `None` if it had no
+/// downtime.
 pub fn absence(from: &[String], changes: &[&Change]) -> Option<(Absence, Vec<String>)> {
     let mut running: BTreeSet<&str> = from.iter().map(String::as_str).collect();
     let (mut ms, mut since, mut was_away) = (0, None, false);
@@ -212,9 +210,9 @@ mod tests {
             changes.iter().map(|change| (change.at, change.node.as_str(), change.is_up)).collect();
         assert_eq!(told, [(97_000, "n1", false), (104_000, "n2", true)]);
         assert!(missed.is_empty());
-        // A node that was told to leave is not lost.
+        // A clean shutdown does not count as a loss.
         assert_eq!(of_lines(&lines, 90_000, &[]).0.len(), 1);
-        // Without the ring's log only this is known.
+        // Without Corosync's log, only the time of detection is known.
         assert_eq!(of_lines(&lines[1..], 90_000, &troubles).1, ["n1"]);
     }
 }

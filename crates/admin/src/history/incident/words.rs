@@ -1,4 +1,4 @@
-//! An incident in sentences.
+//! Formats an incident report.
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -6,10 +6,10 @@ use scheduler::summary::{Change, Item};
 
 use super::{Edit, Incident, Problem, Service};
 
-/// So many names are told of a list.
+/// How many names an abbreviated list shows.
 const NAMES: usize = 5;
 
-/// A time of day, with the date unless it is of the same day as `now`, both in milliseconds.
+/// Formats milliseconds since 1970 as the local time of day.
 pub fn time(ms: i64) -> String {
     format_time(ms, "%H:%M:%S")
 }
@@ -33,7 +33,7 @@ pub fn span(ms: i64) -> String {
     }
 }
 
-/// A list of names that stays short.
+/// Joins names, abbreviating a long list with "and N more".
 pub fn some(names: &[String]) -> String {
     if names.len() <= NAMES + 1 {
         return names.join(", ");
@@ -41,7 +41,7 @@ pub fn some(names: &[String]) -> String {
     format!("{} and {} more", names[..NAMES].join(", "), names.len() - NAMES)
 }
 
-/// What is done, to what, and where.
+/// Splits an action into its verb, object and location.
 pub fn of_item(item: &Item) -> (String, String, String) {
     match item {
         Item::Node { task, node, .. } => match task.strip_prefix("Fence ") {
@@ -61,7 +61,6 @@ pub fn of_item(item: &Item) -> (String, String, String) {
     }
 }
 
-/// What is wrong.
 pub fn trouble(trouble: &Problem) -> String {
     match trouble {
         Problem::Lost(node) => format!("{node} was lost"),
@@ -72,7 +71,7 @@ pub fn trouble(trouble: &Problem) -> String {
     }
 }
 
-/// Services that took the same way, each with the time that it was away.
+/// One line per group of services with the same old and new nodes, with each service's downtime.
 fn ways(services: &[Service]) -> Vec<String> {
     let mut ways: Vec<(String, Vec<String>)> = Vec::new();
     for service in services {
@@ -96,7 +95,7 @@ fn ways(services: &[Service]) -> Vec<String> {
     ways.into_iter().map(|(way, all)| format!("{}: {way}", some(&all))).collect()
 }
 
-/// At most so many lines; the last one tells of those that are left out.
+/// Truncates a list of lines and appends the number omitted to the last one.
 fn at_most(lines: Vec<String>, most: usize, what: &str) -> Vec<String> {
     if lines.len() <= most {
         return lines;
@@ -109,7 +108,6 @@ fn at_most(lines: Vec<String>, most: usize, what: &str) -> Vec<String> {
     lines
 }
 
-/// Who changed what, and when.
 pub fn change(edit: &Edit) -> String {
     let by = format!(
         "{} by {} on {} with {}",
@@ -118,7 +116,7 @@ pub fn change(edit: &Edit) -> String {
         edit.origin,
         edit.client
     );
-    // What went may only have gone to another place.
+    // List removals last: the object may only have been moved.
     let mut what: Vec<&str> = edit.what.iter().map(|line| line.trim()).collect();
     what.sort_by_key(|line| line.starts_with('-'));
     match what[..] {
@@ -128,7 +126,7 @@ pub fn change(edit: &Edit) -> String {
     }
 }
 
-/// The story in ten lines at most. `now` is in milliseconds since 1970.
+/// At most ten lines. `now` is in milliseconds since 1970.
 pub fn report(incident: &Incident, now: i64) -> Vec<String> {
     let ago = span(now - incident.begun);
     let mut lines = vec![format!(
