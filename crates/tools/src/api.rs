@@ -1,9 +1,9 @@
-//! The grammar of the tools' XML output as RELAX NG files, which front ends (pcs) look for in
-//! `/usr/share/pacemaker/api`: one file for each tool, and `api-result.rng` for all of them.
+//! Generates the RELAX NG schemas of the tools' XML output, which front ends such as pcs expect in
+//! `/usr/share/pacemaker/api`: one file per tool, and `api-result.rng` for all tools.
 //!
-//! The files are made from one table ([`table`]); `quorate schemas` writes them. Readers that
-//! want to be able to read later versions must ignore what they do not know; the files know
-//! exactly what this version writes.
+//! They are generated from [`table`] and written by `quorate schemas`. They describe exactly this
+//! version's output; to stay compatible with later versions, consumers must ignore unknown elements
+//! and attributes.
 
 mod table;
 
@@ -13,15 +13,14 @@ use xml::Element;
 use crate::output::API_VERSION;
 use table::{ROWS, Row, TOOLS};
 
-/// The file for the answers of all tools.
+/// The name of the schema that covers all tools.
 pub const ALL: &str = "api-result";
 
-/// Names of the tools that have a file, which is called as they are.
+/// The tools that have a schema, each named after its tool.
 pub fn tools() -> impl Iterator<Item = &'static str> {
     TOOLS.iter().map(|(tool, _)| *tool)
 }
 
-/// The files.
 pub fn files() -> Vec<File> {
     let every: Vec<&'static str> = TOOLS.iter().map(|(_, content)| *content).collect();
     let mut files = vec![file(ALL, &every)];
@@ -36,7 +35,8 @@ fn file(name: &str, contents: &[&'static str]) -> File {
     File { name: format!("{name}.rng"), text }
 }
 
-/// A grammar of answers that hold one of the contents, with all rows that these need.
+/// A grammar for result documents with any one of `contents`, including all definitions that they
+/// refer to.
 fn grammar(contents: &[&'static str]) -> Element {
     let mut needed = vec!["status"];
     let content = contents.iter().map(|content| pattern::group(sequence(content, &mut needed)));
@@ -61,7 +61,7 @@ fn grammar(contents: &[&'static str]) -> Element {
     grammar
 }
 
-/// The definition of whatever element.
+/// The name of the definition that matches any element.
 const ANY: &str = "any-element";
 
 fn element((key, attributes, content): &Row, needed: &mut Vec<&'static str>) -> Element {
@@ -109,7 +109,7 @@ fn attribute(word: &str) -> Element {
     if is_optional { pattern::optional(attribute) } else { attribute }
 }
 
-/// The patterns of a content; the rows it needs are noted.
+/// Converts a content expression to patterns, and adds the rows it refers to to `needed`.
 fn sequence(content: &'static str, needed: &mut Vec<&'static str>) -> Vec<Element> {
     content.split_whitespace().map(|word| repeated(word, needed)).collect()
 }
@@ -152,7 +152,7 @@ fn single(key: &'static str, needed: &mut Vec<&'static str>) -> Element {
 mod tests {
     use super::*;
 
-    /// Keys that a content names.
+    /// The rows that a content expression refers to.
     fn keys(content: &'static str) -> Vec<&'static str> {
         let mut needed = Vec::new();
         sequence(content, &mut needed);

@@ -1,4 +1,4 @@
-//! `attrd_updater`: transient node attributes, in the attribute manager.
+//! `attrd_updater`: queries and updates transient node attributes through the attribute manager.
 //! Source: `spec/cli-pacemaker.md` §8.3.
 
 use admin::attributes;
@@ -14,7 +14,6 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "attrd_updater",
     summary: "query and update Pacemaker node attributes",
@@ -96,7 +95,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -133,8 +131,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         "update" | "update-both" => parsed.value(command),
         _ => None,
     };
-    // The manager fills in the local node for an attribute without one; an agent's environment
-    // may know better (inside a container).
+    // The attribute manager defaults to its own node. Inside a container, the agent's environment
+    // has the correct name.
     let from_environment =
         std::env::var("OCF_RESKEY_CRM_meta_on_node").ok().filter(|name| !name.is_empty());
     let which = match (name, pattern) {
@@ -167,7 +165,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(CrmExit::Ok)
 }
 
-/// What the managers do not know they cannot delete; the document may have it all the same.
+/// Deletes attributes that are in the CIB but unknown to the attribute managers.
 fn delete_forgotten(
     location: &CibLocation,
     which: &Which<'_>,
@@ -181,7 +179,7 @@ fn delete_forgotten(
         let values = attrd.query(name, Some(node.unwrap_or("localhost"))).map_err(result_code)?;
         Ok(values.is_some_and(|values| values.iter().any(|(_, value)| value.is_some())))
     };
-    // Agents do this often: the document is only asked when there is a reason.
+    // Agents delete attributes often, so query the CIB only if this one could be stale.
     if pattern.is_none() && open().and_then(is_known).unwrap_or(true) {
         return Ok(());
     }
@@ -191,7 +189,7 @@ fn delete_forgotten(
         None => found == name,
     };
     match attributes::delete_forgotten(location, "attrd_updater", node, &is_meant) {
-        // A node without an entry has no attributes, and without a CIB there is nothing to delete.
+        // Nothing needs deleting if the node or the CIB is unavailable.
         Ok(())
         | Err(
             AttributeError::NoNode(_) | AttributeError::NoCib(_) | AttributeError::NoLocalName(_),
@@ -209,13 +207,13 @@ fn could_not(what: &str, name: &str, value: Option<&str>, rc: Rc) -> Fail {
     Fail::new(rc.exit(), format!("Could not {what} {name}{shown}: {rc} ({})", rc.standard()))
 }
 
-/// What this machine calls itself: mostly its name in the cluster, too, which takes longer to ask for.
+/// The host name. It is usually also the node name, which is slower to look up.
 fn own_host() -> Option<String> {
     Some(base::paths::host_name())
 }
 
 fn query(name: &str, node: Option<&str>, all: bool, out: &mut Out) -> Result<CrmExit, Fail> {
-    // A query that names no node is about the local one, unless --all widens it.
+    // Without --node or --all, query the local node.
     let host = if all { None } else { Some(node.unwrap_or("localhost")) };
     let mut answer = open().and_then(|mut attrd| attrd.query(name, host).map_err(result_code));
     if host == Some("localhost")
@@ -224,7 +222,7 @@ fn query(name: &str, node: Option<&str>, all: bool, out: &mut Out) -> Result<Crm
         && let Ok(own) = admin::nodes::local_name()
         && values.iter().any(|(host, _)| *host != own)
     {
-        // On a remote node a manager of the cluster answered, for its own node.
+        // On a remote node, a cluster node replied with its own value. Query again by name.
         answer = open().and_then(|mut attrd| attrd.query(name, Some(&own)).map_err(result_code));
     }
     let answer = answer.map_err(|rc| {

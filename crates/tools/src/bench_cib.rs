@@ -1,11 +1,11 @@
-//! `quorate bench cib`: what the document and the commands that work on it cost, beside Debian's
-//! commands in the same run, as a table in Markdown (`docs/performance.md`).
+//! `quorate bench cib`: times CIB operations and commands against Debian's, and prints the Markdown
+//! table for `docs/performance.md`.
 //!
-//! Ours are run as `quorate NAME …`, Debian's from `/usr/sbin`; they take turns on the same files
-//! and the best of the rounds counts, because machines are shared. Calls have no counterpart that
-//! could be called from outside; what a change costs in Debian's library is what `cibadmin -M`
-//! takes beyond `cibadmin -Q -n` (both read the document; the former also writes it, and so does
-//! what is shown for ours in the rows of whole commands).
+//! Our commands run as `quorate NAME …` and Debian's from `/usr/sbin`, alternating on the same
+//! files. The best round is reported, to filter out other load on the machine. Debian's library
+//! calls cannot be timed directly, so the cost of a change is estimated as the time of
+//! `cibadmin -M` minus that of `cibadmin -Q -n`. That estimate includes writing the file, as do our
+//! rows for whole commands.
 
 use std::fs;
 use std::hint::black_box;
@@ -22,7 +22,6 @@ use xml::Element;
 
 const SIZES: [(&str, usize); 3] = [("100 KB", 100_000), ("1 MB", 1_000_000), ("10 MB", 10_000_000)];
 
-/// The applet.
 pub fn main(args: &[String]) -> i32 {
     let rounds = match args.get(1).map(|rounds| rounds.parse::<usize>()) {
         None => 5,
@@ -63,7 +62,7 @@ fn best<T>(mut run: impl FnMut() -> T) -> Duration {
     best
 }
 
-/// A name and what is to be measured.
+/// A label and a benchmark function.
 type Call = (&'static str, fn(&Arc<Element>) -> Duration);
 
 fn calls() -> io::Result<()> {
@@ -156,7 +155,7 @@ fn commands(folder: &Path, rounds: usize) -> io::Result<()> {
                 _ => {}
             }
         }
-        // The library's share of a change, for the comparison with the call above.
+        // Estimate the cost of a change in Debian's library.
         if let (Some((_, Some(change))), Some((_, Some(read)))) = (change, read) {
             let call = change_one(&Arc::new(cib));
             print_row("one attribute, the call", name, &(call, Some(change.saturating_sub(read))));
@@ -230,11 +229,11 @@ impl Files {
     }
 }
 
-/// The best times of both sides, in turn.
+/// Runs our command and Debian's alternately, and returns the best time of each.
 fn both(files: &Files, line: &[String], rounds: usize) -> io::Result<(Duration, Option<Duration>)> {
     let own = std::env::current_exe()?;
     let debian = Path::new("/usr/sbin").join(&line[0]);
-    // Where our tree lies over /usr there is nothing to compare with.
+    // If Quorate is installed in /usr, Debian's command is not available.
     let has_debian = debian.is_file() && !fs::canonicalize(&debian)?.ends_with("quorate");
     let (mut ours, mut theirs) = (Duration::MAX, None);
     for _ in 0..rounds {
@@ -258,7 +257,7 @@ fn time(files: &Files, mut command: Command) -> io::Result<Duration> {
     let start = Instant::now();
     let status = command.status()?;
     let time = start.elapsed();
-    // crm_diff says with 1 that there are differences.
+    // crm_diff exits with 1 if the documents differ.
     match status.code() {
         Some(0 | 1) => Ok(time),
         _ => Err(io::Error::other(format!("{command:?} ended with {status}"))),

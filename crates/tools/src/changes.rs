@@ -1,4 +1,4 @@
-//! `quorate changes` and `quorate undo`: what was changed in the configuration, and taking it back.
+//! `quorate changes` and `quorate undo`: list and undo configuration changes.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -49,12 +49,10 @@ const UNDO: Table = Table {
             Taking back what was taken back does it again.\n",
 };
 
-/// The applet `changes`.
 pub fn changes(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&CHANGES, args, |parsed, out| list(location, parsed, out))
 }
 
-/// The applet `undo`.
 pub fn undo_one(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&UNDO, args, |parsed, out| take_back(location, parsed, out))
 }
@@ -71,7 +69,7 @@ fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
     Ok(source)
 }
 
-/// The journal up to the present document, and that.
+/// Waits for the journal to catch up with the CIB, and returns both.
 fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
     let store = Store::new(DIRECTORY.path(), None);
     for left in (0..TRIES).rev() {
@@ -79,7 +77,7 @@ fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
             |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
         let now = source.document().map_err(unreadable)?;
         match store.journal() {
-            // Not all that changes is kept: in the end the right epoch has to do.
+            // Not every update is journaled, so on the last attempt a matching epoch is enough.
             Some(journal) if journal.has_all_of(&now) || left == 0 && journal.is_up_to(&now) => {
                 return Ok((journal, now));
             }

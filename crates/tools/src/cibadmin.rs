@@ -29,7 +29,6 @@ const SCOPES: &[&str] = &[
     "status",
 ];
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "cibadmin",
     summary: "query and edit the Pacemaker configuration",
@@ -134,7 +133,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "Examples:\n\n  cibadmin --query --scope crm_config\n  cibadmin --query --xpath \"//nvpair[@name='target-role']\"\n  cibadmin --replace --scope resources --xml-file $HOME/resources.xml",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -164,7 +162,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     if !parsed.rest.is_empty() {
         return Err(Fail::usage(format!("non-option ARGV-elements:\n{}", parsed.rest.join(" "))));
     }
-    // The later of --scope and --xpath counts.
+    // If both --scope and --xpath are given, the last one wins.
     let target = parsed.items.iter().rev().find(|item| matches!(item.name, "scope" | "xpath"));
     let xpath = target.filter(|item| item.name == "xpath").and_then(|item| item.value.clone());
     let scope = target.filter(|item| item.name == "scope").and_then(|item| item.value.clone());
@@ -205,7 +203,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         } else {
             cib::digest::v2_as(element, escaping)
         };
-        // The process ends here: taking a large tree apart would be the longest part of it.
+        // The process is about to exit, and freeing a large tree would dominate its run time.
         std::mem::forget(input);
         return Ok(digest(out, &sum));
     }
@@ -234,7 +232,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     if shows_access {
         access::check(parsed)?;
     }
-    // The rights of a user can only be shown by somebody who sees all.
+    // Showing a user's access requires reading the whole CIB, so do not act as that user.
     let user = parsed.value("user").filter(|_| !shows_access).map(str::to_owned);
     let location = CibLocation { user: user.or_else(|| location.user.clone()), ..location.clone() };
     let mode = if command == "query" { OpenMode::ReadOnly } else { OpenMode::ReadWrite };
@@ -268,7 +266,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         && element.name() == "cib"
     {
         element.child_or_new("status");
-        // A document without versions replaces nothing: say so before the daemon does.
+        // Warn early that the replacement has no schema.
         if element.get("validate-with").is_none() && parsed.has("verbose") {
             base::warning!("the given CIB names no schema");
         }
@@ -284,7 +282,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         })
         .map_err(|rc| failed(out, rc, None))?;
     if answer.rc != Rc::OK {
-        // A schema that is the newest already is as good as an upgrade.
+        // Already having the newest schema is not an error.
         if command == "upgrade" && answer.rc == Rc::SCHEMA_UNCHANGED {
             out.err(&format!("Upgrade unnecessary: {}", answer.rc));
             return Ok(CrmExit::Ok);
@@ -306,7 +304,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(CrmExit::Ok)
 }
 
-/// Shows a user's rights to the document, a section of it or what an XPath finds first.
+/// Shows a user's access to the CIB, a section, or the first match of an XPath.
 fn access_page(
     parsed: &Parsed,
     out: &mut Out,
@@ -342,7 +340,7 @@ fn failed(out: &mut Out, rc: Rc, output: Option<&Element>) -> Fail {
     if let Some(element) = output
         && element.name() == "failed"
     {
-        // The wire's name of the attribute is the old one.
+        // The reply uses the legacy attribute name.
         let mut element = element.clone();
         element.for_each_mut(&mut |part| {
             if part.has("object_type") {

@@ -1,10 +1,10 @@
-//! `cibsecret`: parameters of resources that shall not stand in the CIB.
+//! `cibsecret`: keeps sensitive resource parameters out of the CIB.
 //!
-//! In the CIB stands `lrm://`; the value itself is a file that only root can read, on every node,
-//! with its MD5 beside it ([`store`]). The executor puts it in when it calls the agent. Other nodes
-//! are reached with the commands administrators have for that: pssh, pdsh or ssh ([`peers`]).
-//! Source: `spec/cli-pacemaker.md` §7.6, `spec/pacemaker-cluster.md` §16.6; texts and exit codes as
-//! observed of Pacemaker 2.1.5.
+//! The CIB holds the placeholder `lrm://`. Every node stores the value and its MD5 digest in files
+//! that only root can read ([`store`]), and the executor substitutes the value when it runs the
+//! agent. The files are copied to other nodes with pssh, pdsh or ssh ([`peers`]).
+//! Source: `spec/cli-pacemaker.md` §7.6, `spec/pacemaker-cluster.md` §16.6. Texts and exit statuses
+//! are those observed with Pacemaker 2.1.5.
 
 mod peers;
 mod store;
@@ -21,10 +21,10 @@ use self::store::Store;
 use self::world::{Real, World};
 use crate::output::print_best_effort;
 
-/// What stands in the CIB for a secret.
+/// The value of a secret parameter in the CIB.
 const PLACEHOLDER: &str = "lrm://";
 
-/// The commands, and how many parameters each takes.
+/// Each command and its number of arguments.
 const COMMANDS: [(&str, usize); 7] = [
     ("set", 3),
     ("get", 2),
@@ -35,7 +35,6 @@ const COMMANDS: [(&str, usize); 7] = [
     ("sync", 0),
 ];
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "cibsecret",
     summary: "manage sensitive information in Pacemaker CIB",
@@ -59,7 +58,7 @@ pub(crate) const TABLE: Table = Table {
             cluster node, not on a Pacemaker Remote node.",
 };
 
-/// Names of the commands, for completions.
+/// The command names, for shell completion.
 pub(crate) fn commands() -> Vec<&'static str> {
     COMMANDS.iter().map(|(name, _)| *name).collect()
 }
@@ -82,10 +81,9 @@ fn help() -> String {
     text
 }
 
-/// How a command ended: what is said on the way is said by then.
+/// An error carries only the exit status; its message has already been printed.
 type Ended = Result<(), CrmExit>;
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     let words: Vec<&str> = args.iter().skip(1).map(String::as_str).collect();
     let mut real = Real::new(location.clone());
@@ -100,11 +98,10 @@ fn usage(exit: CrmExit) -> Ended {
     if exit == CrmExit::Ok { Ok(()) } else { Err(exit) }
 }
 
-/// Reads the command line and does it.
 fn run(world: &mut dyn World, store: &Store, words: &[&str]) -> Ended {
     let mut with_cib = true;
     let mut words = words;
-    // Options come first: what follows the command is data, whatever it begins with.
+    // Options must precede the command. Later words are data, even if they start with `-`.
     while let [option, rest @ ..] = words
         && option.starts_with('-')
     {
@@ -125,7 +122,7 @@ fn run(world: &mut dyn World, store: &Store, words: &[&str]) -> Ended {
     let Some((name, takes)) = COMMANDS.iter().find(|(known, _)| known == name) else {
         return usage(CrmExit::Usage);
     };
-    // The wrong number of parameters is told from an unknown command by the exit code.
+    // A wrong argument count has a different exit status than an unknown command.
     if *takes != parameters.len() {
         return usage(CrmExit::Error);
     }
@@ -152,7 +149,7 @@ fn run(world: &mut dyn World, store: &Store, words: &[&str]) -> Ended {
     }
 }
 
-/// One command at work.
+/// The context of the running command.
 struct Job<'a> {
     world: &'a mut dyn World,
     store: &'a Store,
@@ -161,13 +158,13 @@ struct Job<'a> {
 }
 
 impl Job<'_> {
-    /// The end of a command that failed half way.
+    /// Reports that the command failed partway through.
     fn failed(&mut self, code: i32) -> CrmExit {
         self.world.error(&format!("{}(): failed with rc: {code}", self.name));
         CrmExit::Error
     }
 
-    /// The parameter's value in the CIB; empty where it has none.
+    /// The parameter's value in the CIB, or an empty string if it is not set.
     fn value(&mut self, resource: &str, parameter: &str) -> Result<String, CrmExit> {
         match self.world.value(resource, parameter) {
             Ok(value) => Ok(value.unwrap_or_default()),
@@ -178,7 +175,7 @@ impl Job<'_> {
         }
     }
 
-    /// Changes the parameter in the CIB.
+    /// Sets the parameter in the CIB, or with `None` deletes it.
     fn change(&mut self, resource: &str, parameter: &str, value: Option<&str>) -> Ended {
         let done = self.world.change(resource, parameter, value);
         done.map_err(|exit| self.failed(exit.code()))
@@ -198,7 +195,7 @@ impl Job<'_> {
         self.keep(resource, parameter, value)
     }
 
-    /// Stores a secret here and on the other nodes, and the placeholder in the CIB.
+    /// Stores a secret on all nodes, and the placeholder in the CIB.
     fn keep(&mut self, resource: &str, parameter: &str, value: &str) -> Ended {
         let place = self.place(resource, parameter)?;
         if let Err(error) = place.write(value) {
@@ -219,7 +216,7 @@ impl Job<'_> {
         })
     }
 
-    /// Brings a secret's files, or their absence, to the other nodes.
+    /// Copies a secret's files to the other nodes, or deletes them there.
     fn spread(&mut self, place: &store::Place) -> Ended {
         let doing = if self.name == "delete" { ("deleting", "from") } else { ("syncing", "to") };
         let peers = self.peers(doing, &place.path().display().to_string())?;
@@ -235,7 +232,7 @@ impl Job<'_> {
         if code == 0 { Ok(()) } else { Err(self.failed(code)) }
     }
 
-    /// The nodes to work on.
+    /// The other reachable nodes. Fails if there are none.
     fn peers(&mut self, doing: (&str, &str), path: &str) -> Result<peers::Peers, CrmExit> {
         let peers = peers::Peers::find(self.world)?;
         if peers.are_none() {
@@ -249,7 +246,7 @@ impl Job<'_> {
 
     fn sync(&mut self) -> Ended {
         let root = self.store.root().display().to_string();
-        // A node without secrets would take those of all others away.
+        // Syncing from a node without secrets would delete them on all other nodes.
         if !self.store.root().is_dir() {
             self.world.error(&format!("{root} is not on this node, nothing to sync"));
             return Err(CrmExit::Nosuch);
@@ -267,7 +264,7 @@ impl Job<'_> {
         if code == 0 { Ok(()) } else { Err(self.failed(code)) }
     }
 
-    /// A secret that is what it was when it was stored.
+    /// Reads a secret and verifies its digest.
     fn get(&mut self, resource: &str, parameter: &str) -> Result<String, CrmExit> {
         let of = format!("resource {resource} parameter {parameter}");
         if self.with_cib && self.value(resource, parameter)? != PLACEHOLDER {
@@ -288,7 +285,7 @@ impl Job<'_> {
         }
     }
 
-    /// Refuses what makes no sense without the CIB.
+    /// Fails if `--no-cib` was given.
     fn needs_cib(&mut self) -> Ended {
         if self.with_cib {
             return Ok(());
@@ -339,7 +336,7 @@ impl Job<'_> {
     }
 
     fn remove(&mut self, place: &store::Place) {
-        // As with `rm -f`, the other nodes are told all the same.
+        // Continue after an error, so that the secret is still deleted on the other nodes.
         if let Err(error) = place.remove() {
             self.world.print_error(&format!("{}: {error}", place.path().display()));
         }

@@ -14,10 +14,9 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
-/// As the cluster records it.
+/// The client name recorded with changes.
 const TOOL: &str = "crm_attribute";
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_attribute",
     summary: "query and update Pacemaker cluster options and node attributes",
@@ -138,7 +137,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -228,7 +226,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     }
 }
 
-/// Which section is meant.
+/// The CIB section that the options select.
 fn section_of(
     parsed: &Parsed,
     lifetime: Option<&str>,
@@ -247,7 +245,7 @@ fn section_of(
         None if node.is_some() || parsed.has("utilization") => "nodes".to_owned(),
         None => "crm_config".to_owned(),
     };
-    // Lifetimes say it, too.
+    // --type also accepts the names of lifetimes.
     let kind = match kind.as_str() {
         "reboot" => "status".to_owned(),
         "forever" => "nodes".to_owned(),

@@ -1,4 +1,4 @@
-//! `crm_diff`: patches between documents. Source: `spec/cli-pacemaker.md` §7.4.
+//! `crm_diff`: creates and applies XML patches. Source: `spec/cli-pacemaker.md` §7.4.
 
 use admin::source;
 use base::CrmExit;
@@ -8,7 +8,6 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_diff",
     summary: "compare two Pacemaker configurations (in XML format) to produce a custom diff-like output, or apply such an output as a patch",
@@ -49,7 +48,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "Exit status 0: no difference, or the patch was applied. 1: differences were found.",
 };
 
-/// Runs the tool.
 pub fn main(args: &[String]) -> i32 {
     output::run(&TABLE, args, work)
 }
@@ -122,12 +120,12 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Error)
 }
 
-/// The feature set that decides about the kind of digest; the oldest without one.
+/// The feature set, which selects the digest algorithm. Defaults to the oldest.
 fn writer_of(document: &Element) -> FeatureSet {
     FeatureSet::of(document).unwrap_or(FeatureSet::new(0, 0, 0))
 }
 
-/// The patch between the documents with the original's versions, and none in the patch.
+/// A patch that ignores differences in the version and has no version information.
 fn without_versions(old: &Element, new: &Element) -> Option<Element> {
     let mut new = new.clone();
     for name in ["admin_epoch", "epoch", "num_updates"] {

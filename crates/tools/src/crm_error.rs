@@ -1,4 +1,4 @@
-//! `crm_error`: what a result code means.
+//! `crm_error`: prints the names and descriptions of result codes.
 //! Source: `spec/cli-pacemaker.md` §8.7.
 
 mod explain;
@@ -10,7 +10,6 @@ use crate::output::{self, Fail, Out};
 use base::options::{Parsed, Table, flag};
 use cib::rc::{ERRNO, LEGACY, PCMK, Rc};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_error",
     summary: "display name or description of a Pacemaker error code",
@@ -39,7 +38,6 @@ enum Kind {
     Exit,
 }
 
-/// Runs the tool.
 pub fn main(args: &[String]) -> i32 {
     output::run(&TABLE, args, work)
 }
@@ -68,7 +66,7 @@ fn describe(kind: Kind, code: i32) -> (String, String) {
     }
 }
 
-/// The exit code that a tool which meets this code ends with.
+/// The exit status that corresponds to a code.
 fn exit_of(kind: Kind, code: i32) -> CrmExit {
     match kind {
         Kind::Exit => CrmExit::from_code(code).unwrap_or(CrmExit::Error),

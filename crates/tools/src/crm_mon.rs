@@ -16,7 +16,6 @@ use status::{Sections, Show, View, document, text};
 
 use crate::output::{self, Fail, Format, Out};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_mon",
     summary: "Provides a summary of cluster's current state.",
@@ -164,7 +163,6 @@ pub(crate) const TABLE: Table = Table {
             TIMESPEC is a number of seconds, a number with a unit (ms, us, s, sec, m, min, h, hr), or an ISO 8601 duration.",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     let mut args = args.to_vec();
     if args.first().is_some_and(|name| name.ends_with(".cgi")) {
@@ -173,7 +171,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     let Outcome::Run(parsed) = TABLE.parse(&args) else {
         return output::run(&TABLE, &args, |_, _| Ok(CrmExit::Ok));
     };
-    // The old spellings become the new ones.
+    // Translate deprecated options to their replacements.
     for (old, new) in [
         ("as-xml", "--output-as=xml"),
         ("web-cgi", "--output-as=html"),
@@ -193,7 +191,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, &args, |parsed, out| work(location, &args, parsed, out))
 }
 
-/// What the options ask to be shown.
+/// The display options selected on the command line.
 fn wanted(parsed: &Parsed, format: Format) -> Result<Show, Fail> {
     let default = if format == Format::Xml { Sections::ALL } else { Sections::DEFAULT };
     let mut show = if format == Format::Xml { Show::everything() } else { Show::default() };
@@ -317,7 +315,7 @@ fn one_shot(
     if out.format == Format::Xml
         && let Some(words) = view.retry_delay_text()
     {
-        // Where every version of the schema has room for it.
+        // Put it among the errors, where every version of the schema allows free text.
         out.err(&words);
     }
     match out.format {

@@ -1,4 +1,4 @@
-//! `crm_node`: what the cluster knows of nodes. Source: `spec/cli-pacemaker.md` §8.4.
+//! `crm_node`: queries node information and removes nodes. Source: `spec/cli-pacemaker.md` §8.4.
 
 use std::time::Duration;
 
@@ -14,10 +14,9 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
-/// How long a daemon may take to answer.
+/// How long to wait for a daemon's reply.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_node",
     summary: "display low-level node information",
@@ -56,7 +55,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -128,7 +126,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
                     list
                 });
             } else {
-                // Each name is followed by a blank, the last one too.
+                // Every name is followed by a space, including the last.
                 let line: String = nodes
                     .iter()
                     .filter(|node| node.2 == "member")
@@ -166,7 +164,6 @@ fn asked<T>(answer: Result<T, ClientError>) -> Result<T, Fail> {
     answer.map_err(|error| performing(result_code(error)))
 }
 
-/// Makes Pacemaker forget a node: its entries in the CIB, its attributes, the daemons' caches.
 fn remove(location: &CibLocation, name: &str) -> Result<(), Fail> {
     nodes::purge(location, "crm_node", name).map_err(|trouble| match trouble {
         AdminError::NoController(rc) => connection(rc),

@@ -1,8 +1,8 @@
-//! `crm_report`: everything one needs to look into a cluster's problem, in one archive.
+//! `crm_report`: collects logs, configuration and state into an archive for troubleshooting.
 //!
-//! What is collected of a node lies in `DEST/NODE/` ([`collect`], [`logs`]); each text goes through
-//! [`mask`] first, so that secrets stay at home. Other nodes are asked to do the same by running
-//! this tool there through `ssh` ([`peers`]). Source: `spec/cli-pacemaker.md` §10.4.
+//! Each node's data goes to `DEST/NODE/` ([`collect`], [`logs`]), with secrets removed by [`mask`].
+//! Data from other nodes is collected by running this tool there over `ssh` ([`peers`]). Source:
+//! `spec/cli-pacemaker.md` §10.4.
 
 mod analysis;
 mod collect;
@@ -22,7 +22,6 @@ use jiff::tz::TimeZone;
 
 use crate::output::{print_best_effort, print_error};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_report",
     summary: "Create archive of everything needed when reporting cluster problems",
@@ -104,7 +103,7 @@ pub(crate) const TABLE: Table = Table {
             crm_report -f 13:05:00 -t 13:12:00 brief-outage",
 };
 
-/// How one node asks another for its part, under this name, on standard output.
+/// Internal option: collect this host's data under the name `NODE` and write the archive to stdout.
 const COLLECT: Opt = Opt {
     long: "collect",
     short: None,
@@ -114,7 +113,7 @@ const COLLECT: Opt = Opt {
     alias_of: None,
 };
 
-/// A form for whoever sends the report.
+/// A template for describing the problem.
 const DESCRIPTION: &str = "\
 Please describe your issue in this file. Two questions help most:
 
@@ -122,7 +121,7 @@ Please describe your issue in this file. Two questions help most:
 2. When? What was changed shortly before?
 ";
 
-/// What is wanted.
+/// The time range and destination of a report.
 struct Plan {
     from: i64,
     to: i64,
@@ -130,7 +129,6 @@ struct Plan {
     top: String,
 }
 
-/// Runs the tool.
 pub fn main(args: &[String]) -> i32 {
     let parsed = match TABLE.parse(args) {
         Outcome::Run(parsed) => parsed,
@@ -162,7 +160,7 @@ pub fn main(args: &[String]) -> i32 {
     }
 }
 
-/// What this build can do: as the launcher says it, in one line.
+/// Prints the output of `pacemakerd --features` on one line.
 fn features() -> Result<(), Failure> {
     let failed = |error: &dyn std::fmt::Display| (CrmExit::Oserr, format!("pacemakerd: {error}"));
     let exe = std::env::current_exe().map_err(|error| failed(&error))?;
@@ -183,7 +181,7 @@ fn fail(exit: CrmExit, message: &str) -> i32 {
 
 type Failure = (CrmExit, String);
 
-/// From when to when.
+/// The report's start and end, in seconds since 1970.
 fn range(parsed: &Parsed, now: i64) -> Result<(i64, i64), Failure> {
     let zone = TimeZone::system();
     let usage = |message: String| (CrmExit::Usage, message);
@@ -239,7 +237,7 @@ fn cannot(path: &Path, error: &std::io::Error) -> Failure {
     (CrmExit::Cantcreat, format!("cannot write {}: {error}", path.display()))
 }
 
-/// Never into a directory that exists: it would be mixed with other things, and removed.
+/// Rejects an existing directory, whose content would be mixed into the report and then deleted.
 fn new_directory(path: &Path) -> Result<(), Failure> {
     let mut builder = fs::DirBuilder::new();
     builder.mode(0o700).create(path).map_err(|error| match error.kind() {
@@ -273,18 +271,18 @@ fn collector(parsed: &Parsed, plan: &Plan, node: String) -> Result<collect::Coll
     })
 }
 
-/// The words of all values of an option.
+/// All values of an option, split at spaces and commas.
 fn words(parsed: &Parsed, option: &str) -> Vec<String> {
     let words = parsed.values(option).flat_map(|names| names.split([' ', ',']));
     words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 
-/// Says what happens, under the name of the host.
+/// Prints a progress message to stderr, prefixed with the host name.
 fn tell(text: &str) {
     print_error(&format!("{}:  {text}", collect::host_name()));
 }
 
-/// Collects this node for another one: the archive goes to standard output.
+/// Implements `--collect`: writes this node's archive to stdout.
 fn part(parsed: &Parsed, node: &str) -> Result<(), Failure> {
     if node.contains('/') || node.starts_with('.') {
         return Err((CrmExit::Usage, format!("{node} is no name of a node")));
@@ -298,7 +296,7 @@ fn part(parsed: &Parsed, node: &str) -> Result<(), Failure> {
         archive::pack_to(&dest.join(node), node, std::io::stdout().lock())
             .and_then(|mut out| std::io::Write::flush(&mut out))
     });
-    // What went wrong before matters more than what is left behind.
+    // An earlier error takes precedence over a failed cleanup.
     let removed = fs::remove_dir_all(&dest);
     collector.notes.iter().for_each(|note| tell(note));
     sent.and(removed).map_err(|error| cannot(&dest, &error))
@@ -348,8 +346,8 @@ fn work(parsed: &Parsed) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Fetches the other nodes' parts; returns those that came. One that does not come is no failure:
-/// a report is asked for because something is broken.
+/// Fetches the other nodes' data and returns the nodes that delivered it. Unreachable nodes are
+/// skipped, since reports are usually made when something is broken.
 fn from_others(parsed: &Parsed, plan: &Plan, others: Vec<String>) -> Vec<String> {
     let options: Vec<String> = parsed.values("ssh-options").map(str::to_owned).collect();
     let way = peers::Way {

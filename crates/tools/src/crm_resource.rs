@@ -1,4 +1,4 @@
-//! `crm_resource`: everything about resources. Source: `spec/cli-pacemaker.md` §8.1, §8.2.
+//! `crm_resource`: queries and manages resources. Source: `spec/cli-pacemaker.md` §8.1, §8.2.
 
 mod agent;
 mod constraints;
@@ -22,7 +22,6 @@ use scheduler::ids::{NodeIx, RscIx};
 use crate::list_options;
 use crate::output::{self, Fail, Out};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_resource",
     summary: "perform tasks related to Pacemaker cluster resources",
@@ -349,7 +348,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -392,7 +390,7 @@ const COMMANDS: &[&str] = &[
     "force-check",
 ];
 
-/// What the commands work with.
+/// The context of the running command.
 struct Job<'a> {
     location: &'a CibLocation,
     parsed: &'a Parsed,
@@ -400,12 +398,12 @@ struct Job<'a> {
     cluster: Cluster,
 }
 
-/// The second line of many failures.
+/// A failure with only the generic error line.
 fn performing(exit: CrmExit) -> Fail {
     Fail::new(exit, format!("Error performing operation: {}", exit.description()))
 }
 
-/// A specific text with the general one below it.
+/// A failure with a specific message, followed by the generic error line.
 fn failing(exit: CrmExit, text: &str) -> Fail {
     Fail::new(exit, format!("{text}\nError performing operation: {}", exit.description()))
 }
@@ -416,7 +414,6 @@ impl From<AdminError> for Fail {
     }
 }
 
-/// Says what is told while something is done.
 fn say(out: &mut Out, told: &Progress) {
     if told.is_for_all() { out.line(&told.to_string()) } else { out.info(&told.to_string()) }
 }
@@ -440,7 +437,7 @@ impl<'a> Job<'a> {
         self.parsed.value("resource")
     }
 
-    /// As [`name`](Self::name), which must be given.
+    /// Like [`name`](Self::name), but a missing `-r` is a usage error.
     fn needed_name(&self) -> Result<&'a str, Fail> {
         self.name().ok_or_else(|| Fail::usage("Must supply a resource id with -r"))
     }
@@ -455,7 +452,6 @@ impl<'a> Job<'a> {
         Ok(self.parsed.value("node").map(|name| self.cluster.node(name)).transpose()?)
     }
 
-    /// What a move is asked for.
     fn wish(&self) -> Result<Move<'a>, Fail> {
         Ok(Move {
             resource: self.needed_name()?,
@@ -466,7 +462,7 @@ impl<'a> Job<'a> {
         })
     }
 
-    /// Does something to the cluster, and says what is told.
+    /// Runs an operation and prints its progress.
     fn act(
         &mut self,
         deed: impl FnOnce(&mut Cluster, OnProgress<'_>) -> Result<(), AdminError>,
@@ -487,7 +483,7 @@ impl<'a> Job<'a> {
         self.act(|cluster, tell| moves::clear(cluster, &which, tell))
     }
 
-    /// `-C` and `-R`: has failures or histories forgotten.
+    /// `-C` and `-R`: clears failures or the whole history.
     fn forget(&mut self, failures_only: bool) -> Result<CrmExit, Fail> {
         let interval = self.parsed.value("interval").unwrap_or("0");
         let what = Cleanup {
@@ -504,7 +500,7 @@ impl<'a> Job<'a> {
         Ok(done)
     }
 
-    /// `-F`: tells the cluster that a resource failed.
+    /// `-F`: makes the cluster treat a resource as failed.
     fn fail(&mut self) -> Result<CrmExit, Fail> {
         let Some(node) = self.parsed.value("node") else {
             return Err(Fail::usage("Must supply a node name with -N"));

@@ -1,4 +1,4 @@
-//! `crm_rule`: whether rules are in effect. Source: `spec/cli-pacemaker.md` §8.7.
+//! `crm_rule`: checks whether date-based rules are in effect. Source: `spec/cli-pacemaker.md` §8.7.
 
 use admin::source::{self, CibLocation, OpenMode};
 use base::CrmExit;
@@ -10,7 +10,6 @@ use xml::Element;
 use crate::output::{self, Fail, Out};
 use crate::xml_input;
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_rule",
     summary: "evaluate rules from the Pacemaker configuration",
@@ -45,12 +44,11 @@ pub(crate) const TABLE: Table = Table {
     notes: "Only rules with a single date expression can be checked.",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-/// What is to be said of a rule.
+/// The result of evaluating a rule, or the reason why it cannot be evaluated.
 enum Verdict {
     Is(Rc),
     Unknown(Rc, &'static str),
@@ -113,7 +111,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         out.xml(|| {
             Element::new("rule-check").with("rule-id", id).with("rc", exit.code().to_string())
         });
-        // The last that is not fine counts.
+        // The last non-zero status wins.
         if exit != CrmExit::Ok {
             worst = exit;
         }
@@ -169,7 +167,7 @@ fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Ver
     }
 }
 
-/// The end of a range that a `duration` child gives.
+/// The end of a range that is specified by a `duration` child.
 fn lasting(expression: &Element, start: DateTime) -> Option<DateTime> {
     let span = expression.child("duration")?;
     let number = |name: &str| span.get(name).and_then(|text| text.parse().ok()).unwrap_or(0);
@@ -185,7 +183,8 @@ fn lasting(expression: &Element, start: DateTime) -> Option<DateTime> {
     Some(span.after(start))
 }
 
-/// A `date_spec` with years: before, within or after them; other parts must fit within.
+/// Compares a date with the years of a `date_spec`. Within those years, the other fields must match
+/// too.
 fn years(spec: &Element, at: DateTime) -> Verdict {
     let fields = at.fields();
     let range = |text: &str| -> Option<(i64, i64)> {

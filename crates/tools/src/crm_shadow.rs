@@ -12,7 +12,6 @@ use xml::Element;
 use crate::output::{self, Fail, Out, text_element};
 use crate::patch_text;
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_shadow",
     summary: "perform Pacemaker configuration changes in a sandbox",
@@ -83,7 +82,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -169,7 +167,7 @@ fn read(location: &CibLocation, name: &str) -> Result<Element, Fail> {
     shadow::read(location, name).map_err(fail)
 }
 
-/// The CIB behind all shadows: a file or the cluster's.
+/// Opens the cluster's CIB or `CIB_file`, ignoring any active shadow CIB.
 fn real(location: &CibLocation) -> Result<Source, Fail> {
     location
         .open_real("crm_shadow", OpenMode::ReadOnly)
@@ -270,7 +268,7 @@ fn reset(
     name: &str,
     file: &Path,
 ) -> Result<CrmExit, Fail> {
-    // A copy of a running cluster is made anew as easily as it was made.
+    // --force is required only with `CIB_file`: a copy of a live cluster is easy to recreate.
     let is_live = location.file.is_none();
     let refusal = refuse_without_force(
         location,
@@ -347,7 +345,7 @@ fn instruct(out: &mut Out, text: &str) {
     out.xml(|| text_element("instruction", text));
 }
 
-/// Starts a shell that works on the shadow, or tells how to.
+/// Starts a shell with `CIB_shadow` set, or prints how to set it.
 fn enter(parsed: &Parsed, out: &mut Out, name: &str, intro: &str) {
     if parsed.has("batch") {
         instruct(
@@ -375,7 +373,7 @@ fn enter(parsed: &Parsed, out: &mut Out, name: &str, intro: &str) {
     }
 }
 
-/// Reminds of the variable that still names a shadow.
+/// Prints a reminder to unset `CIB_shadow` if it names this shadow CIB.
 fn leave(location: &CibLocation, out: &mut Out, name: &str) {
     if location.shadow.as_deref() == Some(name) {
         instruct(

@@ -1,8 +1,9 @@
-//! `crm_simulate`: what would the cluster do? Source: `spec/cli-pacemaker.md` §9,
-//! `spec/scheduler.md` §4.
+//! `crm_simulate`: simulates the cluster's response to events.
 //!
-//! Reads a state (of the cluster, a file, stdin), puts events into it, plans, executes on paper,
-//! and shows each step.
+//! It reads a CIB from the cluster, a file or stdin, injects events, runs the scheduler, simulates
+//! the transition, and prints each step.
+//!
+//! Source: `spec/cli-pacemaker.md` §9, `spec/scheduler.md` §4.
 
 mod document;
 pub(crate) mod events;
@@ -16,7 +17,6 @@ use base::options::{Arg, Parsed, Table, flag, old, value};
 
 use crate::output::{self, Fail, Out};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_simulate",
     summary: "simulate a Pacemaker cluster's response to events",
@@ -142,7 +142,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "Operation Specification:\n\nOPSPEC is ${resource}_${task}_${interval_in_ms}@${node}=${rc}, where ${rc} is\nthe exit status of the resource agent, for example web_monitor_10000@node1=7.\n\nExamples:\n\nWhat would the cluster do now?\n\n\tcrm_simulate -LS\n\nThe same after a failed monitor, when the stop that follows fails as well; and\nwhat comes after that:\n\n\tcrm_simulate -LS --op-inject web_monitor_10000@node1=7 --op-fail web_stop_0@node1=1 --save-output after.xml\n\tcrm_simulate -S --xml-file after.xml\n\nThe transition if a node were lost, as a picture:\n\n\tcrm_simulate -L --node-down node1 --save-dotfile lost.dot",
 };
 
-/// The applet.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -153,7 +152,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     }
     let mut run = run::Run::new(location, parsed, out.quiet)?;
     run.go(parsed, out)?;
-    // The program ends here; to take a big document apart would only cost time.
+    // Skip freeing a large CIB just before the process exits.
     std::mem::forget(run);
     Ok(CrmExit::Ok)
 }

@@ -1,4 +1,5 @@
-//! `crm_ticket`: which cluster of several may run what. Source: `spec/cli-pacemaker.md` §8.6.
+//! `crm_ticket`: manages the tickets that allow one site of a multi-site cluster to run resources.
+//! Source: `spec/cli-pacemaker.md` §8.6.
 
 use admin::source::{Call, CibLocation, OpenMode, Source, call};
 use base::CrmExit;
@@ -10,7 +11,6 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_ticket",
     summary: "perform tasks related to Pacemaker tickets",
@@ -70,7 +70,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -99,7 +98,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let mut changes: Vec<(String, Option<String>)> = Vec::new();
     let mut command = "";
     let mut attribute = String::new();
-    // A name and a value that still wait for each other.
+    // -S and -v may come in either order, so hold each until the other is seen.
     let (mut name, mut value): (Option<String>, Option<String>) = (None, None);
     let without_value = || Fail::usage("Must supply attribute value with -v <value>");
     for item in &parsed.items {
@@ -149,7 +148,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let old = states.first();
     if command == "cleanup" {
         if old.is_none() && awaited(&document).iter().any(|state| state.id() == Some(id)) {
-            // It has no state that could be forgotten.
+            // The ticket has no state to clean up.
             return Ok(CrmExit::Ok);
         }
         let exit = cleanup(parsed, id, old, &mut source)?;
@@ -157,7 +156,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         return Ok(exit);
     }
     if old.is_none() && changes.iter().all(|(_, value)| value.is_none()) {
-        // What is not there has no attributes to lose.
+        // The ticket has no state, so it has no attributes to delete.
         return Ok(CrmExit::Ok);
     }
     guard(parsed, id, old, &changes)?;
@@ -165,7 +164,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(CrmExit::Ok)
 }
 
-/// Refuses what only people who know all sites may do.
+/// Requires --force for granting and revoking, because this tool cannot check the other sites.
 fn guard(
     parsed: &Parsed,
     id: &str,
@@ -222,7 +221,7 @@ fn change(
             None => drop(state.unset(name)),
         }
     }
-    // Removing an attribute needs the element replaced; a new one has to be made.
+    // Replace an existing element, since a modification cannot remove attributes.
     let (op, data) = if old.is_some() {
         ("cib_replace", state)
     } else {
@@ -309,7 +308,7 @@ fn query(
     if command == "constraints" {
         return constraints(out, ticket, document);
     }
-    // Tickets that are only waited for have no state yet: they are revoked.
+    // Tickets that appear only in constraints count as revoked.
     let mut states = states.to_vec();
     if command != "query-xml" {
         states.extend(

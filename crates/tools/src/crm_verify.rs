@@ -1,4 +1,4 @@
-//! `crm_verify`: is a configuration one that the cluster can work with?
+//! `crm_verify`: checks a configuration for errors.
 //! Source: `spec/cli-pacemaker.md` §7.5.
 
 use admin::source::{self, CibLocation, OpenMode};
@@ -11,7 +11,6 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_verify",
     summary: "Check a Pacemaker configuration for errors\n\nChecks the well-formedness of a complete Pacemaker XML configuration,\nits conformance to the configured schema, and the presence of common\nmisconfigurations. Problems reported as errors must be fixed before the\ncluster will work properly. It is left to the administrator to decide\nwhether to fix problems reported as warnings.",
@@ -34,12 +33,11 @@ pub(crate) const TABLE: Table = Table {
     notes: "Examples:\n  crm_verify --live-check\n  crm_verify --xml-file FILE --verbose",
 };
 
-/// The applet.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-/// The configuration and, if it came from one, the file's name.
+/// Returns the CIB and the name of its file, if any.
 fn read_input(location: &CibLocation, parsed: &Parsed) -> Result<(Element, Option<String>), Fail> {
     let parse = |text: &str, from: &str| {
         crate::xml_input::parse(text)
@@ -91,7 +89,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     report.verdict()
 }
 
-/// What was found, as it is told (see [`Words`]).
+/// Prints findings in the wording of a Pacemaker version (see [`Words`]).
 struct Report<'a> {
     out: &'a mut Out,
     verbose: usize,
@@ -133,7 +131,7 @@ impl Report<'_> {
         }
     }
 
-    /// What only those want to know who ask for more; programs always do.
+    /// Prints a message only with `-V` or XML output.
     fn detail(&mut self, text: &str) {
         if self.verbose > 0 || self.out.is_xml() {
             self.out.err(text);

@@ -1,4 +1,5 @@
-//! `crmadmin`: the controllers' state, and lists of nodes. Source: `spec/cli-pacemaker.md` §8.5.
+//! `crmadmin`: queries the state of controllers and lists nodes. Source:
+//! `spec/cli-pacemaker.md` §8.5.
 
 use std::time::{Duration, Instant};
 
@@ -13,7 +14,6 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crmadmin",
     summary: "query and manage the Pacemaker controller",
@@ -68,7 +68,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "TIMESPEC is a number of seconds, a number with a unit (ms, us, s, sec, m, min, h, hr), or an ISO 8601 duration.",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -77,7 +76,7 @@ fn failed(rc: Rc) -> Fail {
     Fail::new(rc.exit(), format!("error: Command failed: {rc}"))
 }
 
-/// The end of a question that the controller did not answer.
+/// Reports a failed request to the controller.
 fn unanswered(rc: Rc, out: &mut Out, timeout: Duration) -> Fail {
     if rc == Rc::ETIMEDOUT {
         let ms = timeout.as_millis();
@@ -120,8 +119,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 
 fn designated(out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> {
     let mut controller = open(out)?;
-    // Without a DC nobody answers a message to "dc", nor later when there is one: asked again, at
-    // longer and longer intervals.
+    // A request sent while the cluster has no DC is never answered, so retry with growing timeouts.
     let deadline = Instant::now() + timeout;
     let mut patience = Duration::from_millis(500);
     let answer = loop {
@@ -152,7 +150,7 @@ fn state(node: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> 
     if out.quiet {
         out.line(&state);
     } else {
-        // The subsystem's old name is `crmd`; people are shown what it does.
+        // `crmd` is the controller's legacy name.
         let shown = if system == "crmd" { "Controller" } else { system.as_str() };
         out.line(&format!("{shown} on {from} in state {state}: {result}"));
     }
@@ -169,7 +167,7 @@ fn pacemakerd(name: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, F
     let status = Pacemakerd::connect(name).and_then(|mut daemon| daemon.ping(timeout));
     let status = status.map_err(|error| {
         let rc = result_code(error);
-        // A remote node has none; that it is one is what was asked.
+        // A remote node has no pacemakerd; that is not a connection error.
         if rc != Rc::EREMOTEIO {
             out.err(&format!("error: Could not connect to launcher: {rc}"));
         }

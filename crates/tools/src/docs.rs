@@ -1,7 +1,8 @@
-//! `quorate docs DIR`: manual pages and completions for bash, zsh and fish, made from the tables
-//! that the tools read their command lines with. What they say is so by construction.
+//! `quorate docs DIR`: generates manual pages and bash, zsh and fish completions from the tools'
+//! option tables, so they always match the parsers.
 //!
-//! `DIR` is what will be `/usr/share`: pages go to `man/man8`, completions where each shell looks.
+//! `DIR` corresponds to `/usr/share`. Pages go to `man/man8`, and completions to each shell's
+//! standard directory.
 
 mod completion;
 mod page;
@@ -14,7 +15,6 @@ use base::CrmExit;
 
 use base::options::Table;
 
-/// The command lines of all tools.
 pub fn tables() -> [&'static Table; 21] {
     [
         &crate::attrd_updater::TABLE,
@@ -41,7 +41,7 @@ pub fn tables() -> [&'static Table; 21] {
     ]
 }
 
-/// All pages and completions, by their path below `/usr/share`.
+/// The path below `/usr/share` and the content of each page and completion script.
 pub fn files() -> Vec<(String, String)> {
     let mut files = vec![("man/man7/pacemaker-options.7".into(), page::options_page())];
     let agents =
@@ -77,7 +77,6 @@ const USAGE: &str = "Usage: quorate docs DIRECTORY
 
 Writes manual pages and completions below DIRECTORY (usually /usr/share). `quorate install` does so, too.";
 
-/// The command.
 pub fn main(args: &[String]) -> i32 {
     let dir = match args {
         [_, word] if matches!(word.as_str(), "--help" | "-h") => {

@@ -1,5 +1,5 @@
-//! The two fence agents that come with Pacemaker: `fence_watchdog`, whose fencing the fencer does
-//! itself, and `fence_legacy`, which calls the `stonith` command of cluster-glue.
+//! The two fence agents that ship with Pacemaker. `fence_watchdog` only provides metadata, because
+//! the fencer implements it internally. `fence_legacy` calls cluster-glue's `stonith` command.
 //!
 //! Source: `spec/cli-pacemaker.md` §10.2.
 
@@ -22,8 +22,8 @@ Options:
    -h, --help                     Display this help and exit
 ";
 
-/// A parameter in an agent's metadata: name, whether it is required, spelling on the command line,
-/// type, default, what it is.
+/// A parameter in an agent's metadata: name, required, command line option, type, default,
+/// description.
 type Parameter =
     (&'static str, bool, &'static str, &'static str, Option<&'static str>, &'static str);
 
@@ -76,17 +76,17 @@ fn metadata(
     text
 }
 
-/// What the command line or, without one, standard input says.
+/// The arguments from the command line or, if it is empty, from stdin.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Wishes {
     action: Option<String>,
     node: Option<String>,
     plugin: Option<String>,
-    /// Everything that came on standard input.
+    /// All pairs read from stdin.
     params: Vec<(String, String)>,
 }
 
-/// Reads `NAME=VALUE` lines. The error is the number of a line that is none.
+/// Parses `NAME=VALUE` lines. The error is the number of the invalid line.
 fn read_lines(text: &str) -> Result<Wishes, usize> {
     let mut wishes = Wishes::default();
     for (index, line) in text.lines().enumerate() {
@@ -115,14 +115,13 @@ fn read_lines(text: &str) -> Result<Wishes, usize> {
 fn read_stdin() -> String {
     let mut bytes = Vec::new();
     let stdin = std::io::stdin();
-    // Somebody who types is not asked for lines.
+    // Do not wait for input from a terminal.
     if stdin.is_terminal() || stdin.lock().read_to_end(&mut bytes).is_err() {
         return String::new();
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// `fence_watchdog`.
 pub fn watchdog(args: &[String]) -> i32 {
     let mut action = None;
     let mut words = args.iter().skip(1);
@@ -200,7 +199,6 @@ fn wrong(what: &str) -> i32 {
     2
 }
 
-/// `fence_legacy`.
 pub fn legacy(args: &[String]) -> i32 {
     let mut wishes = Wishes::default();
     let (mut stonith, mut quiet) = ("stonith".to_owned(), false);
@@ -265,7 +263,7 @@ pub fn legacy(args: &[String]) -> i32 {
     run_stonith(&stonith, &wishes, &action, quiet)
 }
 
-/// Calls the command, which takes the plugin's parameters from the environment (`-E`).
+/// Runs `stonith`, passing the plug-in's parameters in the environment (`-E`).
 fn run_stonith(stonith: &str, wishes: &Wishes, action: &str, quiet: bool) -> i32 {
     let node = wishes.node.as_deref().unwrap_or("");
     let mut words = vec!["-t", wishes.plugin.as_deref().unwrap_or("none"), "-E"];

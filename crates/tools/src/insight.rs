@@ -1,9 +1,8 @@
-//! The commands that say why and what if: `quorate explain`, `quorate whatif`, `quorate survive`.
-//! They have no counterpart upstream; `docs/explain.md` documents them.
+//! Code shared by `quorate explain`, `quorate whatif` and `quorate survive`. These commands have no
+//! upstream counterpart; see `docs/explain.md`.
 //!
-//! All three read a state (the cluster's, `CIB_file`, a file, a saved input of the scheduler) and
-//! only look: nothing is ever changed. The thinking is done in [`scheduler::explain`],
-//! [`scheduler::whatif`] and [`scheduler::survive`].
+//! They read a CIB from the cluster, a file or a saved scheduler input, and never change it. The
+//! analysis is in [`scheduler::explain`], [`scheduler::whatif`] and [`scheduler::survive`].
 
 pub mod explain;
 pub mod survive;
@@ -20,7 +19,6 @@ use xml::Element;
 
 use crate::output::Fail;
 
-/// `--xml-file`, which all of them have.
 const FILE: Opt = value(
     "xml-file",
     'x',
@@ -30,15 +28,14 @@ const FILE: Opt = value(
      stdin) instead of the cluster",
 );
 
-/// `--json`, which all of them have.
 const JSON: Opt = flag("json", 'j', "", "Print JSON (the format is documented in explain.md)");
 
-/// The state to look at.
+/// The cluster state to analyze.
 struct State {
     cib: Arc<Element>,
-    /// The time to count with.
+    /// The effective time, in seconds since 1970.
     now: i64,
-    /// It is the cluster's, so nothing in it is masked.
+    /// The CIB comes from a cluster, so its values are not masked.
     live: bool,
 }
 
@@ -92,14 +89,13 @@ impl State {
     }
 }
 
-/// A document from a file, packed or not, or from stdin.
+/// Reads XML from a file, which may be compressed, or from stdin if `path` is `-`.
 fn read_document(path: &str) -> Result<Element, Fail> {
     let text = if path == "-" { source::read_stdin() } else { source::read_file(path) };
     let text = text.map_err(|error| Fail::new(CrmExit::Noinput, format!("{path}: {error}")))?;
     xml::parse(&text).map_err(|error| Fail::new(CrmExit::Dataerr, format!("{path}: {error}")))
 }
 
-/// Where everything runs, as JSON.
 fn placement_json(placement: &scheduler::whatif::Placement) -> base::Json {
     let resource = |(rsc, places): (&ecow::EcoString, &scheduler::whatif::Places)| {
         base::Json::Object(vec![
@@ -110,7 +106,7 @@ fn placement_json(placement: &scheduler::whatif::Placement) -> base::Json {
     base::Json::List(placement.0.iter().map(resource).collect())
 }
 
-/// A node that a word of the command line means.
+/// Finds a node by name or id.
 fn node_named(sched: &scheduler::Sched, word: &str) -> Result<scheduler::ids::NodeIx, Fail> {
     sched
         .find_node(Some(word), Some(word))

@@ -1,4 +1,4 @@
-//! `iso8601`: shows how dates and durations are read. Source: `spec/cli-pacemaker.md` §8.7.
+//! `iso8601`: parses and displays dates and durations. Source: `spec/cli-pacemaker.md` §8.7.
 
 use base::CrmExit;
 use base::dates::{DateError, DateTime, Duration, Period, days_from_civil};
@@ -7,7 +7,6 @@ use xml::Element;
 use crate::output::{self, Fail, Out, text_element};
 use base::options::{Parsed, Table, flag, value};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "iso8601",
     summary: "display and parse ISO 8601 dates and times",
@@ -61,7 +60,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
-/// Runs the tool.
 pub fn main(args: &[String]) -> i32 {
     output::run(&TABLE, args, work)
 }
@@ -83,7 +81,7 @@ fn offset_text(offset: i32) -> String {
 }
 
 impl Style {
-    /// A date as asked for; in its own offset when `own` (or asked to), else in UTC.
+    /// Formats a date: with its own UTC offset if `own` or `--local` is set, otherwise in UTC.
     fn show(&self, date: DateTime, own: bool) -> String {
         if self.epoch {
             return date.epoch.to_string();
@@ -108,7 +106,8 @@ fn plural(count: i64) -> &'static str {
     if count == 1 || count == -1 { "" } else { "s" }
 }
 
-/// A duration as the library logs it: each part padded, seconds also in words.
+/// Formats a duration as upstream does: padded fields, with the seconds also broken down into hours
+/// and minutes.
 fn duration_text(span: Duration) -> String {
     let mut text = String::new();
     let many = |count: i64| if count == 1 { "" } else { "s" };

@@ -1,8 +1,8 @@
-//! The command line tools of pacemaker.
+//! Pacemaker's command line tools.
 //!
-//! A tool is an applet: it reads its command line by a table of options ([`base::options`]), asks the
-//! cluster (or works on `CIB_file`), and says what it found in the format it was asked for
-//! ([`output`]). Start reading at a small one, [`crm_error`].
+//! Each tool is an applet. It parses its arguments with an option table ([`base::options`]), works
+//! on the cluster or a CIB file, and prints the result in the requested format ([`output`]).
+//! [`crm_error`] is a small example to start with.
 
 use admin::source::{CibCommand, CibLocation};
 use base::Applet;
@@ -110,8 +110,7 @@ pub fn applets() -> Vec<Applet> {
     ]
 }
 
-/// Files that are made from this crate's tables, by their path below `/usr/share`: manual pages,
-/// completions, schemas.
+/// The generated manual pages, completions and schemas: path below `/usr/share`, and content.
 pub fn installed() -> Vec<(String, String)> {
     [docs::files(), schemas::installed()].concat()
 }

@@ -1,4 +1,4 @@
-//! `--list-options` of the tools: the option tables of [`cib::settings`], with their headings.
+//! `--list-options`: prints the option tables of [`cib::settings`].
 //!
 //! Source: `spec/cli-pacemaker.md` §7.2, §8.1.
 
@@ -7,7 +7,6 @@ use cib::settings::{self, Setting};
 
 use crate::output::Out;
 
-/// One list.
 #[derive(Debug)]
 pub struct List {
     name: &'static str,
@@ -16,7 +15,6 @@ pub struct List {
     table: &'static [Setting],
 }
 
-/// The cluster's options.
 pub static CLUSTER: List = List {
     name: "cluster-options",
     title: "Pacemaker cluster options",
@@ -26,7 +24,6 @@ pub static CLUSTER: List = List {
     table: settings::CLUSTER,
 };
 
-/// Meta-attributes of primitives.
 pub static PRIMITIVE: List = List {
     name: "primitive-meta",
     title: "Primitive meta-attributes",
@@ -34,7 +31,6 @@ pub static PRIMITIVE: List = List {
     table: settings::PRIMITIVE,
 };
 
-/// Parameters of all fencing resources.
 pub static FENCING: List = List {
     name: "fence-attributes",
     title: "Fencing resource common parameters",
@@ -44,7 +40,7 @@ pub static FENCING: List = List {
     table: settings::FENCING,
 };
 
-/// Shows a list; `all` adds what is for experts or will go.
+/// Prints a list. `all` includes advanced and deprecated options.
 pub fn show(list: &List, all: bool, out: &mut Out) -> CrmExit {
     out.text(&settings::list_text(list.title, list.description, list.table, all));
     out.xml(|| {

@@ -1,9 +1,8 @@
-//! What a tool says, in the format it was asked for.
+//! Writes a tool's output in the format selected with `--output-as`.
 //!
-//! Text goes to stdout (or the file of `--output-to`) as it comes; messages for people go to
-//! stderr. In XML the same messages are collected, and one document is written at the end:
-//! the tool's own elements between `<pacemaker-result>` and `<status>`. JSON is the same document
-//! in another notation.
+//! Text is written immediately to stdout or the `--output-to` file, and errors to stderr. For XML,
+//! elements and errors are collected and written as one `<pacemaker-result>` document at the end.
+//! JSON is converted from the same document.
 //!
 //! Source: `spec/cli-pacemaker.md` §2.2.
 
@@ -21,26 +20,20 @@ use xml::Element;
 
 use base::options::{Outcome, Parsed, Table};
 
-/// Output formats.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
-    /// Lines for people.
     Text,
     /// One `<pacemaker-result>` document.
     Xml,
-    /// A web page.
     Html,
-    /// A terminal that is redrawn.
+    /// A full-screen display that is redrawn in place.
     Console,
-    /// Nothing at all.
     None,
 }
 
-/// Where a tool's output goes, and how.
+/// A tool's output destination and format.
 pub struct Out {
-    /// The format.
     pub format: Format,
-    /// Whether `--quiet` was asked for.
     pub quiet: bool,
     tool: &'static str,
     request: String,
@@ -49,39 +42,37 @@ pub struct Out {
     elements: Vec<Element>,
     html: Option<String>,
     whole: Option<String>,
-    /// The document is to be written as JSON. Tools need not know: to them it is XML.
+    /// Convert the document to JSON at the end. Tools see the format as XML.
     as_json: bool,
 }
 
-/// What ends a tool early: an exit code and the message that explains it.
+/// An error that ends a tool.
 #[derive(Debug)]
 pub struct Fail {
-    /// The exit status.
     pub exit: CrmExit,
-    /// Shown as `TOOL: MESSAGE`; empty when all was said.
+    /// Printed as `TOOL: MESSAGE`. Empty if the error has already been reported.
     pub message: String,
-    /// The command line was not understood: the message goes to stderr in every format, and no
+    /// The command line could not be parsed. The message goes to stderr in every format, and no
     /// document is written.
     pub unparsed: bool,
 }
 
 impl Fail {
-    /// A failure with a message.
     pub fn new(exit: CrmExit, message: impl Into<String>) -> Fail {
         Fail { exit, message: message.into(), unparsed: false }
     }
 
-    /// Wrong usage (exit 64).
+    /// A usage error (exit status 64).
     pub fn usage(message: impl Into<String>) -> Fail {
         Fail::new(CrmExit::Usage, message)
     }
 
-    /// A command line that was not understood (exit 64).
+    /// A command line that could not be parsed (exit status 64).
     pub fn unparsed(message: impl Into<String>) -> Fail {
         Fail { unparsed: true, ..Fail::usage(message) }
     }
 
-    /// A failure about which everything was said already.
+    /// An error that has already been reported.
     pub fn silent(exit: CrmExit) -> Fail {
         Fail::new(exit, "")
     }
@@ -93,8 +84,8 @@ impl From<CrmExit> for Fail {
     }
 }
 
-/// Runs a tool: reads its command line by `table`, hands both to `work`, writes what is to be
-/// written at the end and returns the exit status.
+/// Runs a tool: parses `args` with `table`, calls `work`, finishes the output and returns the exit
+/// status.
 pub fn run(
     table: &'static Table,
     args: &[String],
@@ -123,13 +114,13 @@ pub fn run(
     out.finish(result)
 }
 
-/// Writes text for people to stdout, as [`shown_lines`] has it.
+/// Writes to stdout, with terminal control characters escaped.
 pub fn print_shown(text: &str) {
     print_best_effort(&shown_lines(text));
 }
 
-/// Writes to stdout, as it is; a reader that went away is no error. For what is no text from
-/// elsewhere, or is read by programs.
+/// Writes to stdout without escaping, and ignores a closed pipe. Use it only for trusted text or
+/// machine-readable output.
 pub fn print_best_effort(text: &str) {
     let mut stdout = std::io::stdout().lock();
     let written = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush());
@@ -139,7 +130,7 @@ pub fn print_best_effort(text: &str) {
 impl Out {
     fn open(table: &'static Table, args: &[String], parsed: &Parsed) -> Result<Out, Fail> {
         let wanted = parsed.value("output-as").or(table.formats.first().copied()).unwrap_or("text");
-        // What can be said in XML can be said in JSON.
+        // Every tool that supports XML also supports JSON.
         let as_json = wanted == "json" && table.formats.contains(&"xml");
         let wanted = if as_json { "xml" } else { wanted };
         let format = match wanted {
@@ -171,7 +162,7 @@ impl Out {
         if let Some(first) = args.first() {
             request[0] = first.clone();
         }
-        // Only words that need it are quoted.
+        // Quote only the arguments that contain whitespace.
         request.extend(args.iter().skip(1).map(|word| match word.contains(char::is_whitespace) {
             true => format!("'{}'", word.replace('\'', "'\\''")),
             false => word.clone(),
@@ -190,49 +181,44 @@ impl Out {
         })
     }
 
-    /// Whether the format is XML.
     pub fn is_xml(&self) -> bool {
         self.format == Format::Xml
     }
 
-    /// Whether the format is text.
     pub fn is_text(&self) -> bool {
         self.format == Format::Text
     }
 
-    /// Writes text for people, in text format only. What a terminal would obey is escaped.
+    /// In text format, writes text with terminal control characters escaped.
     pub fn text(&mut self, text: &str) {
         if self.format == Format::Text {
             self.raw(&shown_lines(text));
         }
     }
 
-    /// Writes text with colours of our own, in text format only. What is in it from elsewhere must be
-    /// escaped.
+    /// In text format, writes text that contains color codes. The caller must escape untrusted
+    /// parts.
     pub fn drawn(&mut self, text: &str) {
         if self.format == Format::Text {
             self.raw(text);
         }
     }
 
-    /// Writes a line of text for people, in text format only. What a terminal would obey is escaped;
-    /// values that may have line ends want [`shown`](base::text::shown) besides.
+    /// Like [`text`](Self::text), plus a newline. The caller must escape line breaks inside values.
     pub fn line(&mut self, text: &str) {
         if self.format == Format::Text {
             self.raw(&format!("{}\n", shown_lines(text)));
         }
     }
 
-    /// Writes a bare value on a line of its own as it is stored, in text format only: scripts take it
-    /// from there.
+    /// In text format, writes an unescaped value on its own line, for scripts to read.
     pub fn value(&mut self, value: &str) {
         if self.format == Format::Text {
             self.raw(&format!("{value}\n"));
         }
     }
 
-    /// Writes an element as XML, in text format only. Its writer leaves nothing that a terminal would
-    /// obey.
+    /// In text format, writes an element as XML. The XML writer escapes control characters.
     pub fn element(&mut self, element: &Element) {
         if self.format == Format::Text {
             self.raw(&element.to_pretty());
@@ -253,7 +239,7 @@ impl Out {
         }
     }
 
-    /// A message for people: on stderr, or among the document's errors.
+    /// Prints a message to stderr or, in XML format, adds it to the document's errors.
     pub fn err(&mut self, text: &str) {
         match self.format {
             Format::Xml => self.messages.push(text.to_owned()),
@@ -262,12 +248,12 @@ impl Out {
         }
     }
 
-    /// Sets the page to be written at the end, in HTML format.
+    /// Sets the page that is written at the end in HTML format.
     pub fn set_html(&mut self, page: String) {
         self.html = Some(page);
     }
 
-    /// Sets a document of another form to be written at the end, in XML format.
+    /// In XML format, writes `document` instead of the `<pacemaker-result>` document.
     pub fn replace_document(&mut self, document: String) {
         self.whole = Some(document);
     }

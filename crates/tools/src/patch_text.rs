@@ -1,8 +1,8 @@
-//! A patch as people read it. Source: `spec/cli-pacemaker.md` §7.3.
+//! Renders a CIB patch as readable text. Source: `spec/cli-pacemaker.md` §7.3.
 
 use xml::Element;
 
-/// Writes a patch of format 2 as lines: versions, then one or more lines a change.
+/// Renders a format 2 patch: the versions, then one or more lines per change.
 pub fn render(patch: &Element) -> String {
     let mut out = String::new();
     let version = |name: &str| {

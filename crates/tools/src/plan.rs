@@ -7,10 +7,10 @@ use base::CrmExit;
 
 use crate::insight::whatif;
 
-/// The option, which comes before all others.
+/// Must be the first option.
 pub const OPTION: &str = "--plan";
 
-/// Commands whose changes are those of the configuration.
+/// The commands that support `--plan`.
 const COMMANDS: [&str; 8] = [
     "cibadmin",
     "crm",
@@ -22,7 +22,8 @@ const COMMANDS: [&str; 8] = [
     "undo",
 ];
 
-/// What the shell does to the configuration; all else it does to nodes and files.
+/// The crm shell commands that change only the CIB, by level. An empty list means all commands of
+/// that level.
 const SHELL: [(&str, &[&str]); 3] = [
     ("configure", &[]),
     (
@@ -51,7 +52,7 @@ const SHELL: [(&str, &[&str]); 3] = [
     ("node", &["attribute", "maintenance", "online", "ready", "standby", "utilization"]),
 ];
 
-/// Why a command cannot be tried.
+/// An error message if the command does not support `--plan`.
 fn refusal(name: &str, args: &[String]) -> Option<String> {
     if !COMMANDS.contains(&name) {
         return Some(format!("{name} has no {OPTION}: it does not change the configuration"));

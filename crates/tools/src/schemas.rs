@@ -1,6 +1,5 @@
-//! `quorate schemas DIR`: writes the grammar of the configuration and of the tools' XML output as
-//! RELAX NG files, for the programs of others that look for them in `/usr/share/pacemaker`.
-//! `quorate install` writes the same.
+//! `quorate schemas DIR`: writes the RELAX NG schemas of the CIB and of the tools' XML output,
+//! which third-party programs expect in `/usr/share/pacemaker`. `quorate install` writes them too.
 //!
 //! Source: `spec/cib.md` §11.1.
 
@@ -57,7 +56,7 @@ fn usage(problem: &str) -> i32 {
     CrmExit::Usage.code()
 }
 
-/// The files, by their path below the directory.
+/// The relative path and content of each file.
 fn files(newest: Option<Version>) -> impl Iterator<Item = (String, String)> {
     let grammar = newest.map_or_else(relaxng::files_for_all, relaxng::files).into_iter();
     let answers = crate::api::files().into_iter();
@@ -66,7 +65,7 @@ fn files(newest: Option<Version>) -> impl Iterator<Item = (String, String)> {
         .chain(answers.map(|file| (format!("api/{}", file.name), file.text)))
 }
 
-/// What is installed, by its path below `/usr/share`.
+/// The files to install, with paths relative to `/usr/share`.
 pub fn installed() -> Vec<(String, String)> {
     files(None).map(|(name, text)| (format!("pacemaker/{name}"), text)).collect()
 }

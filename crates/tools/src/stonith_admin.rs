@@ -1,4 +1,5 @@
-//! `stonith_admin`: the fencer's devices, history and orders. Source: `spec/cli-pacemaker.md` §10.1.
+//! `stonith_admin`: manages fence devices, shows the fencing history and requests fencing. Source:
+//! `spec/cli-pacemaker.md` §10.1.
 
 mod history;
 mod order;
@@ -18,7 +19,6 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "stonith_admin",
     summary: "Access the Pacemaker fencing API",
@@ -155,7 +155,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
-/// Runs the tool.
 pub fn main(args: &[String]) -> i32 {
     output::run(&TABLE, args, work)
 }
@@ -188,7 +187,7 @@ fn went(error: &ClientError) -> Fail {
 fn open(parsed: &Parsed) -> Result<Fenced, Fail> {
     let name = match parsed.value("tag") {
         Some(tag) => format!("stonith_admin.{tag}"),
-        // The fencer adds the process id.
+        // The fencer appends the process id.
         None => "stonith_admin".to_owned(),
     };
     Fenced::connect(&name).map_err(|error| {
@@ -197,13 +196,13 @@ fn open(parsed: &Parsed) -> Result<Fenced, Fail> {
     })
 }
 
-/// Where an operation failed, the code and the words for it.
+/// The exit status and message for a failed operation.
 fn refused(outcome: &Outcome) -> (CrmExit, String) {
     let rc = outcome.legacy;
     if rc != Rc::OK {
         return (rc.exit(), rc.description());
     }
-    // Execution status 10: no device can do it.
+    // Execution status 10 means that no fence device is available.
     if outcome.status == 10 {
         return (CrmExit::Nosuch, Rc::ENODEV.description());
     }
@@ -219,13 +218,13 @@ fn seconds(parsed: &Parsed, name: &str, default: i32) -> Result<i32, Fail> {
     }
 }
 
-/// Something is missing on the command line: says what, and what there is.
+/// Prints a usage error, followed by the help.
 fn misused(what: &str) -> Fail {
     eprint!("{what}\n{}", TABLE.help(false, None));
     Fail::silent(CrmExit::Usage)
 }
 
-/// The devices that can fence a node, from anywhere, or all of them.
+/// The devices that can fence `target`, or all devices.
 fn known_devices(
     fencer: &mut Fenced,
     target: Option<&str>,
@@ -244,7 +243,7 @@ fn known_devices(
     Ok(devices.filter_map(|device| device.id().map(str::to_owned)).collect())
 }
 
-/// Runs an action of a device without a target.
+/// Runs a device action that has no target node.
 fn execute(fencer: &mut Fenced, device: &str, action: &str, timeout: u32) -> Result<Outcome, Fail> {
     let data = Element::new("st_device_id")
         .with("st_origin", "stonith_admin")
@@ -284,7 +283,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             order::fence(parsed, &mut fencer, command.name, subject, timeout)
         }
         "query" => {
-            // Where the resource does not run there is nothing to monitor; the device may answer.
+            // `monitor` fails where the fencing resource is not running, but `list` may still work.
             let mut outcome = execute(&mut fencer, subject, "monitor", timeout)?;
             if !outcome.is_ok() {
                 outcome = execute(&mut fencer, subject, "list", timeout)?;
@@ -307,7 +306,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     }
 }
 
-/// `--validate`: asks the agent whether parameters make sense, without the fencer.
+/// `--validate`: runs the agent directly to check its parameters.
 fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let Some(agent) = parsed.value("agent") else {
         return Err(misused("Please specify an agent to query using -a,--agent [value]"));
@@ -351,7 +350,6 @@ fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     })
 }
 
-/// What is listed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Installed,

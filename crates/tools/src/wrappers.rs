@@ -8,7 +8,6 @@ use base::{CrmExit, Score};
 
 use crate::output::{print_best_effort, print_error, print_shown};
 
-/// The command line of `crm_standby`.
 pub(crate) const STANDBY: Table = Table {
     tool: "crm_standby",
     summary: "query, enable, or disable standby mode for a node",
@@ -33,7 +32,6 @@ pub(crate) const STANDBY: Table = Table {
     notes: "",
 };
 
-/// The command line of `crm_failcount`.
 pub(crate) const FAILCOUNT: Table = Table {
     tool: "crm_failcount",
     summary: "query or delete resource fail counts",
@@ -70,7 +68,6 @@ pub(crate) const FAILCOUNT: Table = Table {
     notes: "",
 };
 
-/// The command line of `crm_master`.
 pub(crate) const MASTER: Table = Table {
     tool: "crm_master",
     summary: "query, update, or delete a resource's promotion score (deprecated: use crm_attribute --promotion)",
@@ -154,7 +151,6 @@ fn common<'a>(parsed: &'a Parsed, words: &mut Vec<&'a str>) {
     }
 }
 
-/// Runs `crm_standby`.
 pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
     let parsed = match parse(&STANDBY, args) {
         Ok(parsed) => parsed,
@@ -175,7 +171,7 @@ pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
             words.extend(["-D", "-l", lifetime]);
             return attribute(location, &words);
         }
-        // Without a lifetime both are meant; the permanent one first, as it was set by default.
+        // Without --lifetime, delete both attributes, starting with the default (permanent) one.
         let mut both = words.clone();
         both.extend(["-D", "-l", "forever"]);
         let exit = attribute(location, &both);
@@ -207,7 +203,6 @@ fn is_set(location: &CibLocation, node: &str, name: &str) -> bool {
     admin::nvpairs::find(&mut source, &section, &selector).is_ok_and(|found| !found.is_empty())
 }
 
-/// Runs `crm_master`.
 pub fn master(location: &CibLocation, args: &[String]) -> i32 {
     let parsed = match parse(&MASTER, args) {
         Ok(parsed) => parsed,
@@ -240,7 +235,6 @@ pub fn master(location: &CibLocation, args: &[String]) -> i32 {
     attribute(location, &words)
 }
 
-/// Runs `crm_failcount`.
 pub fn failcount(location: &CibLocation, args: &[String]) -> i32 {
     let parsed = match parse(&FAILCOUNT, args) {
         Ok(parsed) => parsed,

@@ -1,14 +1,11 @@
-//! XML that users give to tools, with the words they know for what is wrong with it.
+//! Parses XML input and reports errors in libxml2's format.
 //!
-//! Upstream's tools log what the C library for XML says: a line with the reason, the line of the
-//! text, and a caret below the place. Scripts and people know these lines.
+//! Users and scripts expect the three lines that upstream's tools log: the reason, the offending
+//! line, and a caret under the error position.
 
 use xml::{Element, ParseError};
 
-/// Parses a document; what is wrong with it is logged as errors.
-///
-/// # Errors
-/// It is no document.
+/// Parses a document and logs any syntax error.
 pub fn parse(text: &str) -> Result<Element, ParseError> {
     xml::parse(text.trim_end()).inspect_err(|error| {
         for line in explain(text, error) {
@@ -17,7 +14,7 @@ pub fn parse(text: &str) -> Result<Element, ParseError> {
     })
 }
 
-/// The reason, the text's line, and a caret.
+/// The three lines of an error report.
 fn explain(text: &str, error: &ParseError) -> [String; 3] {
     let body = text.trim_start();
     let (mut line, mut column) = (error.line as usize, error.column as usize);
@@ -36,7 +33,7 @@ fn explain(text: &str, error: &ParseError) -> [String; 3] {
     [format!("Entity: line {line}: parser error : {reason}"), shown, caret]
 }
 
-/// The library's words for our parser's.
+/// Translates our parser's error message to libxml2's.
 fn reason(text: &str, what: &str) -> String {
     let quoted = |from: &str| -> Vec<String> {
         from.split('`').skip(1).step_by(2).map(str::to_owned).collect()

@@ -1,8 +1,8 @@
-//! The scheduler's conformance cases, run through `crm_simulate`.
+//! Runs the scheduler's conformance cases through `crm_simulate`.
 //!
-//! A case is a state with the expected summary, scores, graph and dot file. Cases that do not pass
-//! yet are listed in `scheduler_cases.todo`; the list may only shrink: a listed case that passes
-//! fails the test, too.
+//! Each case is a CIB with its expected summary, scores, graph and dot file. Known failures are
+//! listed in `scheduler_cases.todo`. A listed case that passes also fails the test, so that the
+//! list stays current.
 #![allow(clippy::unwrap_used, reason = "a test that cannot read its cases must stop")]
 
 use std::collections::BTreeSet;
@@ -11,7 +11,8 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Names and extra arguments, out of the index (its form is fixed, so no JSON reader is needed).
+/// Reads case names and extra arguments from the index. Its layout is fixed, so no JSON parser is
+/// needed.
 fn index(dir: &Path) -> Vec<(String, Vec<String>)> {
     let text = fs::read_to_string(dir.join("index.json")).unwrap();
     let strings = |line: &str| -> Vec<String> {
@@ -34,7 +35,7 @@ fn index(dir: &Path) -> Vec<(String, Vec<String>)> {
     cases
 }
 
-/// Lines without white space, as the comparison sees them.
+/// Removes whitespace and empty lines for comparison.
 fn squeeze(text: &str) -> Vec<String> {
     text.lines()
         .map(|line| line.split_whitespace().collect::<String>())
@@ -42,7 +43,7 @@ fn squeeze(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// What differs between versions of the program that wrote the graph.
+/// Removes the graph attributes that vary between versions.
 fn strip_graph(text: &str) -> String {
     let mut out = String::new();
     let mut rest = text;
@@ -73,7 +74,7 @@ fn sorted(text: &str) -> Vec<String> {
     squeeze(&lines.join("\n"))
 }
 
-/// The parts of a case that differ.
+/// Runs a case and returns the names of the outputs that differ.
 fn run(dir: &Path, scratch: &Path, name: &str, args: &[String]) -> Vec<&'static str> {
     let file = |kind: &str| scratch.join(format!("{name}.{kind}")).to_string_lossy().into_owned();
     let input = dir.join("xml").join(format!("{name}.xml")).to_string_lossy().into_owned();
@@ -96,7 +97,7 @@ fn run(dir: &Path, scratch: &Path, name: &str, args: &[String]) -> Vec<&'static 
     let want = |sub: &str, extension: &str| {
         fs::read_to_string(dir.join(sub).join(format!("{name}.{extension}"))).unwrap_or_default()
     };
-    // What the runner of the cases sees on stderr is part of the expected summary.
+    // The expected summary includes the messages on stderr.
     let warnings =
         fs::read_to_string(dir.join("stderr").join(format!("{name}.stderr"))).unwrap_or_default();
     if squeeze(&want("summary", "summary")) != squeeze(&format!("{warnings}{}", read(&summary))) {
@@ -122,7 +123,7 @@ fn the_scheduler_decides_as_upstream_does() {
     check("scheduler", 679);
 }
 
-/// Made-up clusters that combine many features.
+/// Generated clusters that combine many features.
 #[test]
 fn the_scheduler_decides_as_upstream_does_on_clusters_that_nobody_wrote_by_hand() {
     check("scheduler-made-up", 20);

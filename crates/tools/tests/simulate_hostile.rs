@@ -1,8 +1,8 @@
-//! `crm_simulate` survives anything: the conformance cases' inputs, damaged at random, with random
-//! events put in. It must neither panic nor take long, and ends with one of its exit statuses.
+//! Runs `crm_simulate` on randomly corrupted conformance inputs with random events. It must not
+//! panic or hang, and must end with a documented exit status.
 //!
-//! `SIMULATE_ROUNDS` says how many inputs to try (300 unless given), `SIMULATE_SEED` where to
-//! begin. A failure names the seed; the input stays in the temporary directory.
+//! `SIMULATE_ROUNDS` sets the number of inputs (default 300) and `SIMULATE_SEED` the first seed. A
+//! failure prints the seed and leaves the input in the temporary directory.
 #![allow(clippy::unwrap_used, reason = "a test that cannot read its cases must stop")]
 
 use std::fs;
@@ -33,7 +33,7 @@ impl Random {
     }
 }
 
-/// Values at the edges of their ranges; the rest of the vocabulary comes from the input itself.
+/// Boundary values to substitute into the input.
 const EDGES: &[&str] = &[
     "",
     "0",
@@ -58,7 +58,8 @@ const EDGES: &[&str] = &[
     "on",
 ];
 
-/// Everything that is a value somewhere in the document: names of things that exist.
+/// The boundary values plus all attribute values of the CIB, which include the ids of existing
+/// objects.
 fn vocabulary(cib: &Element) -> Vec<String> {
     let mut words: Vec<String> = EDGES.iter().map(ToString::to_string).collect();
     for element in cib.descendants() {
@@ -69,7 +70,7 @@ fn vocabulary(cib: &Element) -> Vec<String> {
     words
 }
 
-/// Damages one place of the tree.
+/// Makes one random change to the tree.
 fn damage(element: &mut Element, random: &mut Random, words: &[String]) {
     let children = element.nodes().len();
     if children > 0 && random.below(6) > 0 {
@@ -87,7 +88,7 @@ fn damage(element: &mut Element, random: &mut Random, words: &[String]) {
             let copy = element.nodes()[random.below(children)].clone();
             element.nodes_mut().push(copy);
         }
-        // A thing inside of itself, or of its neighbour.
+        // Nest an element inside itself or a sibling.
         2 if children > 1 => {
             let copy = element.nodes()[random.below(children)].clone();
             let at = random.below(children);
@@ -157,7 +158,7 @@ fn damaged_inputs_are_simulated_without_panic() {
             damage(&mut cib, &mut random, &words);
         }
         if random.below(5) > 0 {
-            // Past the grammar, where the scheduler is on its own.
+            // Disable validation, so that invalid input reaches the scheduler.
             cib.set("validate-with", "none");
         }
         let text = cib.to_pretty();
@@ -167,7 +168,7 @@ fn damaged_inputs_are_simulated_without_panic() {
         let status = tools::crm_simulate::main(&admin::source::CibLocation::local(), &args);
         let took = begin.elapsed();
         let what = format!("seed {seed}, {}: {}", source.display(), args.join(" "));
-        // 1: what was executed went wrong, as a document that contradicts itself may have it.
+        // Status 1 means that the transition failed, which an inconsistent CIB can cause.
         assert!(matches!(status, 0 | 1 | 64 | 65 | 78), "{what}: status {status}");
         assert!(took < Duration::from_secs(60), "{what}: took {took:?}");
         planned += u64::from(status == 0);

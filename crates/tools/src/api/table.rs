@@ -1,19 +1,20 @@
-//! What the tools write as XML: every element with its attributes and content, and which of them
-//! each tool writes.
+//! Describes the tools' XML output: each element's attributes and content, and the elements of each
+//! tool.
 //!
-//! Rows are in a small notation. Attributes: `name` is required, `name?` may be left out; `:b` is
-//! true or false, `:n` a number from 0, `:i` an integer, `:s` a score, `:ms` milliseconds with
-//! their unit, `=a|b` one of these words, otherwise any text; `*` stands for any other attributes.
-//! Content: rows in this order, each with `?`, `*` or `+` as in regular expressions, `(a|b)` for
-//! either; `#text` is text and `#any` whatever it is. Where elements of a name differ by what they
-//! are in, a row has a second word behind a dot.
+//! Attributes: `name` is required and `name?` optional. The type suffixes are `:b` (boolean), `:n`
+//! (non-negative integer), `:i` (integer), `:s` (score), `:ms` (milliseconds with unit) and `=a|b`
+//! (enumeration); the default is text. `*` allows any other attributes.
+//!
+//! Content: a sequence of row names, with `?`, `*`, `+` and `(a|b)` as in regular expressions.
+//! `#text` is text and `#any` is any content. If an element has different forms in different
+//! contexts, its rows are named `ELEMENT.CONTEXT`.
 //!
 //! Source: `spec/cli-pacemaker.md` §2.2, §6.7, §8, §9, §10.
 
-/// An element: its row's name, its attributes, its content.
+/// Row name, attributes, content.
 pub(super) type Row = (&'static str, &'static str, &'static str);
 
-/// The commands and what they may write between the root and its status.
+/// Each tool, and the content that it may write before `<status>`.
 pub(super) const TOOLS: &[(&str, &str)] = &[
     ("attrd_updater", "attribute.host*"),
     ("cibadmin", "output* md5-sum?"),
@@ -47,13 +48,12 @@ pub(super) const TOOLS: &[(&str, &str)] = &[
     ("stonith_admin", "(list|validate|metadata.fence|last-fenced)*"),
 ];
 
-/// The elements.
 pub(super) const ROWS: &[Row] = &[
-    // The end of every answer.
+    // The end of every result document.
     ("status", "code:n message", "errors?"),
     ("errors", "", "error+"),
     ("error", "", "#text"),
-    // Lists of plain things.
+    // Generic lists.
     ("list", "name count:n", "(item|fence_event)*"),
     ("item", "name?", "#text"),
     ("output", "source?", "#text"),
@@ -181,7 +181,7 @@ pub(super) const ROWS: &[Row] = &[
     ("instance_attributes", "id", "nvpair*"),
     ("utilization.set", "id", "nvpair*"),
     ("nvpair", "id name value", ""),
-    // Lists of options, in the form of an agent's description.
+    // Option lists, in the format of agent metadata.
     ("resource-agent", "name version", "version longdesc shortdesc parameters"),
     ("version", "", "#text"),
     ("longdesc", "lang", "#text"),

@@ -1,6 +1,6 @@
-//! `cibadmin --show-access`: the document with marks for what a user may read and write.
+//! `cibadmin --show-access`: prints the CIB, marking what a user may read and write.
 //!
-//! Source: `spec/cli-pacemaker.md` §7.1; the renderings as Pacemaker's own look.
+//! Source: `spec/cli-pacemaker.md` §7.1; the formats match Pacemaker's output.
 
 use std::io::IsTerminal as _;
 
@@ -13,7 +13,7 @@ use xml::{Element, NodePath};
 use crate::output::{Fail, Out, text_element};
 use base::options::Parsed;
 
-/// How rights are shown.
+/// How access rights are marked.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Mode {
     Color,
@@ -36,7 +36,7 @@ fn mode(wanted: Option<&str>) -> Result<Mode, Fail> {
     }
 }
 
-/// What is wrong with the command line, before anything is asked of the cluster.
+/// Validates the options before connecting to the cluster.
 pub(super) fn check(parsed: &Parsed) -> Result<(), Fail> {
     mode(parsed.value("show-access"))?;
     if parsed.value("user").is_none() {
@@ -45,7 +45,7 @@ pub(super) fn check(parsed: &Parsed) -> Result<(), Fail> {
     Ok(())
 }
 
-/// Shows the part of `document` at `path`.
+/// Prints the subtree of `document` at `path`.
 pub(super) fn show(
     parsed: &Parsed,
     out: &mut Out,
@@ -87,7 +87,7 @@ fn word(access: Access) -> &'static str {
 }
 
 impl Page<'_> {
-    /// Writes an element; `above` is the right to its parent, none at the top.
+    /// Writes an element. `above` is the access to its parent, or `None` for the top element.
     fn element(
         &mut self,
         element: &Element,

@@ -1,4 +1,4 @@
-//! The XML that is given to `cibadmin`.
+//! Reads the XML input of `cibadmin`.
 
 use admin::source;
 use base::CrmExit;
@@ -7,7 +7,7 @@ use xml::Element;
 
 use crate::output::Fail;
 
-/// Reads the XML of `-X`, `-x` or `-p`; nothing when none of them was given.
+/// Returns `None` unless `-X`, `-x` or `-p` was given.
 pub(super) fn read(parsed: &Parsed, _command: &str) -> Result<Option<Element>, Fail> {
     let given = parsed
         .items

@@ -1,10 +1,10 @@
-//! The other nodes, and the programs that reach them.
+//! Finds the other nodes, runs commands on them and copies files to them.
 
 use base::CrmExit;
 
 use super::world::World;
 
-/// Programs that run commands on other hosts, those that reach many at once first.
+/// The supported remote shells in order of preference, parallel ones first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Remote {
     Pssh,
@@ -12,11 +12,11 @@ pub(super) enum Remote {
     Ssh,
 }
 
-/// Keys of hosts never seen before are taken, as in scripts nobody can be asked.
+/// Accept unknown host keys, because a script cannot answer the prompt.
 const OPTION: &str = "StrictHostKeyChecking=no";
 
 impl Remote {
-    /// The first that is installed with its companion that copies.
+    /// The first remote shell that is installed together with its copy command.
     pub(super) fn choose(world: &dyn World) -> Option<Remote> {
         let all = [
             (Remote::Pssh, ["pssh", "pscp"]),
@@ -28,17 +28,17 @@ impl Remote {
     }
 }
 
-/// The nodes that are up, but for this one.
+/// The reachable nodes other than this one.
 #[derive(Debug)]
 pub(super) struct Peers {
     remote: Remote,
     names: Vec<String>,
-    /// As they are named to the user and to pssh.
+    /// The space-separated names, for messages and pssh.
     listed: String,
 }
 
 impl Peers {
-    /// Asks the cluster for its nodes, and the network which of them answer.
+    /// Reads the node list from the CIB and pings each node.
     pub(super) fn find(world: &mut dyn World) -> Result<Peers, CrmExit> {
         let Some(remote) = Remote::choose(world) else { return Err(CrmExit::NotInstalled) };
         let local = match world.local_name() {
@@ -74,7 +74,6 @@ impl Peers {
         self.names.is_empty()
     }
 
-    /// The names in a row.
     pub(super) fn listed(&self) -> &str {
         &self.listed
     }
@@ -83,7 +82,7 @@ impl Peers {
         format!(",{},", self.names.join(","))
     }
 
-    /// Runs a command on all; the first exit status that is not 0 ends it.
+    /// Runs a command on all peers. Stops at the first non-zero exit status and returns it.
     pub(super) fn run(&self, world: &mut dyn World, words: &[&str]) -> i32 {
         let (option, commas) = (format!("-o {OPTION}"), self.comma_list());
         match self.remote {
@@ -96,7 +95,7 @@ impl Peers {
         }
     }
 
-    /// Copies files into a directory of all.
+    /// Copies files into `dir` on all peers.
     pub(super) fn copy(&self, world: &mut dyn World, files: &[&str], dir: &str) -> i32 {
         let (option, commas) = (format!("-o {OPTION}"), self.comma_list());
         match self.remote {
@@ -119,7 +118,7 @@ impl Peers {
     }
 }
 
-/// Those that answer, and the list of them as it is shown.
+/// The nodes that respond to a ping, as a list and as display text.
 fn alive(world: &mut dyn World, others: &[String]) -> (Vec<String>, String) {
     if others.is_empty() {
         return (Vec::new(), String::new());
@@ -132,7 +131,7 @@ fn alive(world: &mut dyn World, others: &[String]) -> (Vec<String>, String) {
         let listed = names.join(" ");
         return (names, listed);
     }
-    // Where nobody can be asked, all are tried.
+    // Without fping and ping, assume that all nodes are up.
     let names = if world.has("ping") { world.pinged(others) } else { others.to_vec() };
     let listed = names.iter().map(|name| format!(" {name}")).collect();
     (names, listed)

@@ -1,4 +1,4 @@
-//! The files: `RESOURCE/PARAMETER` with a secret in it, and `PARAMETER.sign` with its MD5.
+//! Stores each secret in the file `RESOURCE/PARAMETER`, and its MD5 digest in `PARAMETER.sign`.
 
 use std::fs;
 use std::io::{self, Write};
@@ -19,12 +19,12 @@ impl Default for Store {
     }
 }
 
-/// MD5 in hex digits.
+/// The MD5 digest in hexadecimal.
 pub(super) fn digest(text: &str) -> String {
     Md5::digest(text.as_bytes()).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Whether a name can be a file's, and a word of a shell's: remote shells will see it.
+/// Whether a name is safe both as a file name and as an unquoted word in a remote shell.
 fn is_plain(name: &str) -> bool {
     let good = |c: char| c.is_alphanumeric() || "_-.:@%+=,".contains(c);
     !name.is_empty()
@@ -39,15 +39,11 @@ impl Store {
         Store { root: root.to_owned() }
     }
 
-    /// The directory of all secrets.
     pub(super) fn root(&self) -> &Path {
         &self.root
     }
 
-    /// Where a secret is.
-    ///
-    /// # Errors
-    /// The name that would lead elsewhere.
+    /// The file of a secret. If a name is unsafe, returns that name as the error.
     pub(super) fn place(&self, resource: &str, parameter: &str) -> Result<Place, String> {
         match [resource, parameter].into_iter().find(|name| !is_plain(name)) {
             Some(name) => Err(name.to_owned()),
@@ -56,7 +52,6 @@ impl Store {
     }
 }
 
-/// Where one secret is.
 #[derive(Debug)]
 pub(super) struct Place {
     path: PathBuf,
@@ -73,37 +68,37 @@ impl Place {
         name.into()
     }
 
-    /// The directory, the secret's file and that of its MD5.
+    /// The paths of the directory, the secret and its digest.
     pub(super) fn names(&self) -> (String, String, String) {
         let dir = self.path.parent().unwrap_or(Path::new("/"));
         let text = |path: &Path| path.display().to_string();
         (text(dir), text(&self.path), text(&self.sign_path()))
     }
 
-    /// The secret; the last lines' ends are none of it.
+    /// The secret, without trailing newlines.
     pub(super) fn value(&self) -> Option<String> {
         let text = fs::read_to_string(&self.path).ok()?;
         Some(text.trim_end_matches('\n').to_owned())
     }
 
-    /// The MD5 that was stored with it.
+    /// The stored MD5 digest.
     pub(super) fn sign(&self) -> Option<String> {
         let text = fs::read_to_string(self.sign_path()).ok()?;
         Some(text.trim().to_owned())
     }
 
-    /// Stores a secret, readable for the owner alone from the first moment on.
+    /// Stores a secret. The files are never readable by other users, even briefly.
     pub(super) fn write(&self, value: &str) -> io::Result<()> {
         if let Some(dir) = self.path.parent() {
             fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
         }
-        // The digest first: a crash between the two leaves a mismatch, never a secret taken for
-        // good that was written in part.
+        // Write the digest first. A crash then leaves a mismatch, never a partial secret that
+        // passes the check.
         replace(&self.sign_path(), &digest(value))?;
         replace(&self.path, value)
     }
 
-    /// Removes both files, those that are there.
+    /// Removes both files, if they exist.
     pub(super) fn remove(&self) -> io::Result<()> {
         [self.path.clone(), self.sign_path()].into_iter().try_for_each(
             |path| match fs::remove_file(path) {

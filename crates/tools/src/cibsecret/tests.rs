@@ -1,4 +1,4 @@
-//! The tool against a cluster that is a table.
+//! Tests of `cibsecret` against a fake cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,15 +9,15 @@ use super::store::{Store, digest};
 use super::world::World;
 use base::CrmExit;
 
-/// A cluster of `n1` (here), `n2` and `n3`, with the resource `r`.
+/// A cluster of `n1` (local), `n2` and `n3`, with the resource `r`.
 struct Fake {
     programs: BTreeSet<&'static str>,
     nodes: &'static str,
-    /// What does not answer `ping`.
+    /// The nodes that do not respond to `ping`.
     down: BTreeSet<&'static str>,
     is_running: bool,
     parameters: BTreeMap<String, String>,
-    /// What other programs return.
+    /// The exit status of external programs.
     code: i32,
     said: Vec<String>,
     ran: Vec<String>,
@@ -224,7 +224,7 @@ fn a_secret_lives_and_dies() {
             .contains(&format!("ssh|-o|StrictHostKeyChecking=no|n3|--|rm|-f|{d}/p|{d}/p.sign"))
     );
 
-    // Another value must not go unseen.
+    // A different value in the CIB must not be overwritten silently.
     assert_eq!(scratch.run(&mut world, &["set", "r", "p", "newer"]), 78);
     assert_eq!(
         world.said,
@@ -270,7 +270,7 @@ fn nodes_that_are_off_are_named() {
         assert!(world.said[1].starts_with(&later), "{:?}", world.said);
         assert_eq!(code, i32::from(down.len() == 2));
     }
-    // Alone, nothing can be brought to others, and the CIB stays as it is.
+    // Without other nodes, the command fails and leaves the CIB unchanged.
     let mut world = Fake::new();
     world.nodes = "n1\n";
     assert_eq!(scratch.run(&mut world, &["set", "r", "p", "v"]), 1);
@@ -278,7 +278,7 @@ fn nodes_that_are_off_are_named() {
     assert!(world.parameters.is_empty());
     world.nodes = "";
     assert_eq!(scratch.run(&mut world, &["sync"]), 69);
-    // The first failure of a node ends it.
+    // The command stops at the first node that fails.
     let mut world = Fake::new();
     world.code = 255;
     assert_eq!(scratch.run(&mut world, &["set", "r", "p", "v"]), 1);

@@ -1,4 +1,5 @@
-//! What the tool does outside of itself: other programs, and what it says. Tests have another.
+//! Access to the cluster, external programs and the terminal, behind a trait so that tests can
+//! replace it.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -15,40 +16,36 @@ use pacemaker_client::controld::Controld;
 
 const TOOL: &str = "cibsecret";
 
-/// Everything outside.
 pub(super) trait World {
-    /// Whether a program of this name can be run.
+    /// Whether the program is installed.
     fn has(&self, program: &str) -> bool;
-    /// Whether this node's controller runs.
     fn is_controller_running(&self) -> bool;
-    /// This node's name.
     fn local_name(&mut self) -> Result<String, String>;
-    /// The names of all nodes; `None` when the cluster does not tell.
+    /// The names of all nodes, or `None` if the CIB cannot be read.
     fn nodes(&mut self) -> Option<Vec<String>>;
-    /// A parameter's value in the CIB, if it has one; the reason, if there is no such resource.
+    /// A parameter's value in the CIB, if set. Fails if the resource does not exist.
     fn value(&mut self, resource: &str, parameter: &str) -> Result<Option<String>, String>;
-    /// Sets a parameter in the CIB, or removes it, and says so.
+    /// Sets or deletes a parameter in the CIB, and prints the result.
     fn change(
         &mut self,
         resource: &str,
         parameter: &str,
         value: Option<&str>,
     ) -> Result<(), CrmExit>;
-    /// Runs another program and returns its standard output.
+    /// Runs a program and returns its stdout.
     fn probe(&mut self, words: &[&str]) -> String;
     /// Which of these hosts answer `ping`.
     fn pinged(&mut self, hosts: &[String]) -> Vec<String>;
-    /// Runs another program that talks to the user itself; its exit status.
+    /// Runs a program on the user's terminal and returns its exit status.
     fn command(&mut self, words: &[&str]) -> i32;
-    /// Says a line.
+    /// Prints a line to stdout.
     fn say(&mut self, text: &str);
-    /// Says a line that is no answer.
+    /// Prints a line unless `--quiet` was given.
     fn remark(&mut self, text: &str);
-    /// Says a line to the administrator's standard error.
+    /// Prints a line to stderr.
     fn print_error(&mut self, text: &str);
-    /// No remarks from now on.
     fn set_quiet(&mut self);
-    /// Show what is run on other nodes.
+    /// Enables printing of the commands run on other nodes.
     fn set_verbose(&mut self);
 }
 
@@ -66,7 +63,6 @@ impl dyn World + '_ {
     }
 }
 
-/// The machine.
 pub(super) struct Real {
     location: CibLocation,
     quiet: bool,
@@ -79,7 +75,7 @@ impl Real {
     }
 }
 
-/// A program of `PATH`.
+/// Searches `PATH` for a program.
 fn find(program: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     let is_program = |path: &Path| {
@@ -101,7 +97,7 @@ impl World for Real {
     }
 
     fn is_controller_running(&self) -> bool {
-        // One that refuses this user runs.
+        // A controller that rejects this user is still running.
         use std::io::ErrorKind::{ConnectionRefused, NotFound};
         match Controld::connect_patiently(TOOL, PATIENCE) {
             Err(ClientError::Io(error)) => !matches!(error.kind(), NotFound | ConnectionRefused),
@@ -153,7 +149,7 @@ impl World for Real {
     }
 
     fn pinged(&mut self, hosts: &[String]) -> Vec<String> {
-        // All at once: a host that is off costs its time but once.
+        // Ping in parallel, so that the timeouts of unreachable hosts do not add up.
         let ping = |host: &String| {
             let mut command = Command::new("ping");
             command.args(["-c", "2", "-q", host]).stdin(Stdio::null());
@@ -199,9 +195,10 @@ impl World for Real {
     }
 }
 
-/// Runs a program to its end; its exit status, that of shells where it has none.
+/// Runs a program and returns its exit status, or a shell-style status if it was killed or could
+/// not start.
 fn run(command: &mut Command) -> i32 {
-    // What was said before must come before what the program says.
+    // Our output must appear before the program's.
     drop(std::io::stdout().flush());
     match command.status() {
         Ok(status) => status.code().unwrap_or(255),

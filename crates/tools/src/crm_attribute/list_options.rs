@@ -6,7 +6,6 @@ use crate::list_options;
 use crate::output::{Fail, Out};
 use base::options::Parsed;
 
-/// Lists the cluster's options.
 pub(super) fn run(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     match parsed.value("list-options") {
         Some("cluster") => Ok(list_options::show(&list_options::CLUSTER, parsed.has("all"), out)),

@@ -2,7 +2,6 @@
 
 use base::CrmExit;
 
-/// Why tools and agents end with this code, and what helps.
 pub(super) fn explain(exit: CrmExit) -> &'static str {
     match exit {
         CrmExit::Ok => "All went well. Nothing to do.",

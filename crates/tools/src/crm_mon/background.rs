@@ -1,8 +1,8 @@
-//! The display without a terminal: a file that is kept up to date, and a program that is told what
-//! happens. `--daemonize` does the same in the background.
+//! `crm_mon` without a terminal: keeps an output file up to date and runs an external agent for
+//! each event. `--daemonize` does this in the background.
 //!
-//! A process of this language cannot fork safely, so the one in the background is a second run of
-//! the same program with the same arguments, which knows by its environment what it is.
+//! Rust cannot fork safely, so `--daemonize` runs the program again with the same arguments and
+//! marks the new process with an environment variable.
 //!
 //! Source: `spec/cli-pacemaker.md` §6.1, §6.9.
 
@@ -27,10 +27,9 @@ use xml::Element;
 use super::screen::{self, Known};
 use crate::output::{Fail, Format};
 
-/// Set for the process in the background.
+/// Set in the environment of the background process.
 const BACKGROUND: &str = "QUORATE_CRM_MON_BACKGROUND";
 
-/// Whether this is the process in the background already.
 pub(super) fn is_background() -> bool {
     std::env::var_os(BACKGROUND).is_some()
 }
@@ -39,14 +38,14 @@ fn pid_file(parsed: &Parsed) -> PathBuf {
     parsed.value("pid-file").unwrap_or(&base::paths::CRM_MON_PID).into()
 }
 
-/// The process that a pid file names, if it runs.
+/// The pid in a pid file, if it belongs to another running process.
 fn running(path: &Path) -> Option<i32> {
     let pid: i32 = std::fs::read_to_string(path).ok()?.trim().parse().ok()?;
     let alive = rustix::process::test_kill_process(Pid::from_raw(pid)?).is_ok();
     (alive && u32::try_from(pid).ok() != Some(std::process::id())).then_some(pid)
 }
 
-/// Starts the process in the background and ends.
+/// Starts the background process and returns without waiting.
 pub(super) fn start(parsed: &Parsed, args: &[String]) -> Result<CrmExit, Fail> {
     let path = pid_file(parsed);
     if let Some(pid) = running(&path) {
@@ -71,7 +70,7 @@ pub(super) fn start(parsed: &Parsed, args: &[String]) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
-/// The pid file, for as long as the process runs.
+/// A pid file that is removed when dropped.
 struct PidFile(PathBuf);
 
 impl PidFile {
@@ -91,7 +90,7 @@ impl Drop for PidFile {
     }
 }
 
-/// Something the program of `--external-agent` is told.
+/// An event to pass to the external agent.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Happening {
     node: String,
@@ -103,7 +102,7 @@ struct Happening {
     status: i64,
 }
 
-/// The operations that a change of the CIB recorded.
+/// The resource operations recorded by a CIB patch.
 fn operations(patch: &Element, name_of: &dyn Fn(&str) -> String) -> Vec<Happening> {
     let mut found = Vec::new();
     for change in patch.children_named("change") {
@@ -153,7 +152,7 @@ fn operation(op: &Element, node: Option<&str>) -> Option<Happening> {
     })
 }
 
-/// What a notification of the fencer says.
+/// Converts a notification from the fencer.
 fn fencing(event: &Element) -> Option<Happening> {
     let notify = event.descendants().find(|element| element.name() == "st_notify_fence")?;
     let get = |name: &str| notify.get(name).unwrap_or("");
@@ -185,7 +184,7 @@ fn fencing(event: &Element) -> Option<Happening> {
     })
 }
 
-/// The program of `--external-agent`.
+/// The program given with `--external-agent`.
 struct Agent<'a> {
     program: &'a str,
     recipient: &'a str,
@@ -194,7 +193,7 @@ struct Agent<'a> {
 
 impl Agent<'_> {
     fn tell(&mut self, what: &Happening) {
-        // Those that have ended are not kept.
+        // Reap the children that have exited.
         self.children.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
         let started = Command::new(self.program)
             .env("CRM_notify_recipient", self.recipient)
@@ -214,7 +213,7 @@ impl Agent<'_> {
     }
 }
 
-/// Puts the state into the file: written beside it and moved, so that readers see all or nothing.
+/// Replaces the output file atomically, so that readers never see partial content.
 fn write_file(
     parsed: &Parsed,
     path: &str,
@@ -249,7 +248,7 @@ fn write_file(
     std::fs::rename(&beside, path)
 }
 
-/// Keeps the file up to date and tells the agent, until a signal comes.
+/// Updates the file and notifies the agent until a signal arrives.
 pub(super) fn run(
     location: &CibLocation,
     parsed: &Parsed,
@@ -259,7 +258,7 @@ pub(super) fn run(
 ) -> Result<CrmExit, Fail> {
     let _pid_file = match is_background() {
         true => {
-            // Nobody's terminal is to end this process.
+            // Detach from the controlling terminal.
             if let Err(error) = rustix::process::setsid() {
                 base::info!("Cannot begin a session: {error}");
             }
@@ -342,7 +341,7 @@ fn watch_fencing(parsed: &Parsed) -> Option<Fenced> {
     Some(fencer)
 }
 
-/// Tells the agent of the operations that a notification of the CIB manager has.
+/// Runs the agent for each operation in a CIB change notification.
 fn tell_operations(view: &View, event: &Event, agent: &mut Option<Agent<'_>>) {
     let name_of = |id: &str| {
         let states = view.cib.child("status").into_iter().flat_map(Element::children);

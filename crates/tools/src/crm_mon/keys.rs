@@ -1,20 +1,18 @@
-//! What keys do to the interactive display. Source: `spec/cli-pacemaker.md` §6.10.
+//! Key bindings of the interactive display. Source: `spec/cli-pacemaker.md` §6.10.
 
 use status::{Sections, Show};
 
-/// The keys, in the order they are explained.
+/// The toggle keys, in the order of the help page.
 const KEYS: &str = "cfnortALDRbjm";
 
-/// What follows from a key.
+/// What the caller must do after a key press.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Press {
-    /// Leave.
     Quit,
-    /// Show the state as the options are now.
     Redraw,
 }
 
-/// The sections a key switches.
+/// The sections that a key toggles.
 fn section(key: char) -> Option<Sections> {
     Some(match key {
         'c' => Sections::TICKETS,
@@ -27,12 +25,11 @@ fn section(key: char) -> Option<Sections> {
     })
 }
 
-/// Applies a key.
 pub(super) fn press(key: char, show: &mut Show, help: &mut bool) -> Press {
     match key {
         'q' | '\x03' => return Press::Quit,
         '?' => *help = !*help,
-        // The page that explains them stays while they are tried.
+        // Toggle keys keep the help page open; any other key closes it.
         key if *help && !KEYS.contains(key) => *help = false,
         key => toggle(key, show),
     }
@@ -48,7 +45,7 @@ fn toggle(key: char, show: &mut Show) {
         'j' => show.pending = !show.pending,
         't' => {
             show.timing = !show.timing;
-            // Times need operations; those stay when the times go.
+            // Timing details need the operations section, which stays on when they are turned off.
             if show.timing {
                 show.sections = show.sections.with(Sections::OPERATIONS);
             }
@@ -73,8 +70,7 @@ fn toggle(key: char, show: &mut Show) {
     }
 }
 
-/// The page that explains the keys in the words of the options they stand for, with a star at what
-/// is on.
+/// The help page: each key with its option's help text, and a star if it is on.
 pub(super) fn help(show: &Show) -> String {
     let mut page = String::from("Display option change mode\n");
     let on = |key: char| match key {
@@ -84,7 +80,7 @@ pub(super) fn help(show: &Show) -> String {
         'R' => show.detail,
         't' => show.timing,
         'j' => show.pending,
-        // The one option that hides.
+        // This is the only option that hides a section.
         'D' => !show.sections.has(Sections::SUMMARY),
         key => section(key).is_some_and(|sections| show.sections.has(sections)),
     };

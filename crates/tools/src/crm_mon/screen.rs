@@ -1,8 +1,7 @@
-//! The continuous display: redrawn when the CIB changes, when the interval is over, on a key.
+//! The continuous display, redrawn after a CIB change, a key press or the refresh interval.
 //!
-//! A [`Terminal`] takes the screen over and gives it back whatever ends the program; the loop
-//! waits for keys, signals, the CIB's notifications and the clock. Source:
-//! `spec/cli-pacemaker.md` §6.10.
+//! [`Terminal`] takes over the screen and restores it on exit. The main loop waits for keys,
+//! signals, notifications and timeouts. Source: `spec/cli-pacemaker.md` §6.10.
 
 use std::io::Write;
 use std::os::fd::{AsFd, BorrowedFd};
@@ -22,12 +21,12 @@ use super::keys;
 use super::watch::Watch;
 use crate::output::{Fail, print_best_effort};
 
-/// Changes come in bursts: the screen is drawn at most this often.
+/// Changes arrive in bursts, so wait this long before redrawing.
 const QUIET: Duration = Duration::from_millis(250);
-/// How long to wait before a lost cluster is sought again.
+/// The delay between attempts to reconnect.
 pub(super) const RETRY: Duration = Duration::from_secs(2);
 
-/// The terminal while the display has it: its own screen, keys without Enter, no echo.
+/// Switches to the alternate screen with unbuffered input and no echo, until dropped.
 struct Terminal {
     before: Termios,
 }
@@ -45,7 +44,7 @@ impl Terminal {
         Ok(Terminal { before })
     }
 
-    /// Draws lines, those that are too long folded, as many as the window has.
+    /// Draws as much of the text as fits, wrapping long lines.
     fn draw(&self, text: &str) {
         let (columns, rows) = match termios::tcgetwinsize(rustix::stdio::stdout()) {
             Ok(size) if size.ws_row > 0 && size.ws_col > 0 => {
@@ -59,7 +58,7 @@ impl Terminal {
                 out.push_str("\r\n");
             }
             out.push_str(&line);
-            // Behind a full line this would take its last character away.
+            // On a full line, erasing to the end would remove the last character.
             if line.chars().count() < columns {
                 out.push_str("\x1b[K");
             }
@@ -72,12 +71,12 @@ impl Terminal {
 impl Drop for Terminal {
     fn drop(&mut self) {
         print_best_effort("\x1b[?25h\x1b[?1049l");
-        // Nothing is left to be done when the terminal is gone.
+        // If the terminal has been closed, nothing needs restoring.
         let _ = termios::tcsetattr(rustix::stdio::stdin(), OptionalActions::Now, &self.before);
     }
 }
 
-/// The lines of a text, none longer than the window is wide.
+/// Wraps a text at the window width.
 fn folded(text: &str, columns: usize) -> impl Iterator<Item = String> {
     text.lines().flat_map(move |line| {
         let line: Vec<char> = expanded(line).chars().collect();
@@ -86,7 +85,7 @@ fn folded(text: &str, columns: usize) -> impl Iterator<Item = String> {
     })
 }
 
-/// A line with its tabs as blanks: the terminal's own would not be counted.
+/// Expands tabs to spaces, so that the line's width can be counted.
 fn expanded(line: &str) -> String {
     let mut out = String::new();
     let mut column = 0;
@@ -103,7 +102,7 @@ fn expanded(line: &str) -> String {
     out
 }
 
-/// What is known at the moment.
+/// The connection to the cluster, or a message to display while disconnected.
 pub(super) enum Known {
     Nothing(String),
     State(Box<Watch>),
@@ -125,13 +124,13 @@ pub(super) fn wait(fds: &[BorrowedFd<'_>], timeout: Duration) -> Vec<bool> {
         tv_sec: i64::try_from(timeout.as_secs()).unwrap_or(i64::MAX),
         tv_nsec: i64::from(timeout.subsec_nanos()),
     };
-    // An interrupted wait is like one that ended early.
+    // Treat an interrupted poll like an early timeout.
     let count = poll(&mut polled, Some(&timeout)).unwrap_or(0);
     polled.iter().map(|fd| count > 0 && !fd.revents().is_empty()).collect()
 }
 
-/// Shows the status until a signal or `q`. With `console` on a terminal it is redrawn in place
-/// and keys change what is shown; otherwise one display follows the other.
+/// Shows the status until a signal arrives or `q` is pressed. In console mode, it redraws in place
+/// and handles keys; otherwise it prints each update after the previous one.
 pub(super) fn run(
     location: &CibLocation,
     parsed: &Parsed,
@@ -156,7 +155,6 @@ pub(super) fn run(
     loop {
         draw(parsed, &mut known, &mut show, terminal.as_ref(), help);
         let drawn = Instant::now();
-        // Wait for something to happen.
         let mut stale = false;
         loop {
             let until = match known {
@@ -186,7 +184,7 @@ pub(super) fn run(
                 let mut byte = [0u8; 1];
                 match rustix::io::read(stdin, &mut byte) {
                     Ok(1) => {}
-                    // The terminal went away.
+                    // The terminal was closed.
                     _ => return Ok(CrmExit::Ok),
                 }
                 match keys::press(char::from(byte[0]), &mut show, &mut help) {
@@ -198,7 +196,7 @@ pub(super) fn run(
                 }
             }
             if ready.iter().rev().take(n_cluster).any(|ready| *ready) {
-                // Let the burst pass, then take it all at once.
+                // Wait for the rest of the burst, then redraw once.
                 std::thread::sleep(QUIET);
                 stale = true;
                 break;
@@ -218,7 +216,7 @@ pub(super) fn run(
     }
 }
 
-/// The state anew; a cluster that is lost is sought again.
+/// Refreshes the state, or tries to reconnect if disconnected.
 pub(super) fn again(location: &CibLocation, known: Known, due: bool) -> Known {
     let Known::State(mut watch) = known else { return connect(location) };
     match watch.hear(|_, _| {}).and_then(|()| watch.renew(due)) {
@@ -247,7 +245,7 @@ fn draw(
         None => {
             print_best_effort(&page);
             let mut stdout = std::io::stdout();
-            // A reader that went away ends the program by the signal of its next write.
+            // If the pipe was closed, SIGPIPE ends the program at the next write.
             let flushed = stdout.flush();
             drop(flushed);
         }

@@ -1,11 +1,11 @@
-//! One line for Nagios. Source: `spec/cli-pacemaker.md` §6.8.
+//! `crm_mon --simple-status`: one line for Nagios. Source: `spec/cli-pacemaker.md` §6.8.
 
 use admin::source::CibLocation;
 use base::CrmExit;
 
 use crate::output::{Fail, print_shown};
 
-/// Prints the line; the exit status is one of the plugin's states 0, 1, 2.
+/// Exits with the Nagios plug-in status: 0 OK, 1 warning, 2 critical.
 pub(super) fn run(location: &CibLocation) -> Result<CrmExit, Fail> {
     let line = match admin::query::cluster_state(location, "crm_mon") {
         Ok(view) => view.one_line(),

@@ -1,7 +1,7 @@
-//! The cluster's state as a continuous display has it.
+//! Keeps the cluster state up to date for a continuous display.
 //!
-//! Nobody is asked while nothing happens: the CIB manager and the fencer tell of changes, and only
-//! then the daemons are asked again. A room full of displays costs an idle cluster nothing.
+//! The daemons are queried only after a notification from the CIB manager or the fencer, so
+//! displays put no load on an idle cluster.
 
 use std::os::fd::BorrowedFd;
 
@@ -12,15 +12,15 @@ use pacemaker_client::fenced::Fenced;
 use status::View;
 use xml::Element;
 
-/// The state, and the connections that tell when it is old.
+/// The state, and the connections that signal changes to it.
 pub(super) struct Watch {
     pub(super) view: View,
     source: Source,
-    /// Tells of fencing that begins and ends; for the cluster of this host only.
+    /// Subscribed to fencing events. Used only for the local cluster.
     fencer: Option<Fenced>,
-    /// The document is another one than the view's.
+    /// The CIB has changed since `view` was built.
     has_new_document: bool,
-    /// What the daemons said may be out of date.
+    /// `view.live` may be out of date.
     has_old_answers: bool,
 }
 
@@ -43,14 +43,14 @@ impl Watch {
         Ok(Watch { view, source, fencer, has_new_document: false, has_old_answers: false })
     }
 
-    /// Readable when something happened.
+    /// The descriptors to poll for notifications.
     pub(super) fn fds(&mut self) -> Vec<BorrowedFd<'_>> {
         let cib = self.source.connection().map(|connection| connection.fd());
         cib.into_iter().chain(self.fencer.as_ref().map(Fenced::fd)).collect()
     }
 
-    /// Takes all notifications that are there, and shows those of the CIB manager to `tell`. An error
-    /// is a lost cluster.
+    /// Drains pending notifications and passes those of the CIB manager to the callback. An error
+    /// means that the connection was lost.
     pub(super) fn hear(&mut self, mut tell: impl FnMut(&View, &Event)) -> Result<(), Rc> {
         if let Some(connection) = self.source.connection() {
             while let Some(event) = connection.try_event().map_err(result_code)? {
@@ -69,7 +69,7 @@ impl Watch {
         Ok(())
     }
 
-    /// Brings the view up to date; the daemons are asked if it is `due`.
+    /// Rebuilds the view. The other daemons are queried only if `due` is set.
     pub(super) fn renew(&mut self, due: bool) -> Result<(), Rc> {
         let is_told = self.source.is_live();
         let document = if self.has_new_document || !is_told {
@@ -94,7 +94,7 @@ impl Watch {
     }
 }
 
-/// A connection that tells of fencing; none while the fencer is away.
+/// Subscribes to fencing events. Returns `None` if the fencer is unavailable.
 fn listen() -> Option<Fenced> {
     let mut fencer = Fenced::connect("crm_mon").ok()?;
     fencer.subscribe("st_notify_history").ok()?;

@@ -1,19 +1,16 @@
-//! What the nodes' parts say together: where they differ, and what they complain of.
+//! Compares the files collected from each node and merges their log findings.
 
 use std::fs;
 use std::io;
 use std::path::Path;
 
-/// Files that should be alike on all nodes.
+/// Files that should be identical on all nodes.
 const ALIKE: [&str; 5] = ["members.txt", "cib.xml", "corosync.conf", "crm_mon.txt", "sysinfo.txt"];
 
-/// Lines of a difference that are shown.
+/// Limits the lines shown per difference.
 const SHOWN: usize = 20;
 
-/// Writes `analysis.txt` and `events.txt` of the whole from those of the nodes.
-///
-/// # Errors
-/// They cannot be written.
+/// Writes the top-level `analysis.txt` and `events.txt` from the per-node files.
 pub(super) fn write(dest: &Path, nodes: &[String]) -> io::Result<()> {
     let read = |node: &str, file: &str| {
         let text = fs::read_to_string(dest.join(node).join(file)).ok()?;
@@ -45,7 +42,7 @@ pub(super) fn write(dest: &Path, nodes: &[String]) -> io::Result<()> {
     fs::write(dest.join("events.txt"), events)
 }
 
-/// A document with its attributes in order: the order they were set in means nothing.
+/// Sorts XML attributes, so that their order does not show up as a difference.
 fn ordered(text: String) -> String {
     fn sort(element: &mut xml::Element) {
         element.sort_attrs();
@@ -60,7 +57,7 @@ fn ordered(text: String) -> String {
     }
 }
 
-/// What is between the common beginning and the common end of two texts.
+/// A simple diff: the lines between the common prefix and the common suffix.
 fn difference(a: (&str, &str), b: (&str, &str)) -> String {
     let (one, other): (Vec<&str>, Vec<&str>) = (a.1.lines().collect(), b.1.lines().collect());
     let head = one.iter().zip(&other).take_while(|(x, y)| x == y).count();

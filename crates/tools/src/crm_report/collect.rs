@@ -1,4 +1,4 @@
-//! What a report holds of a node, and where it comes from.
+//! Collects one node's data for a report.
 
 use std::fs;
 use std::io::{self, Write};
@@ -14,17 +14,17 @@ use regex_lite::Regex;
 
 use super::mask::Masker;
 
-/// How long one program may take.
+/// The timeout for each external program.
 const TIMEOUT: Duration = Duration::from_secs(20);
-/// How long the journal may take: there may be much of it.
+/// The timeout for `journalctl`, which may have a lot of output.
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(120);
-/// Secrets that are kept out of the CIB.
+/// The directory of `cibsecret`.
 const SECRETS: &str = "var/lib/pacemaker/lrm/secrets";
 
-/// Where agents write down what they do.
+/// The directory of resource agent traces.
 const TRACES: &str = "var/lib/heartbeat/trace_ra";
 
-/// Programs asked, and the file their answer goes to; those of ours first.
+/// Cluster commands to run: program, arguments, output file.
 const PROGRAMS: &[(&str, &[&str], &str)] = &[
     ("crm_mon", &["-1", "-A", "-f", "-r", "-n", "-o", "-t"], "crm_mon.txt"),
     ("crm_verify", &["-L", "-V"], "crm_verify.txt"),
@@ -45,7 +45,7 @@ const HOST_PROGRAMS: &[(&str, &[&str], &str)] = &[
     ("uptime", &[], "sysstats.txt"),
 ];
 
-/// The regular expressions that are looked for in logs.
+/// Compiles the default and additional patterns to search the logs for.
 pub(super) fn problems<'a>(more: impl Iterator<Item = &'a str>) -> Result<Vec<Regex>, String> {
     ["CRIT:", "ERROR:"]
         .into_iter()
@@ -56,11 +56,10 @@ pub(super) fn problems<'a>(more: impl Iterator<Item = &'a str>) -> Result<Vec<Re
 
 pub(super) use base::paths::host_name;
 
-/// Collects one node.
 pub(super) struct Collector {
-    /// The name of the node here.
+    /// The local node's name.
     pub(super) node: String,
-    /// Where the host's files are: `/`, but in tests.
+    /// `/`, except in tests.
     pub(super) root: PathBuf,
     pub(super) dest: PathBuf,
     pub(super) from: i64,
@@ -70,21 +69,21 @@ pub(super) struct Collector {
     pub(super) masker: Masker,
     pub(super) problems: Vec<Regex>,
     pub(super) extra_logs: Vec<PathBuf>,
-    /// Whether the usual logs and the journal are looked for.
+    /// Whether to include the default logs and the systemd journal.
     pub(super) search: bool,
-    /// Whether only files are read.
+    /// Read files only; run no programs.
     pub(super) quick: bool,
-    /// The nodes, where the user said it.
+    /// The cluster's nodes, if given on the command line.
     pub(super) members: Vec<String>,
-    /// What could not be had, for the user.
+    /// Warnings about data that could not be collected.
     pub(super) notes: Vec<String>,
 }
 
 impl Collector {
-    /// Collects; returns the cluster's members.
+    /// Collects the data and returns the cluster's members.
     ///
     /// # Errors
-    /// Only when the report cannot be written. What cannot be read becomes a note.
+    /// The report cannot be written. Read errors are added to `notes` instead.
     pub(super) fn run(&mut self) -> io::Result<Vec<String>> {
         let dir = self.dest.join(&self.node);
         fs::create_dir(&dir)?;
@@ -96,7 +95,8 @@ impl Collector {
         if !self.members.is_empty() {
             members.clone_from(&self.members);
         }
-        // Their order in the CIB may differ for moments, and reports are compared.
+        // Sort, because the nodes' files are compared and the order in their CIBs can differ
+        // briefly.
         members.sort_unstable();
         self.write(&dir.join("members.txt"), &format!("{}\n", members.join(" ")))?;
         if !self.quick {
@@ -118,7 +118,7 @@ impl Collector {
         Ok(members)
     }
 
-    /// Learns what was kept out of the CIB: an agent may have written it to a log.
+    /// Adds the values stored by `cibsecret` to the masker, in case an agent logged them.
     fn learn_secrets(&mut self) {
         let mut dirs = vec![self.root.join(SECRETS)];
         while let Some(dir) = dirs.pop() {
@@ -135,7 +135,7 @@ impl Collector {
         }
     }
 
-    /// The names in the engine's list of nodes, where there is no CIB.
+    /// The node names in `corosync.conf`, for use when no CIB is available.
     fn members_of_the_ring(&self) -> Vec<String> {
         let path = self.root.join("etc/corosync/corosync.conf");
         let text = fs::read_to_string(path).unwrap_or_default();
@@ -146,13 +146,14 @@ impl Collector {
             .collect()
     }
 
-    /// Writes a text, without secrets.
+    /// Appends text to a file, with secrets masked.
     fn write(&self, path: &Path, text: &str) -> io::Result<()> {
         let mut file = fs::OpenOptions::new().create(true).append(true).open(path)?;
         file.write_all(self.masker.mask(text).as_bytes())
     }
 
-    /// The CIB: live, of `CIB_file`, or what is on disk. Its secrets are masked everywhere.
+    /// Saves the CIB from the cluster, `CIB_file` or disk. Its secrets are then masked in all
+    /// files.
     fn configuration(&mut self, dir: &Path) -> io::Result<Vec<String>> {
         let live = CibLocation::from_environment()
             .open_real("crm_report", OpenMode::ReadOnly)
@@ -214,7 +215,7 @@ impl Collector {
         Ok(())
     }
 
-    /// `corosync.conf`, whose `key` is a secret of its own.
+    /// Saves `corosync.conf`, also masking its `key` setting.
     fn corosync_conf(&mut self, dir: &Path) -> io::Result<()> {
         let Some(text) = self.read(&self.root.join("etc/corosync/corosync.conf")) else {
             return Ok(());
@@ -231,7 +232,7 @@ impl Collector {
         self.write(&dir.join("corosync.conf"), &out)
     }
 
-    /// The scheduler's inputs of the time, unpacked, masked, packed again.
+    /// Saves masked copies of the scheduler inputs in the time range.
     fn scheduler_inputs(&mut self, dir: &Path) -> io::Result<()> {
         let Ok(entries) = fs::read_dir(self.root.join("var/lib/pacemaker/pengine")) else {
             self.notes.push("no scheduler inputs".into());
@@ -251,19 +252,19 @@ impl Collector {
                     continue;
                 }
             };
-            // An old input may hold a secret that the CIB of today does not.
+            // An old input may contain secrets that are not in the current CIB.
             self.masker.learn(&text);
             fs::create_dir_all(dir.join("pengine"))?;
             let file = fs::File::create(dir.join("pengine").join(name))?;
             let mut out = bzip2::write::BzEncoder::new(file, bzip2::Compression::best());
             out.write_all(self.masker.mask(&text).as_bytes())?;
-            // When it was written says when it was decided.
+            // Preserve the modification time: it is used to date the transition.
             out.finish()?.set_modified(fs::metadata(&path)?.modified()?)?;
         }
         Ok(())
     }
 
-    /// What agents wrote down of their steps (`crm resource trace`).
+    /// Saves resource agent traces (`crm resource trace`).
     fn traces(&mut self, dir: &Path) -> io::Result<()> {
         for kind in fs::read_dir(self.root.join(TRACES)).into_iter().flatten().flatten() {
             for file in fs::read_dir(kind.path()).into_iter().flatten().flatten() {
@@ -284,8 +285,8 @@ impl Collector {
         fs::metadata(path).is_ok_and(|meta| (self.from..=self.to).contains(&meta.mtime()))
     }
 
-    /// The part of each log that is of the time, rotated ones with it, and of the journal; beside
-    /// them the lines that tell of problems, and those that tell of the cluster's life.
+    /// Saves the time range from each log, its rotated files and the journal. Also extracts the
+    /// lines about problems and major cluster events.
     fn logs(&mut self, dir: &Path) -> io::Result<()> {
         let mut paths = self.extra_logs.clone();
         if self.search {
@@ -314,7 +315,7 @@ impl Collector {
             }
             parts.push((name, part));
         }
-        // The cluster's own log says the same.
+        // The journal repeats the cluster's own log.
         if self.search && !self.quick {
             let (since, until) = (format!("@{}", self.from), format!("@{}", self.to));
             let words = ["--no-pager", "-q", "-o", "short-iso", "--since", &since, "--until"];
@@ -340,7 +341,7 @@ impl Collector {
         self.write(&dir.join("analysis.txt"), &analysis)
     }
 
-    /// Whether the cluster's directories belong to whom they should.
+    /// Records the ownership of the cluster's directories.
     fn permissions(&mut self, dir: &Path) -> io::Result<()> {
         use std::os::unix::fs::MetadataExt;
         let mut text = String::new();
@@ -360,8 +361,8 @@ impl Collector {
     }
 }
 
-/// Runs a program and returns what it says. Its output goes through a file, so that a program that
-/// says much never waits for us, nor we for one that hangs.
+/// Runs a program and returns its output. Using a file instead of a pipe means that neither large
+/// output nor a hung program can block us.
 fn ask(command: &mut Command, dir: &Path, limit: Duration) -> io::Result<String> {
     let path = dir.join(".output");
     let file = fs::File::create(&path)?;

@@ -1,13 +1,10 @@
-//! When the tests of Pacemaker's cluster test suite ran, as its log tells:
-//! `… Running test NAME (NODE) [  3]`.
+//! Finds when tests of Pacemaker's Cluster Test Suite (CTS) ran, from log lines of the form
+//! `… Running test NAME (NODE) [ 3]`.
 
 use admin::history::times;
 use jiff::tz::TimeZone;
 
-/// The tests that are named: `3`, `3-5`, `3,7`.
-///
-/// # Errors
-/// What is no number, for the user.
+/// Parses test numbers such as `3`, `3-5` or `3,7`.
 pub(super) fn numbers<'a>(texts: impl Iterator<Item = &'a str>) -> Result<Vec<u64>, String> {
     let mut found = Vec::new();
     for word in texts.flat_map(|text| text.split([' ', ','])).filter(|word| !word.is_empty()) {
@@ -23,15 +20,15 @@ pub(super) fn numbers<'a>(texts: impl Iterator<Item = &'a str>) -> Result<Vec<u6
     Ok(found)
 }
 
-/// The number of the test a line says to begin.
+/// The test number, if the line marks the start of a test.
 fn begun(line: &str) -> Option<u64> {
     let (_, rest) = line.split_once("Running test ")?;
     let (_, number) = rest.rsplit_once('[')?;
     number.split(']').next()?.trim().parse().ok()
 }
 
-/// From the beginning of the first of these tests to the end of the last, which is where the next
-/// one begins, or the log ends. `None` when none of them is in the log.
+/// The time range that covers these tests, or `None` if none is in the log. A test ends at the
+/// start of the next one or at the end of the log.
 pub(super) fn range(log: &str, tests: &[u64], now: i64, zone: &TimeZone) -> Option<(i64, i64)> {
     let mut range: Option<(i64, i64)> = None;
     let mut is_inside = false;

@@ -1,27 +1,25 @@
-//! Taking secrets out of what is collected.
+//! Masks secrets in reports, which are often sent to third parties.
 //!
-//! A report is sent to strangers. So every text passes here: the value of any variable whose name
-//! matches a pattern (`passw.*` and those of `-p`) becomes `******`, in whatever spelling it is
-//! met: `name="passwd" value="x"` in XML, `passwd=x`, `passwd: x`. Values masked in the
-//! configuration are remembered, and masked wherever else they turn up, say in a log line of an
-//! agent. Masking too much is harmless, so patterns match anywhere in a name, in any case.
+//! The value of every variable whose name matches `passw.*` or a `-p` pattern becomes `******`, in
+//! any notation: `name="passwd" value="x"`, `passwd=x` or `passwd: x`. Values masked in the
+//! configuration are also masked wherever else they occur, such as in an agent's log lines. Masking
+//! too much is harmless, so patterns are unanchored and ignore case.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use regex_lite::Regex;
 
-/// What stands in place of a secret.
 pub const MASK: &str = "******";
 
-/// Values shorter than this are not searched for elsewhere: they would be found in every word.
+/// Shorter values are not searched for in other texts, where they would match ordinary words.
 const REMEMBERED_MIN: usize = 6;
 
-/// A name of variables that are masked.
+/// A pattern for the names of secret variables.
 struct Name {
     pattern: Regex,
-    /// What every match begins with, in lower case, if the pattern is a word that may go on in any way.
-    /// To look for a word is many times faster than to match a pattern, and logs are long.
+    /// The lowercase literal prefix of a simple pattern such as `passw.*`. In large logs, searching
+    /// for it is much faster than running the regular expression.
     word: Option<String>,
 }
 
@@ -34,7 +32,7 @@ impl Name {
         Ok(Name { pattern, word: is_plain.then(|| word.to_ascii_lowercase()) })
     }
 
-    /// Whether the text may have such a name somewhere.
+    /// A fast check that may give false positives.
     fn may_be_in(&self, text: &str) -> bool {
         self.word
             .as_ref()
@@ -54,28 +52,24 @@ fn contains_ignoring_case(text: &[u8], word: &[u8]) -> bool {
     })
 }
 
-/// What is masked.
 pub struct Masker {
     names: Vec<Name>,
     pairs: Regex,
     tag: Regex,
-    /// Commands that have a secret as an argument: the name, if any, and the value.
+    /// Match command lines with a secret argument, and capture its name and value.
     commands: [Regex; 2],
     known: BTreeSet<String>,
 }
 
 impl Masker {
-    /// Masks the variables with these names.
-    ///
-    /// # Errors
-    /// A pattern that is no regular expression.
+    /// Masks variables that match `passw.*` or one of `patterns`. Fails if a pattern is invalid.
     pub fn new<'a>(patterns: impl IntoIterator<Item = &'a str>) -> Result<Masker, String> {
         let names = std::iter::once("passw.*").chain(patterns);
         let names = names.map(Name::new).collect::<Result<Vec<Name>, String>>()?;
         Ok(Masker {
             names,
             pairs: build(r#"([A-Za-z0-9_.\-]+)["']?(\s*[=:]\s*)("[^"]*"|'[^']*'|[^\s"'<>]+)"#)?,
-            // No `<` can be inside a value, so a stray quote does not swallow the rest of a log.
+            // Values cannot contain `<`, so a stray quote does not consume the rest of a log.
             tag: build(r#"^<[A-Za-z](?:[^<>"']|"[^"<]*"|'[^'<]*')*>"#)?,
             commands: [
                 build(
@@ -87,14 +81,14 @@ impl Masker {
         })
     }
 
-    /// Remembers a secret that was kept out of the configuration.
+    /// Adds a value to mask wherever it occurs.
     pub fn remember(&mut self, value: &str) {
         if value.len() >= REMEMBERED_MIN {
             self.known.insert(value.to_owned());
         }
     }
 
-    /// A line without secrets that are arguments of a command.
+    /// Masks a secret that is passed as a command line argument.
     fn command<'a>(&self, segment: &'a str) -> Cow<'a, str> {
         let [parameter, set] = &self.commands;
         let found = match set.captures(segment) {
@@ -105,7 +99,7 @@ impl Masker {
                 .and_then(|found| found.get(2)),
         };
         match found {
-            // The line's end is not part of the value.
+            // Keep the line ending.
             Some(value) => {
                 let end = value.start() + value.as_str().trim_end().len();
                 let (head, tail) = (&segment[..value.start()], &segment[end..]);
@@ -119,19 +113,19 @@ impl Masker {
         self.names.iter().any(|known| known.pattern.is_match(name))
     }
 
-    /// Whether a piece of text needs a closer look.
+    /// A fast check that may give false positives.
     fn may_hold_secret(&self, segment: &str) -> bool {
         self.names.iter().any(|name| name.may_be_in(segment)) || segment.contains("cibsecret")
     }
 
-    /// Remembers the secrets of a text, to be found elsewhere too.
+    /// Records the secrets in a text, so that they are also masked elsewhere.
     pub fn learn(&mut self, text: &str) {
         let mut found = BTreeSet::new();
         drop(self.pass(text, &mut |value| {
             let value = bare(value);
             if value.len() >= REMEMBERED_MIN && !value.starts_with("lrm://") && value != MASK {
                 found.insert(value.to_owned());
-                // A log has the value itself, not as XML spells it; `&amp;` comes last.
+                // Logs contain the unescaped value. `&amp;` must be replaced last.
                 let plain = [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'")];
                 let plain = plain.iter().fold(value.to_owned(), |text, (a, b)| text.replace(a, b));
                 found.insert(plain.replace("&amp;", "&"));
@@ -140,10 +134,9 @@ impl Masker {
         self.known.extend(found);
     }
 
-    /// The text without secrets.
     pub fn mask(&self, text: &str) -> String {
         let mut text = self.pass(text, &mut |_| ());
-        // Longer ones first: one may be part of another.
+        // Replace longer values first, since one may contain another.
         let mut known: Vec<&String> = self.known.iter().collect();
         known.sort_by_key(|value| std::cmp::Reverse(value.len()));
         for value in known {
@@ -154,7 +147,7 @@ impl Masker {
         text
     }
 
-    /// Masks pairs, tag by tag (an XML tag may span lines) or else line by line.
+    /// Masks name-value pairs, one XML tag (which may span lines) or one line at a time.
     fn pass(&self, text: &str, found: &mut dyn FnMut(&str)) -> String {
         let mut out = String::with_capacity(text.len());
         let mut rest = text;
@@ -162,7 +155,7 @@ impl Masker {
             let tag = if rest.starts_with('<') { self.tag.find(rest) } else { None };
             let end = match tag {
                 Some(tag) => tag.end(),
-                // Both characters are ASCII, so one further is a boundary too.
+                // Both characters are ASCII, so `at + 1` is a character boundary.
                 None => match rest.char_indices().skip(1).find(|(_, c)| matches!(c, '<' | '\n')) {
                     Some((at, '\n')) => at + 1,
                     Some((at, _)) => at,

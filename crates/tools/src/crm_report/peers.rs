@@ -1,5 +1,5 @@
-//! The other nodes' parts: the same tool over there collects and masks, and sends its part as an
-//! archive on standard output, so nothing secret leaves a node.
+//! Collects data from other nodes by running `crm_report` there. Each node masks its own data
+//! before sending the archive, so secrets never leave it.
 
 use std::io;
 use std::path::Path;
@@ -7,17 +7,17 @@ use std::process::{Command, Stdio};
 
 use admin::history::archive;
 
-/// How a node is reached.
+/// How to run commands on other nodes.
 pub(super) struct Way<'a> {
-    /// The command, with its options; `ssh -T` by default.
+    /// The command with its options; `ssh -T` by default.
     pub(super) shell: &'a str,
-    /// Further options of it.
+    /// Additional options from `--ssh-options`.
     pub(super) options: &'a [String],
-    /// Whom to be there.
+    /// The remote user name.
     pub(super) user: &'a str,
 }
 
-/// A word for the shell over there.
+/// Quotes a word for the remote shell.
 fn quoted(word: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-./:=@%+,".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {
@@ -27,14 +27,14 @@ fn quoted(word: &str) -> String {
     }
 }
 
-/// The command line that collects a node there.
+/// The command line for the remote shell.
 fn line(words: &[String]) -> String {
     let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
-    // A shell that nobody logged in to may not look where administrators' commands are.
+    // A non-login shell may not have the sbin directories in its PATH.
     format!("PATH=$PATH:/usr/sbin:/sbin crm_report {}", words.join(" "))
 }
 
-/// The words of the command that does it from here.
+/// The local command that starts the remote shell.
 fn command(way: &Way<'_>, node: &str, words: &[String]) -> Vec<String> {
     let mut all: Vec<String> = way.shell.split_whitespace().map(str::to_owned).collect();
     all.extend(way.options.iter().flat_map(|text| text.split_whitespace()).map(str::to_owned));
@@ -43,10 +43,7 @@ fn command(way: &Way<'_>, node: &str, words: &[String]) -> Vec<String> {
     all
 }
 
-/// Fetches a node's part into `dest`.
-///
-/// # Errors
-/// Why it is not there, for the user.
+/// Fetches a node's data into `dest`. The error is a message for the user.
 pub(super) fn fetch(
     way: &Way<'_>,
     node: &str,
@@ -78,7 +75,7 @@ fn unpack(mut child: std::process::Child, node: &str, dest: &Path) -> Result<(),
     match (unpacked, status.success()) {
         (Ok(_), true) => Ok(()),
         (Ok(0), false) => Err(format!("the command ended with {status}")),
-        // A part that came whole is kept; what else went wrong over there was said by it.
+        // Keep a complete archive. The remote command has already printed its error.
         (Ok(_), false) => Ok(()),
         (Err(error), _) => Err(format!("no report came from there ({error}); {status}")),
     }

@@ -1,4 +1,4 @@
-//! Agents: which are there, what they say of themselves, running one behind the cluster's back.
+//! Lists resource agents, shows their metadata, and runs them directly, bypassing the cluster.
 //! Source: `spec/cli-pacemaker.md` §8.2.
 
 use std::collections::BTreeMap;
@@ -227,7 +227,7 @@ pub(super) fn by_resource(
     };
     let agent = AgentName::new(class, provider, kind);
     let overrides = overrides(job.parsed)?;
-    // The agent is run on this host.
+    // The agent runs on this host, so evaluate rules for the local node.
     let here = admin::nodes::on_this_host(job.location, &job.cluster.view);
     let mut params: BTreeMap<String, String> =
         job.cluster.view.parameters_on(rsc, here).into_iter().collect();
@@ -272,7 +272,7 @@ fn run_agent(parsed: &Parsed, out: &mut Out, run: &Run<'_>) -> Result<CrmExit, F
         params,
         timeout,
     };
-    // Found by experiment: the second -V has agents that know how to say every step.
+    // As observed with upstream, a second -V enables tracing in agents that support it.
     let env: &[_] = match parsed.count("verbose") {
         0 | 1 => &[],
         _ => &[("HA_debug", "1"), ("OCF_TRACE_RA", "1")],

@@ -1,4 +1,4 @@
-//! `-a` and `-A`: constraints of a resource, with those of the resources it is tied to.
+//! `-a` and `-A`: shows the constraints of a resource and of resources colocated with it.
 //! Source: `spec/cli-pacemaker.md` §8.2.
 
 use base::{CrmExit, Score};
@@ -28,7 +28,6 @@ fn constraints(job: &Job<'_>, tag: &str) -> Vec<Element> {
         .collect()
 }
 
-/// Shows the constraints.
 pub(super) fn show(job: &mut Job<'_>, recursive: bool) -> Result<CrmExit, Fail> {
     let rsc = job.resource()?;
     let rsc = if job.parsed.has("force") { rsc } else { job.cluster.view.sched.uber(rsc) };
@@ -74,7 +73,7 @@ fn locations(job: &Job<'_>, walk: &mut Walk, id: &str, level: usize) {
             }
             let score = Score::new(i64::from(score)).to_string();
             let name = job.cluster.view.sched.nodes[node].name.to_string();
-            // Where a rule decides, it is the rule that is named.
+            // For a rule-based constraint, show the rule's id.
             let own = constraint.child("rule").unwrap_or(&constraint).id().unwrap_or("");
             walk.lines
                 .push((level + 1, format!("Node {name} (score={score}, id={own}, rsc={id})")));
@@ -84,13 +83,13 @@ fn locations(job: &Job<'_>, walk: &mut Walk, id: &str, level: usize) {
     }
 }
 
-/// Colocations of a resource: those that depend on it, or those it depends on.
+/// Lists the resources colocated with `id` (`dependents`), or those that `id` is colocated with.
 fn colocated(job: &Job<'_>, walk: &mut Walk, id: &str, level: usize, dependents: bool) {
     let (this, other) = if dependents { ("with-rsc", "rsc") } else { ("rsc", "with-rsc") };
     walk.seen.push(id.to_owned());
     let mut first = true;
     let mut list = constraints(job, "rsc_colocation");
-    // The strongest first, then by the other's id.
+    // Sort by descending score, then by the other resource's id.
     list.sort_by(|a, b| {
         let strength = |c: &Element| c.get("score").and_then(Score::parse).map_or(0, Score::value);
         strength(b).cmp(&strength(a)).then_with(|| a.get(other).cmp(&b.get(other)))

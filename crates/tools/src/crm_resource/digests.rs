@@ -1,5 +1,5 @@
-//! `--digests`: the digests of a resource's parameters on a node, by which the cluster notices that
-//! they changed.
+//! `--digests`: shows the digests that the cluster uses to detect changes to a resource's
+//! parameters.
 //!
 //! Source: `spec/cli-pacemaker.md` §8.1, `spec/scheduler-history.md` §10.
 
@@ -11,7 +11,7 @@ use xml::Element;
 use super::{Job, performing};
 use crate::output::Fail;
 
-/// Shows the digests; words of the command line of the form `NAME=VALUE` replace parameters.
+/// `NAME=VALUE` arguments override the configured parameters.
 pub(super) fn show(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     let node = job.node()?.ok_or_else(|| Fail::usage("Must supply a node name with -N"))?;
     let rsc = job.resource()?;
@@ -25,7 +25,7 @@ pub(super) fn show(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
             return Err(Fail::usage(format!("Error parsing '{word}' as a name=value pair")));
         };
         if name == "CRM_meta_interval" {
-            // This one is in milliseconds without saying so.
+            // Here a number without a unit means milliseconds.
             interval_ms = value
                 .trim()
                 .parse()
@@ -63,7 +63,7 @@ pub(super) fn show(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
         let hash = hash.escaped(escaping);
         job.out.line(&format!("{hash} ({words})"));
         let mut shown = Element::new("parameters");
-        // Meta-attributes come last, and so falling order puts them.
+        // Reverse order puts the `CRM_meta_*` attributes last.
         for (name, value) in params.iter().rev() {
             shown.set(name, value.as_str());
         }
@@ -74,7 +74,7 @@ pub(super) fn show(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
-/// The last operation on a node that was not a repetition.
+/// The resource's last non-recurring operation on a node.
 fn last_operation(cib: &Element, rsc: &str, host: &str) -> Option<Element> {
     let state = cib.child("status")?.children().find(|state| state.get("uname") == Some(host))?;
     let history =

@@ -1,4 +1,4 @@
-//! Lists: all resources, their ids, operations, where one runs, its configuration.
+//! Queries: resource lists, operation history, locations and XML configuration.
 
 use base::CrmExit;
 use scheduler::model::Variant;
@@ -33,7 +33,7 @@ pub(super) fn all(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
-/// The resource list; where one of them runs is not part of this one (`-W` tells).
+/// The resource list without locations, which `-W` shows.
 fn without_nodes(job: &Job<'_>, show: &Show) -> Vec<Line> {
     let (view, style) = (&job.cluster.view, job.cluster.view.style(show));
     let plain = |rsc, level| {
@@ -89,8 +89,8 @@ pub(super) fn raw(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
-/// `-O` and `-o`: recorded operations. The active ones are those that still say something: probes
-/// that found nothing are out once the resource was started or stopped there.
+/// `-O` and `-o`: lists recorded operations. `active` omits those superseded by a later start or
+/// stop.
 pub(super) fn operations(job: &mut Job<'_>, active: bool) -> Result<CrmExit, Fail> {
     let wanted_node = job.node()?.map(|node| job.cluster.view.sched.nodes[node].name.to_string());
     let wanted = job.name().map(str::to_owned);
@@ -132,9 +132,9 @@ pub(super) fn operations(job: &mut Job<'_>, active: bool) -> Result<CrmExit, Fai
     Ok(CrmExit::Ok)
 }
 
-/// Operations from the last start on, unless a stop followed. What never was started here begins
-/// with the promotion or demotion, or else the monitor, that found it (`spec/scheduler-history.md`
-/// §3).
+/// The operations since the last start, unless a stop followed. Without a start, the list begins at
+/// the promote or demote, or else at the monitor that found the resource active
+/// (`spec/scheduler-history.md` §3).
 fn still_active(ops: Vec<&Element>) -> Vec<&Element> {
     let (mut start, mut stop, mut found, mut changed) = (None, None, None, None);
     for (index, op) in ops.iter().enumerate() {
@@ -228,7 +228,7 @@ pub(super) fn locate(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
-/// `-q` and `-w`: a resource's configuration, with its template's parts or as it is written.
+/// `-q` and `-w`: prints a resource's XML, with or without template expansion.
 pub(super) fn xml(job: &mut Job<'_>, expanded: bool) -> Result<CrmExit, Fail> {
     let rsc = job.cluster.configured_as(job.needed_name()?)?;
     let shown = rsc;
@@ -242,7 +242,7 @@ pub(super) fn xml(job: &mut Job<'_>, expanded: bool) -> Result<CrmExit, Fail> {
     };
     let show = everything();
     let lines = job.cluster.view.resource_lines(shown, 0, &show);
-    // Of a group its members are shown.
+    // For a group, show only the members.
     let members = job.cluster.view.sched.rscs[shown].variant == Variant::Group;
     let text: String = lines
         .into_iter()

@@ -1,4 +1,4 @@
-//! Parameters: instance attributes, meta-attributes, utilization, attributes of the element.
+//! Gets, sets and deletes resource parameters, and deletes resources.
 
 use admin::error::AdminError;
 use admin::params::{self, Kind, Parameter};
@@ -75,7 +75,7 @@ fn element(setting: &Setting) -> Element {
     Element::new(setting.element.as_str()).with("id", setting.resource.as_str()).with_child(set)
 }
 
-/// `-d`: removes a parameter; one that is not there is no error.
+/// `-d`: deletes a parameter. Succeeds if it is not set.
 pub(super) fn delete<'a>(job: &mut Job<'a>, name: &'a str) -> Result<CrmExit, Fail> {
     let wanted = wanted(job, name)?;
     job.act(|cluster, tell| params::delete(cluster, &wanted, tell))

@@ -1,4 +1,4 @@
-//! `--wait` and `--restart`: until the cluster is where it was told to go.
+//! `--wait` and `--restart`, which block until the cluster is idle.
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,7 @@ fn timeout(parsed: &Parsed) -> Result<Option<Duration>, Fail> {
     }
 }
 
-/// Says what the cluster has still to do when the time is over.
+/// Prints the pending actions after a timeout.
 fn say_pending(out: &mut Out, result: Result<(), AdminError>) -> Result<CrmExit, Fail> {
     if let Err(AdminError::Unsettled(pending)) = &result
         && !pending.is_empty()
@@ -34,16 +34,16 @@ fn say_pending(out: &mut Out, result: Result<(), AdminError>) -> Result<CrmExit,
     Ok(CrmExit::Ok)
 }
 
-/// `--wait`: waits until the cluster settles; an hour unless told otherwise.
+/// `--wait`: waits until the cluster is idle, by default for up to an hour.
 pub(super) fn run(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let span = timeout(parsed)?.unwrap_or(wait_idle::DEFAULT_TIMEOUT);
     say_pending(out, wait_idle::wait(location, "crm_resource", span))
 }
 
-/// What ends a restart early, but not before the resource may start again.
+/// These signals are caught, so that an interrupted restart does not leave the resource stopped.
 const INTERRUPTS: [i32; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
 
-/// `--restart`: stops a resource and what needs it, and has the cluster start them again.
+/// `--restart`: stops a resource and its dependents, then starts them again.
 pub(super) fn restart(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     if !job.cluster.source.is_live() {
         return Err(Fail::usage("--restart is only possible in a running cluster"));

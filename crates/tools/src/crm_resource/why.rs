@@ -1,4 +1,4 @@
-//! `-Y`: why resources do not run. Source: `spec/cli-pacemaker.md` §8.2.
+//! `-Y`: shows why resources are not running. Source: `spec/cli-pacemaker.md` §8.2.
 
 use base::CrmExit;
 use scheduler::ids::{NodeIx, RscIx};
@@ -8,7 +8,7 @@ use xml::Element;
 use super::Job;
 use crate::output::Fail;
 
-/// What speaks against a resource.
+/// Conditions that keep a resource from starting or being promoted.
 #[derive(Default)]
 struct Reasons {
     remain_stopped: bool,
@@ -45,7 +45,7 @@ fn reasons(job: &Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Reasons {
 
 fn say(job: &mut Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Element {
     let found = reasons(job, rsc, node);
-    // What is in a collective is checked as the collective.
+    // A member of a group or clone is reported under its top-level parent.
     let id = job.cluster.view.sched.rscs[job.cluster.view.sched.uber(rsc)].id.to_string();
     let mut check = Element::new("check").with("id", id.as_str());
     if found.remain_stopped {
@@ -75,7 +75,7 @@ fn say(job: &mut Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Element {
     check
 }
 
-/// Whether any of it is found anywhere.
+/// Whether any instance or member is active.
 fn runs(job: &Job<'_>, rsc: RscIx) -> bool {
     !job.cluster.view.sched.locations_of(rsc, true).is_empty()
 }
@@ -88,7 +88,7 @@ fn runs_on(job: &Job<'_>, rsc: RscIx, node: NodeIx) -> bool {
         .any(|part| job.cluster.view.sched.rscs[part].active.contains(&node))
 }
 
-/// Says of each resource whether it runs, and if not what the configuration has against it.
+/// Prints whether each resource is running, and any settings that prevent it.
 pub(super) fn show(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     let node = job.node()?;
     let host = node.map(|node| job.cluster.view.sched.nodes[node].name.to_string());

@@ -1,4 +1,4 @@
-//! A simulation as XML: what the states, the events, the plan and its execution are made of.
+//! The XML output of `crm_simulate`.
 //! Source: `spec/cli-pacemaker.md` §9.
 
 use scheduler::scores::ScoreLine;
@@ -8,7 +8,6 @@ use xml::Element;
 
 use status::{Show, View};
 
-/// A state.
 pub(super) fn status(name: &str, view: &mut View, show: &Show) -> Element {
     let mut status = Element::new(name);
     for section in view.elements(show) {
@@ -17,7 +16,7 @@ pub(super) fn status(name: &str, view: &mut View, show: &Show) -> Element {
     status
 }
 
-/// Events that were put into a state.
+/// The injected events.
 pub(super) fn modifications(steps: &[Step]) -> Element {
     let mut all = Element::new("modifications");
     for step in steps {
@@ -34,7 +33,7 @@ pub(super) fn modifications(steps: &[Step]) -> Element {
     all
 }
 
-/// Actions that were executed.
+/// The simulated actions.
 pub(super) fn transition(steps: &[Step]) -> Element {
     let mut all = Element::new("transition");
     for element in steps.iter().filter_map(step_element) {
@@ -92,7 +91,7 @@ fn step_element(step: &Step) -> Option<Element> {
     })
 }
 
-/// Scores and capacities, in a list named after which of them were asked for.
+/// Scores and utilization. The element's name depends on which were requested.
 pub(super) fn scores(lines: &[ScoreLine], scores: bool, utilization: bool) -> Element {
     let mut all = Element::new(match (scores, utilization) {
         (true, true) => "allocations_utilizations",
@@ -138,7 +137,7 @@ fn score_element(line: &ScoreLine) -> Option<Element> {
 
 fn with_values(mut element: Element, values: &[(impl AsRef<str>, i64)]) -> Element {
     for (name, value) in values {
-        // Any word may name an amount, but not any word an element.
+        // A utilization attribute's name may not be a valid XML name.
         let mut tag: String = name
             .as_ref()
             .chars()
@@ -152,7 +151,7 @@ fn with_values(mut element: Element, values: &[(impl AsRef<str>, i64)]) -> Eleme
     element
 }
 
-/// What is going to be done.
+/// The scheduled actions.
 pub(super) fn actions(items: &[Item]) -> Element {
     let mut all = Element::new("actions");
     for item in items {

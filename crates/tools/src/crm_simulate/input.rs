@@ -1,4 +1,4 @@
-//! What `crm_simulate` starts from, and where its result goes.
+//! Reads the input of `crm_simulate` and saves its result.
 //! Source: `spec/cli-pacemaker.md` §9, `spec/scheduler.md` §4.
 
 use std::io::Write;
@@ -16,29 +16,26 @@ use xml::Element;
 
 use crate::output::{Fail, print_error};
 
-/// A document, and what is to become of what the simulation makes of it.
+/// The input CIB and the destinations for the result.
 pub(super) struct Start {
-    /// The document in the schema that the scheduler works on.
+    /// The CIB, upgraded to the scheduler's schema.
     pub(super) cib: Element,
-    /// The document in the schema in which results are stored.
+    /// The CIB in the schema used for saving results.
     pub(super) kept: Element,
-    /// It is that of a cluster (or a shadow copy), so nothing in it is masked.
+    /// The CIB comes from a cluster or shadow CIB, so its values are not masked.
     pub(super) live: bool,
-    /// Where the result is stored.
     pub(super) stores: Vec<Store>,
 }
 
-/// Where a result is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Store {
-    /// In a file the user named; `-` is stdout.
+    /// A file named by the user; `-` is stdout.
     File(String),
-    /// In the shadow copy that commands work on.
+    /// The active shadow CIB.
     Shadow(PathBuf),
 }
 
 impl Store {
-    /// Stores a document.
     pub(super) fn save(&self, cib: &Element) -> Result<(), Fail> {
         match self {
             Store::File(path) => write_file(path, &cib.to_pretty()),
@@ -48,7 +45,6 @@ impl Store {
     }
 }
 
-/// Reads the input, and finds out where the result goes.
 pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Start, Fail> {
     let in_place = parsed.has("in-place");
     let mut stores = Vec::new();
@@ -60,7 +56,7 @@ pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Start, Fai
             .open("crm_simulate", OpenMode::ReadOnly)
             .and_then(|mut source| source.document())
             .map_err(fail)?;
-        // A simulation never touches a cluster. A shadow copy is there to be played with.
+        // --in-place may write to a shadow CIB, but never to a live cluster.
         if let Some(path) = location.active_shadow_file().filter(|_| in_place) {
             stores.push(Store::Shadow(path));
         }
@@ -77,8 +73,8 @@ pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Start, Fai
     cib.child_or_new("status");
     let mut kept = cib.clone();
     let cib = in_current_schema(cib, &text)?;
-    // What is stored must be readable for the oldest version that may be a peer: it stays in its
-    // schema, or comes as far as that version would bring it.
+    // The oldest supported peer must be able to read the saved CIB. Keep its schema, or upgrade it
+    // only as far as that peer would.
     if schema::version_of(kept.get("validate-with").unwrap_or("")).is_some_and(|v| v < 300)
         && let Ok(upgraded) = cib::upgrade::upgrade(&kept, None)
     {
@@ -87,7 +83,7 @@ pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Start, Fai
     Ok(Start { cib, kept, live: parsed.has("live-check"), stores })
 }
 
-/// The document in the newest schema, which the scheduler wants.
+/// Upgrades the CIB to the schema that the scheduler needs.
 /// Source: `spec/scheduler.md` §4, `spec/cib.md` §11.
 fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
     let name = cib.get("validate-with").unwrap_or("").to_owned();
@@ -105,7 +101,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
         );
         return Ok(cib);
     }
-    // Without a schema nothing can be said about a document.
+    // A CIB with an unknown schema cannot be validated.
     let Some(version) = schema::version_of(&name) else {
         return Err(Fail::silent(CrmExit::Config));
     };
@@ -119,7 +115,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
             }
         };
     }
-    // What is valid in the newest schema comes there without being touched, whatever lies between.
+    // A CIB that is already valid in the newest schema needs no transformations.
     if schema::is_valid_as(&cib, NEWEST) {
         let mut cib = cib;
         cib.set("validate-with", newest);
@@ -149,10 +145,10 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
     }
 }
 
-/// The schema that the scheduler works on.
+/// The schema that the scheduler needs.
 const NEWEST: Version = scheduler::upgrade::SCHEMA;
 
-/// Says what is wrong with a document, and where: `FILE:LINE:COLUMN: WHAT`.
+/// Prints validation errors as `FILE:LINE:COLUMN: MESSAGE`.
 fn say_problems(problems: &[schema::Problem], text: &Text) {
     for problem in problems {
         let place = problem.line.and_then(|number| {
@@ -165,7 +161,7 @@ fn say_problems(problems: &[schema::Problem], text: &Text) {
     }
 }
 
-/// What a document was read from.
+/// The input's name and text, for locating errors.
 #[derive(Default)]
 struct Text {
     name: String,
@@ -187,7 +183,7 @@ fn read_text(parsed: &Parsed) -> Result<(Element, Text), Fail> {
     Ok((cib, Text { name: name.to_owned(), text }))
 }
 
-/// The time for which to plan, and the line that says so if it is not now.
+/// The time to simulate and, unless it is the current time, a line that announces it.
 pub(super) fn effective_time(
     cib: &Element,
     wanted: Option<&str>,
@@ -208,7 +204,7 @@ pub(super) fn effective_time(
     Ok((now, None))
 }
 
-/// Writes a text into a file; `-` is stdout.
+/// `-` is stdout.
 pub(super) fn write_file(path: &str, text: &str) -> Result<(), Fail> {
     let written = if path == "-" {
         std::io::stdout().lock().write_all(text.as_bytes())

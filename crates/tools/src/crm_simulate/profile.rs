@@ -1,4 +1,4 @@
-//! `crm_simulate --profile`: how long planning takes.
+//! `crm_simulate --profile`: measures the scheduler's run time.
 
 use std::sync::Arc;
 use std::time::Instant;

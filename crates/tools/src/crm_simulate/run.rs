@@ -1,4 +1,4 @@
-//! One simulation, step by step, as people read it.
+//! Runs a simulation and prints each step.
 //! Source: `spec/scheduler.md` §4, `spec/cli-pacemaker.md` §9.
 
 use std::sync::Arc;
@@ -19,24 +19,23 @@ use super::document;
 use super::input::{self, Store, effective_time, write_file};
 use crate::output::{Fail, Out};
 
-/// One simulation.
 pub(super) struct Run {
     cib: Arc<Element>,
-    /// The document in the schema in which results are stored, kept in step if there is need.
+    /// The CIB in the schema used for saving. Updated along with `cib` if it will be saved.
     kept: Option<Arc<Element>>,
     live: bool,
     quiet: bool,
-    /// Scores alone, without any titles.
+    /// Print only scores, without headings.
     bare: bool,
     stores: Vec<Store>,
     show: Show,
     injections: Injections,
     op_fail: Vec<OpSpec>,
-    /// The effective time, and the line that says so.
+    /// The result of [`effective_time`].
     time: (i64, Option<String>),
-    /// Something was printed, so a blank line is due before the next block.
+    /// Whether the next block needs a blank line before it.
     printed: bool,
-    /// The transition could not be executed to its end.
+    /// The transition could not be completed.
     invalid: bool,
 }
 
@@ -56,7 +55,7 @@ impl Run {
             ticket_activate: list("ticket-activate"),
             op_inject: list("op-inject"),
         };
-        // An operation that cannot be never comes.
+        // Ignore invalid specifications: they could never match an operation.
         let op_fail =
             parsed.values("op-fail").filter_map(|text| OpSpec::parse(text).ok()).collect();
         let time = effective_time(&start.cib, parsed.value("set-datetime"))?;
@@ -96,7 +95,7 @@ impl Run {
         if self.live { input.in_cluster(&self.cib) } else { input }
     }
 
-    /// The state that the document describes now; what was found in it goes to the log.
+    /// Computes the current state and logs the scheduler's messages.
     fn view(&self) -> View {
         let sched = scheduler::status(&self.cib, self.input());
         let view = View { sched, cib: self.cib.clone(), now: self.time.0, live: None };
@@ -119,7 +118,7 @@ impl Run {
     }
 
     fn say_time(&mut self, out: &mut Out) {
-        // It stands directly above what follows it.
+        // No blank line follows this line.
         let printed = self.printed;
         if let Some(line) = self.time.1.clone() {
             self.say(out, &format!("{line}\n"));
@@ -137,7 +136,7 @@ impl Run {
         let mut view = self.view();
         let banner = header(&view.sched);
         if !banner.is_empty() {
-            // The banner of maintenance mode stands apart from what follows it.
+            // A blank line follows the maintenance mode banner.
             self.say(out, &banner);
         }
         self.status(out, &mut view, "Current cluster status", true);
@@ -154,7 +153,7 @@ impl Run {
             }
             view = self.view();
         }
-        // The input of the scheduler, events included.
+        // The saved input includes the injected events.
         if let Some(file) = parsed.value("save-input") {
             write_file(file, &self.kept.as_ref().unwrap_or(&self.cib).to_pretty())?;
         }
@@ -169,11 +168,12 @@ impl Run {
             let mut revised = self.view();
             self.status(out, &mut revised, "Revised Cluster Status", false);
         }
-        // What could be executed was, and is stored; the caller learns that it was not all.
+        // The partial result has been saved; the exit status shows that it is incomplete.
         if self.invalid { Err(Fail::silent(CrmExit::Error)) } else { Ok(()) }
     }
 
-    /// Plans, shows the plan, and executes it. What was found in the state was logged before.
+    /// Calculates, prints and optionally simulates the transition. Messages about the state have
+    /// already been logged.
     fn plan(
         &mut self,
         parsed: &Parsed,
@@ -214,7 +214,7 @@ impl Run {
                 self.invalid = true;
             }
         }
-        // The program ends soon; to take a big plan apart would only cost time.
+        // Skip freeing a large plan just before the process exits.
         std::mem::forget(plan);
         Ok(())
     }
@@ -223,7 +223,6 @@ impl Run {
         self.block(out, &format!("{title}:\n{}", render(lines)));
     }
 
-    /// Shows what a simulation did, as it did it.
     fn steps(&mut self, out: &mut Out, title: &str, steps: &[Step]) {
         self.list(out, title, &[]);
         for step in steps {
@@ -235,7 +234,7 @@ impl Run {
         }
     }
 
-    /// Shows a state. `before` the transition, what is in progress counts.
+    /// Prints the cluster status. Pending operations are shown only `before` the transition.
     fn status(&mut self, out: &mut Out, view: &mut View, title: &str, before: bool) {
         let style = Style { v3: true, pending: before, description: true, ..Style::default() };
         let text = view.sched.status_block(title, style);
@@ -251,7 +250,7 @@ impl Run {
             .without(Sections::NODES.with(Sections::RESOURCES).with(Sections::FAILURES));
         let mut blocks = view.blocks(&show);
         if self.show.sections.has(Sections::FAILURES) {
-            // Failed actions are shown as records.
+            // Failed actions use the detailed format.
             let records = Show { sections: Sections::FAILURES, detail: true, ..self.show.clone() };
             blocks.extend(view.blocks(&records));
         }
@@ -289,7 +288,7 @@ impl Run {
     }
 }
 
-/// Banner of maintenance mode, and how many resources are out of action.
+/// The maintenance mode banner, and the numbers of disabled and blocked resources.
 fn header(sched: &scheduler::Sched) -> String {
     let mut text = String::new();
     if sched.options.maintenance {

@@ -1,4 +1,4 @@
-//! Completions: options, and where it is known what an argument is, its values.
+//! Generates shell completions for options and, where known, their values.
 
 use std::fmt::Write as _;
 
@@ -6,19 +6,17 @@ use cib::settings;
 
 use base::options::{Arg, Opt, Table};
 
-/// What can stand for an option's argument.
+/// How to complete an option's argument.
 enum Values {
-    /// These words.
     Words(Vec<&'static str>),
-    /// What this command prints.
+    /// With the output of a shell command.
     Command(&'static str),
-    /// A file.
     File,
-    /// Nobody knows.
+    /// No completion is available.
     Any,
 }
 
-/// The words that a tool takes in place of options.
+/// A tool's subcommands.
 fn commands(table: &Table) -> Vec<&'static str> {
     match table.tool {
         "cibsecret" => crate::cibsecret::commands(),
@@ -57,12 +55,11 @@ fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', "'\\''"))
 }
 
-/// A word that may be part of a name in all shells.
+/// The tool's name as an identifier that all shells accept.
 fn function(tool: &str) -> String {
     tool.replace('-', "_")
 }
 
-/// For bash.
 pub(super) fn bash(table: &Table) -> String {
     let (tool, name) = (table.tool, function(table.tool));
     let mut words: Vec<String> = Vec::new();
@@ -95,7 +92,6 @@ pub(super) fn bash(table: &Table) -> String {
     )
 }
 
-/// For zsh.
 pub(super) fn zsh(table: &Table) -> String {
     let mut out = format!("#compdef {}\n# Made by `quorate docs`.\n_arguments -s \\\n", table.tool);
     for option in table.listed() {
@@ -126,7 +122,6 @@ pub(super) fn zsh(table: &Table) -> String {
     out
 }
 
-/// For fish.
 pub(super) fn fish(table: &Table) -> String {
     let mut out = String::from("# Made by `quorate docs`.\n");
     let commands = commands(table);

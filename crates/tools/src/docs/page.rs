@@ -1,4 +1,4 @@
-//! Manual pages.
+//! Generates manual pages in roff format.
 
 use std::fmt::Write as _;
 
@@ -7,14 +7,14 @@ use cib::settings::{self, Kind, Setting};
 
 use base::options::{Arg, Opt, Table};
 
-/// Text as roff takes it.
+/// Escapes text for roff.
 fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len() + 8);
     for (index, line) in text.split('\n').enumerate() {
         if index > 0 {
             out.push('\n');
         }
-        // A line that begins with these would be a request.
+        // roff treats lines that start with these characters as requests.
         if line.starts_with(['.', '\'']) {
             out.push_str("\\&");
         }
@@ -34,12 +34,12 @@ fn head(out: &mut String, name: &str, section: u8, what: &str) {
     let _ = writeln!(out, ".SH NAME\n{} \\- {}", escaped(name), escaped(what));
 }
 
-/// A page of a command whose command line is no [`Table`].
+/// Builds the manual page of a command that has no option [`Table`].
 #[derive(Debug)]
 pub struct Manual(String);
 
 impl Manual {
-    /// A page of section 8, with what stands behind the name.
+    /// Starts a page in section 8. `what` is the summary in its NAME line.
     pub fn new(name: &str, what: &str, usage: &[&str]) -> Manual {
         let mut out = String::new();
         head(&mut out, name, 8, what);
@@ -47,32 +47,30 @@ impl Manual {
         Manual(out)
     }
 
-    /// Begins a section.
     pub fn section(mut self, title: &str) -> Manual {
         let _ = writeln!(self.0, ".SH \"{}\"", escaped(&title.to_uppercase()));
         self
     }
 
-    /// A paragraph.
+    /// Adds a paragraph.
     pub fn text(mut self, text: &str) -> Manual {
         let _ = writeln!(self.0, ".PP\n{}", escaped(text));
         self
     }
 
-    /// Something, and what it is.
+    /// Adds a term and its description.
     pub fn item(mut self, item: &str, what: &str) -> Manual {
         let _ = writeln!(self.0, ".TP\n\\fB{}\\fR\n{}", escaped(item), escaped(what));
         self
     }
 
-    /// The page.
     pub fn finish(mut self, see_also: &str) -> String {
         let _ = writeln!(self.0, ".SH \"SEE ALSO\"\n{}", escaped(see_also));
         self.0
     }
 }
 
-/// The page of a resource agent, out of what it says about itself.
+/// The page of a resource agent, generated from its metadata.
 pub(super) fn agent_page(name: &str, agent: &Metadata) -> String {
     let mut out = String::new();
     head(&mut out, name, 7, &agent.shortdesc);
@@ -172,7 +170,7 @@ fn setting(out: &mut String, setting: &Setting) {
     let _ = writeln!(out, ".IP\nValues: {}", escaped(&format!("{values}{default}{mark}")));
 }
 
-/// The page of everything that can be configured.
+/// pacemaker-options(7), which lists cluster, resource and operation options.
 pub(super) fn options_page() -> String {
     let mut out = String::new();
     head(&mut out, "pacemaker-options", 7, "options of the cluster, of resources and operations");

@@ -1,4 +1,4 @@
-//! `quorate explain`: why a resource is where it is, why an action is done, what ails a node.
+//! `quorate explain`: explains a resource's placement, the reason for an action, or a node's state.
 
 use admin::source::CibLocation;
 use base::options::{Parsed, Table, value};
@@ -29,7 +29,6 @@ const TABLE: Table = Table {
     notes: "",
 };
 
-/// The applet.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }

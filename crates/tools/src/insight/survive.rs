@@ -1,4 +1,4 @@
-//! `quorate survive`: which failures of nodes does the cluster survive, and what does not run then?
+//! `quorate survive`: simulates node failures and lists the resources that would stop running.
 
 use std::io::{IsTerminal, Write};
 use std::num::NonZero;
@@ -37,10 +37,9 @@ const TABLE: Table = Table {
     notes: "",
 };
 
-/// More at once would take too long to try, and is no sensible question.
+/// More simultaneous failures would take too long to simulate and are rarely of interest.
 const FAILURES_MAX: usize = 2;
 
-/// The applet.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -83,7 +82,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(if all_well { CrmExit::Ok } else { CrmExit::Error })
 }
 
-/// Tries all sets on several threads; the verdicts come in the order of the sets.
+/// Simulates the failure of each set of nodes in parallel. Results are in the order of `sets`.
 fn try_all(study: &Study, sets: &[Vec<NodeIx>], threads: usize, quiet: bool) -> Vec<Verdict> {
     let next = AtomicUsize::new(0);
     let verdicts: Mutex<Vec<(usize, Verdict)>> = Mutex::new(Vec::new());
@@ -96,7 +95,7 @@ fn try_all(study: &Study, sets: &[Vec<NodeIx>], threads: usize, quiet: bool) -> 
                     let at = next.fetch_add(1, Ordering::Relaxed);
                     let Some(set) = sets.get(at) else { return };
                     let verdict = trial.try_set(set);
-                    // A thread that panicked has left nothing half done in the list.
+                    // A panic in another thread cannot leave the list inconsistent.
                     let mut all = verdicts.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
                     all.push((at, verdict));
                     progress.show(all.len());
@@ -110,7 +109,7 @@ fn try_all(study: &Study, sets: &[Vec<NodeIx>], threads: usize, quiet: bool) -> 
     all.into_iter().map(|(_, verdict)| verdict).collect()
 }
 
-/// How far it is, on stderr: a line that is overwritten, or in a log a line for every tenth.
+/// Shows progress on stderr: one updating line on a terminal, otherwise a line every 10%.
 struct Progress {
     total: usize,
     quiet: bool,
@@ -129,7 +128,7 @@ impl Progress {
         }
         let mut stderr = std::io::stderr().lock();
         let (start, end) = if self.terminal { ("\r", "") } else { ("", "\n") };
-        // Progress that cannot be shown is no reason to stop.
+        // Keep going if progress cannot be printed.
         let _ = write!(stderr, "{start}survive: {done} of {} failures tried{end}", self.total);
         let _ = stderr.flush();
     }
@@ -196,10 +195,10 @@ fn as_text(study: &Study, verdicts: &[Verdict], detail: bool) -> String {
     lines.join("\n")
 }
 
-/// So many of the resources that are lost most often are listed at the end.
+/// How many of the most frequently lost resources the summary lists.
 const WORST_SHOWN: usize = 10;
 
-/// So many resources that are lost for one reason are named, unless all are wanted.
+/// How many lost resources are named per reason, unless details are requested.
 const LOSSES_SHOWN: usize = 5;
 
 fn verdict_lines(study: &Study, verdict: &Verdict, detail: bool, lines: &mut Vec<String>) {

@@ -1,4 +1,4 @@
-//! `quorate whatif`: what would happen, and where everything would run in the end.
+//! `quorate whatif`: simulates events and shows the resulting actions and placement.
 
 use admin::plan::Outcome;
 use admin::source::CibLocation;
@@ -52,7 +52,6 @@ const TABLE: Table = Table {
     notes: "",
 };
 
-/// The applet.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -108,7 +107,7 @@ fn impossible(error: EventError) -> Fail {
     Fail::new(exit, error.to_string())
 }
 
-/// What the cluster would do if the document became another one, for people.
+/// Describes how the cluster would react to the changes of a dry run.
 pub fn of_configuration(outcome: Outcome) -> String {
     let mut state = State::new(outcome.before, outcome.is_live);
     let before = scheduler::status(&state.cib, state.input());
@@ -142,7 +141,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(if all_well { CrmExit::Ok } else { CrmExit::Error })
 }
 
-/// What ran before, should still run, and does not.
+/// Whether a resource was running and should still run, but does not.
 fn is_missing(
     before: &scheduler::Sched,
     was: &Placement,

@@ -1,14 +1,11 @@
-//! The document of `--output-as=json`: that of `--output-as=xml` in another notation.
-//!
-//! The shape is documented in `docs/json.md`; [`VERSION`] counts its incompatible changes.
+//! Converts the XML result document for `--output-as=json`. `docs/json.md` describes the format.
 
 use base::{CrmExit, Json};
 use xml::{Element, Node};
 
-/// The version of the shape.
+/// Incremented for incompatible changes to the format.
 const VERSION: i32 = 1;
 
-/// The whole document.
 pub(super) fn text(
     request: &str,
     elements: &[Element],

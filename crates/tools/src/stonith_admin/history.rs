@@ -1,4 +1,4 @@
-//! `--history` and `--last`: who was fenced when.
+//! `--history` and `--last`: show the fencing history.
 
 use admin::source::result_code;
 use base::CrmExit;
@@ -26,7 +26,7 @@ fn events(fencer: &mut Fenced, target: &str, timeout: u32) -> Result<Vec<FenceEv
     Ok(events)
 }
 
-/// One act of fencing in `stonith_admin`'s words.
+/// Describes a fencing event in the format of `stonith_admin`.
 fn words(event: &FenceEvent, last: bool) -> String {
     let action = match event.action.as_str() {
         "off" => "turning off",
@@ -79,7 +79,7 @@ pub(super) fn history(
     let mut shown = Vec::new();
     for event in &all {
         if !every {
-            // The newest success of each flavour.
+            // Keep only the newest success per action and target.
             let flavour = (event.action.clone(), event.target.clone(), event.state);
             if event.state != FenceState::Success || seen.contains(&flavour) {
                 continue;
@@ -93,7 +93,7 @@ pub(super) fn history(
             shown.push(fence_event_xml(event));
         }
     }
-    // Upstream counts the events it described, and with --quiet it describes none.
+    // Upstream counts only the events that it prints in full, so none with --quiet.
     let count = shown.len();
     out.line(&format!("{count} event{} found", if count == 1 { "" } else { "s" }));
     out.xml(|| {

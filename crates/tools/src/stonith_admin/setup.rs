@@ -1,4 +1,5 @@
-//! `--register`, `--deregister` and the same for levels: what the fencer keeps beside the CIB's.
+//! Registers and deregisters fence devices and levels directly with the fencer, without changing
+//! the CIB.
 
 use std::collections::BTreeMap;
 
