@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_read_as_it_is_written() {
+    fn ctime_round_trips() {
         for epoch in [0, 1_795_248_000, 1_793_493_296] {
             assert_eq!(from_ctime(&ctime(epoch)), Some(epoch));
         }

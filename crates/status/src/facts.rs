@@ -77,7 +77,7 @@ impl View {
             .filter(|e| e.name() == "node_state")
         {
             let Some(node) = self.sched.find_node(state.id(), state.get("uname")) else { continue };
-            if !self.sched.nodes[node].online || !self.wants_node(show, node) {
+            if !self.sched.nodes[node].online || !self.is_node_selected(show, node) {
                 continue;
             }
             let mut resources = Vec::new();
@@ -95,7 +95,7 @@ impl View {
     fn history(&mut self, show: &Show, node: NodeIx, entry: &Element) -> Option<ResourceHistory> {
         let id = entry.id()?;
         let rsc = self.recorded_resource(id, node)?;
-        if !self.wants_history(show, rsc) {
+        if !self.is_history_selected(show, rsc) {
             return None;
         }
         let (fail_count, last_failure) = self.sched.failcount(rsc, node, false);
@@ -119,8 +119,8 @@ impl View {
 
     /// Clone instances share one history id, so selecting one instance selects all. Selecting part
     /// of a bundle selects the bundle.
-    fn wants_history(&self, show: &Show, rsc: RscIx) -> bool {
-        if self.wants_resource(show, rsc) {
+    fn is_history_selected(&self, show: &Show, rsc: RscIx) -> bool {
+        if self.is_resource_selected(show, rsc) {
             return true;
         }
         let Some(only) = &show.only_resources else { return true };
@@ -139,7 +139,8 @@ impl View {
             own = r.parent;
         }
         let bundle = self.sched.top_of(rsc, true);
-        self.sched.rscs[bundle].variant == Variant::Bundle && self.wants_resource(show, bundle)
+        self.sched.rscs[bundle].variant == Variant::Bundle
+            && self.is_resource_selected(show, bundle)
     }
 
     /// Finds the resource for a history id. Anonymous clone instances are recorded under their
@@ -275,7 +276,7 @@ impl View {
                 && !self
                     .sched
                     .find_resource(resource)
-                    .is_some_and(|rsc| self.wants_resource(show, rsc))
+                    .is_some_and(|rsc| self.is_resource_selected(show, rsc))
             {
                 continue;
             }
@@ -367,7 +368,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_location_whose_time_is_over_is_nowhere() {
+    fn an_expired_location_matches_no_node() {
         let document = |end: &str| {
             xml::parse(&format!(
                 "<cib validate-with='pacemaker-3.9' crm_feature_set='3.16.1'><configuration>\

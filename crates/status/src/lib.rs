@@ -26,14 +26,14 @@ pub mod resources;
 pub mod sections;
 pub mod text;
 pub mod tickets;
-pub mod words;
+pub mod wording;
 pub mod xml_resources;
 pub mod xml_view;
 
 pub use fencing::{FenceEvent, FenceState};
 pub use one_line::OneLine;
 pub use sections::Sections;
-pub use words::Words;
+pub use wording::Words;
 
 /// Display options.
 #[derive(Clone, Debug)]
@@ -149,7 +149,7 @@ impl View {
         let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
         let input = if live.is_some() { input.in_cluster(&cib) } else { input };
         let mut sched = scheduler::status(&cib, input);
-        for state in tickets::awaited(&cib) {
+        for state in tickets::without_state(&cib) {
             sched.tickets.entry(state.id().unwrap_or("").into()).or_default();
         }
         View { sched, cib, now, live }
@@ -164,7 +164,7 @@ impl View {
     pub fn messages(&self) -> Vec<Message> {
         match self.words() {
             Words::Pacemaker2 => self.sched.messages.clone(),
-            Words::Newest => messages::in_new_words(&self.sched.messages),
+            Words::Newest => messages::in_newest_wording(&self.sched.messages),
         }
     }
 
@@ -207,7 +207,7 @@ impl View {
             .unwrap_or_default()
     }
 
-    pub fn wants_node(&self, show: &Show, node: NodeIx) -> bool {
+    pub fn is_node_selected(&self, show: &Show, node: NodeIx) -> bool {
         let name = &self.sched.nodes[node].name;
         show.only_nodes
             .as_ref()
@@ -223,7 +223,7 @@ impl View {
     }
 
     /// Whether the resource filter names this resource, an ancestor or a descendant.
-    pub fn wants_resource(&self, show: &Show, rsc: RscIx) -> bool {
+    pub fn is_resource_selected(&self, show: &Show, rsc: RscIx) -> bool {
         if show.only_resources.is_none() {
             return true;
         }
@@ -239,11 +239,11 @@ impl View {
                 return true;
             }
         }
-        self.is_below_named(show, rsc)
+        self.has_selected_ancestor(show, rsc)
     }
 
     /// Whether the resource filter names an ancestor of this resource.
-    fn is_below_named(&self, show: &Show, rsc: RscIx) -> bool {
+    fn has_selected_ancestor(&self, show: &Show, rsc: RscIx) -> bool {
         let mut above = self.sched.rscs[rsc].parent;
         while let Some(parent) = above {
             if self.names_resource(show, parent) {
@@ -314,7 +314,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_takes_part_once_it_is_online() {
+    fn a_node_has_joined_once_it_is_online() {
         let status = |is_there: bool, join: &str| {
             let crmd = if is_there { "online" } else { "offline" };
             let text = format!(

@@ -7,13 +7,13 @@ const NO_FENCING: &str = "Resource start-up disabled since no fencing resources 
      data integrity.";
 
 /// Newer releases merge the three messages about missing fence devices into one.
-pub fn in_new_words(messages: &[Message]) -> Vec<Message> {
+pub fn in_newest_wording(messages: &[Message]) -> Vec<Message> {
     let mut new = Vec::with_capacity(messages.len());
-    let mut is_said = false;
+    let mut is_emitted = false;
     for message in messages {
         let mut message = message.clone();
         if message.matter == Matter::NoFencing {
-            if std::mem::replace(&mut is_said, true) {
+            if std::mem::replace(&mut is_emitted, true) {
                 continue;
             }
             NO_FENCING.clone_into(&mut message.text);

@@ -18,14 +18,14 @@ impl View {
             return true;
         }
         self.parts_of(rsc).into_iter().any(|leaf| {
-            self.sched.rscs[leaf].active.iter().any(|node| self.wants_node(show, *node))
+            self.sched.rscs[leaf].active.iter().any(|node| self.is_node_selected(show, *node))
         })
     }
 
     pub fn resource_items(&self, show: &Show, level: usize) -> Vec<Line> {
         let mut lines = Vec::new();
         if show.brief && !show.by_node {
-            lines.extend(self.brief_items(&self.plain_top(show), level, show.inactive));
+            lines.extend(self.brief_items(&self.top_level_primitives(show), level, show.inactive));
         }
         for rsc in self.sched.top.iter().copied() {
             let r = &self.sched.rscs[rsc];
@@ -49,7 +49,7 @@ impl View {
             {
                 continue;
             }
-            if self.wants_resource(show, rsc) {
+            if self.is_resource_selected(show, rsc) {
                 lines.extend(self.resource_lines(rsc, level, show));
             }
         }
@@ -57,10 +57,11 @@ impl View {
     }
 
     /// The selected top-level primitives.
-    fn plain_top(&self, show: &Show) -> Vec<RscIx> {
+    fn top_level_primitives(&self, show: &Show) -> Vec<RscIx> {
         let top = self.sched.top.iter().copied();
         top.filter(|rsc| {
-            self.sched.rscs[*rsc].variant == Variant::Primitive && self.wants_resource(show, *rsc)
+            self.sched.rscs[*rsc].variant == Variant::Primitive
+                && self.is_resource_selected(show, *rsc)
         })
         .collect()
     }
@@ -69,7 +70,7 @@ impl View {
     pub fn resource_lines(&self, rsc: RscIx, level: usize, show: &Show) -> Vec<Line> {
         let style = self.style(show);
         let r = &self.sched.rscs[rsc];
-        let whole = self.names_resource(show, rsc) || self.above_is_named(show, rsc);
+        let whole = self.names_resource(show, rsc) || self.has_selected_ancestor(show, rsc);
         match r.variant {
             Variant::Group if show.brief && whole => {
                 let mut lines = self.sched.lines_of(rsc, level, style);
@@ -91,7 +92,7 @@ impl View {
                 if by_base && !show.detail {
                     return self.sched.lines_of(rsc, level, style);
                 }
-                self.header_and(rsc, level, children, show)
+                self.header_and_children(rsc, level, children, show)
             }
             Variant::Group if !whole => {
                 let children: Vec<RscIx> = r
@@ -100,7 +101,7 @@ impl View {
                     .copied()
                     .filter(|child| self.names_resource(show, *child))
                     .collect();
-                self.header_and(rsc, level, children, show)
+                self.header_and_children(rsc, level, children, show)
             }
             Variant::Primitive | Variant::Group | Variant::Clone | Variant::Bundle => {
                 self.on_wanted_nodes(rsc, self.sched.lines_of(rsc, level, style), show)
@@ -120,7 +121,7 @@ impl View {
                     return true;
                 };
                 let active = &self.sched.rscs[replica.container].active;
-                active.is_empty() || active.iter().any(|node| self.wants_node(show, *node))
+                active.is_empty() || active.iter().any(|node| self.is_node_selected(show, *node))
             };
             return lines
                 .into_iter()
@@ -135,18 +136,13 @@ impl View {
             .collect()
     }
 
-    fn above_is_named(&self, show: &Show, rsc: RscIx) -> bool {
-        let mut above = self.sched.rscs[rsc].parent;
-        while let Some(parent) = above {
-            if self.names_resource(show, parent) {
-                return true;
-            }
-            above = self.sched.rscs[parent].parent;
-        }
-        show.only_resources.is_none()
-    }
-
-    fn header_and(&self, rsc: RscIx, level: usize, children: Vec<RscIx>, show: &Show) -> Vec<Line> {
+    fn header_and_children(
+        &self,
+        rsc: RscIx,
+        level: usize,
+        children: Vec<RscIx>,
+        show: &Show,
+    ) -> Vec<Line> {
         let style = self.style(show);
         let mut lines = self.sched.lines_of(rsc, level, style);
         lines.truncate(1);
@@ -229,7 +225,8 @@ impl View {
     /// The resources active on a node, for grouping by node.
     pub fn running_items(&self, node: NodeIx, show: &Show, level: usize) -> Vec<Line> {
         let running = self.sched.nodes[node].running.iter().copied();
-        let running: Vec<RscIx> = running.filter(|rsc| self.wants_resource(show, *rsc)).collect();
+        let running: Vec<RscIx> =
+            running.filter(|rsc| self.is_resource_selected(show, *rsc)).collect();
         if show.brief {
             let mut counts: BTreeMap<String, usize> = BTreeMap::new();
             for rsc in running {

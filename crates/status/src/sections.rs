@@ -19,7 +19,7 @@ impl Sections {
     pub const FAILURES: Sections = Sections(1 << 11);
     pub const FENCE_FAILED: Sections = Sections(1 << 12);
     pub const FENCE_PENDING: Sections = Sections(1 << 13);
-    pub const FENCE_WORKED: Sections = Sections(1 << 14);
+    pub const FENCE_SUCCEEDED: Sections = Sections(1 << 14);
     pub const TICKETS: Sections = Sections(1 << 15);
     pub const BANS: Sections = Sections(1 << 16);
 
@@ -28,7 +28,7 @@ impl Sections {
     pub const SUMMARY: Sections =
         Sections(Self::STACK.0 | Self::DC.0 | Self::TIMES.0 | Self::COUNTS.0 | Self::MAINT_MODE.0);
     pub const FENCING: Sections =
-        Sections(Self::FENCE_FAILED.0 | Self::FENCE_PENDING.0 | Self::FENCE_WORKED.0);
+        Sections(Self::FENCE_FAILED.0 | Self::FENCE_PENDING.0 | Self::FENCE_SUCCEEDED.0);
     pub const DEFAULT: Sections = Sections(
         Self::SUMMARY.0
             | Self::NODES.0
@@ -50,7 +50,7 @@ const WORDS: &[(&str, Sections)] = &[
     ("fencing", Sections::FENCING),
     ("fencing-failed", Sections::FENCE_FAILED),
     ("fencing-pending", Sections::FENCE_PENDING),
-    ("fencing-succeeded", Sections::FENCE_WORKED),
+    ("fencing-succeeded", Sections::FENCE_SUCCEEDED),
     ("maint-mode", Sections::MAINT_MODE),
     ("nodes", Sections::NODES),
     ("operations", Sections::OPERATIONS),
@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_change_the_set_from_left_to_right() {
+    fn section_names_apply_from_left_to_right() {
         let mut prefix = String::new();
         let mut apply =
             |set: Sections, option, words| set.apply(option, words, Sections::DEFAULT, &mut prefix);

@@ -236,7 +236,7 @@ impl View {
     fn nodes_in_full(&self, show: &Show) -> Vec<Line> {
         let mut lines = Vec::new();
         for node in
-            self.sched.node_order.iter().copied().filter(|node| self.wants_node(show, *node))
+            self.sched.node_order.iter().copied().filter(|node| self.is_node_selected(show, *node))
         {
             let mut text = format!(
                 "{} {}: {}",
@@ -273,7 +273,7 @@ impl View {
     fn attribute_items(&self, show: &Show) -> Vec<Line> {
         let mut lines = Vec::new();
         for node in self.sched.node_order.iter().copied() {
-            if !self.sched.nodes[node].online || !self.wants_node(show, node) {
+            if !self.sched.nodes[node].online || !self.is_node_selected(show, node) {
                 continue;
             }
             let attributes = self.attributes(node);
@@ -415,7 +415,7 @@ impl View {
                 }
             }
             Ok(events) => {
-                if show.fence_level >= 2 && show.sections.has(Sections::FENCE_WORKED) {
+                if show.fence_level >= 2 && show.sections.has(Sections::FENCE_SUCCEEDED) {
                     let worked = wanted(events, show, |state| state == FenceState::Success);
                     push_list(blocks, "Fencing History", fence_items(&worked, show));
                 }
@@ -505,7 +505,7 @@ pub fn failure_text(failure: &Failure, technical: bool, words: Words) -> String 
     }
     let mut text = failure.rsc.clone();
     if failure.interval_ms > 0 {
-        text.push_str(&format!(" {}-interval", readable(failure.interval_ms)));
+        text.push_str(&format!(" {}-interval", format_duration(failure.interval_ms)));
     }
     text.push_str(&format!(" {} on {} ", failure.task, failure.node));
     if failure.status == 0 {
@@ -523,14 +523,14 @@ pub fn failure_text(failure: &Failure, technical: bool, words: Words) -> String 
     if let Some(at) = failure.last_rc_change {
         text.push_str(&format!(" at {}", ctime(at)));
         if failure.exec_ms > 0 {
-            text.push_str(&format!(" after {}", readable(failure.exec_ms)));
+            text.push_str(&format!(" after {}", format_duration(failure.exec_ms)));
         }
     }
     text
 }
 
 /// Formats a duration: `76ms`, `20.003s`, `1m30s`.
-pub fn readable(ms: i64) -> String {
+pub fn format_duration(ms: i64) -> String {
     let (days, hours, minutes) = (ms / 86_400_000, ms / 3_600_000 % 24, ms / 60_000 % 60);
     let (seconds, rest) = (ms / 1000 % 60, ms % 1000);
     let mut text = String::new();

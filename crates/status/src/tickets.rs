@@ -3,7 +3,7 @@
 use xml::Element;
 
 /// Default states for the tickets that appear in constraints but not in the status section.
-pub fn awaited(document: &Element) -> Vec<Element> {
+pub fn without_state(document: &Element) -> Vec<Element> {
     let known = document.at(&["status", "tickets"]);
     let mut found: Vec<Element> = Vec::new();
     let all =

@@ -32,7 +32,7 @@ impl View {
         show.only_nodes.is_some()
             && self.sched.is_active(rsc, false)
             && !self.sched.leaves(rsc).into_iter().any(|leaf| {
-                self.sched.rscs[leaf].active.iter().any(|node| self.wants_node(show, *node))
+                self.sched.rscs[leaf].active.iter().any(|node| self.is_node_selected(show, *node))
             })
     }
 
@@ -48,7 +48,7 @@ impl View {
     /// A resource and its descendants.
     pub fn resource_xml(&self, rsc: RscIx, show: &Show) -> Option<Element> {
         let r = &self.sched.rscs[rsc];
-        if !self.wants_resource(show, rsc) {
+        if !self.is_resource_selected(show, rsc) {
             return None;
         }
         match r.variant {
@@ -61,7 +61,7 @@ impl View {
     }
 
     fn children_into(&self, parent: RscIx, show: &Show, element: &mut Element) {
-        let whole = self.names_resource(show, parent) || self.is_below_named(show, parent);
+        let whole = self.names_resource(show, parent) || self.has_selected_ancestor(show, parent);
         for child in self.sched.rscs[parent].children.iter().copied() {
             let named = whole
                 || self.sched.tree(child).into_iter().any(|below| self.names_resource(show, below));

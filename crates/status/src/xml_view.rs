@@ -19,8 +19,12 @@ impl View {
         }
         if show.sections.has(Sections::NODES) {
             let mut nodes = Element::new("nodes");
-            for node in
-                self.sched.node_order.iter().copied().filter(|node| self.wants_node(show, *node))
+            for node in self
+                .sched
+                .node_order
+                .iter()
+                .copied()
+                .filter(|node| self.is_node_selected(show, *node))
             {
                 nodes.push(self.node_xml(node, show));
             }
@@ -178,7 +182,8 @@ impl View {
             element.set("id_as_resource", self.sched.rscs[launcher].id.as_str());
         }
         if show.by_node {
-            for rsc in n.running.iter().copied().filter(|rsc| self.wants_resource(show, *rsc)) {
+            for rsc in n.running.iter().copied().filter(|rsc| self.is_resource_selected(show, *rsc))
+            {
                 element.push(self.primitive_xml(rsc, Some(node), show));
             }
         }
@@ -190,7 +195,7 @@ impl View {
         for node in self.sched.node_order.iter().copied() {
             let n = &self.sched.nodes[node];
             let attributes = self.attributes(node);
-            if !n.online || !self.wants_node(show, node) || attributes.is_empty() {
+            if !n.online || !self.is_node_selected(show, node) || attributes.is_empty() {
                 continue;
             }
             let mut element = Element::new("node").with("name", n.name.as_str());
@@ -293,7 +298,7 @@ impl View {
             Ok(events) => {
                 for event in events {
                     let section = match event.state {
-                        FenceState::Success => Sections::FENCE_WORKED,
+                        FenceState::Success => Sections::FENCE_SUCCEEDED,
                         FenceState::Failed => Sections::FENCE_FAILED,
                         FenceState::Pending => Sections::FENCE_PENDING,
                     };

@@ -30,8 +30,9 @@ const ORDER: &[(&str, &[&str])] = &[(
 )];
 
 /// Attributes added after 2.1.5, and the elements that have them.
-const LATER: &[&str] = &["removed", "maintenance"];
-const LATER_IN: &[&str] = &["resource", "group", "clone", "bundle", "resource_history"];
+const NEWER_ATTRIBUTES: &[&str] = &["removed", "maintenance"];
+const ELEMENTS_WITH_NEWER_ATTRIBUTES: &[&str] =
+    &["resource", "group", "clone", "bundle", "resource_history"];
 
 impl Words {
     pub fn of(cib: &Element) -> Words {
@@ -107,16 +108,16 @@ impl Words {
                     .map(|(name, _)| name.to_owned())
                     .filter(|name| !first.contains(&name.as_str()))
                     .collect();
-                first.iter().for_each(|name| to_the_end(element, name));
-                rest.iter().for_each(|name| to_the_end(element, name));
-            } else if LATER_IN.contains(&element.name()) {
-                LATER.iter().for_each(|name| to_the_end(element, name));
+                first.iter().for_each(|name| move_to_end(element, name));
+                rest.iter().for_each(|name| move_to_end(element, name));
+            } else if ELEMENTS_WITH_NEWER_ATTRIBUTES.contains(&element.name()) {
+                NEWER_ATTRIBUTES.iter().for_each(|name| move_to_end(element, name));
             }
         });
     }
 }
 
-fn to_the_end(element: &mut Element, name: &str) {
+fn move_to_end(element: &mut Element, name: &str) {
     if let Some(value) = element.unset(name) {
         element.set(name, value);
     }
@@ -127,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_attributes_stand_behind_the_old_ones() {
+    fn newer_attributes_come_last() {
         let text = "<a><cluster_options fencing-enabled=\"1\" symmetric-cluster=\"2\" \
                     stonith-enabled=\"1\"/><resource id=\"r\" orphaned=\"0\" removed=\"0\" \
                     managed=\"1\"/><node maintenance=\"0\" pending=\"0\"/></a>";
@@ -146,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn the_feature_set_decides() {
+    fn the_feature_set_selects_the_wording() {
         let words = |set: &str| Words::of(&Element::new("cib").with("crm_feature_set", set));
         assert_eq!(words("3.16.1").exit(0), "ok");
         assert_eq!(words("3.20.5").exit(0), "OK");
