@@ -6,7 +6,7 @@ use regex_lite::Regex;
 
 use crate::nodes;
 use crate::nvpairs::{self, AttributeError, Found, Section, Selector};
-use crate::source::{CibLocation, OpenMode, PATIENCE, Source, result_code};
+use crate::source::{CibLocation, OpenMode, STARTUP_TIMEOUT, Source, result_code};
 use crate::stale;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,16 +28,16 @@ pub struct Attributes {
 pub fn section_of(
     source: &mut Source,
     node: Option<&str>,
-    until: Lifetime,
+    lifetime: Lifetime,
     utilization: bool,
 ) -> Result<Section, AttributeError> {
     let name = match node {
-        Some(node) if !nodes::is_here(node) => node.to_owned(),
+        Some(node) if !nodes::is_local_alias(node) => node.to_owned(),
         _ => nodes::local_name().map_err(AttributeError::NoLocalName)?,
     };
     let known = nodes::of_name(source, &name).map_err(AttributeError::Cib)?;
     let node = known.ok_or(AttributeError::NoNode(name))?;
-    Ok(match until {
+    Ok(match lifetime {
         Lifetime::Forever => Section::Nodes { node, utilization },
         Lifetime::Reboot => Section::Status { node },
     })
@@ -48,11 +48,11 @@ impl Attributes {
         location: &CibLocation,
         tool: &'static str,
         node: &str,
-        until: Lifetime,
+        lifetime: Lifetime,
         utilization: bool,
     ) -> Result<Attributes, AttributeError> {
         let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AttributeError::NoCib)?;
-        let section = section_of(&mut source, Some(node), until, utilization)?;
+        let section = section_of(&mut source, Some(node), lifetime, utilization)?;
         Ok(Attributes { source, section, tool })
     }
 
@@ -106,10 +106,10 @@ pub fn enter_mode(
     location: &CibLocation,
     tool: &'static str,
     node: &str,
-    what: NodeMode,
-    until: Lifetime,
+    mode: NodeMode,
+    lifetime: Lifetime,
 ) -> Result<(), AttributeError> {
-    Attributes::open(location, tool, node, until, false)?.set(what.attribute(), "on")
+    Attributes::open(location, tool, node, lifetime, false)?.set(mode.attribute(), "on")
 }
 
 /// Ends standby or maintenance. Also deletes the transient attribute, which would override the
@@ -118,19 +118,19 @@ pub fn leave_mode(
     location: &CibLocation,
     tool: &'static str,
     node: &str,
-    what: NodeMode,
+    mode: NodeMode,
 ) -> Result<(), AttributeError> {
-    let name = what.attribute();
+    let name = mode.attribute();
     let mut transient = Attributes::open(location, tool, node, Lifetime::Reboot, false)?;
     let was_until_reboot = transient.has(name)?;
     if was_until_reboot {
         transient.delete(name)?;
     }
-    let mut lasting = Attributes::open(location, tool, node, Lifetime::Forever, false)?;
-    if was_until_reboot && !lasting.has(name)? {
+    let mut permanent = Attributes::open(location, tool, node, Lifetime::Forever, false)?;
+    if was_until_reboot && !permanent.has(name)? {
         return Ok(());
     }
-    lasting.set(name, "off")
+    permanent.set(name, "off")
 }
 
 fn named(name: &str) -> Selector {
@@ -166,11 +166,11 @@ pub fn delete(
     match section {
         Section::Status { node } if source.is_live() => {
             let pattern = selector.pattern.as_deref().and_then(|text| Regex::new(text).ok());
-            let is_meant = |name: &str| match &pattern {
+            let is_selected = |name: &str| match &pattern {
                 Some(pattern) => pattern.is_match(name),
                 None => selector.name.as_deref() == Some(name),
             };
-            stale::remove(source, tool, node, &is_meant)?;
+            stale::remove(source, tool, node, &is_selected)?;
             through_attrd(tool, selector, &node.name, None).map(|()| Vec::new())
         }
         _ => nvpairs::delete(source, section, selector),
@@ -179,15 +179,15 @@ pub fn delete(
 
 /// Deletes matching transient attributes that are in the CIB but unknown to the attribute managers.
 /// `node` defaults to the local node.
-pub fn delete_forgotten(
+pub fn delete_stale(
     location: &CibLocation,
     tool: &'static str,
     node: Option<&str>,
-    is_meant: &dyn Fn(&str) -> bool,
+    is_selected: &dyn Fn(&str) -> bool,
 ) -> Result<(), AttributeError> {
     let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AttributeError::NoCib)?;
     match section_of(&mut source, node, Lifetime::Reboot, false)? {
-        Section::Status { node } => stale::remove(&mut source, tool, &node, is_meant),
+        Section::Status { node } => stale::remove(&mut source, tool, &node, is_selected),
         _ => Ok(()),
     }
 }
@@ -204,7 +204,7 @@ fn through_attrd(
     };
     let change =
         Update { value, node: Some(node), set: selector.set.as_deref(), ..Update::default() };
-    Attrd::connect_patiently(tool, PATIENCE)
+    Attrd::connect_patiently(tool, STARTUP_TIMEOUT)
         .and_then(|mut attrd| attrd.update(which, &change))
         .map_err(|error| AttributeError::Cib(result_code(error)))
 }

@@ -19,11 +19,11 @@ pub trait CibStore {
     fn read(&mut self) -> Result<Element, String>;
 
     /// Applies a patch to the CIB version that it names. On error, nothing is changed.
-    fn patch(&mut self, patch: &Element) -> Result<(), Refusal>;
+    fn patch(&mut self, patch: &Element) -> Result<(), PatchError>;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Refusal {
+pub enum PatchError {
     /// The CIB has changed since the patch was made.
     Outdated,
     /// An error message for the user.
@@ -41,7 +41,7 @@ pub enum CommitError {
     #[error(
         "could not commit the changes: others changed the CIB before each of {0} tries; try again"
     )]
-    Overtaken(u32),
+    TooManyRetries(u32),
 }
 
 impl CibStore for Source {
@@ -56,12 +56,12 @@ impl CibStore for Source {
         }
     }
 
-    fn patch(&mut self, patch: &Element) -> Result<(), Refusal> {
+    fn patch(&mut self, patch: &Element) -> Result<(), PatchError> {
         let call = Call { op: "cib_apply_diff", data: Some(patch), ..Call::default() };
         match self.call(&call).map_or_else(|rc| rc, |answer| answer.rc) {
             Rc::OK => Ok(()),
-            Rc::OLD_DATA => Err(Refusal::Outdated),
-            rc => Err(Refusal::Other(rc.to_string())),
+            Rc::OLD_DATA => Err(PatchError::Outdated),
+            rc => Err(PatchError::Other(rc.to_string())),
         }
     }
 }
@@ -69,21 +69,21 @@ impl CibStore for Source {
 /// Commits the difference between `read` and `wanted`, preserving changes made by other clients
 /// since `read`.
 pub fn commit(
-    keeper: &mut dyn CibStore,
+    store: &mut dyn CibStore,
     read: &Element,
     wanted: &Element,
 ) -> Result<(), CommitError> {
     for _ in 0..TRIES_MAX {
-        let now = keeper.read().map_err(CommitError::Refused)?;
+        let now = store.read().map_err(CommitError::Refused)?;
         let merged = merge::merge(read, wanted, &now).map_err(CommitError::Conflicts)?;
         let Some(patch) = merge::patch(&now, &merged) else { return Ok(()) };
-        match keeper.patch(&patch) {
+        match store.patch(&patch) {
             Ok(()) => return Ok(()),
-            Err(Refusal::Outdated) => {}
-            Err(Refusal::Other(why)) => return Err(CommitError::Refused(why)),
+            Err(PatchError::Outdated) => {}
+            Err(PatchError::Other(why)) => return Err(CommitError::Refused(why)),
         }
     }
-    Err(CommitError::Overtaken(TRIES_MAX))
+    Err(CommitError::TooManyRetries(TRIES_MAX))
 }
 
 #[cfg(test)]
@@ -111,13 +111,13 @@ mod tests {
             Ok(self.cib.clone())
         }
 
-        fn patch(&mut self, patch: &Element) -> Result<(), Refusal> {
+        fn patch(&mut self, patch: &Element) -> Result<(), PatchError> {
             if self.others > 0 {
                 self.others -= 1;
                 set(&mut self.cib, &format!("other{}", self.others), "1");
             }
             self.patches += 1;
-            self.cib = cib::patch::apply(&self.cib, patch).map_err(|_| Refusal::Outdated)?;
+            self.cib = cib::patch::apply(&self.cib, patch).map_err(|_| PatchError::Outdated)?;
             Ok(())
         }
     }
@@ -137,20 +137,20 @@ mod tests {
     }
 
     #[test]
-    fn whoever_was_overtaken_tries_again_and_keeps_all() {
+    fn commit_retries_and_preserves_concurrent_changes() {
         let read = document();
         let mut wanted = read.clone();
         set(&mut wanted, "mine", "2");
-        let mut keeper = Busy { cib: read.clone(), others: 5, patches: 0 };
-        commit(&mut keeper, &read, &wanted).unwrap();
-        assert_eq!(keeper.patches, 6);
-        assert_eq!(value(&keeper.cib, "mine"), Some("2"));
+        let mut store = Busy { cib: read.clone(), others: 5, patches: 0 };
+        commit(&mut store, &read, &wanted).unwrap();
+        assert_eq!(store.patches, 6);
+        assert_eq!(value(&store.cib, "mine"), Some("2"));
         for other in 0..5 {
-            assert_eq!(value(&keeper.cib, &format!("other{other}")), Some("1"));
+            assert_eq!(value(&store.cib, &format!("other{other}")), Some("1"));
         }
         let mut endless = Busy { cib: read.clone(), others: u32::MAX, patches: 0 };
         let error = commit(&mut endless, &read, &wanted).unwrap_err();
-        assert_eq!(error, CommitError::Overtaken(TRIES_MAX));
+        assert_eq!(error, CommitError::TooManyRetries(TRIES_MAX));
         assert_eq!(value(&endless.cib, "mine"), Some("1"));
     }
 
@@ -161,9 +161,9 @@ mod tests {
         set(&mut wanted, "mine", "2");
         set(&mut wanted, "more", "2");
         set(&mut now, "mine", "3");
-        let mut keeper = Busy { cib: now.clone(), others: 0, patches: 0 };
-        let error = commit(&mut keeper, &read, &wanted).unwrap_err();
+        let mut store = Busy { cib: now.clone(), others: 0, patches: 0 };
+        let error = commit(&mut store, &read, &wanted).unwrap_err();
         assert!(matches!(&error, CommitError::Conflicts(all) if all.len() == 1), "{error:?}");
-        assert_eq!((keeper.patches, &keeper.cib), (0, &now));
+        assert_eq!((store.patches, &store.cib), (0, &now));
     }
 }

@@ -15,7 +15,7 @@ use crate::error::AdminError;
 use crate::nodes::{self, Node};
 use crate::nvpairs;
 use crate::progress::{OnProgress, Progress};
-use crate::source::{FEATURE_SET, PATIENCE, result_code};
+use crate::source::{FEATURE_SET, STARTUP_TIMEOUT, result_code};
 use crate::stale::{self, Pair};
 
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -30,7 +30,7 @@ pub struct Cleanup<'a> {
     /// An operation name and its interval; `None` selects all operations.
     pub operation: Option<(&'a str, &'a str)>,
     pub failures_only: bool,
-    /// Clear only the named resource, not the group, clone or bundle that contains it.
+    /// Clear only the named resource, not the group or clone that contains it.
     pub force: bool,
 }
 
@@ -41,108 +41,117 @@ pub struct Cleanup<'a> {
 /// progress remain in effect.
 pub fn clear_history(
     cluster: &mut Cluster,
-    what: &Cleanup<'_>,
-    tell: OnProgress<'_>,
+    selection: &Cleanup<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let node = what.node.map(|name| cluster.node(name)).transpose()?;
-    let records = Records::of(cluster, what, node)?;
+    let node = selection.node.map(|name| cluster.node(name)).transpose()?;
+    let records = FailureAttributes::of(cluster, selection, node)?;
     records.remove_unknown(cluster)?;
-    forget_known(cluster, what, node, tell)?;
+    request_cleanup(cluster, selection, node, on_progress)?;
     records.wait_until_gone(cluster)
 }
 
-fn forget_known(
+fn request_cleanup(
     cluster: &mut Cluster,
-    what: &Cleanup<'_>,
+    selection: &Cleanup<'_>,
     node: Option<NodeIx>,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let mut requests = Requests::new(cluster.tool);
-    let Some(name) = what.resource else {
-        return forget_all(cluster, what, node, requests, tell);
+    let Some(name) = selection.resource else {
+        return clear_all(cluster, selection, node, requests, on_progress);
     };
-    let subject = subject(cluster, name, what.force)?;
+    let resolve_resource = resolve_resource(cluster, name, selection.force)?;
     let sched = &cluster.view.sched;
     let nodes = node.map_or_else(|| sched.node_order.clone(), |node| vec![node]);
-    for leaf in targets(cluster, subject) {
+    for leaf in targets(cluster, resolve_resource) {
         for node in &nodes {
             // If the node runs an instance of this resource, name that instance.
             let shared = sched.rscs[leaf].xml.id();
-            let is_it = |rsc: &RscIx| {
+            let is_match = |rsc: &RscIx| {
                 sched.rscs[*rsc].xml.id() == shared && sched.uber(*rsc) == sched.uber(leaf)
             };
-            let here = sched.nodes[*node].running.iter().copied().find(is_it);
-            forget_one(cluster, what, &mut requests, here.unwrap_or(leaf), *node, tell)?;
+            let here = sched.nodes[*node].running.iter().copied().find(is_match);
+            clear_resource(
+                cluster,
+                selection,
+                &mut requests,
+                here.unwrap_or(leaf),
+                *node,
+                on_progress,
+            )?;
         }
     }
-    requests.wait(tell)
+    requests.wait(on_progress)
 }
 
 /// How long to wait for the attribute managers to delete fail counts.
-const DELETION: Duration = Duration::from_secs(10);
+const DELETION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The `fail-count-*` and `last-failure-*` attributes that a cleanup must remove from the CIB.
-struct Records {
+struct FailureAttributes {
     found: Vec<(Node, Vec<Pair>)>,
 }
 
-impl Records {
+impl FailureAttributes {
     fn of(
         cluster: &mut Cluster,
-        what: &Cleanup<'_>,
+        selection: &Cleanup<'_>,
         node: Option<NodeIx>,
-    ) -> Result<Records, AdminError> {
+    ) -> Result<FailureAttributes, AdminError> {
         let mut found = Vec::new();
         if !cluster.source.is_live() {
-            return Ok(Records { found });
+            return Ok(FailureAttributes { found });
         }
-        let resources: Option<Vec<String>> = match what.resource {
+        let resources: Option<Vec<String>> = match selection.resource {
             Some(name) => {
-                let subject = subject(cluster, name, what.force)?;
-                let targets = targets(cluster, subject).into_iter();
+                let resolve_resource = resolve_resource(cluster, name, selection.force)?;
+                let targets = targets(cluster, resolve_resource).into_iter();
                 Some(targets.map(|leaf| names(cluster, leaf).0).collect())
             }
             None => None,
         };
-        let is_meant = |name: &str| is_record(name, resources.as_deref(), what.operation);
+        let is_selected =
+            |name: &str| is_failure_attribute(name, resources.as_deref(), selection.operation);
         let name = node.map(|node| cluster.name_of(node));
         for node in nodes::all(&cluster.view.cib) {
             if name.as_ref().is_none_or(|name| *name == node.name) {
-                let pairs = stale::in_document(&mut cluster.source, &node, &is_meant);
-                let pairs = pairs.map_err(in_attributes)?;
+                let pairs = stale::in_document(&mut cluster.source, &node, &is_selected);
+                let pairs = pairs.map_err(to_admin_error)?;
                 if !pairs.is_empty() {
                     found.push((node, pairs));
                 }
             }
         }
-        Ok(Records { found })
+        Ok(FailureAttributes { found })
     }
 
     /// Removes the attributes that are unknown to the attribute managers, which cannot delete them.
     fn remove_unknown(&self, cluster: &mut Cluster) -> Result<(), AdminError> {
         self.found.iter().try_for_each(|(node, pairs)| {
-            let is_meant = |name: &str| pairs.iter().any(|pair| pair.name == name);
-            stale::remove(&mut cluster.source, cluster.tool, node, &is_meant).map_err(in_attributes)
+            let is_selected = |name: &str| pairs.iter().any(|pair| pair.name == name);
+            stale::remove(&mut cluster.source, cluster.tool, node, &is_selected)
+                .map_err(to_admin_error)
         })
     }
 
     /// Waits until each attribute is deleted or overwritten by a new failure.
     fn wait_until_gone(&self, cluster: &mut Cluster) -> Result<(), AdminError> {
-        let deadline = Instant::now() + DELETION;
+        let deadline = Instant::now() + DELETION_TIMEOUT;
         loop {
             let mut left = Vec::new();
             for (node, pairs) in &self.found {
                 let now = stale::in_document(&mut cluster.source, node, &|_| true);
-                let now = now.map_err(in_attributes)?;
+                let now = now.map_err(to_admin_error)?;
                 // A new failure can produce the same count, so compare the failure time if there is
                 // one.
-                let is_left = |pair: &&Pair| {
+                let is_pending = |pair: &&Pair| {
                     pair.name.starts_with("last-failure-") && now.contains(pair)
                         || pair.name.starts_with("fail-count-")
                             && now.contains(pair)
                             && !pairs.iter().any(|other| other.name.starts_with("last-failure-"))
                 };
-                let here = pairs.iter().filter(is_left);
+                let here = pairs.iter().filter(is_pending);
                 left.extend(here.map(|pair| format!("{} on {}", pair.name, node.name)));
             }
             if left.is_empty() {
@@ -156,18 +165,22 @@ impl Records {
     }
 }
 
-fn in_attributes(trouble: nvpairs::AttributeError) -> AdminError {
-    match trouble {
+fn to_admin_error(error: nvpairs::AttributeError) -> AdminError {
+    match error {
         nvpairs::AttributeError::Cib(rc) | nvpairs::AttributeError::Refused(rc) => {
-            AdminError::NotForgotten(rc)
+            AdminError::CleanupFailed(rc)
         }
-        _ => AdminError::NotForgotten(Rc::ENXIO),
+        _ => AdminError::CleanupFailed(Rc::ENXIO),
     }
 }
 
 /// Whether a node attribute records failures of the given resources and operation. `None` matches
 /// all.
-fn is_record(name: &str, resources: Option<&[String]>, operation: Option<(&str, &str)>) -> bool {
+fn is_failure_attribute(
+    name: &str,
+    resources: Option<&[String]>,
+    operation: Option<(&str, &str)>,
+) -> bool {
     let rest = name.strip_prefix("fail-count-").or_else(|| name.strip_prefix("last-failure-"));
     let Some(rest) = rest else { return false };
     let (resource, done) = match rest.rsplit_once('#') {
@@ -187,14 +200,14 @@ pub fn fail(
     cluster: &Cluster,
     resource: &str,
     node: &str,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let node = cluster.node(node)?;
     let rsc = cluster.resource(resource)?;
     let leaf = cluster.view.parts_of(rsc).first().copied().unwrap_or(rsc);
     let mut requests = Requests::new(cluster.tool);
     requests.ask(cluster, "lrm_fail", leaf, node)?;
-    requests.wait(tell)
+    requests.wait(on_progress)
 }
 
 /// Sends requests to controllers and counts the outstanding replies.
@@ -219,13 +232,13 @@ impl Requests {
         let controller = match &mut self.controller {
             Some(controller) => controller,
             none => none.insert(
-                Controld::connect_patiently(self.tool, PATIENCE)
+                Controld::connect_patiently(self.tool, STARTUP_TIMEOUT)
                     .map_err(|error| AdminError::NoController(result_code(error)))?,
             ),
         };
         controller
             .send(task, to, host, Some(data))
-            .map_err(|error| AdminError::Unasked(result_code(error)))?;
+            .map_err(|error| AdminError::ControllerRequestFailed(result_code(error)))?;
         self.open += 1;
         Ok(())
     }
@@ -279,19 +292,19 @@ impl Requests {
         }
     }
 
-    fn wait(mut self, tell: OnProgress<'_>) -> Result<(), AdminError> {
+    fn wait(mut self, on_progress: OnProgress<'_>) -> Result<(), AdminError> {
         let Some(mut controller) = self.controller else { return Ok(()) };
-        tell(Progress::Waiting { replies: self.open });
+        on_progress(Progress::Waiting { replies: self.open });
         let deadline = Instant::now() + REPLY_TIMEOUT;
         while self.open > 0 {
             let left = deadline.saturating_duration_since(Instant::now());
             match controller.next_reply(left) {
                 Ok(Some(_)) => {
                     self.open -= 1;
-                    tell(Progress::Answered { left: self.open });
+                    on_progress(Progress::Answered { left: self.open });
                 }
                 Ok(None) => return Err(AdminError::NoReply(REPLY_TIMEOUT.as_secs())),
-                Err(error) => return Err(AdminError::Unasked(result_code(error))),
+                Err(error) => return Err(AdminError::ControllerRequestFailed(result_code(error))),
             }
         }
         Ok(())
@@ -308,9 +321,9 @@ fn names(cluster: &Cluster, rsc: RscIx) -> (String, String) {
     (known, own)
 }
 
-/// The resource to clean up: the group, clone or bundle containing `name`, or with `force` the
+/// The resource to clean up: the group or clone containing `name`, or with `force` the
 /// named resource itself.
-fn subject(cluster: &Cluster, name: &str, force: bool) -> Result<RscIx, AdminError> {
+fn resolve_resource(cluster: &Cluster, name: &str, force: bool) -> Result<RscIx, AdminError> {
     let rsc = cluster.resource(name)?;
     if force {
         return Ok(rsc);
@@ -351,61 +364,61 @@ fn has_failures(cluster: &Cluster, rsc: RscIx, node: NodeIx) -> bool {
 }
 
 /// Asks the attribute manager to clear fail counts.
-fn forget_failures(
+fn clear_fail_counts(
     cluster: &Cluster,
-    what: &Cleanup<'_>,
+    selection: &Cleanup<'_>,
     node: Option<&str>,
     resource: Option<&str>,
 ) -> Result<(), AdminError> {
-    let operation = what.operation.map(|(name, interval)| (name, Some(interval)));
-    Attrd::connect_patiently(cluster.tool, PATIENCE)
+    let operation = selection.operation.map(|(name, interval)| (name, Some(interval)));
+    Attrd::connect_patiently(cluster.tool, STARTUP_TIMEOUT)
         .and_then(|mut attrd| attrd.clear_failures(node, resource, operation, None, false))
-        .map_err(|error| AdminError::NotForgotten(result_code(error)))
+        .map_err(|error| AdminError::CleanupFailed(result_code(error)))
 }
 
-fn forget_one(
+fn clear_resource(
     cluster: &Cluster,
-    what: &Cleanup<'_>,
+    selection: &Cleanup<'_>,
     requests: &mut Requests,
     rsc: RscIx,
     node: NodeIx,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let (known, own) = names(cluster, rsc);
     let name = cluster.name_of(node);
     if !cluster.source.is_live() {
-        tell(Progress::DryRun { what: format!("{own} on {name}") });
+        on_progress(Progress::DryRun { what: format!("{own} on {name}") });
         return Ok(());
     }
-    forget_failures(cluster, what, Some(&name), Some(&known))?;
-    if !what.failures_only || has_failures(cluster, rsc, node) {
+    clear_fail_counts(cluster, selection, Some(&name), Some(&known))?;
+    if !selection.failures_only || has_failures(cluster, rsc, node) {
         requests.ask(cluster, "lrm_delete", rsc, node)?;
     }
-    tell(Progress::Cleaned { resource: own, node: name });
+    on_progress(Progress::Cleaned { resource: own, node: name });
     Ok(())
 }
 
-fn forget_all(
+fn clear_all(
     cluster: &Cluster,
-    what: &Cleanup<'_>,
+    selection: &Cleanup<'_>,
     node: Option<NodeIx>,
     mut requests: Requests,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let name = node.map(|node| cluster.name_of(node));
     let place = name.clone().unwrap_or_else(|| "all nodes".to_owned());
     if !cluster.source.is_live() {
-        tell(Progress::DryRun { what: place });
+        on_progress(Progress::DryRun { what: place });
         return Ok(());
     }
-    forget_failures(cluster, what, name.as_deref(), None)?;
-    if !what.failures_only {
+    clear_fail_counts(cluster, selection, name.as_deref(), None)?;
+    if !selection.failures_only {
         let mut data = Element::new("data_for_probe_again");
         if let Some(name) = &name {
             data.set("on_node", name.as_str());
         }
         requests.send("probe_again", "crmd", name.as_deref(), data)?;
-        return requests.wait(tell);
+        return requests.wait(on_progress);
     }
     let sched = &cluster.view.sched;
     let mut failed: Vec<(RscIx, NodeIx)> = Vec::new();
@@ -422,8 +435,8 @@ fn forget_all(
     for (rsc, at) in failed {
         requests.ask(cluster, "lrm_delete", rsc, at)?;
     }
-    tell(Progress::CleanedAll { place });
-    requests.wait(tell)
+    on_progress(Progress::CleanedAll { place });
+    requests.wait(on_progress)
 }
 
 #[cfg(test)]
@@ -431,7 +444,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_are_known_by_their_names() {
+    fn failure_attributes_are_matched_by_name() {
         let mine = ["d".to_owned()];
         let monitor = Some(("monitor", "5s"));
         for (name, of_all, of_mine, of_monitor) in [
@@ -441,9 +454,9 @@ mod tests {
             ("fail-count-d2#monitor_5000", true, false, false),
             ("master-d", false, false, false),
         ] {
-            assert_eq!(is_record(name, None, None), of_all, "{name}");
-            assert_eq!(is_record(name, Some(&mine), None), of_mine, "{name}");
-            assert_eq!(is_record(name, Some(&mine), monitor), of_monitor, "{name}");
+            assert_eq!(is_failure_attribute(name, None, None), of_all, "{name}");
+            assert_eq!(is_failure_attribute(name, Some(&mine), None), of_mine, "{name}");
+            assert_eq!(is_failure_attribute(name, Some(&mine), monitor), of_monitor, "{name}");
         }
     }
 }

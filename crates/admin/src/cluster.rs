@@ -32,7 +32,7 @@ impl Cluster {
     }
 
     /// An in-memory copy of the CIB as last read, for trying out changes.
-    pub(crate) fn on_paper(&self) -> Result<Cluster, AdminError> {
+    pub(crate) fn in_memory(&self) -> Result<Cluster, AdminError> {
         Cluster::of_document(self.view.cib.clone(), self.tool)
     }
 
@@ -41,7 +41,7 @@ impl Cluster {
         document: Arc<Element>,
         tool: &'static str,
     ) -> Result<Cluster, AdminError> {
-        let mut source = Source::on_paper(document);
+        let mut source = Source::in_memory(document);
         let view = read(&mut source)?;
         Ok(Cluster { source, view, tool })
     }
@@ -181,6 +181,6 @@ impl Display for Place {
 }
 
 fn read(source: &mut Source) -> Result<View, AdminError> {
-    let document = source.document().map_err(AdminError::Unread)?;
+    let document = source.document().map_err(AdminError::ReadFailed)?;
     Ok(View::new(document, now(), None))
 }

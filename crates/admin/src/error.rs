@@ -9,7 +9,7 @@ pub enum AdminError {
     #[error("Could not connect to the CIB: {0}")]
     NoCib(Rc),
     #[error("Could not obtain the current CIB: {0}")]
-    Unread(Rc),
+    ReadFailed(Rc),
     /// A request failed and changed nothing.
     #[error("{0}")]
     Refused(Rc),
@@ -19,12 +19,12 @@ pub enum AdminError {
     NoNode(String),
     /// A single clone instance cannot be moved.
     #[error("Cannot operate on clone resource instance '{0}'")]
-    Instance(String),
+    CloneInstance(String),
     #[error(
         "Invalid duration specified: {0}\nPlease refer to \
          https://en.wikipedia.org/wiki/ISO_8601#Durations for examples of valid durations"
     )]
-    Lifetime(String),
+    InvalidLifetime(String),
     /// The resource is not active on exactly one node, so the user must name a node.
     #[error("{}", ambiguous(.resource, *.active, *.promoted))]
     Ambiguous {
@@ -35,18 +35,18 @@ pub enum AdminError {
         promoted: Option<usize>,
     },
     #[error("'{0}' is active in several places, where one is allowed")]
-    TooActive(String),
+    MultipleActive(String),
     #[error("'{0}' runs on {1} already")]
-    ThereAlready(String, String),
+    AlreadyOnNode(String, String),
     #[error("Error connecting to the controller: {0}")]
     NoController(Rc),
     #[error("{0}")]
-    Unasked(Rc),
+    ControllerRequestFailed(Rc),
     #[error("Aborting because no messages received in {0} seconds")]
     NoReply(u64),
     /// The attribute manager did not clear the fail counts.
     #[error("Unable to clean up resource history: {0}")]
-    NotForgotten(Rc),
+    CleanupFailed(Rc),
     #[error("{resource} is not running{} and so cannot be restarted", on_node(.node.as_deref()))]
     NotRunning {
         resource: String,
@@ -84,16 +84,16 @@ impl AdminError {
     pub fn exit(&self) -> CrmExit {
         match self {
             AdminError::NoCib(rc)
-            | AdminError::Unread(rc)
+            | AdminError::ReadFailed(rc)
             | AdminError::Refused(rc)
             | AdminError::NoController(rc)
-            | AdminError::Unasked(rc)
-            | AdminError::NotForgotten(rc) => rc.exit(),
+            | AdminError::ControllerRequestFailed(rc)
+            | AdminError::CleanupFailed(rc) => rc.exit(),
             AdminError::NoResource(_) | AdminError::NoNode(_) => CrmExit::Nosuch,
-            AdminError::Instance(_) => CrmExit::InvalidParam,
-            AdminError::Lifetime(_) | AdminError::Ambiguous { .. } => CrmExit::Usage,
-            AdminError::TooActive(_) => CrmExit::Multiple,
-            AdminError::ThereAlready(..) => CrmExit::Exists,
+            AdminError::CloneInstance(_) => CrmExit::InvalidParam,
+            AdminError::InvalidLifetime(_) | AdminError::Ambiguous { .. } => CrmExit::Usage,
+            AdminError::MultipleActive(_) => CrmExit::Multiple,
+            AdminError::AlreadyOnNode(..) => CrmExit::Exists,
             AdminError::NotRunning { .. }
             | AdminError::Unstoppable(_)
             | AdminError::StillRunning(_)
@@ -114,20 +114,20 @@ impl AdminError {
             AdminError::Ambiguous { .. }
             | AdminError::NotRunning { .. }
             | AdminError::Unstoppable(_) => self.to_string(),
-            AdminError::Unread(_)
+            AdminError::ReadFailed(_)
             | AdminError::Refused(_)
-            | AdminError::Unasked(_)
-            | AdminError::TooActive(_)
-            | AdminError::ThereAlready(..)
+            | AdminError::ControllerRequestFailed(_)
+            | AdminError::MultipleActive(_)
+            | AdminError::AlreadyOnNode(..)
             | AdminError::Unsettled(_) => end,
             AdminError::NoCib(_)
             | AdminError::NoResource(_)
             | AdminError::NoNode(_)
-            | AdminError::Instance(_)
-            | AdminError::Lifetime(_)
+            | AdminError::CloneInstance(_)
+            | AdminError::InvalidLifetime(_)
             | AdminError::NoController(_)
             | AdminError::NoReply(_)
-            | AdminError::NotForgotten(_)
+            | AdminError::CleanupFailed(_)
             | AdminError::StillRunning(_)
             | AdminError::NotStarted(_)
             | AdminError::Interrupted

@@ -15,16 +15,16 @@ use cib::request::{self, Request};
 use pacemaker_client::account;
 use xml::Element;
 
-use crate::in_place::{self, Open, Seen};
+use crate::in_place::{self, FileVersion, LockedFile};
 use crate::log::print_error;
-use crate::source::{self, Answer, Call};
+use crate::source::{self, Call, Reply};
 
 pub struct FileCib {
     /// `None` for a CIB from stdin or in memory, which is not written back.
     path: Option<PathBuf>,
     document: Arc<Element>,
     /// The state of the file when `document` was read.
-    seen: Seen,
+    version: FileVersion,
 }
 
 impl FileCib {
@@ -38,18 +38,18 @@ impl FileCib {
             let text =
                 source::read_stdin().map_err(|error| unreadable(Path::new("stdin"), &error))?;
             let document = document_of(Path::new("stdin"), &text)?;
-            return Ok(FileCib { path: None, document, seen: Seen::default() });
+            return Ok(FileCib { path: None, document, version: FileVersion::default() });
         }
         let path = PathBuf::from(path);
-        source::make_room_for(&path);
-        let (bytes, seen) = in_place::read(&path).map_err(|error| unreadable(&path, &error))?;
+        source::preallocate_heap_for(&path);
+        let (bytes, version) = in_place::read(&path).map_err(|error| unreadable(&path, &error))?;
         let document = parsed(&path, bytes)?;
-        Ok(FileCib { path: Some(path), document, seen })
+        Ok(FileCib { path: Some(path), document, version })
     }
 
     /// A CIB whose changes are not saved.
-    pub fn on_paper(document: Arc<Element>) -> FileCib {
-        FileCib { path: None, document, seen: Seen::default() }
+    pub fn in_memory(document: Arc<Element>) -> FileCib {
+        FileCib { path: None, document, version: FileVersion::default() }
     }
 
     /// Performs an operation and writes the file if the CIB changed.
@@ -57,20 +57,20 @@ impl FileCib {
     /// # Errors
     /// The file cannot be written; the reason is printed to stderr. The result of the operation
     /// itself is in the reply.
-    pub fn call(&mut self, call: &Call<'_>, user: Option<&str>) -> Result<Answer, Rc> {
+    pub fn call(&mut self, call: &Call<'_>, user: Option<&str>) -> Result<Reply, Rc> {
         let Some(op) = Op::parse(call.op) else { return Err(Rc::EOPNOTSUPP) };
-        let stays = !op.modifies() || call.options & call::DRYRUN != 0;
+        let is_read_only = !op.modifies() || call.options & call::DRYRUN != 0;
         let mut open = match &self.path {
-            Some(path) if !stays && !is_live(path) => {
-                Some(Open::new(path).map_err(|error| unwritable(path, &error))?)
+            Some(path) if !is_read_only && !is_live(path) => {
+                Some(LockedFile::new(path).map_err(|error| unwritable(path, &error))?)
             }
             _ => None,
         };
         if let (Some(open), Some(path)) = (&open, &self.path)
-            && !open.is_as_seen(self.seen)
+            && !open.is_unchanged(self.version)
         {
-            let (bytes, seen) = open.read().map_err(|error| unreadable(path, &error))?;
-            (self.document, self.seen) = (parsed(path, bytes)?, seen);
+            let (bytes, version) = open.read().map_err(|error| unreadable(path, &error))?;
+            (self.document, self.version) = (parsed(path, bytes)?, version);
         }
         let user = user.unwrap_or("");
         // Only the CIB manager records the author and time of a change.
@@ -84,7 +84,7 @@ impl FileCib {
         };
         let outcome = request::perform(&self.document, op, &request);
         let rc = outcome.rc;
-        if let (Rc::OK, Some(mut document), false) = (rc, outcome.document, stays) {
+        if let (Rc::OK, Some(mut document), false) = (rc, outcome.document, is_read_only) {
             if op == Op::Upgrade {
                 crate::log::schema_upgrade(&outcome.upgrade_steps, &document);
             }
@@ -96,11 +96,11 @@ impl FileCib {
                     Some(open) => write_into(open, path, &document)?,
                     None => save(path, &document)?,
                 }
-                self.seen = Seen::default();
+                self.version = FileVersion::default();
             }
             self.document = document;
         }
-        Ok(Answer { rc, output: outcome.output.map(|output| (*output).clone()) })
+        Ok(Reply { rc, output: outcome.output.map(|output| (*output).clone()) })
     }
 }
 
@@ -126,7 +126,7 @@ fn reason(error: &io::Error) -> String {
 }
 
 fn parsed(path: &Path, bytes: Vec<u8>) -> Result<Arc<Element>, Rc> {
-    let text = source::text_of(path, bytes).map_err(|error| unreadable(path, &error))?;
+    let text = source::decode_file(path, bytes).map_err(|error| unreadable(path, &error))?;
     document_of(path, &text)
 }
 
@@ -158,11 +158,11 @@ pub fn save(path: &Path, document: &Element) -> Result<(), Rc> {
     if is_live(path) {
         return save_live(path, document);
     }
-    let open = Open::new(path);
+    let open = LockedFile::new(path);
     match open {
         Ok(mut open) => write_into(&mut open, path, document),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            let bytes = source::packed(path, document.to_pretty());
+            let bytes = source::encode_file(path, document.to_pretty());
             bytes
                 .and_then(|bytes| in_place::create(path, &bytes))
                 .map_err(|error| unwritable(path, &error))
@@ -171,8 +171,8 @@ pub fn save(path: &Path, document: &Element) -> Result<(), Rc> {
     }
 }
 
-fn write_into(open: &mut Open, path: &Path, document: &Element) -> Result<(), Rc> {
-    source::packed(path, document.to_pretty())
+fn write_into(open: &mut LockedFile, path: &Path, document: &Element) -> Result<(), Rc> {
+    source::encode_file(path, document.to_pretty())
         .and_then(|bytes| open.replace(&bytes))
         .and_then(|()| sign(path, document))
         .map_err(|error| unwritable(path, &error))
@@ -183,7 +183,7 @@ fn write_into(open: &mut Open, path: &Path, document: &Element) -> Result<(), Rc
 fn sign(path: &Path, document: &Element) -> io::Result<()> {
     let mut signature = path.as_os_str().to_owned();
     signature.push(".sig");
-    match Open::new(Path::new(&signature)) {
+    match LockedFile::new(Path::new(&signature)) {
         Ok(mut open) => {
             let escaping = cib::digest::Escaping::of_writer(document);
             open.replace(cib::digest::v1(document, escaping).as_bytes())
@@ -197,8 +197,8 @@ fn sign(path: &Path, document: &Element) -> io::Result<()> {
 /// backup of the previous version.
 fn save_live(path: &Path, document: &Element) -> Result<(), Rc> {
     let store = cib::store::Store::new(cib::store::DIRECTORY.path(), account::daemon_ids());
-    store.write(document, &status::clock::ctime(status::clock::now())).map_err(|trouble| {
-        print_error(&format!("Cannot write {}: {trouble}", path.display()));
-        trouble.rc()
+    store.write(document, &status::clock::ctime(status::clock::now())).map_err(|error| {
+        print_error(&format!("Cannot write {}: {error}", path.display()));
+        error.rc()
     })
 }

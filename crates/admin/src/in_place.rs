@@ -20,14 +20,14 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// How long to wait for another tool's lock. A change normally takes milliseconds.
-const LOCK_TIME: Duration = Duration::from_secs(10);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A file's ctime reveals later changes only once it is this old, because the kernel's clock for
 /// file times ticks every few milliseconds.
-const SETTLED: Duration = Duration::from_millis(50);
+const CTIME_MIN_AGE: Duration = Duration::from_millis(50);
 
 /// Operations on the file and its copy. Tests inject failures and interruptions at each call.
-trait Medium {
+trait Storage {
     /// Writes a new copy and syncs its content and directory entry.
     fn write_copy(&mut self, content: &[u8]) -> io::Result<()>;
     /// The copy's content, if it exists and can be trusted.
@@ -38,72 +38,72 @@ trait Medium {
     /// The first byte of the file.
     fn first(&mut self) -> io::Result<Option<u8>>;
     fn write(&mut self, at: u64, bytes: &[u8]) -> io::Result<()>;
-    fn cut(&mut self, length: u64) -> io::Result<()>;
+    fn truncate(&mut self, length: u64) -> io::Result<()>;
     fn sync(&mut self) -> io::Result<()>;
 }
 
 /// Steps 2 to 5. The copy must already exist.
-fn replace(medium: &mut impl Medium, content: &[u8]) -> io::Result<()> {
-    let (old, first) = (medium.length()?, medium.first()?);
-    if let Err(error) = tear_and_grow(medium, old, content.len() as u64) {
+fn replace(storage: &mut impl Storage, content: &[u8]) -> io::Result<()> {
+    let (old, first) = (storage.length()?, storage.first()?);
+    if let Err(error) = tear_and_grow(storage, old, content.len() as u64) {
         // Rolling back needs no free disk space.
-        medium.cut(old)?;
-        medium.write(0, first.as_slice())?;
-        medium.sync()?;
-        medium.remove_copy()?;
+        storage.truncate(old)?;
+        storage.write(0, first.as_slice())?;
+        storage.sync()?;
+        storage.remove_copy()?;
         return Err(error);
     }
-    finish(medium, content)
+    finish(storage, content)
 }
 
-fn tear_and_grow(medium: &mut impl Medium, old: u64, new: u64) -> io::Result<()> {
-    medium.write(0, &[0])?;
-    medium.sync()?;
+fn tear_and_grow(storage: &mut impl Storage, old: u64, new: u64) -> io::Result<()> {
+    storage.write(0, &[0])?;
+    storage.sync()?;
     let more = usize::try_from(new.saturating_sub(old)).unwrap_or(usize::MAX);
-    medium.write(old, &vec![0; more])
+    storage.write(old, &vec![0; more])
 }
 
 /// Steps 4 and 5. They are idempotent.
-fn finish(medium: &mut impl Medium, content: &[u8]) -> io::Result<()> {
-    medium.write(1, content.get(1..).unwrap_or_default())?;
-    medium.cut(content.len() as u64)?;
-    medium.sync()?;
-    medium.write(0, content.get(..1).unwrap_or_default())?;
-    medium.sync()?;
-    medium.remove_copy()
+fn finish(storage: &mut impl Storage, content: &[u8]) -> io::Result<()> {
+    storage.write(1, content.get(1..).unwrap_or_default())?;
+    storage.truncate(content.len() as u64)?;
+    storage.sync()?;
+    storage.write(0, content.get(..1).unwrap_or_default())?;
+    storage.sync()?;
+    storage.remove_copy()
 }
 
 /// Completes an interrupted replacement, if any.
-fn settle(medium: &mut impl Medium) -> io::Result<()> {
-    match lost(medium)? {
-        Some(content) => finish(medium, &content),
+fn recover(storage: &mut impl Storage) -> io::Result<()> {
+    match pending_content(storage)? {
+        Some(content) => finish(storage, &content),
         None => Ok(()),
     }
 }
 
 /// The intended content of a torn file; `None` if the file is intact.
-fn lost(medium: &mut impl Medium) -> io::Result<Option<Vec<u8>>> {
-    if medium.first()? == Some(0) { medium.read_copy() } else { Ok(None) }
+fn pending_content(storage: &mut impl Storage) -> io::Result<Option<Vec<u8>>> {
+    if storage.first()? == Some(0) { storage.read_copy() } else { Ok(None) }
 }
 
 #[derive(Debug)]
-struct Place {
+struct DiskStorage {
     file: File,
     copy: PathBuf,
 }
 
-impl Place {
+impl DiskStorage {
     /// Resolves symbolic links, so that the copy is next to the real file.
-    fn new(file: File, path: &Path) -> io::Result<Place> {
+    fn new(file: File, path: &Path) -> io::Result<DiskStorage> {
         let real = path.canonicalize()?;
         let mut name = std::ffi::OsString::from(".");
         name.push(real.file_name().unwrap_or_default());
         name.push(".new");
-        Ok(Place { file, copy: real.with_file_name(name) })
+        Ok(DiskStorage { file, copy: real.with_file_name(name) })
     }
 }
 
-impl Medium for Place {
+impl Storage for DiskStorage {
     fn write_copy(&mut self, content: &[u8]) -> io::Result<()> {
         self.remove_copy()?;
         let owner = self.file.metadata()?;
@@ -129,10 +129,10 @@ impl Medium for Place {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             other => other?,
         };
-        let (copy_is, file_is) = (copy.metadata()?, self.file.metadata()?);
+        let (copy_meta, file_meta) = (copy.metadata()?, self.file.metadata()?);
         // In a world-writable directory, any user could have created a file with this name.
         let ours = rustix::process::geteuid().as_raw();
-        if !copy_is.is_file() || ![0, ours, file_is.uid()].contains(&copy_is.uid()) {
+        if !copy_meta.is_file() || ![0, ours, file_meta.uid()].contains(&copy_meta.uid()) {
             return Ok(None);
         }
         let mut content = Vec::new();
@@ -160,7 +160,7 @@ impl Medium for Place {
         self.file.write_all_at(bytes, at)
     }
 
-    fn cut(&mut self, length: u64) -> io::Result<()> {
+    fn truncate(&mut self, length: u64) -> io::Result<()> {
         self.file.set_len(length)
     }
 
@@ -169,9 +169,9 @@ impl Medium for Place {
     }
 }
 
-/// Waits up to [`LOCK_TIME`] for a shared or exclusive lock.
+/// Waits up to [`LOCK_TIMEOUT`] for a shared or exclusive lock.
 fn lock(file: &File, exclusively: bool) -> io::Result<()> {
-    let until = Instant::now() + LOCK_TIME;
+    let until = Instant::now() + LOCK_TIMEOUT;
     loop {
         let tried = if exclusively { file.try_lock() } else { file.try_lock_shared() };
         match tried {
@@ -193,15 +193,15 @@ fn lock(file: &File, exclusively: bool) -> io::Result<()> {
 
 /// The metadata used to detect that a file has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Times {
+struct FileStamp {
     inode: u64,
     length: u64,
     changed: (i64, i64),
 }
 
-impl Times {
+impl FileStamp {
     /// `None` if the file changed so recently that another change could get the same ctime.
-    fn of(file: &File) -> io::Result<Option<Times>> {
+    fn of(file: &File) -> io::Result<Option<FileStamp>> {
         let meta = file.metadata()?;
         let changed = (meta.ctime(), meta.ctime_nsec());
         let since = Duration::new(
@@ -210,59 +210,59 @@ impl Times {
         );
         let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         let age = now.unwrap_or_default().checked_sub(since);
-        let times = Times { inode: meta.ino(), length: meta.len(), changed };
-        Ok(age.is_some_and(|age| age > SETTLED).then_some(times))
+        let times = FileStamp { inode: meta.ino(), length: meta.len(), changed };
+        Ok(age.is_some_and(|age| age > CTIME_MIN_AGE).then_some(times))
     }
 }
 
 /// The state of a file when it was read, for detecting later changes.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Seen(Option<Times>);
+pub(crate) struct FileVersion(Option<FileStamp>);
 
 /// Reads a file that other tools may be writing. Repairs a torn file if it is writable.
-pub(crate) fn read(path: &Path) -> io::Result<(Vec<u8>, Seen)> {
+pub(crate) fn read(path: &Path) -> io::Result<(Vec<u8>, FileVersion)> {
     let file = File::open(path)?;
     if !file.metadata()?.is_file() {
-        return Ok((xml::read_bytes(file)?, Seen::default()));
+        return Ok((xml::read_bytes(file)?, FileVersion::default()));
     }
     lock(&file, false)?;
-    let mut place = Place::new(file, path)?;
-    if let Some(content) = lost(&mut place)? {
-        drop(place);
+    let mut disk = DiskStorage::new(file, path)?;
+    if let Some(content) = pending_content(&mut disk)? {
+        drop(disk);
         // Without write permission, return the intended content and leave the file torn.
-        if let Ok(open) = Open::new(path) {
+        if let Ok(open) = LockedFile::new(path) {
             return open.read();
         }
-        return Ok((content, Seen::default()));
+        return Ok((content, FileVersion::default()));
     }
-    let seen = Times::of(&place.file)?;
-    Ok((xml::read_bytes(&place.file)?, Seen(seen)))
+    let version = FileStamp::of(&disk.file)?;
+    Ok((xml::read_bytes(&disk.file)?, FileVersion(version)))
 }
 
 /// A file that is locked exclusively until this value is dropped.
 #[derive(Debug)]
-pub(crate) struct Open(Place);
+pub(crate) struct LockedFile(DiskStorage);
 
-impl Open {
+impl LockedFile {
     /// Opens a file for writing, and repairs it if it is torn.
-    pub(crate) fn new(path: &Path) -> io::Result<Open> {
+    pub(crate) fn new(path: &Path) -> io::Result<LockedFile> {
         let file = OpenOptions::new().read(true).write(true).open(path)?;
         lock(&file, true)?;
-        let mut place = Place::new(file, path)?;
-        settle(&mut place)?;
-        Ok(Open(place))
+        let mut disk = DiskStorage::new(file, path)?;
+        recover(&mut disk)?;
+        Ok(LockedFile(disk))
     }
 
-    pub(crate) fn is_as_seen(&self, seen: Seen) -> bool {
-        seen.0.is_some() && Times::of(&self.0.file).is_ok_and(|times| times == seen.0)
+    pub(crate) fn is_unchanged(&self, version: FileVersion) -> bool {
+        version.0.is_some() && FileStamp::of(&self.0.file).is_ok_and(|times| times == version.0)
     }
 
-    pub(crate) fn read(&self) -> io::Result<(Vec<u8>, Seen)> {
-        let seen = Times::of(&self.0.file)?;
+    pub(crate) fn read(&self) -> io::Result<(Vec<u8>, FileVersion)> {
+        let version = FileStamp::of(&self.0.file)?;
         // Use a separate offset, so that later reads also start at the beginning.
         let mut at = 0;
         let bytes = xml::read_bytes(ReadAt { file: &self.0.file, at: &mut at })?;
-        Ok((bytes, Seen(seen)))
+        Ok((bytes, FileVersion(version)))
     }
 
     /// Replaces the content. After an error, either the file has the old content or the next tool

@@ -42,14 +42,18 @@ pub struct Clear<'a> {
 ///
 /// # Errors
 /// The resource or node does not exist, the current node is ambiguous, or the change was rejected.
-pub fn ban(cluster: &mut Cluster, wish: &Move<'_>, tell: OnProgress<'_>) -> Result<(), AdminError> {
-    let rsc = subject(cluster, wish.resource)?;
-    match wish.node {
+pub fn ban(
+    cluster: &mut Cluster,
+    request: &Move<'_>,
+    on_progress: OnProgress<'_>,
+) -> Result<(), AdminError> {
+    let rsc = resolve_resource(cluster, request.resource)?;
+    match request.node {
         Some(node) => {
             let node = cluster.node(node)?;
-            forbid(cluster, wish, node, tell)
+            add_ban(cluster, request, node, on_progress)
         }
-        None => ban_where_it_runs(cluster, wish, rsc, tell),
+        None => ban_where_it_runs(cluster, request, rsc, on_progress),
     }
 }
 
@@ -59,29 +63,31 @@ pub fn ban(cluster: &mut Cluster, wish: &Move<'_>, tell: OnProgress<'_>) -> Resu
 /// As for [`ban`]. Also fails if the resource is already there or is active on several nodes.
 pub fn relocate(
     cluster: &mut Cluster,
-    wish: &Move<'_>,
-    tell: OnProgress<'_>,
+    request: &Move<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let rsc = subject(cluster, wish.resource)?;
-    let Some(node) = wish.node else { return ban_where_it_runs(cluster, wish, rsc, tell) };
+    let rsc = resolve_resource(cluster, request.resource)?;
+    let Some(node) = request.node else {
+        return ban_where_it_runs(cluster, request, rsc, on_progress);
+    };
     let node = cluster.node(node)?;
-    let name = wish.resource;
+    let name = request.resource;
     let sched = &cluster.view.sched;
     let here = cluster.places(rsc, false);
     let promotable = sched.rscs[rsc].promotable;
-    let there = if wish.promoted && promotable {
+    let there = if request.promoted && promotable {
         cluster.places(rsc, true).contains(&node)
     } else {
         here.contains(&node) && here.len() == 1
     };
-    if wish.promoted && !promotable {
-        tell(Progress::NotPromotable { resource: name.to_owned() });
+    if request.promoted && !promotable {
+        on_progress(Progress::NotPromotable { resource: name.to_owned() });
     }
     let is_single =
         matches!(sched.rscs[sched.uber(rsc)].variant, Variant::Primitive | Variant::Group);
     let is_in_several = |part: RscIx| sched.rscs[part].active.len() > 1;
     if is_single && cluster.view.parts_of(rsc).into_iter().any(is_in_several) {
-        return Err(AdminError::TooActive(name.to_owned()));
+        return Err(AdminError::MultipleActive(name.to_owned()));
     }
     // Moving a promotable clone means moving its promoted instance.
     let primaries = if promotable { cluster.places(rsc, true) } else { Vec::new() };
@@ -90,17 +96,17 @@ pub fn relocate(
         _ => None,
     };
     let to = cluster.name_of(node);
-    if there && !wish.force {
-        return Err(AdminError::ThereAlready(name.to_owned(), to));
+    if there && !request.force {
+        return Err(AdminError::AlreadyOnNode(name.to_owned(), to));
     }
     // Remove earlier preferences, and any ban from the destination.
     let about = |id: &str, node: Option<&str>| id.starts_with(PREFER) || node == Some(to.as_str());
     remove(cluster, Some(name), false, &about, &mut |_| {})?;
-    prefer(cluster, wish, &to, promotable, tell)?;
-    if wish.force
+    add_preference(cluster, request, &to, promotable, on_progress)?;
+    if request.force
         && let Some(from) = from.filter(|from| *from != node)
     {
-        forbid(cluster, wish, from, tell)?;
+        add_ban(cluster, request, from, on_progress)?;
     }
     Ok(())
 }
@@ -109,28 +115,29 @@ pub fn relocate(
 pub fn clear(
     cluster: &mut Cluster,
     which: &Clear<'_>,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     if let Some(name) = which.resource {
-        subject(cluster, name)?;
+        resolve_resource(cluster, name)?;
     }
     let node = which.node.map(|name| cluster.node(name)).transpose()?;
     let node = node.map(|node| cluster.name_of(node));
     let about = |id: &str, of: Option<&str>| {
         node.is_none() || of == node.as_deref() || which.force && id.starts_with(PREFER)
     };
-    remove(cluster, which.resource, which.expired, &about, tell)
+    remove(cluster, which.resource, which.expired, &about, on_progress)
 }
 
-/// Bans a resource from a node until [`let_back`] is called. The constraint has a distinct id, so
-/// an existing ban is neither replaced nor removed. `crm_resource --clear` still finds it.
-pub(crate) fn hold_off(
+/// Bans a resource from a node until [`lift_temporary_ban`] is called. The constraint has a
+/// distinct id, so an existing ban is neither replaced nor removed. `crm_resource --clear` still
+/// finds it.
+pub(crate) fn ban_temporarily(
     cluster: &mut Cluster,
     resource: &str,
     node: &str,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let id = held_id(resource, node);
+    let id = temporary_ban_id(resource, node);
     let constraint = Element::new("rsc_location")
         .with("id", id.as_str())
         .with("rsc", resource)
@@ -138,7 +145,7 @@ pub(crate) fn hold_off(
         .with("node", node)
         .with("score", "-INFINITY");
     put(cluster, "cib_modify", &constraint)?;
-    tell(Progress::HeldOff {
+    on_progress(Progress::TemporarilyBanned {
         constraint: id,
         resource: resource.to_owned(),
         node: node.to_owned(),
@@ -146,19 +153,19 @@ pub(crate) fn hold_off(
     Ok(())
 }
 
-pub(crate) fn let_back(
+pub(crate) fn lift_temporary_ban(
     cluster: &mut Cluster,
     resource: &str,
     node: &str,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let id = held_id(resource, node);
+    let id = temporary_ban_id(resource, node);
     put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id.as_str()))?;
-    tell(Progress::Removed { constraint: id });
+    on_progress(Progress::Removed { constraint: id });
     Ok(())
 }
 
-fn held_id(resource: &str, node: &str) -> String {
+fn temporary_ban_id(resource: &str, node: &str) -> String {
     format!("{BAN}{resource}-on-{node}-restart")
 }
 
@@ -166,10 +173,10 @@ const BAN: &str = "cli-ban-";
 const PREFER: &str = "cli-prefer-";
 
 /// Finds the resource to move. A single clone instance is rejected.
-fn subject(cluster: &Cluster, name: &str) -> Result<RscIx, AdminError> {
+fn resolve_resource(cluster: &Cluster, name: &str) -> Result<RscIx, AdminError> {
     let rsc = cluster.resource(name)?;
     if cluster.is_instance_name(rsc, name) {
-        return Err(AdminError::Instance(name.to_owned()));
+        return Err(AdminError::CloneInstance(name.to_owned()));
     }
     Ok(rsc)
 }
@@ -184,11 +191,14 @@ fn put(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), AdminError
 }
 
 /// Calculates and reports when a constraint with this lifetime expires.
-fn end_of_life(lifetime: Option<&str>, tell: OnProgress<'_>) -> Result<Option<String>, AdminError> {
+fn expiry_time(
+    lifetime: Option<&str>,
+    on_progress: OnProgress<'_>,
+) -> Result<Option<String>, AdminError> {
     let Some(text) = lifetime else { return Ok(None) };
-    let span = Duration::parse(text).ok_or_else(|| AdminError::Lifetime(text.to_owned()))?;
+    let span = Duration::parse(text).ok_or_else(|| AdminError::InvalidLifetime(text.to_owned()))?;
     let end = span.after(DateTime::utc(clock::now())).to_utc_text();
-    tell(Progress::Until { end: end.clone() });
+    on_progress(Progress::Until { end: end.clone() });
     Ok(Some(end))
 }
 
@@ -234,20 +244,20 @@ impl Location<'_> {
     }
 }
 
-fn forbid(
+fn add_ban(
     cluster: &mut Cluster,
-    wish: &Move<'_>,
+    request: &Move<'_>,
     node: NodeIx,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let (name, node) = (wish.resource, cluster.name_of(node));
-    let end = end_of_life(wish.lifetime, tell)?;
+    let (name, node) = (request.resource, cluster.name_of(node));
+    let end = expiry_time(request.lifetime, on_progress)?;
     let id = format!("{BAN}{name}-on-{node}");
-    tell(Progress::Banned {
+    on_progress(Progress::Banned {
         constraint: id.clone(),
         resource: name.to_owned(),
         node: node.clone(),
-        only_promoted: wish.promoted,
+        only_promoted: request.promoted,
     });
     let location = Location {
         id: &id,
@@ -257,20 +267,20 @@ fn forbid(
         resource: name,
         node: &node,
         score: "-INFINITY",
-        promoted: wish.promoted,
+        promoted: request.promoted,
     };
     put(cluster, "cib_modify", &location.element(end.as_deref()))
 }
 
-fn prefer(
+fn add_preference(
     cluster: &mut Cluster,
-    wish: &Move<'_>,
+    request: &Move<'_>,
     node: &str,
     is_promotable: bool,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let name = wish.resource;
-    let end = end_of_life(wish.lifetime, tell)?;
+    let name = request.resource;
+    let end = expiry_time(request.lifetime, on_progress)?;
     let id = format!("{PREFER}{name}");
     // Delete the old constraint first, so that forms with and without a rule are not merged.
     put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id.as_str()))?;
@@ -282,7 +292,7 @@ fn prefer(
         resource: name,
         node,
         score: "INFINITY",
-        promoted: wish.promoted && is_promotable,
+        promoted: request.promoted && is_promotable,
     };
     put(cluster, "cib_modify", &location.element(end.as_deref()))
 }
@@ -290,9 +300,9 @@ fn prefer(
 /// Fails unless the resource has exactly one current node.
 fn ban_where_it_runs(
     cluster: &mut Cluster,
-    wish: &Move<'_>,
+    request: &Move<'_>,
     rsc: RscIx,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let all = cluster.places(rsc, false);
     let promoted = cluster.view.sched.rscs[rsc].promotable.then(|| cluster.places(rsc, true));
@@ -300,13 +310,13 @@ fn ban_where_it_runs(
         ([node], _) | (_, Some([node])) => *node,
         (all, promoted) => {
             return Err(AdminError::Ambiguous {
-                resource: wish.resource.to_owned(),
+                resource: request.resource.to_owned(),
                 active: all.len(),
                 promoted: promoted.map(<[NodeIx]>::len),
             });
         }
     };
-    forbid(cluster, wish, node, tell)
+    add_ban(cluster, request, node, on_progress)
 }
 
 /// Removes the `cli-*` constraints of one or all resources whose id and node satisfy the predicate.
@@ -314,8 +324,8 @@ fn remove(
     cluster: &mut Cluster,
     resource: Option<&str>,
     expired: bool,
-    is_meant: &dyn Fn(&str, Option<&str>) -> bool,
-    tell: OnProgress<'_>,
+    is_selected: &dyn Fn(&str, Option<&str>) -> bool,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let cib = cluster.view.cib.clone();
     let all = cib.at(&["configuration", "constraints"]);
@@ -324,13 +334,13 @@ fn remove(
         if constraint.name() != "rsc_location"
             || !(id.starts_with(BAN) || id.starts_with(PREFER))
             || resource.is_some_and(|name| constraint.get("rsc") != Some(name))
-            || !is_meant(id, node_of(constraint))
-            || expired && !is_over(constraint)
+            || !is_selected(id, node_of(constraint))
+            || expired && !is_expired(constraint)
         {
             continue;
         }
         put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id))?;
-        tell(Progress::Removed { constraint: id.to_owned() });
+        on_progress(Progress::Removed { constraint: id.to_owned() });
     }
     Ok(())
 }
@@ -340,7 +350,7 @@ fn node_of(constraint: &Element) -> Option<&str> {
     constraint.get("node").or_else(in_rule)
 }
 
-fn is_over(constraint: &Element) -> bool {
+fn is_expired(constraint: &Element) -> bool {
     let now = clock::now();
     let end = constraint.descendants().find(|e| e.name() == "date_expression");
     let end = end

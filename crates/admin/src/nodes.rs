@@ -12,7 +12,7 @@ use status::View;
 use xml::Element;
 
 use crate::error::AdminError;
-use crate::source::{Call, CibLocation, OpenMode, PATIENCE, Source, result_code};
+use crate::source::{Call, CibLocation, OpenMode, STARTUP_TIMEOUT, Source, result_code};
 
 /// How long to wait for the controller's reply.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,7 +45,7 @@ pub fn local_name() -> Result<String, Rc> {
             return Ok(name);
         }
     }
-    let info = Controld::connect_patiently("crm_node", PATIENCE)
+    let info = Controld::connect_patiently("crm_node", STARTUP_TIMEOUT)
         .and_then(|mut controller| controller.node_info(None, None, TIMEOUT))
         .map_err(result_code)?;
     info.uname.ok_or(Rc::ENXIO)
@@ -62,7 +62,7 @@ pub fn on_this_host(location: &CibLocation, view: &View) -> Option<NodeIx> {
 }
 
 /// Whether `word` is an alias for the local node.
-pub fn is_here(word: &str) -> bool {
+pub fn is_local_alias(word: &str) -> bool {
     matches!(word, "localhost" | "auto")
 }
 
@@ -140,10 +140,10 @@ pub fn purge(location: &CibLocation, tool: &'static str, name: &str) -> Result<(
         }
     }
     let refused = |error: ClientError| AdminError::Refused(result_code(error));
-    Attrd::connect_patiently(tool, PATIENCE)
+    Attrd::connect_patiently(tool, STARTUP_TIMEOUT)
         .and_then(|mut attrd| attrd.remove_node(Some(name), None))
         .map_err(refused)?;
-    let mut controller = Controld::connect_patiently(tool, PATIENCE)
+    let mut controller = Controld::connect_patiently(tool, STARTUP_TIMEOUT)
         .map_err(|error| AdminError::NoController(result_code(error)))?;
     controller.forget_node(id, Some(name).filter(|_| id.is_none())).map_err(refused)?;
     let sender = envelope::sender(tool);

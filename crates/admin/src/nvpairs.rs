@@ -387,7 +387,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_are_made_fit() {
+    fn ids_are_sanitized() {
         for (text, id) in [
             ("a b", "a.b"),
             ("#health", "_health"),

@@ -53,15 +53,15 @@ pub struct Parameter<'a> {
     pub force: bool,
 }
 
-pub fn get(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<Option<String>, AdminError> {
-    let rsc = cluster.configured_as(wanted.resource)?;
-    let name = wanted.name;
+pub fn get(cluster: &Cluster, parameter: &Parameter<'_>) -> Result<Option<String>, AdminError> {
+    let rsc = cluster.configured_as(parameter.resource)?;
+    let name = parameter.name;
     let r = &cluster.view.sched.rscs[rsc];
     let own = |rsc: RscIx| {
         let all = cluster.view.parameters(rsc).into_iter();
         all.filter(|(key, _)| key == name).map(|(_, value)| value).next()
     };
-    Ok(match wanted.kind {
+    Ok(match parameter.kind {
         Kind::Element => cluster
             .configured(&cluster.config_id(rsc))
             .and_then(|element| element.get(name).map(str::to_owned)),
@@ -73,24 +73,27 @@ pub fn get(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<Option<String>, 
 
 pub fn set(
     cluster: &mut Cluster,
-    wanted: &Parameter<'_>,
+    parameter: &Parameter<'_>,
     value: &str,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let rsc = cluster.configured_as(wanted.resource)?;
-    let name = wanted.name;
-    if wanted.kind == Kind::Element {
+    let rsc = cluster.configured_as(parameter.resource)?;
+    let name = parameter.name;
+    if parameter.kind == Kind::Element {
         replace_element(cluster, rsc, |element| element.set(name, value))?;
-        tell(Progress::SetElement { name: name.to_owned(), value: value.to_owned() });
+        on_progress(Progress::SetElement { name: name.to_owned(), value: value.to_owned() });
         return Ok(());
     }
-    let target = better_target(cluster, rsc, wanted, "update", tell);
+    let target = resolve_target(cluster, rsc, parameter, "update", on_progress);
     // Also update group members that override the attribute.
     let sched = &cluster.view.sched;
-    if wanted.kind == Kind::Meta && sched.rscs[target].variant == Variant::Group && !wanted.force {
+    if parameter.kind == Kind::Meta
+        && sched.rscs[target].variant == Variant::Group
+        && !parameter.force
+    {
         for member in sched.rscs[target].children.clone() {
-            if !pairs(cluster, &cluster.config_id(member), wanted, false).is_empty() {
-                set_one(cluster, member, wanted, value, tell)?;
+            if !pairs(cluster, &cluster.config_id(member), parameter, false).is_empty() {
+                set_one(cluster, member, parameter, value, on_progress)?;
             }
         }
     }
@@ -98,9 +101,9 @@ pub fn set(
     let mut at = 0;
     while let Some(next) = queue.get(at).copied() {
         at += 1;
-        set_one(cluster, next, wanted, value, tell)?;
-        if wanted.recursive && wanted.kind == Kind::Meta {
-            for follower in followers(cluster, next) {
+        set_one(cluster, next, parameter, value, on_progress)?;
+        if parameter.recursive && parameter.kind == Kind::Meta {
+            for follower in colocated_resources(cluster, next) {
                 if !queue.contains(&follower) {
                     queue.push(follower);
                 }
@@ -113,28 +116,30 @@ pub fn set(
 /// Deletes a parameter. Succeeds if it is not set.
 pub fn delete(
     cluster: &mut Cluster,
-    wanted: &Parameter<'_>,
-    tell: OnProgress<'_>,
+    parameter: &Parameter<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let rsc = cluster.configured_as(wanted.resource)?;
-    let name = wanted.name;
-    if wanted.kind == Kind::Element {
+    let rsc = cluster.configured_as(parameter.resource)?;
+    let name = parameter.name;
+    if parameter.kind == Kind::Element {
         replace_element(cluster, rsc, |element| drop(element.unset(name)))?;
-        tell(Progress::UnsetElement { name: name.to_owned() });
+        on_progress(Progress::UnsetElement { name: name.to_owned() });
         return Ok(());
     }
-    let target = better_target(cluster, rsc, wanted, "delete", tell);
+    let target = resolve_target(cluster, rsc, parameter, "delete", on_progress);
     let id = cluster.config_id(target);
-    let Some(pair) = pairs(cluster, &id, wanted, false).into_iter().next() else { return Ok(()) };
+    let Some(pair) = pairs(cluster, &id, parameter, false).into_iter().next() else {
+        return Ok(());
+    };
     let data = Element::new("nvpair").with("id", pair.id.as_str()).with("name", name);
     change(cluster, "cib_delete", &data)?;
-    tell(Progress::Unset { resource: id, pair: pair.id, name: name.to_owned() });
+    on_progress(Progress::Unset { resource: id, pair: pair.id, name: name.to_owned() });
     Ok(())
 }
 
 /// The value configured on the resource itself, ignoring inherited values.
-pub(crate) fn own_value(cluster: &Cluster, wanted: &Parameter<'_>) -> Option<String> {
-    pairs(cluster, wanted.resource, wanted, false).into_iter().next().map(|pair| pair.value)
+pub(crate) fn own_value(cluster: &Cluster, parameter: &Parameter<'_>) -> Option<String> {
+    pairs(cluster, parameter.resource, parameter, false).into_iter().next().map(|pair| pair.value)
 }
 
 struct Pair {
@@ -144,15 +149,15 @@ struct Pair {
 }
 
 /// The matching pairs of a resource and, with `deep`, of its descendants.
-fn pairs(cluster: &Cluster, id: &str, wanted: &Parameter<'_>, deep: bool) -> Vec<Pair> {
+fn pairs(cluster: &Cluster, id: &str, parameter: &Parameter<'_>, deep: bool) -> Vec<Pair> {
     let Some(element) = cluster.configured(id) else { return Vec::new() };
     let is_id = |element: &Element, id: Option<&str>| id.is_none() || element.id() == id;
     let sets: Vec<&Element> =
         if deep { element.descendants().collect() } else { element.children().collect() };
     sets.into_iter()
-        .filter(|set| set.name() == wanted.kind.tag() && is_id(set, wanted.set))
+        .filter(|set| set.name() == parameter.kind.tag() && is_id(set, parameter.set))
         .flat_map(|set| set.children().map(move |pair| (set, pair)))
-        .filter(|(_, pair)| pair.get("name") == Some(wanted.name) && is_id(pair, wanted.pair))
+        .filter(|(_, pair)| pair.get("name") == Some(parameter.name) && is_id(pair, parameter.pair))
         .map(|(set, pair)| Pair {
             set: set.id().unwrap_or("").to_owned(),
             id: pair.id().unwrap_or("").to_owned(),
@@ -184,17 +189,17 @@ fn replace_element(
 }
 
 /// Chooses whether to change a meta-attribute on a clone or on its child, which inherits it.
-fn better_target(
+fn resolve_target(
     cluster: &Cluster,
     rsc: RscIx,
-    wanted: &Parameter<'_>,
-    doing: &'static str,
-    tell: OnProgress<'_>,
+    parameter: &Parameter<'_>,
+    action: &'static str,
+    on_progress: OnProgress<'_>,
 ) -> RscIx {
-    if wanted.force || wanted.kind != Kind::Meta {
+    if parameter.force || parameter.kind != Kind::Meta {
         return rsc;
     }
-    let (id, name) = (cluster.config_id(rsc), wanted.name.to_owned());
+    let (id, name) = (cluster.config_id(rsc), parameter.name.to_owned());
     let sched = &cluster.view.sched;
     let parent =
         sched.rscs[rsc].parent.filter(|parent| sched.rscs[*parent].variant == Variant::Clone);
@@ -204,23 +209,23 @@ fn better_target(
     };
     let scope = parent.map_or_else(|| id.clone(), |parent| cluster.config_id(parent));
     if parent.is_some() || child.is_some() {
-        let all = pairs(cluster, &scope, wanted, true);
+        let all = pairs(cluster, &scope, parameter, true);
         if all.len() > 1 {
             let pairs = all.into_iter().map(|pair| (pair.id, pair.value)).collect();
-            tell(Progress::Several { name: name.clone(), pairs });
+            on_progress(Progress::Several { name: name.clone(), pairs });
         }
     }
     if let Some(parent) = parent
-        && pairs(cluster, &id, wanted, false).is_empty()
+        && pairs(cluster, &id, parameter, false).is_empty()
     {
         let to = cluster.config_id(parent);
-        tell(Progress::OnParent { doing, name, parent: to, resource: id });
+        on_progress(Progress::OnParent { action, name, parent: to, resource: id });
         return parent;
     }
     if let Some(child) = child {
         let inner = cluster.config_id(child);
-        if !pairs(cluster, &inner, wanted, false).is_empty() {
-            tell(Progress::OnChild { doing, name, child: inner, resource: id });
+        if !pairs(cluster, &inner, parameter, false).is_empty() {
+            on_progress(Progress::OnChild { action, name, child: inner, resource: id });
             return child;
         }
     }
@@ -228,7 +233,7 @@ fn better_target(
 }
 
 /// The resources that are colocated with this one.
-fn followers(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
+fn colocated_resources(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
     let id = cluster.config_id(rsc);
     let constraints = cluster.view.cib.at(&["configuration", "constraints"]);
     let colocations = constraints.into_iter().flat_map(Element::children).filter(|child| {
@@ -243,20 +248,20 @@ fn followers(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
 fn set_one(
     cluster: &mut Cluster,
     rsc: RscIx,
-    wanted: &Parameter<'_>,
+    parameter: &Parameter<'_>,
     value: &str,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let (resource, element) = (cluster.config_id(rsc), cluster.element_name(rsc));
-    let (kind, name) = (wanted.kind.tag(), wanted.name);
-    let existing = pairs(cluster, &resource, wanted, false).into_iter().next();
+    let (kind, name) = (parameter.kind.tag(), parameter.name);
+    let existing = pairs(cluster, &resource, parameter, false).into_iter().next();
     let is_new = existing.is_none();
     let (set, pair) = match existing {
         Some(pair) => (pair.set, pair.id),
         None => {
-            let set = wanted.set.map_or_else(|| format!("{resource}-{kind}"), str::to_owned);
+            let set = parameter.set.map_or_else(|| format!("{resource}-{kind}"), str::to_owned);
             let usual = || sanitized_id(&format!("{set}-{name}"));
-            let pair = wanted.pair.map_or_else(usual, str::to_owned);
+            let pair = parameter.pair.map_or_else(usual, str::to_owned);
             (set, pair)
         }
     };
@@ -266,6 +271,6 @@ fn set_one(
     let data = Element::new(element.as_str()).with("id", resource.as_str()).with_child(attributes);
     change(cluster, "cib_modify", &data)?;
     let (name, value) = (name.to_owned(), value.to_owned());
-    tell(Progress::Set(Setting { element, resource, kind, set, pair, name, value, is_new }));
+    on_progress(Progress::Set(Setting { element, resource, kind, set, pair, name, value, is_new }));
     Ok(())
 }

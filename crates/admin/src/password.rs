@@ -10,21 +10,21 @@ use rustix::termios::{self, LocalModes, OptionalActions, Termios};
 const LEN_MAX: u64 = 1023;
 
 /// Disables terminal echo until dropped.
-struct Quiet {
+struct EchoGuard {
     before: Termios,
 }
 
-impl Quiet {
-    fn new() -> io::Result<Quiet> {
+impl EchoGuard {
+    fn new() -> io::Result<EchoGuard> {
         let before = termios::tcgetattr(io::stdin())?;
         let mut quiet = before.clone();
         quiet.local_modes.remove(LocalModes::ECHO);
         termios::tcsetattr(io::stdin(), OptionalActions::Flush, &quiet)?;
-        Ok(Quiet { before })
+        Ok(EchoGuard { before })
     }
 }
 
-impl Drop for Quiet {
+impl Drop for EchoGuard {
     fn drop(&mut self) {
         // If the terminal has been closed, nothing needs restoring.
         let _ = termios::tcsetattr(io::stdin(), OptionalActions::Flush, &self.before);
@@ -36,7 +36,7 @@ pub fn ask() -> Option<Password> {
     if !io::stdin().is_terminal() {
         return None;
     }
-    let quiet = Quiet::new().ok()?;
+    let quiet = EchoGuard::new().ok()?;
     eprint!("Password: ");
     io::stderr().flush().ok()?;
     let mut line = String::new();

@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_copy_is_read_by_nobody_else() {
+    fn the_copy_is_private() {
         let dir = std::env::temp_dir().join(format!("quorate-plan-{}", process::id()));
         let file = dir.join("shadow.plan-1");
         for _ in 0..2 {

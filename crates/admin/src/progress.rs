@@ -12,7 +12,7 @@ pub enum Progress {
     /// A resource may not run, or be promoted, on a node until the ban is cleared.
     Banned { constraint: String, resource: String, node: String, only_promoted: bool },
     /// A resource is banned from a node until it has stopped there.
-    HeldOff { constraint: String, resource: String, node: String },
+    TemporarilyBanned { constraint: String, resource: String, node: String },
     /// A restart is waiting for these resources to stop.
     Stopping { resources: Vec<String> },
     /// A restart is waiting for these resources to start.
@@ -42,9 +42,9 @@ pub enum Progress {
     /// Both a clone and its child have a value.
     Several { name: String, pairs: Vec<(String, String)> },
     /// The change is applied to the resource's parent clone.
-    OnParent { doing: &'static str, name: String, parent: String, resource: String },
+    OnParent { action: &'static str, name: String, parent: String, resource: String },
     /// The change is applied to the clone's child, which already has a value.
-    OnChild { doing: &'static str, name: String, child: String, resource: String },
+    OnChild { action: &'static str, name: String, child: String, resource: String },
 }
 
 /// A parameter that was set.
@@ -66,7 +66,7 @@ pub struct Setting {
 }
 
 impl Progress {
-    pub fn is_for_all(&self) -> bool {
+    pub fn is_shown_when_quiet(&self) -> bool {
         matches!(
             self,
             Progress::DryRun { .. }
@@ -84,17 +84,17 @@ impl Display for Progress {
         match self {
             Progress::Until { end } => write!(f, "Migration will take effect until: {end}"),
             Progress::Banned { constraint, resource, node, only_promoted } => {
-                let doing = if *only_promoted { "being promoted" } else { "running" };
+                let action = if *only_promoted { "being promoted" } else { "running" };
                 write!(
                     f,
                     "WARNING: Creating rsc_location constraint '{constraint}' with a score of \
                      -INFINITY for resource {resource} on {node}.\n\tThis will prevent {resource} \
-                     from {doing} on {node} until the constraint is removed using the clear option \
+                     from {action} on {node} until the constraint is removed using the clear option \
                      or by editing the CIB with an appropriate tool.\n\tThis will be the case even \
                      if {node} is the last node in the cluster"
                 )
             }
-            Progress::HeldOff { constraint, resource, node } => {
+            Progress::TemporarilyBanned { constraint, resource, node } => {
                 write!(f, "Keeping {resource} off {node} until it has stopped there: {constraint}")
             }
             Progress::Stopping { resources } => waiting(f, resources, "stop"),
@@ -130,13 +130,13 @@ impl Display for Progress {
                 writeln!(f, "Multiple attributes match name={name}")?;
                 pairs.iter().try_for_each(|(id, value)| writeln!(f, "  Value: {value} \t(id={id})"))
             }
-            Progress::OnParent { doing, name, parent, resource } => write!(
+            Progress::OnParent { action, name, parent, resource } => write!(
                 f,
-                "Performing {doing} of '{name}' on '{parent}', the parent of '{resource}'"
+                "Performing {action} of '{name}' on '{parent}', the parent of '{resource}'"
             ),
-            Progress::OnChild { doing, name, child, resource } => write!(
+            Progress::OnChild { action, name, child, resource } => write!(
                 f,
-                "A value for '{name}' already exists in child '{child}', performing {doing} on that \
+                "A value for '{name}' already exists in child '{child}', performing {action} on that \
                  instead of '{resource}'"
             ),
         }

@@ -19,14 +19,14 @@ pub fn cluster_state(location: &CibLocation, tool: &'static str) -> Result<View,
         let document = location.open(tool, OpenMode::ReadOnly)?.document()?;
         return Ok(View::new(document, now(), None));
     }
-    let live = ask_daemons(tool, None)?;
+    let live = query_daemons(tool, None)?;
     let document = location.open(tool, OpenMode::ReadOnly)?.document()?;
     Ok(View::new(document, now(), Some(live)))
 }
 
 /// Queries the local daemons for state that is not in the CIB. `node` is the local node's name, if
 /// already known.
-pub fn ask_daemons(tool: &'static str, node: Option<String>) -> Result<Live, Rc> {
+pub fn query_daemons(tool: &'static str, node: Option<String>) -> Result<Live, Rc> {
     let ping = Pacemakerd::connect(tool).and_then(|mut daemon| daemon.ping(Duration::from_secs(5)));
     let pacemakerd = match ping.map_err(result_code) {
         Ok(status) => Some((status.friendly().to_owned(), status.state.clone())),

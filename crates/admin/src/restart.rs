@@ -20,10 +20,10 @@ use crate::error::AdminError;
 use crate::moves;
 use crate::params::{self, Kind, Parameter};
 use crate::progress::{OnProgress, Progress};
-use crate::wait_idle::{self, Work};
+use crate::wait_idle::{self, IdleWatcher};
 
 /// Give up on pending actions after the controller was idle for this many consecutive polls.
-const IDLE_ENOUGH: u32 = 20;
+const IDLE_POLLS_MAX: u32 = 20;
 
 /// The arguments of a restart.
 pub struct Restart<'a> {
@@ -42,25 +42,26 @@ pub struct Restart<'a> {
 /// The temporary target role or ban is reverted even on error.
 pub fn restart(
     cluster: &mut Cluster,
-    wish: &Restart<'_>,
-    tell: OnProgress<'_>,
+    request: &Restart<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let Plan { hold, before, usual, held, stops } = Plan::of(cluster, wish)?;
+    let Plan { hold, before, baseline, held, stops } = Plan::of(cluster, request)?;
     let names: Vec<String> = stops.iter().map(|(unit, _)| unit.to_string()).collect();
-    let begun = hold.begin(cluster, tell);
+    let begun = hold.begin(cluster, on_progress);
     let stopped = begun.and_then(|()| {
-        tell(Progress::Stopping { resources: names.clone() });
-        let is_left = |now: &Count, place: &Place| now.at(place) > held.at(place);
-        wait(cluster, wish, &stops, is_left, AdminError::StillRunning)
+        on_progress(Progress::Stopping { resources: names.clone() });
+        let is_pending =
+            |now: &InstanceCounts, place: &ResourceOnNode| now.at(place) > held.at(place);
+        wait(cluster, request, &stops, is_pending, AdminError::StillRunning)
     });
-    hold.end(cluster, tell)?;
+    hold.end(cluster, on_progress)?;
     stopped?;
-    tell(Progress::Starting { resources: names });
-    let is_missing = |now: &Count, (unit, _): &Place| {
-        now.in_all(unit) < before.in_all(unit).min(usual.in_all(unit))
+    on_progress(Progress::Starting { resources: names });
+    let is_missing = |now: &InstanceCounts, (unit, _): &ResourceOnNode| {
+        now.total(unit) < before.total(unit).min(baseline.total(unit))
     };
-    wait(cluster, wish, &stops, is_missing, AdminError::NotStarted)?;
-    wait_idle::until_idle(&mut cluster.source, cluster.tool, wish.deadline)
+    wait(cluster, request, &stops, is_missing, AdminError::NotStarted)?;
+    wait_idle::until_idle(&mut cluster.source, cluster.tool, request.deadline)
 }
 
 /// One warning for each resource that will restart because of the configuration changes made since
@@ -83,7 +84,7 @@ pub fn warnings(cluster: &mut Cluster) -> Vec<String> {
         .collect()
 }
 
-fn scheduled_restarts(view: &View) -> BTreeSet<Place> {
+fn scheduled_restarts(view: &View) -> BTreeSet<ResourceOnNode> {
     let options = PlanOptions { input: scheduler_input(view), ..PlanOptions::default() };
     let changes = scheduler::schedule(&view.cib, options).changes;
     let restarts = changes.iter().filter_map(|item| match item {
@@ -102,61 +103,61 @@ fn scheduler_input(view: &View) -> scheduler::Input {
 
 /// The predicted effect of a restart.
 struct Plan {
-    hold: Hold,
+    hold: TemporaryStop,
     /// The current placement.
-    before: Count,
+    before: InstanceCounts,
     /// The placement that the cluster would reach without the restart.
-    usual: Count,
+    baseline: InstanceCounts,
     /// The placement while the resource is kept stopped.
-    held: Count,
+    held: InstanceCounts,
     /// What stops, and where.
-    stops: Vec<Place>,
+    stops: Vec<ResourceOnNode>,
 }
 
 impl Plan {
-    fn of(cluster: &Cluster, wish: &Restart<'_>) -> Result<Plan, AdminError> {
-        let (hold, parts) = Hold::for_restart(cluster, wish)?;
-        let before = Count::of(&cluster.view.sched.placement());
-        let mut paper = cluster.on_paper()?;
-        let usual = outcome(&paper);
-        hold.begin(&mut paper, &mut |_| {})?;
-        paper.refresh()?;
-        let held = outcome(&paper);
+    fn of(cluster: &Cluster, request: &Restart<'_>) -> Result<Plan, AdminError> {
+        let (hold, parts) = TemporaryStop::for_restart(cluster, request)?;
+        let before = InstanceCounts::of(&cluster.view.sched.placement());
+        let mut copy = cluster.in_memory()?;
+        let baseline = outcome(&copy);
+        hold.begin(&mut copy, &mut |_| {})?;
+        copy.refresh()?;
+        let held = outcome(&copy);
         let stops = before.lost_in(&held);
         if !stops.iter().any(|(unit, _)| parts.contains(unit)) {
-            return Err(AdminError::Unstoppable(wish.resource.to_owned()));
+            return Err(AdminError::Unstoppable(request.resource.to_owned()));
         }
-        Ok(Plan { hold, before, usual, held, stops })
+        Ok(Plan { hold, before, baseline, held, stops })
     }
 }
 
 /// A resource id, without instance number, and a node name.
-type Place = (EcoString, EcoString);
+type ResourceOnNode = (EcoString, EcoString);
 
 /// The number of active instances per resource and node.
-struct Count(BTreeMap<Place, usize>);
+struct InstanceCounts(BTreeMap<ResourceOnNode, usize>);
 
-impl Count {
-    fn of(placement: &Placement) -> Count {
+impl InstanceCounts {
+    fn of(placement: &Placement) -> InstanceCounts {
         let mut count = BTreeMap::new();
         for (unit, places) in &placement.0 {
             for (node, _) in places {
                 *count.entry((unit.clone(), node.clone())).or_default() += 1;
             }
         }
-        Count(count)
+        InstanceCounts(count)
     }
 
-    fn at(&self, place: &Place) -> usize {
+    fn at(&self, place: &ResourceOnNode) -> usize {
         self.0.get(place).copied().unwrap_or(0)
     }
 
-    fn in_all(&self, unit: &str) -> usize {
+    fn total(&self, unit: &str) -> usize {
         self.0.iter().filter(|((other, _), _)| other == unit).map(|(_, times)| times).sum()
     }
 
     /// The entries that have fewer instances in `other`.
-    fn lost_in(&self, other: &Count) -> Vec<Place> {
+    fn lost_in(&self, other: &InstanceCounts) -> Vec<ResourceOnNode> {
         self.0
             .iter()
             .filter(|(at, times)| other.at(at) < **times)
@@ -166,63 +167,63 @@ impl Count {
 }
 
 /// The placement after all scheduled actions have completed.
-fn outcome(cluster: &Cluster) -> Count {
+fn outcome(cluster: &Cluster) -> InstanceCounts {
     let input = scheduler_input(&cluster.view);
     let settled = whatif::settle(&cluster.view.cib, Play { input, brief: true, ..Play::default() });
-    Count::of(&settled.placement())
+    InstanceCounts::of(&settled.placement())
 }
 
 /// Waits until `is_pending` is false for all `places`. If the cluster goes idle first, `to_error`
 /// builds the error from the remaining ones.
 fn wait(
     cluster: &mut Cluster,
-    wish: &Restart<'_>,
-    places: &[Place],
-    is_left: impl Fn(&Count, &Place) -> bool,
-    left: fn(Vec<String>) -> AdminError,
+    request: &Restart<'_>,
+    places: &[ResourceOnNode],
+    is_pending: impl Fn(&InstanceCounts, &ResourceOnNode) -> bool,
+    to_error: fn(Vec<String>) -> AdminError,
 ) -> Result<(), AdminError> {
-    let mut work = Work::watch(&cluster.source, cluster.tool, IDLE_ENOUGH)?;
+    let mut watcher = IdleWatcher::watch(&cluster.source, cluster.tool, IDLE_POLLS_MAX)?;
     loop {
         // Check for idleness before reading the CIB, so that no final action is missed.
-        let is_over = work.is_over(&mut cluster.source)?;
+        let is_finished = watcher.is_finished(&mut cluster.source)?;
         cluster.refresh()?;
-        let now = Count::of(&cluster.view.sched.placement());
+        let now = InstanceCounts::of(&cluster.view.sched.placement());
         let rest: Vec<String> = (places.iter())
-            .filter(|place| is_left(&now, place))
+            .filter(|place| is_pending(&now, place))
             .map(|(unit, node)| format!("{unit} ({node})"))
             .collect();
         if rest.is_empty() {
             return Ok(());
         }
-        if (wish.is_interrupted)() {
+        if (request.is_interrupted)() {
             return Err(AdminError::Interrupted);
         }
-        if is_over {
-            return Err(left(rest));
+        if is_finished {
+            return Err(to_error(rest));
         }
-        if Instant::now() >= wish.deadline {
-            return Err(AdminError::Unsettled(work.pending));
+        if Instant::now() >= request.deadline {
+            return Err(AdminError::Unsettled(watcher.pending));
         }
-        std::thread::sleep(wait_idle::STEP);
+        std::thread::sleep(wait_idle::POLL_INTERVAL);
     }
 }
 
 /// The temporary change that makes the cluster stop a resource.
-enum Hold {
+enum TemporaryStop {
     /// `target-role=Stopped` on these resources, each listed with its previous value.
     Role(Vec<(String, Option<String>)>),
     /// A ban, for a restart on a single node.
     Ban { resource: String, node: String },
 }
 
-impl Hold {
+impl TemporaryStop {
     /// Chooses a change that stops only what was requested. Also returns the ids of the requested
     /// primitives.
     fn for_restart(
         cluster: &Cluster,
-        wish: &Restart<'_>,
-    ) -> Result<(Hold, BTreeSet<EcoString>), AdminError> {
-        let name = wish.resource;
+        request: &Restart<'_>,
+    ) -> Result<(TemporaryStop, BTreeSet<EcoString>), AdminError> {
+        let name = request.resource;
         let not_running = |node| AdminError::NotRunning { resource: name.to_owned(), node };
         let rsc = cluster.configured_as(name)?;
         let sched = &cluster.view.sched;
@@ -238,7 +239,7 @@ impl Hold {
             |rsc: &RscIx| matches!(sched.rscs[*rsc].variant, Variant::Clone | Variant::Bundle);
         let whole = iter::successors(Some(rsc), |rsc| sched.rscs[*rsc].parent).filter(is_several);
         let whole = whole.last();
-        let node = match wish.node {
+        let node = match request.node {
             Some(node) => Some(cluster.name_of(cluster.node(node)?)),
             // Naming a clone instance selects the node that it runs on.
             None if whole.is_some() && cluster.is_instance_name(rsc, name) => {
@@ -251,38 +252,44 @@ impl Hold {
             return Err(not_running(node));
         }
         let hold = match (whole, node) {
-            (Some(whole), Some(node)) => Hold::Ban { resource: cluster.config_id(whole), node },
-            _ => Hold::Role(own_roles(cluster, &cluster.config_id(rsc))),
+            (Some(whole), Some(node)) => {
+                TemporaryStop::Ban { resource: cluster.config_id(whole), node }
+            }
+            _ => TemporaryStop::Role(own_roles(cluster, &cluster.config_id(rsc))),
         };
         Ok((hold, parts))
     }
 
-    fn begin(&self, cluster: &mut Cluster, tell: OnProgress<'_>) -> Result<(), AdminError> {
+    fn begin(&self, cluster: &mut Cluster, on_progress: OnProgress<'_>) -> Result<(), AdminError> {
         match self {
-            Hold::Role(all) => all
-                .iter()
-                .try_for_each(|(id, _)| params::set(cluster, &target_role(id), "stopped", tell)),
-            Hold::Ban { resource, node } => moves::hold_off(cluster, resource, node, tell),
+            TemporaryStop::Role(all) => all.iter().try_for_each(|(id, _)| {
+                params::set(cluster, &target_role(id), "stopped", on_progress)
+            }),
+            TemporaryStop::Ban { resource, node } => {
+                moves::ban_temporarily(cluster, resource, node, on_progress)
+            }
         }
     }
 
     /// Reverts all changes, continuing after errors.
-    fn end(&self, cluster: &mut Cluster, tell: OnProgress<'_>) -> Result<(), AdminError> {
+    fn end(&self, cluster: &mut Cluster, on_progress: OnProgress<'_>) -> Result<(), AdminError> {
         // The pairs are looked up in `cluster.view`, which must be current.
         cluster.refresh()?;
         match self {
-            Hold::Role(all) => {
+            TemporaryStop::Role(all) => {
                 let mut result = Ok(());
                 for (id, old) in all {
                     let restored = match old {
-                        Some(old) => params::set(cluster, &target_role(id), old, tell),
-                        None => params::delete(cluster, &target_role(id), tell),
+                        Some(old) => params::set(cluster, &target_role(id), old, on_progress),
+                        None => params::delete(cluster, &target_role(id), on_progress),
                     };
                     result = result.and(restored);
                 }
                 result
             }
-            Hold::Ban { resource, node } => moves::let_back(cluster, resource, node, tell),
+            TemporaryStop::Ban { resource, node } => {
+                moves::lift_temporary_ban(cluster, resource, node, on_progress)
+            }
         }
     }
 }
@@ -394,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_named_and_what_needs_it_stops() {
+    fn only_the_resource_and_its_dependents_stop() {
         for (resource, node, want) in [
             ("a", None, &["a n1", "b n1", "c n1", "w n1"][..]),
             ("b", None, &["b n1", "c n1", "w n1"]),
@@ -411,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_restarted_is_left_alone() {
+    fn impossible_restarts_are_rejected() {
         let elsewhere = AdminError::NotRunning { resource: "w".into(), node: Some("n2".into()) };
         assert_eq!(stops("w", Some("n2")), Err(elsewhere));
         assert_eq!(stops("free", None), Err(AdminError::Unstoppable("free".into())));
@@ -430,8 +437,8 @@ mod tests {
             };
             let before = constraints(&cluster);
             let deadline = Instant::now();
-            let wish = Restart { resource, node, deadline, is_interrupted: &|| false };
-            let (hold, _) = Hold::for_restart(&cluster, &wish).unwrap();
+            let request = Restart { resource, node, deadline, is_interrupted: &|| false };
+            let (hold, _) = TemporaryStop::for_restart(&cluster, &request).unwrap();
             hold.begin(&mut cluster, &mut |_| {}).unwrap();
             hold.end(&mut cluster, &mut |_| {}).unwrap();
             cluster.refresh().unwrap();
@@ -443,8 +450,8 @@ mod tests {
     #[test]
     fn a_forced_move_of_a_promotable_clone_takes_its_primary_along() {
         let mut cluster = cluster();
-        let wish = Move { resource: "m", node: Some("n2"), force: true, ..Move::default() };
-        relocate(&mut cluster, &wish, &mut |_| {}).unwrap();
+        let request = Move { resource: "m", node: Some("n2"), force: true, ..Move::default() };
+        relocate(&mut cluster, &request, &mut |_| {}).unwrap();
         cluster.refresh().unwrap();
         let text = cluster.view.cib.at(&["configuration", "constraints"]).unwrap().to_text();
         assert!(text.contains("cli-ban-m-on-n1") && text.contains("cli-prefer-m"), "{text}");

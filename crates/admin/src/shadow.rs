@@ -14,15 +14,15 @@ use crate::source::{Call, CibLocation, OpenMode, call};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ShadowError {
     #[error("Could not access shadow instance '{0}': {1}")]
-    Unread(String, Rc),
+    ReadFailed(String, Rc),
     #[error("Shadow instance '{0}' is no XML: {1}")]
-    NoXml(String, String),
+    InvalidXml(String, String),
     #[error("Couldn't create user-specific shadow directory {0}: {1}")]
-    NoFolder(String, Rc),
+    CreateDirFailed(String, Rc),
     #[error("Could not create shadow instance '{0}': {1}")]
-    Unwritten(String, Rc),
+    WriteFailed(String, Rc),
     #[error("Could not remove shadow instance '{0}': {1}")]
-    Kept(String, Rc),
+    RemoveFailed(String, Rc),
     #[error("Shadow instance '{0}' holds no configuration")]
     Empty(String),
     #[error("Could not connect to CIB: {0}")]
@@ -43,8 +43,8 @@ pub fn names(location: &CibLocation) -> Vec<String> {
 
 pub fn read(location: &CibLocation, name: &str) -> Result<Element, ShadowError> {
     let text = std::fs::read_to_string(location.shadow_file(name))
-        .map_err(|error| ShadowError::Unread(name.to_owned(), Rc::of_io(&error)))?;
-    xml::parse(&text).map_err(|error| ShadowError::NoXml(name.to_owned(), error.to_string()))
+        .map_err(|error| ShadowError::ReadFailed(name.to_owned(), Rc::of_io(&error)))?;
+    xml::parse(&text).map_err(|error| ShadowError::InvalidXml(name.to_owned(), error.to_string()))
 }
 
 /// Creates or overwrites a shadow CIB.
@@ -54,7 +54,7 @@ pub fn save(location: &CibLocation, name: &str, document: &Element) -> Result<()
     // The CIB may contain passwords, so it must not be world-readable regardless of the caller's
     // umask.
     rustix::process::umask(Mode::from_raw_mode(0o026));
-    file_cib::save(&file, document).map_err(|rc| ShadowError::Unwritten(name.to_owned(), rc))
+    file_cib::save(&file, document).map_err(|rc| ShadowError::WriteFailed(name.to_owned(), rc))
 }
 
 /// Creates `~/.cib` with mode 0700 if needed. A directory named by `CIB_shadow_dir` is never
@@ -70,14 +70,14 @@ fn make_own_dir(location: &CibLocation, file: &Path) -> Result<(), ShadowError> 
     std::fs::DirBuilder::new()
         .mode(0o700)
         .create(dir)
-        .map_err(|error| ShadowError::NoFolder(dir.display().to_string(), Rc::of_io(&error)))
+        .map_err(|error| ShadowError::CreateDirFailed(dir.display().to_string(), Rc::of_io(&error)))
 }
 
 /// Deletes a shadow CIB. Succeeds if it does not exist.
 pub fn remove(location: &CibLocation, name: &str) -> Result<(), ShadowError> {
     match std::fs::remove_file(location.shadow_file(name)) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(ShadowError::Kept(name.to_owned(), Rc::of_io(&error)))
+            Err(ShadowError::RemoveFailed(name.to_owned(), Rc::of_io(&error)))
         }
         _ => Ok(()),
     }

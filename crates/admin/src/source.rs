@@ -25,18 +25,18 @@ pub use cib::FEATURE_SET;
 pub use cib::operation::call;
 
 /// How long to wait for a daemon that is still starting.
-pub const PATIENCE: Duration = Duration::from_secs(5);
+pub const STARTUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The default timeout for a reply from the CIB manager.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Separates tool and resource in the client name when a resource agent runs a tool. This
 /// distinguishes an agent's changes from an administrator's.
-pub const AGENT: char = '@';
+pub const AGENT_SEPARATOR: char = '@';
 
 /// The client name recorded with changes: `TOOL`, or `TOOL@RESOURCE` inside a resource agent.
 fn client_name(tool: &str) -> String {
-    match variable("OCF_RESOURCE_INSTANCE") {
-        Some(resource) => format!("{tool}{AGENT}{resource}"),
+    match env_var("OCF_RESOURCE_INSTANCE") {
+        Some(resource) => format!("{tool}{AGENT_SEPARATOR}{resource}"),
         None => tool.to_owned(),
     }
 }
@@ -63,7 +63,7 @@ pub struct Call<'a> {
 }
 
 #[derive(Clone, Debug)]
-pub struct Answer {
+pub struct Reply {
     pub rc: Rc,
     /// The requested data, or details of a failure.
     pub output: Option<Element>,
@@ -82,7 +82,7 @@ pub struct Source {
     timeout: Duration,
 }
 
-fn variable(name: &str) -> Option<String> {
+fn env_var(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
@@ -118,11 +118,11 @@ impl CibLocation {
     /// The CIB that the `CIB_*` environment variables select.
     pub fn from_environment() -> CibLocation {
         CibLocation {
-            shadow: variable("CIB_shadow"),
-            shadow_dir: variable("CIB_shadow_dir").map(PathBuf::from),
-            file: variable("CIB_file"),
+            shadow: env_var("CIB_shadow"),
+            shadow_dir: env_var("CIB_shadow_dir").map(PathBuf::from),
+            file: env_var("CIB_file"),
             remote: Target::from_environment(|name| std::env::var(name).ok()),
-            user: variable("CIB_user"),
+            user: env_var("CIB_user"),
             typed_password: Arc::default(),
         }
     }
@@ -148,9 +148,9 @@ impl CibLocation {
         if uid == 0 || user_name(uid).as_deref() == Some("hacluster") {
             return base::paths::CIB.path().to_owned();
         }
-        match variable("HOME").map(PathBuf::from).or_else(|| account::home(uid)) {
+        match env_var("HOME").map(PathBuf::from).or_else(|| account::home(uid)) {
             Some(home) => home.join(".cib"),
-            None => variable("TMPDIR").map_or_else(|| "/tmp".into(), PathBuf::from),
+            None => env_var("TMPDIR").map_or_else(|| "/tmp".into(), PathBuf::from),
         }
     }
 
@@ -219,19 +219,20 @@ impl Source {
     }
 
     /// A CIB whose changes are not saved.
-    pub(crate) fn on_paper(document: Arc<Element>) -> Source {
-        Source { inner: Inner::File(FileCib::on_paper(document)), user: None, timeout: TIMEOUT }
+    pub(crate) fn in_memory(document: Arc<Element>) -> Source {
+        Source { inner: Inner::File(FileCib::in_memory(document)), user: None, timeout: TIMEOUT }
     }
 
     fn open_local(tool: &str, mode: OpenMode, user: Option<String>) -> Result<Source, Rc> {
         let service = if mode == OpenMode::ReadWrite { "cib_rw" } else { "cib_ro" };
-        let live =
-            Live::connect_patiently(service, &client_name(tool), PATIENCE).map_err(|error| {
+        let live = Live::connect_patiently(service, &client_name(tool), STARTUP_TIMEOUT).map_err(
+            |error| {
                 if matches!(error, ClientError::Untrusted { .. }) {
                     print_error(&error.to_string());
                 }
                 no_connection(error)
-            })?;
+            },
+        )?;
         Ok(Source { inner: Inner::Live(Box::new(live)), user, timeout: TIMEOUT })
     }
 
@@ -272,8 +273,8 @@ impl Source {
     ///
     /// # Errors
     /// The request could not be processed at all. The result of the operation itself is in the
-    /// [`Answer`].
-    pub fn call(&mut self, call: &Call<'_>) -> Result<Answer, Rc> {
+    /// [`Reply`].
+    pub fn call(&mut self, call: &Call<'_>) -> Result<Reply, Rc> {
         match &mut self.inner {
             Inner::File(file) => file.call(call, self.user.as_deref()),
             Inner::Live(live) | Inner::Remote(live) => {
@@ -286,12 +287,12 @@ impl Source {
                     host: call.host,
                 };
                 Ok(match live.call(op, &request, self.timeout) {
-                    Ok(output) => Answer { rc: Rc::OK, output },
+                    Ok(output) => Reply { rc: Rc::OK, output },
                     Err(failure) => {
                         if failure.rc == Rc::EMSGSIZE {
-                            print_error(&too_long(call));
+                            print_error(&too_long_message(call));
                         }
-                        Answer { rc: failure.rc, output: failure.output }
+                        Reply { rc: failure.rc, output: failure.output }
                     }
                 })
             }
@@ -325,7 +326,7 @@ impl Source {
 }
 
 /// The error message for a request that exceeds the IPC size limit.
-fn too_long(call: &Call<'_>) -> String {
+fn too_long_message(call: &Call<'_>) -> String {
     let limit = default_buffer();
     let size = call.data.map_or(0, |data| frame::compress(&data.to_text()).len());
     // Allow for the message envelope and round up to whole MiB.
@@ -369,11 +370,11 @@ pub fn order_counters(document: &mut Element) {
 
 /// CIBs compress by a factor of 10 to 100. A file that exceeds this ratio is rejected as a
 /// decompression bomb.
-const UNPACKED_TIMES: usize = 1000;
+const COMPRESSION_RATIO_MAX: usize = 1000;
 /// The ratio limit applies only above this decompressed size.
-const UNPACKED_MIN: usize = 16 << 20;
+const RATIO_LIMIT_THRESHOLD: usize = 16 << 20;
 
-fn is_packed(path: &Path) -> bool {
+fn is_compressed(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "bz2")
 }
 
@@ -381,13 +382,14 @@ fn is_packed(path: &Path) -> bool {
 ///
 /// # Errors
 /// Invalid bzip2 data, invalid text, or more than [`TEXT_MAX`](base::limits::TEXT_MAX) bytes.
-pub fn text_of(path: &Path, bytes: Vec<u8>) -> io::Result<String> {
-    if is_packed(path) {
-        let most = bytes.len().saturating_mul(UNPACKED_TIMES).max(UNPACKED_MIN) as u64;
-        let mut plain = MultiBzDecoder::new(bytes.as_slice()).take(most + 1);
+pub fn decode_file(path: &Path, bytes: Vec<u8>) -> io::Result<String> {
+    if is_compressed(path) {
+        let limit =
+            bytes.len().saturating_mul(COMPRESSION_RATIO_MAX).max(RATIO_LIMIT_THRESHOLD) as u64;
+        let mut plain = MultiBzDecoder::new(bytes.as_slice()).take(limit + 1);
         let text = xml::read(&mut plain);
         if plain.limit() == 0 {
-            let why = format!("it unpacks to more than {UNPACKED_TIMES} times its size");
+            let why = format!("it unpacks to more than {COMPRESSION_RATIO_MAX} times its size");
             return Err(io::Error::new(io::ErrorKind::InvalidData, why));
         }
         text
@@ -396,29 +398,29 @@ pub fn text_of(path: &Path, bytes: Vec<u8>) -> io::Result<String> {
     }
 }
 
-/// The inverse of [`text_of`].
-pub fn packed(path: &Path, text: String) -> io::Result<Vec<u8>> {
-    if !is_packed(path) {
+/// The inverse of [`decode_file`].
+pub fn encode_file(path: &Path, text: String) -> io::Result<Vec<u8>> {
+    if !is_compressed(path) {
         return Ok(text.into_bytes());
     }
-    let mut packed = Vec::new();
-    BzEncoder::new(text.as_bytes(), Compression::new(5)).read_to_end(&mut packed)?;
-    Ok(packed)
+    let mut bytes = Vec::new();
+    BzEncoder::new(text.as_bytes(), Compression::new(5)).read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
 
-pub(crate) fn make_room_for(path: &Path) {
+pub(crate) fn preallocate_heap_for(path: &Path) {
     if let Ok(file) = std::fs::metadata(path) {
         // CIBs compress by a factor of 10 or more.
-        let times = if is_packed(path) { 10 } else { 1 };
-        crate::heap::make_room(file.len().saturating_mul(times));
+        let times = if is_compressed(path) { 10 } else { 1 };
+        crate::heap::preallocate_heap(file.len().saturating_mul(times));
     }
 }
 
 /// Reads an XML file in its declared encoding, decompressing it if the name ends in `.bz2`.
 pub fn read_file(path: &str) -> io::Result<String> {
     let path = Path::new(path);
-    make_room_for(path);
-    text_of(path, crate::in_place::read(path)?.0)
+    preallocate_heap_for(path);
+    decode_file(path, crate::in_place::read(path)?.0)
 }
 
 pub fn read_stdin() -> io::Result<String> {

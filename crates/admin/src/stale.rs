@@ -10,7 +10,7 @@ use xml::Element;
 
 use crate::nodes::Node;
 use crate::nvpairs::AttributeError;
-use crate::source::{Call, PATIENCE, Source, call, result_code};
+use crate::source::{Call, STARTUP_TIMEOUT, Source, call, result_code};
 
 /// A transient attribute in the CIB.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub(crate) struct Pair {
 pub(crate) fn in_document(
     source: &mut Source,
     node: &Node,
-    is_meant: &dyn Fn(&str) -> bool,
+    is_selected: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<Pair>, AttributeError> {
     let quote = if node.id.contains('\'') { '"' } else { '\'' };
     let xpath = format!("//node_state[@id={quote}{}{quote}]/transient_attributes", node.id);
@@ -46,7 +46,7 @@ pub(crate) fn in_document(
         let get = |name: &str| pair.get(name).unwrap_or("").to_owned();
         Pair { id: get("id"), name: get("name"), value: get("value") }
     });
-    Ok(pairs.filter(|pair| is_meant(&pair.name)).collect())
+    Ok(pairs.filter(|pair| is_selected(&pair.name)).collect())
 }
 
 /// Removes a node's matching stale attributes. Call this before deleting through the attribute
@@ -55,14 +55,14 @@ pub fn remove(
     source: &mut Source,
     tool: &'static str,
     node: &Node,
-    is_meant: &dyn Fn(&str) -> bool,
+    is_selected: &dyn Fn(&str) -> bool,
 ) -> Result<(), AttributeError> {
-    let found = in_document(source, node, is_meant)?;
+    let found = in_document(source, node, is_selected)?;
     if found.is_empty() {
         return Ok(());
     }
     let asked = |error| AttributeError::Cib(result_code(error));
-    let mut attrd = Attrd::connect_patiently(tool, PATIENCE).map_err(asked)?;
+    let mut attrd = Attrd::connect_patiently(tool, STARTUP_TIMEOUT).map_err(asked)?;
     for pair in found {
         let known = attrd.query(&pair.name, Some(&node.name)).map_err(asked)?;
         if known.is_some_and(|values| values.iter().any(|(_, value)| value.is_some())) {

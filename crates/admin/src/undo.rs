@@ -16,10 +16,10 @@ pub enum UndoError {
     Unknown(CibVersion),
     /// The journal has a gap because this node was offline, or is unreadable.
     #[error("this node does not know what was before change {}: try another one", number(*.0))]
-    Broken(CibVersion),
+    JournalGap(CibVersion),
     /// The latest change is not in the journal yet.
     #[error("the configuration was changed a moment ago: try again in some seconds")]
-    Behind,
+    JournalBehind,
     /// A later change conflicts, or the cluster rejected the patch.
     #[error(transparent)]
     Commit(#[from] CommitError),
@@ -51,46 +51,47 @@ pub fn version_of(number: &str) -> Option<CibVersion> {
 }
 
 /// Whether a change by this client was made by an administrator, rather than by the controller or a
-/// resource agent ([`source::AGENT`]).
+/// resource agent ([`source::AGENT_SEPARATOR`]).
 pub fn is_manual(client: &str) -> bool {
-    client != "crmd" && !client.contains(source::AGENT)
+    client != "crmd" && !client.contains(source::AGENT_SEPARATOR)
 }
 
 /// The last change that an administrator made.
-pub fn last_by_hand(journal: &Journal) -> Option<CibVersion> {
+pub fn last_manual_change(journal: &Journal) -> Option<CibVersion> {
     journal.changes().find(|change| is_manual(&change.client)).map(|change| change.version)
 }
 
 /// Undoes a change while preserving later ones. Returns a message for each value that could not be
 /// restored.
 pub fn undo(
-    keeper: &mut dyn CibStore,
+    store: &mut dyn CibStore,
     journal: &Journal,
     version: CibVersion,
 ) -> Result<Vec<String>, UndoError> {
-    let now = keeper.read().map_err(CommitError::Refused)?;
+    let now = store.read().map_err(CommitError::Refused)?;
     let (mut before, after) = journal.around(&now, version).map_err(|missing| match missing {
         Missing::Unknown => UndoError::Unknown(version),
-        Missing::Broken => UndoError::Broken(version),
-        Missing::Behind => UndoError::Behind,
+        Missing::Broken => UndoError::JournalGap(version),
+        Missing::Behind => UndoError::JournalBehind,
     })?;
-    let mut left = Vec::new();
-    keep_passwords(&mut before, &after, &mut left);
-    change::commit(keeper, &after, &before)?;
-    Ok(left)
+    let mut not_restored = Vec::new();
+    keep_passwords(&mut before, &after, &mut not_restored);
+    change::commit(store, &after, &before)?;
+    Ok(not_restored)
 }
 
 /// The journal does not store old passwords, so keep the current ones.
-fn keep_passwords(before: &mut Element, after: &Element, left: &mut Vec<String>) {
+fn keep_passwords(before: &mut Element, after: &Element, not_restored: &mut Vec<String>) {
     before.retain_children(|pair| {
         let is_lost = pair.name() == "nvpair" && pair.get("value") == Some(HIDDEN);
         let is_there = || with_id(after, pair.id().unwrap_or_default()).is_some();
-        let goes = is_lost && !is_there();
-        if goes {
+        let is_dropped = is_lost && !is_there();
+        if is_dropped {
             let name = pair.get("name").unwrap_or_default();
-            left.push(format!("`{name}` has to be set again: former passwords are not kept"));
+            not_restored
+                .push(format!("`{name}` has to be set again: former passwords are not kept"));
         }
-        !goes
+        !is_dropped
     });
     for child in before.children_mut() {
         if child.name() == "nvpair" && child.get("value") == Some(HIDDEN) {
@@ -99,10 +100,11 @@ fn keep_passwords(before: &mut Element, after: &Element, left: &mut Vec<String>)
             if let Some(value) = value.map(str::to_owned) {
                 child.set("value", value);
                 let name = child.get("name").unwrap_or_default();
-                left.push(format!("`{name}` stays as it is: former passwords are not kept"));
+                not_restored
+                    .push(format!("`{name}` stays as it is: former passwords are not kept"));
             }
         }
-        keep_passwords(child, after, left);
+        keep_passwords(child, after, not_restored);
     }
 }
 
@@ -111,7 +113,7 @@ const SHOWN_MAX: usize = 200;
 
 /// Like [`describe`], but for a terminal: line breaks are escaped and long values truncated.
 pub fn summarize(before: &Element, after: &Element) -> Vec<String> {
-    let mut all = describe(&brief(before), &brief(after));
+    let mut all = describe(&truncated(before), &truncated(after));
     for line in &mut all {
         *line = base::text::shown_line(line).into_owned();
     }
@@ -120,11 +122,11 @@ pub fn summarize(before: &Element, after: &Element) -> Vec<String> {
 
 /// A copy of the CIB with long values truncated. Values that differ only in the removed part remain
 /// distinct.
-fn brief(cib: &Element) -> Element {
-    let mut brief = cib.clone();
+fn truncated(cib: &Element) -> Element {
+    let mut truncated = cib.clone();
     let is_long = |value: &str| value.len() > SHOWN_MAX && value.chars().count() > SHOWN_MAX;
     if cib.descendants().any(|one| one.get("value").is_some_and(is_long)) {
-        brief.for_each_mut(&mut |one| {
+        truncated.for_each_mut(&mut |one| {
             let Some(value) = one.get("value").filter(|value| is_long(value)) else { return };
             let start: String = value.chars().take(SHOWN_MAX).collect();
             let digest = cib::digest::md5_hex(value);
@@ -132,7 +134,7 @@ fn brief(cib: &Element) -> Element {
             one.set("value", format!("{start}… ({length} characters, MD5 {})", &digest[..8]));
         });
     }
-    brief
+    truncated
 }
 
 /// Describes a change, one line per object.
@@ -217,7 +219,7 @@ fn owner(path: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::change::Refusal;
+    use crate::change::PatchError;
 
     struct Memory {
         cib: Element,
@@ -229,9 +231,9 @@ mod tests {
             Ok(self.cib.clone())
         }
 
-        fn patch(&mut self, patch: &Element) -> Result<(), Refusal> {
+        fn patch(&mut self, patch: &Element) -> Result<(), PatchError> {
             let mut new =
-                patch::apply(&self.cib, patch).map_err(|rc| Refusal::Other(rc.to_string()))?;
+                patch::apply(&self.cib, patch).map_err(|rc| PatchError::Other(rc.to_string()))?;
             // The CIB manager increments the epoch for every configuration change.
             new.set("epoch", (CibVersion::of(&self.cib).epoch + 1).to_string());
             self.becomes(new);
@@ -281,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_taken_back_and_what_came_after_it_stays() {
+    fn undo_preserves_later_changes() {
         let mut cluster = Memory::new(&dummy("a", "1"));
         let second = cluster.change(&(dummy("a", "1") + &dummy("b", "1")));
         let third = cluster.change(&(dummy("a", "2") + &dummy("b", "1")));
@@ -290,8 +292,8 @@ mod tests {
         let all = cluster.resources();
         assert!(!all.contains("id=\"b\"") && all.contains("value=\"2\""), "{all}");
         let journal = cluster.journal.clone();
-        let left = undo(&mut cluster, &journal, third).unwrap();
-        assert_eq!(left, ["`password` stays as it is: former passwords are not kept"]);
+        let not_restored = undo(&mut cluster, &journal, third).unwrap();
+        assert_eq!(not_restored, ["`password` stays as it is: former passwords are not kept"]);
         let all = cluster.resources();
         assert!(all.contains("value=\"1\"") && all.contains("secret2"), "{all}");
         let unknown = CibVersion { epoch: 77, ..CibVersion::default() };
@@ -302,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn later_changes_of_the_same_stand_in_the_way() {
+    fn conflicting_later_changes_prevent_undo() {
         let mut cluster = Memory::new(&dummy("a", "1"));
         let second = cluster.change(&dummy("a", "2"));
         cluster.change(&dummy("a", "3"));
@@ -313,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_are_told_without_passwords() {
+    fn descriptions_mask_passwords() {
         let mut cluster = Memory::new(&dummy("a", "1"));
         cluster.change(&(dummy("a", "2") + &dummy("b", "1")));
         cluster.change(&dummy("b", "1"));
@@ -334,19 +336,19 @@ mod tests {
     }
 
     #[test]
-    fn what_controllers_and_agents_write_is_not_the_last_change_by_hand() {
+    fn changes_by_controllers_and_agents_are_not_manual() {
         let mut cluster = Memory::new("");
-        assert_eq!(last_by_hand(&cluster.journal), None);
+        assert_eq!(last_manual_change(&cluster.journal), None);
         let mine = cluster.change(&dummy("a", "1"));
         for (n, client) in ["crmd", "crm_attribute@db"].iter().enumerate() {
             cluster.cib.set("update-client", *client);
             cluster.change(&dummy("a", &n.to_string()));
-            assert_eq!(last_by_hand(&cluster.journal), Some(mine), "{client}");
+            assert_eq!(last_manual_change(&cluster.journal), Some(mine), "{client}");
         }
     }
 
     #[test]
-    fn a_value_cannot_pass_for_another_change_and_is_cut() {
+    fn values_are_escaped_and_truncated() {
         let forged = "x\n999  Wed Dec 23 03:00:00 2026  crm by alice on n9";
         let long = "y".repeat(100_000);
         let mut cluster = Memory::new(&dummy("a", "1"));
@@ -364,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_of_changes_are_read_as_they_are_shown() {
+    fn change_numbers_round_trip() {
         for (word, fields) in [("42", [0, 42, 0]), ("1.7", [1, 7, 0]), ("42+3", [0, 42, 3])] {
             let version = version_of(word).unwrap();
             assert_eq!((version.fields(), number(version).as_str()), (fields, word));

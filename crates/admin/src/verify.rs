@@ -54,7 +54,7 @@ pub fn verify(mut cib: Element, words: Words) -> Findings {
     found.extend(broken);
     let messages = match words {
         Words::Pacemaker2 => found,
-        Words::Newest => messages::in_new_words(&found),
+        Words::Newest => messages::in_newest_wording(&found),
     };
     Findings { problems: Vec::new(), messages }
 }

@@ -10,16 +10,20 @@ use status::clock;
 use xml::Element;
 
 use crate::error::AdminError;
-use crate::source::{CibLocation, OpenMode, PATIENCE, Source, result_code};
+use crate::source::{CibLocation, OpenMode, STARTUP_TIMEOUT, Source, result_code};
 
-pub const STEP: Duration = Duration::from_millis(500);
+pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(3600);
 /// Ignore pending actions after the controller was idle for this many consecutive polls.
-const IDLE_ENOUGH: u32 = 4;
+const IDLE_POLLS_MAX: u32 = 4;
 
 /// Opens the CIB and calls [`until_idle`].
-pub fn wait(location: &CibLocation, tool: &'static str, span: Duration) -> Result<(), AdminError> {
-    let deadline = Instant::now() + span;
+pub fn wait(
+    location: &CibLocation,
+    tool: &'static str,
+    timeout: Duration,
+) -> Result<(), AdminError> {
+    let deadline = Instant::now() + timeout;
     let mut source = location.open(tool, OpenMode::ReadOnly).map_err(AdminError::Refused)?;
     until_idle(&mut source, tool, deadline)
 }
@@ -33,48 +37,48 @@ pub fn until_idle(
     tool: &'static str,
     deadline: Instant,
 ) -> Result<(), AdminError> {
-    let mut work = Work::watch(source, tool, IDLE_ENOUGH)?;
-    while !work.is_over(source)? {
+    let mut watcher = IdleWatcher::watch(source, tool, IDLE_POLLS_MAX)?;
+    while !watcher.is_finished(source)? {
         if Instant::now() >= deadline {
-            return Err(AdminError::Unsettled(work.pending));
+            return Err(AdminError::Unsettled(watcher.pending));
         }
-        std::thread::sleep(STEP);
+        std::thread::sleep(POLL_INTERVAL);
     }
     Ok(())
 }
 
 /// Polls both the DC and the scheduler. Neither is enough alone: the DC may not have seen a CIB
 /// change yet, and it never executes some scheduled actions.
-pub(crate) struct Work {
+pub(crate) struct IdleWatcher {
     /// `None` if the CIB is a file.
     controller: Option<Controld>,
     idle: u32,
-    idle_enough: u32,
+    idle_polls_max: u32,
     /// The pending actions at the last poll.
     pub(crate) pending: Vec<String>,
 }
 
-impl Work {
+impl IdleWatcher {
     /// Pending actions are ignored once the DC has been idle for `idle_polls_max` consecutive
     /// polls.
     pub(crate) fn watch(
         source: &Source,
         tool: &'static str,
-        idle_enough: u32,
-    ) -> Result<Work, AdminError> {
+        idle_polls_max: u32,
+    ) -> Result<IdleWatcher, AdminError> {
         let controller = match source.is_live() {
             true => Some(
-                Controld::connect_patiently(tool, PATIENCE)
-                    .map_err(|error| AdminError::Unasked(result_code(error)))?,
+                Controld::connect_patiently(tool, STARTUP_TIMEOUT)
+                    .map_err(|error| AdminError::ControllerRequestFailed(result_code(error)))?,
             ),
             false => None,
         };
-        Ok(Work { controller, idle: 0, idle_enough, pending: Vec::new() })
+        Ok(IdleWatcher { controller, idle: 0, idle_polls_max, pending: Vec::new() })
     }
 
     /// Polls once. Returns whether the cluster has finished all actions that it is going to
     /// execute.
-    pub(crate) fn is_over(&mut self, source: &mut Source) -> Result<bool, AdminError> {
+    pub(crate) fn is_finished(&mut self, source: &mut Source) -> Result<bool, AdminError> {
         let ping = self.controller.as_mut().map(|controller| {
             controller
                 .ping(None, Duration::from_secs(5))
@@ -86,11 +90,11 @@ impl Work {
             Some(Ok(state)) => state == "S_IDLE",
             // The cluster has no DC; an election will follow.
             Some(Err(Rc::ETIMEDOUT)) => false,
-            Some(Err(rc)) => return Err(AdminError::Unasked(rc)),
+            Some(Err(rc)) => return Err(AdminError::ControllerRequestFailed(rc)),
         };
         self.idle = if is_idle { self.idle + 1 } else { 0 };
-        self.pending = pending_actions(source.document().map_err(AdminError::Unread)?);
-        let has_given_up = source.is_live() && self.idle >= self.idle_enough;
+        self.pending = pending_actions(source.document().map_err(AdminError::ReadFailed)?);
+        let has_given_up = source.is_live() && self.idle >= self.idle_polls_max;
         Ok(is_idle && (self.pending.is_empty() || has_given_up))
     }
 }

@@ -19,14 +19,14 @@ fn document(after: i64, states: &[State<'_>]) -> Element {
         let (ccm, crmd, join) =
             if *is_there { ("true", "online", "member") } else { ("false", "offline", "down") };
         let mut ops = String::new();
-        for (call, (task, rc, at, took)) in operations.iter().enumerate() {
+        for (call, (task, rc, at, duration_ms)) in operations.iter().enumerate() {
             let interval = if *task == "monitor" { 10_000 } else { 0 };
             let id = if interval > 0 { "web_monitor_10000" } else { "web_last_0" };
             ops.push_str(&format!(
                 "<lrm_rsc_op id='{id}' operation_key='web_{task}_{interval}' operation='{task}' \
                  crm_feature_set='3.16.1' transition-key='1:1:0:x' transition-magic='0:{rc};1:1:0:x' \
                  call-id='{call}' rc-code='{rc}' op-status='0' interval='{interval}' \
-                 last-rc-change='{}' exec-time='{took}'/>",
+                 last-rc-change='{}' exec-time='{duration_ms}'/>",
                 BEGUN + at
             ));
         }
@@ -70,7 +70,7 @@ impl Evidence for Inputs {
 }
 
 /// The last document is the current CIB; the others are scheduler inputs.
-fn told(documents: Vec<Element>) -> Option<Incident> {
+fn last_incident(documents: Vec<Element>) -> Option<Incident> {
     let transitions: Vec<Transition> = documents[..documents.len() - 1]
         .iter()
         .enumerate()
@@ -88,17 +88,19 @@ fn told(documents: Vec<Element>) -> Option<Incident> {
 }
 
 const STARTED: (&str, i32, i64, i64) = ("start", 0, -100, 10);
-const WELL: (&str, i32, i64, i64) = ("monitor", 0, -99, 10);
+const MONITOR_OK: (&str, i32, i64, i64) = ("monitor", 0, -99, 10);
 
 #[test]
-fn a_lost_node_and_what_became_of_its_service() {
-    let before = document(-100, &[("n1", true, &[STARTED, WELL]), ("n2", true, &[])]);
-    let lost = document(0, &[("n1", false, &[STARTED, WELL]), ("n2", true, &[])]);
-    let after =
-        document(9, &[("n1", false, &[STARTED, WELL]), ("n2", true, &[("start", 0, 1, 2500)])]);
-    let incident = told(vec![before, lost, after]).unwrap();
-    assert_eq!(incident.troubles, [Problem::Lost("n1".into())]);
-    let story = incident.report((BEGUN + 60) * 1000);
+fn a_lost_node_is_reported_with_its_failover() {
+    let before = document(-100, &[("n1", true, &[STARTED, MONITOR_OK]), ("n2", true, &[])]);
+    let lost = document(0, &[("n1", false, &[STARTED, MONITOR_OK]), ("n2", true, &[])]);
+    let after = document(
+        9,
+        &[("n1", false, &[STARTED, MONITOR_OK]), ("n2", true, &[("start", 0, 1, 2500)])],
+    );
+    let incident = last_incident(vec![before, lost, after]).unwrap();
+    assert_eq!(incident.problems, [Problem::Lost("n1".into())]);
+    let report_text = incident.report((BEGUN + 60) * 1000);
     for line in [
         "  failed   n1 was lost",
         "  decided  start web on n2",
@@ -106,26 +108,34 @@ fn a_lost_node_and_what_became_of_its_service() {
         "  now      n1 is still away",
         "  more     crm history transition n2:1",
     ] {
-        assert!(story.iter().any(|told| told == line), "{line}\n{}", story.join("\n"));
+        assert!(
+            report_text.iter().any(|actual| actual == line),
+            "{line}\n{}",
+            report_text.join("\n")
+        );
     }
     let changed = "by root on n1 with crm: web: port=80, and 1 more";
-    assert!(story.iter().any(|told| told.ends_with(changed)), "{}", story.join("\n"));
+    assert!(
+        report_text.iter().any(|actual| actual.ends_with(changed)),
+        "{}",
+        report_text.join("\n")
+    );
 }
 
 #[test]
-fn a_failed_service_is_news_once() {
+fn a_recorded_failure_is_only_one_incident() {
     let failed = ("monitor", 7, 0, 20);
-    let well = document(-100, &[("n1", true, &[STARTED, WELL]), ("n2", true, &[])]);
+    let healthy = document(-100, &[("n1", true, &[STARTED, MONITOR_OK]), ("n2", true, &[])]);
     let bad = document(1, &[("n1", true, &[STARTED, failed]), ("n2", true, &[])]);
     let again = ("start", 0, 2, 1000);
-    let mended = document(9, &[("n1", true, &[failed, again]), ("n2", true, &[])]);
+    let recovered = document(9, &[("n1", true, &[failed, again]), ("n2", true, &[])]);
     // The failure stays in the CIB until a cleanup, but is not a new incident.
     let later = document(900, &[("n1", true, &[failed, again]), ("n2", true, &[])]);
-    let incident = told(vec![well.clone(), bad, mended, later]).unwrap();
+    let incident = last_incident(vec![healthy.clone(), bad, recovered, later]).unwrap();
     assert_eq!(incident.transition, "n2:1");
-    let story = incident.report((BEGUN + 60) * 1000).join("\n");
-    assert!(story.contains("failed   monitor of web on n1: not running\n"), "{story}");
-    assert!(story.contains("away     web 2.9 s: on n1 again\n"), "{story}");
-    assert!(story.contains("now      everything that should run runs\n"), "{story}");
-    assert_eq!(told(vec![well.clone(), well]), None);
+    let report_text = incident.report((BEGUN + 60) * 1000).join("\n");
+    assert!(report_text.contains("failed   monitor of web on n1: not running\n"), "{report_text}");
+    assert!(report_text.contains("away     web 2.9 s: on n1 again\n"), "{report_text}");
+    assert!(report_text.contains("now      everything that should run runs\n"), "{report_text}");
+    assert_eq!(last_incident(vec![healthy.clone(), healthy]), None);
 }

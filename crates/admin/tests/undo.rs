@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use admin::change::{CibStore, Refusal};
+use admin::change::{CibStore, PatchError};
 use admin::undo::undo;
 use cib::journal::Journal;
 use cib::operation::call;
@@ -98,10 +98,10 @@ impl CibStore for Cluster {
         Ok((*self.cib).clone())
     }
 
-    fn patch(&mut self, patch: &Element) -> Result<(), Refusal> {
+    fn patch(&mut self, patch: &Element) -> Result<(), PatchError> {
         match self.request(Op::Patch, "", Some(patch), 0) {
             Rc::OK => Ok(()),
-            rc => Err(Refusal::Other(format!("{rc:?}"))),
+            rc => Err(PatchError::Other(format!("{rc:?}"))),
         }
     }
 }
@@ -118,7 +118,7 @@ fn configuration(cib: &Element) -> Element {
 }
 
 #[test]
-fn undo_gives_the_configuration_from_before_and_keeps_what_came_after() {
+fn undo_restores_the_configuration_and_preserves_later_changes() {
     let mut random = StdRng::seed_from_u64(1);
     let mut undone = 0;
     for serial in 0..2000 {

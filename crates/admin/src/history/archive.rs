@@ -13,7 +13,7 @@ use super::logs;
 use tar::{Archive, Builder, EntryType, Header};
 
 /// The maximum extracted size of an archive, in bytes.
-const ALL_MAX: u64 = 8 << 30;
+const EXTRACTED_MAX: u64 = 8 << 30;
 
 /// Archives `dir` recursively, under the top-level directory name `top`.
 pub fn pack(dir: &Path, top: &str, archive: &Path) -> io::Result<()> {
@@ -73,15 +73,15 @@ pub fn unpack_report(archive: &Path, dest: &Path) -> io::Result<usize> {
 fn unpack_tar(
     archive: impl Read,
     dest: &Path,
-    is_welcome: &dyn Fn(&Path) -> bool,
+    is_allowed: &dyn Fn(&Path) -> bool,
 ) -> io::Result<usize> {
-    let mut archive = Archive::new(archive.take(ALL_MAX));
+    let mut archive = Archive::new(archive.take(EXTRACTED_MAX));
     let mut count = 0;
     for entry in archive.entries()? {
         let mut entry = entry?;
         let name = entry.path()?.into_owned();
-        if !is_welcome(&name) {
-            return Err(bad(&format!("the name {} leads elsewhere", name.display())));
+        if !is_allowed(&name) {
+            return Err(invalid_data(&format!("the name {} leads elsewhere", name.display())));
         }
         let path = dest.join(name);
         match entry.header().entry_type() {
@@ -98,19 +98,19 @@ fn unpack_tar(
                 let written = Duration::from_secs(entry.header().mtime().unwrap_or(0));
                 file.set_modified(UNIX_EPOCH + written)?;
             }
-            _ => return Err(bad("neither directory nor file")),
+            _ => return Err(invalid_data("neither directory nor file")),
         }
         count += 1;
     }
     if count == 0 {
-        return Err(bad("this is no archive"));
+        return Err(invalid_data("this is no archive"));
     }
     // Drain the input so that the sender does not get a broken pipe.
     io::copy(&mut archive.into_inner(), &mut io::sink())?;
     Ok(count)
 }
 
-fn bad(why: &str) -> io::Error {
+fn invalid_data(why: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, why.to_owned())
 }
 
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_packed_can_be_unpacked() {
+    fn archives_round_trip() {
         let dir = std::env::temp_dir().join(format!("report-tar-{}", std::process::id()));
         fs::create_dir_all(dir.join("in/sub")).unwrap();
         fs::create_dir_all(dir.join("out")).unwrap();
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn names_of_others_are_not_trusted() {
+    fn paths_outside_the_top_directory_are_rejected() {
         for name in ["n1/../a", "../n1", "/n1/a", "n2/a", "", "/", ".", "n1/a/.."] {
             assert!(!is_below(Path::new(name), "n1"), "{name}");
         }

@@ -5,8 +5,8 @@
 //! does not have it. Logs provide times to the millisecond. Without logs, times come from the
 //! operation history in the next CIB.
 
-mod away;
-mod words;
+mod downtime;
+mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,16 +24,16 @@ use xml::Element;
 use super::records::Line;
 use super::transitions::Transition;
 use crate::undo;
-use away::{Absence, Change, RING};
+use downtime::{Change, DETECTION_DELAY_MAX_MS, Downtime};
 
 /// Failures at most this far apart belong to the same incident.
-const CALM: i64 = 60_000;
+const INCIDENT_GAP_MS: i64 = 60_000;
 /// A configuration change at most this long before an incident is reported as a possible cause.
-const SUSPICIOUS: i64 = 3600;
+const RECENT_CHANGE_S: i64 = 3600;
 /// How many of the latest transitions are searched.
-const LOOKED_THROUGH: usize = 2000;
+const TRANSITIONS_MAX: usize = 2000;
 /// How many earlier inputs are searched for the configuration that preceded the last change.
-const LOOKED_BACK: usize = 10;
+const EARLIER_INPUTS_MAX: usize = 10;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Problem {
@@ -50,7 +50,7 @@ pub enum Problem {
         /// Start time, in seconds since 1970.
         at: i64,
         /// Duration, in milliseconds.
-        took: i64,
+        duration_ms: i64,
     },
 }
 
@@ -62,7 +62,7 @@ pub struct Service {
     pub from: Vec<String>,
     /// Its nodes after the incident.
     pub to: Vec<String>,
-    pub away: Absence,
+    pub downtime: Downtime,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -71,7 +71,7 @@ pub struct Incident {
     pub begun: i64,
     /// When the last resulting transition ended or, if that is unknown, was calculated.
     pub ended: i64,
-    pub troubles: Vec<Problem>,
+    pub problems: Vec<Problem>,
     pub decisions: Vec<String>,
     /// The reason for the most important decision.
     pub why: Option<String>,
@@ -79,9 +79,9 @@ pub struct Incident {
     /// Describes a configuration change made shortly before the incident.
     pub change: Option<String>,
     /// Problems that still exist.
-    pub left: Vec<String>,
+    pub unresolved: Vec<String>,
     /// Lost nodes for which only the time of detection is known, not the time of failure.
-    pub missed: Vec<String>,
+    pub failure_time_unknown: Vec<String>,
     /// The first transition that it caused.
     pub transition: String,
 }
@@ -113,24 +113,24 @@ pub trait Evidence {
 }
 
 /// The cluster state at one point in time.
-struct Scene {
+struct Snapshot {
     view: View,
-    troubles: BTreeSet<Problem>,
+    problems: BTreeSet<Problem>,
 }
 
-impl Scene {
-    fn new(document: Element) -> Scene {
+impl Snapshot {
+    fn new(document: Element) -> Snapshot {
         let now = document.get("execution-date").and_then(scan_int).unwrap_or_else(clock::now);
         let view = View::new(document, now, None);
-        let troubles = troubles(&view);
-        Scene { view, troubles }
+        let problems = problems(&view);
+        Snapshot { view, problems }
     }
 
     /// The placement of resources as if the lost nodes were still online.
-    fn placement_before(&self, news: &[Problem]) -> Placement {
+    fn placement_before(&self, new_problems: &[Problem]) -> Placement {
         let lost = |state: &Element| {
             let name = state.get("uname").unwrap_or("").to_owned();
-            state.name() == "node_state" && news.contains(&Problem::Lost(name))
+            state.name() == "node_state" && new_problems.contains(&Problem::Lost(name))
         };
         let mut cib = Element::clone(&self.view.cib);
         for state in cib.child_or_new("status").children_mut().filter(|state| lost(state)) {
@@ -144,7 +144,7 @@ impl Scene {
     }
 }
 
-fn troubles(view: &View) -> BTreeSet<Problem> {
+fn problems(view: &View) -> BTreeSet<Problem> {
     let lost = view.sched.nodes.iter().filter(|node| node.expected_up && !node.online);
     let mut all: BTreeSet<Problem> =
         lost.map(|node| Problem::Lost(node.name.to_string())).collect();
@@ -166,7 +166,7 @@ fn troubles(view: &View) -> BTreeSet<Problem> {
             node: failure.node,
             outcome: outcome + &reason,
             at: failure.last_rc_change.unwrap_or(0),
-            took: failure.exec_ms,
+            duration_ms: failure.exec_ms,
         }
     }));
     all
@@ -174,121 +174,126 @@ fn troubles(view: &View) -> BTreeSet<Problem> {
 
 /// Finds the last incident, or `None` if no failure is on record. `transitions` must be sorted by
 /// time.
-pub fn last(transitions: &[Transition], past: &dyn Evidence) -> Option<Incident> {
-    let kept = decisive(transitions, past);
-    let mut scenes: BTreeMap<usize, Scene> = BTreeMap::new();
-    let see = |at: usize, scenes: &mut BTreeMap<usize, Scene>| {
-        if !scenes.contains_key(&at)
-            && let Some(document) = kept.get(at).and_then(|transition| past.input(transition))
+pub fn last(transitions: &[Transition], evidence: &dyn Evidence) -> Option<Incident> {
+    let saved = authoritative(transitions, evidence);
+    let mut snapshots: BTreeMap<usize, Snapshot> = BTreeMap::new();
+    let load = |at: usize, snapshots: &mut BTreeMap<usize, Snapshot>| {
+        if !snapshots.contains_key(&at)
+            && let Some(document) = saved.get(at).and_then(|transition| evidence.input(transition))
         {
-            scenes.insert(at, Scene::new(document));
+            snapshots.insert(at, Snapshot::new(document));
         }
     };
-    let is_news = |at: usize, scenes: &BTreeMap<usize, Scene>| {
-        let before = at.checked_sub(1).and_then(|before| scenes.get(&before));
-        scenes.get(&at).is_some_and(|scene| {
-            scene.troubles.iter().any(|one| before.is_none_or(|b| !b.troubles.contains(one)))
+    let has_new_problem = |at: usize, snapshots: &BTreeMap<usize, Snapshot>| {
+        let before = at.checked_sub(1).and_then(|before| snapshots.get(&before));
+        snapshots.get(&at).is_some_and(|snapshot| {
+            snapshot.problems.iter().any(|one| before.is_none_or(|b| !b.problems.contains(one)))
         })
     };
     // Find the last transition with a new problem, then earlier ones of the same incident.
     let (mut first, mut last): (Option<usize>, Option<usize>) = (None, None);
-    for at in (0..kept.len()).rev().take(LOOKED_THROUGH) {
+    for at in (0..saved.len()).rev().take(TRANSITIONS_MAX) {
         if let Some(first) = first
-            && kept[first].begun - kept[at].ended.unwrap_or(kept[at].begun) > CALM
+            && saved[first].begun - saved[at].ended.unwrap_or(saved[at].begun) > INCIDENT_GAP_MS
         {
             break;
         }
-        see(at, &mut scenes);
+        load(at, &mut snapshots);
         if let Some(before) = at.checked_sub(1) {
-            see(before, &mut scenes);
+            load(before, &mut snapshots);
         }
-        if is_news(at, &scenes) {
+        if has_new_problem(at, &snapshots) {
             first = Some(at);
             last = last.or(first);
         }
         // Free the snapshots that come after the incident.
         if first.is_none() {
-            scenes.retain(|seen, _| *seen <= at);
+            snapshots.retain(|seen, _| *seen <= at);
         }
     }
     let (first, mut end) = (first?, last?);
     // Include follow-up transitions until the cluster was idle for a second.
-    while let Some(next) = kept.get(end + 1)
-        && next.begun - kept[end].ended.unwrap_or(kept[end].begun) < 1000
+    while let Some(next) = saved.get(end + 1)
+        && next.begun - saved[end].ended.unwrap_or(saved[end].begun) < 1000
     {
         end += 1;
     }
     for at in first..=end + 1 {
-        see(at, &mut scenes);
+        load(at, &mut snapshots);
     }
-    Some(tell(&kept, (first, end), &scenes, past))
+    Some(build_incident(&saved, (first, end), &snapshots, evidence))
 }
 
 /// The transitions whose input file still exists. Those of an inquorate partition are skipped if
 /// another partition had quorum at the time.
-fn decisive<'a>(transitions: &'a [Transition], past: &dyn Evidence) -> Vec<&'a Transition> {
-    let kept: Vec<&Transition> =
+fn authoritative<'a>(
+    transitions: &'a [Transition],
+    evidence: &dyn Evidence,
+) -> Vec<&'a Transition> {
+    let saved: Vec<&Transition> =
         transitions.iter().filter(|transition| transition.file.is_some()).collect();
     let mut known: BTreeMap<String, bool> = BTreeMap::new();
     let mut has_quorum = |transition: &Transition| {
         *known.entry(transition.title()).or_insert_with(|| {
-            let input = past.input(transition);
+            let input = evidence.input(transition);
             input.is_none_or(|input| scheduler::text::is_true(input.get("have-quorum")))
         })
     };
-    let mut decisive = Vec::with_capacity(kept.len());
-    for (at, transition) in kept.iter().enumerate() {
-        let is_near = |other: &&&Transition| (other.begun - transition.begun).abs() <= CALM;
-        let before = kept[..at].iter().rev().take_while(is_near);
-        let others = before.chain(kept[at + 1..].iter().take_while(is_near));
+    let mut authoritative = Vec::with_capacity(saved.len());
+    for (at, transition) in saved.iter().enumerate() {
+        let is_near =
+            |other: &&&Transition| (other.begun - transition.begun).abs() <= INCIDENT_GAP_MS;
+        let before = saved[..at].iter().rev().take_while(is_near);
+        let others = before.chain(saved[at + 1..].iter().take_while(is_near));
         let others: Vec<&&Transition> =
             others.filter(|other| other.node != transition.node).collect();
         let counts = others.is_empty()
             || has_quorum(transition)
             || !others.into_iter().any(|other| has_quorum(other));
         if counts {
-            decisive.push(*transition);
+            authoritative.push(*transition);
         }
     }
-    decisive
+    authoritative
 }
 
 /// Describes the lost nodes, lost quorum and failed operations in a CIB.
 pub fn current_problems(document: Element) -> Vec<String> {
-    Scene::new(document).troubles.iter().map(words::trouble).collect()
+    Snapshot::new(document).problems.iter().map(text::describe_problem).collect()
 }
 
-fn tell(
-    kept: &[&Transition],
+fn build_incident(
+    saved: &[&Transition],
     (first, end): (usize, usize),
-    scenes: &BTreeMap<usize, Scene>,
-    past: &dyn Evidence,
+    snapshots: &BTreeMap<usize, Snapshot>,
+    evidence: &dyn Evidence,
 ) -> Incident {
-    let before = first.checked_sub(1).and_then(|at| scenes.get(&at));
-    let present = past.present().map(Scene::new);
-    let after = scenes.get(&(end + 1)).or(present.as_ref());
-    let ended = kept[end].ended.unwrap_or(kept[end].begun);
+    let before = first.checked_sub(1).and_then(|at| snapshots.get(&at));
+    let present = evidence.present().map(Snapshot::new);
+    let after = snapshots.get(&(end + 1)).or(present.as_ref());
+    let ended = saved[end].ended.unwrap_or(saved[end].begun);
     let mut incident = Incident {
-        begun: kept[first].begun,
+        begun: saved[first].begun,
         ended,
-        transition: kept[first].title(),
+        transition: saved[first].title(),
         ..Incident::default()
     };
-    let known = before.map(|scene| &scene.troubles);
-    for scene in (first..=end).filter_map(|at| scenes.get(&at)) {
-        for trouble in &scene.troubles {
-            let is_known = known.is_some_and(|known| known.contains(trouble));
-            if !is_known && !incident.troubles.contains(trouble) {
-                incident.troubles.push(trouble.clone());
+    let known = before.map(|snapshot| &snapshot.problems);
+    for snapshot in (first..=end).filter_map(|at| snapshots.get(&at)) {
+        for problem in &snapshot.problems {
+            let is_known = known.is_some_and(|known| known.contains(problem));
+            if !is_known && !incident.problems.contains(problem) {
+                incident.problems.push(problem.clone());
             }
         }
     }
-    let lines = past.lines(incident.begun - RING, ended + CALM);
-    let (mut changes, missed) = away::of_lines(&lines, kept[first].begun, &incident.troubles);
+    let lines = evidence.lines(incident.begun - DETECTION_DELAY_MAX_MS, ended + INCIDENT_GAP_MS);
+    let (mut changes, failure_time_unknown) =
+        downtime::of_lines(&lines, saved[first].begun, &incident.problems);
     if let Some(after) = after {
-        changes.extend(away::of_document(&after.view.cib, kept[first].begun, &changes));
+        changes.extend(downtime::of_document(&after.view.cib, saved[first].begun, &changes));
     }
-    incident.missed = missed;
+    incident.failure_time_unknown = failure_time_unknown;
     changes.sort_by_key(|change| change.at);
     let gone = changes.iter().filter(|change| !change.is_up).map(|change| change.at).min();
     incident.begun = incident.begun.min(gone.unwrap_or(i64::MAX));
@@ -302,28 +307,30 @@ fn tell(
             was.entry(unit).or_insert((places, since));
         }
     };
-    if let Some(scene) = before {
-        note(scene.view.sched.placement(), since);
+    if let Some(snapshot) = before {
+        note(snapshot.view.sched.placement(), since);
     }
-    for (at, transition) in kept.iter().enumerate().take(end + 1).skip(first) {
-        if let Some(scene) = scenes.get(&at) {
-            note(scene.placement_before(&incident.troubles), since);
+    for (at, transition) in saved.iter().enumerate().take(end + 1).skip(first) {
+        if let Some(snapshot) = snapshots.get(&at) {
+            note(snapshot.placement_before(&incident.problems), since);
         }
         since = transition.begun;
     }
-    let is = after.map(|scene| scene.view.sched.placement());
+    let is = after.map(|snapshot| snapshot.view.sched.placement());
     incident.services = services(&was, is.as_ref(), &changes);
-    let plans: Vec<&Scene> = (first..=end).filter_map(|at| scenes.get(&at)).collect();
+    let plans: Vec<&Snapshot> = (first..=end).filter_map(|at| snapshots.get(&at)).collect();
     (incident.decisions, incident.why) = decisions(&plans);
-    if let Some(now) = scenes.get(&first).map(|scene| &scene.view) {
-        let known = past.last_change(&now.cib);
-        incident.change =
-            known.or_else(|| told_by_inputs(&kept[..first], now, past)).and_then(|change| {
-                let is_suspicious = now.now - change.written <= SUSPICIOUS;
-                is_suspicious.then(|| words::change(&change))
+    if let Some(now) = snapshots.get(&first).map(|snapshot| &snapshot.view) {
+        let known = evidence.last_change(&now.cib);
+        incident.change = known
+            .or_else(|| last_change_from_inputs(&saved[..first], now, evidence))
+            .and_then(|change| {
+                let is_recent = now.now - change.written <= RECENT_CHANGE_S;
+                is_recent.then(|| text::change(&change))
             });
     }
-    incident.left = present.or_else(|| past.present().map(Scene::new)).map_or_else(Vec::new, left);
+    incident.unresolved =
+        present.or_else(|| evidence.present().map(Snapshot::new)).map_or_else(Vec::new, unresolved);
     incident
 }
 
@@ -346,17 +353,18 @@ fn services(
         let own: Vec<&Change> = changes
             .iter()
             .filter(|change| change.at >= *since)
-            .filter(|change| change.promotion.is_none_or(|is_that| is_that == promoted))
+            .filter(|change| change.promotion.is_none_or(|is_promotion| is_promotion == promoted))
             .filter(|change| change.resource.as_deref().is_none_or(|rsc| base_id(rsc) == id))
             .collect();
         let from = names(places);
-        let Some((away, end)) = away::absence(&from, &own).filter(|_| !from.is_empty()) else {
+        let Some((downtime, end)) = downtime::measure(&from, &own).filter(|_| !from.is_empty())
+        else {
             continue;
         };
         let to = is.map_or(end, |is| names(is.of(id)));
         // Skip failures that the cluster is configured to ignore.
-        if away.is_over || to != from {
-            services.push(Service { id: id.to_string(), from, to, away });
+        if downtime.is_over || to != from {
+            services.push(Service { id: id.to_string(), from, to, downtime });
         }
     }
     services
@@ -372,22 +380,22 @@ fn rank(verb: &str, is_fence_device: bool) -> u8 {
 }
 
 /// The scheduled actions without duplicates, and the reason for the most important one.
-fn decisions(plans: &[&Scene]) -> (Vec<String>, Option<String>) {
+fn decisions(plans: &[&Snapshot]) -> (Vec<String>, Option<String>) {
     let mut groups: Vec<(String, Vec<String>, String)> = Vec::new();
     let mut seen = BTreeSet::new();
     let mut why: Option<(u8, String)> = None;
-    for scene in plans {
+    for snapshot in plans {
         let input = Input {
-            now: scene.view.now,
-            local_offset: clock::local_offset(scene.view.now),
+            now: snapshot.view.now,
+            local_offset: clock::local_offset(snapshot.view.now),
             sanitized: true,
             trace: true,
             ..Input::default()
         };
         let options = PlanOptions { input, ..PlanOptions::default() };
-        let plan = scheduler::schedule(&scene.view.cib, options);
+        let plan = scheduler::schedule(&snapshot.view.cib, options);
         for item in &plan.changes {
-            let (verb, what, where_to) = words::of_item(item);
+            let (verb, what, where_to) = text::of_item(item);
             if !seen.insert((verb.clone(), what.clone())) {
                 continue;
             }
@@ -407,22 +415,26 @@ fn decisions(plans: &[&Scene]) -> (Vec<String>, Option<String>) {
             }
         }
     }
-    let told = groups.into_iter().map(|(verb, what, where_to)| {
-        format!("{verb} {}{where_to}", words::some(&what)).trim_end().to_owned()
+    let descriptions = groups.into_iter().map(|(verb, what, where_to)| {
+        format!("{verb} {}{where_to}", text::abbreviate(&what)).trim_end().to_owned()
     });
-    (told.collect(), why.map(|(_, reason)| reason))
+    (descriptions.collect(), why.map(|(_, reason)| reason))
 }
 
 /// The last change according to the CIB's own attributes. Includes the differences if an earlier
 /// input has the previous configuration.
-fn told_by_inputs(earlier: &[&Transition], now: &View, past: &dyn Evidence) -> Option<Edit> {
+fn last_change_from_inputs(
+    earlier: &[&Transition],
+    now: &View,
+    evidence: &dyn Evidence,
+) -> Option<Edit> {
     let get = |name: &str| now.cib.get(name).unwrap_or("").to_owned();
     if !undo::is_manual(&get("update-client")) {
         return None;
     }
     let version = |cib: &Element| CibVersion::of(cib).fields()[..2].to_vec();
-    let inputs = earlier.iter().rev().take(LOOKED_BACK);
-    let mut inputs = inputs.filter_map(|transition| past.input(transition));
+    let inputs = earlier.iter().rev().take(EARLIER_INPUTS_MAX);
+    let mut inputs = inputs.filter_map(|transition| evidence.input(transition));
     let older = inputs.find(|cib| version(cib) != version(&now.cib));
     let without_status = |mut cib: Element| {
         cib.retain_children(|section| section.name() != "status");
@@ -439,15 +451,15 @@ fn told_by_inputs(earlier: &[&Transition], now: &View, past: &dyn Evidence) -> O
 }
 
 /// Describes the remaining problems: lost nodes, and stopped services with the reason.
-fn left(scene: Scene) -> Vec<String> {
-    let sched = &scene.view.sched;
-    let nodes = scene.troubles.iter().filter_map(|trouble| match trouble {
+fn unresolved(snapshot: Snapshot) -> Vec<String> {
+    let sched = &snapshot.view.sched;
+    let nodes = snapshot.problems.iter().filter_map(|problem| match problem {
         Problem::Lost(node) => Some(format!("{node} is still away")),
         Problem::NoQuorum => Some("there is no quorum".to_owned()),
         Problem::Failed { .. } => None,
     });
-    let mut left: Vec<String> = nodes.collect();
-    left.extend(missing_instances(&scene));
+    let mut unresolved: Vec<String> = nodes.collect();
+    unresolved.extend(missing_instances(&snapshot));
     let placement = sched.placement();
     let units: Vec<EcoString> = placement
         .0
@@ -456,28 +468,28 @@ fn left(scene: Scene) -> Vec<String> {
         .map(|(unit, _)| unit.clone())
         .collect();
     let input = Input {
-        now: scene.view.now,
-        local_offset: clock::local_offset(scene.view.now),
+        now: snapshot.view.now,
+        local_offset: clock::local_offset(snapshot.view.now),
         ..Input::default()
     };
-    let reasons = scheduler::survive::reasons(&scene.view.cib, input, &units);
-    left.extend(reasons.into_iter().map(|(unit, why)| format!("{unit} does not run: {why}")));
-    left
+    let reasons = scheduler::survive::reasons(&snapshot.view.cib, input, &units);
+    unresolved.extend(reasons.into_iter().map(|(unit, why)| format!("{unit} does not run: {why}")));
+    unresolved
 }
 
 /// Failed clone instances that have not been restarted, even if the clone runs elsewhere.
-fn missing_instances(scene: &Scene) -> Vec<String> {
-    let sched = &scene.view.sched;
+fn missing_instances(snapshot: &Snapshot) -> Vec<String> {
+    let sched = &snapshot.view.sched;
     let mut seen = BTreeSet::new();
     let mut missing = Vec::new();
-    for trouble in &scene.troubles {
-        let Problem::Failed { resource, task, node, outcome, .. } = trouble else { continue };
+    for problem in &snapshot.problems {
+        let Problem::Failed { resource, task, node, outcome, .. } = problem else { continue };
         let Some(rsc) = sched.find_resource(base_id(resource)) else { continue };
         let clone = sched.uber(rsc);
         let Some(place) = sched.node_by_name(node) else { continue };
         let at = &sched.nodes[place];
         let can_run = at.online && !at.standby && !at.maintenance;
-        let parts = scene.view.parts_of(clone);
+        let parts = snapshot.view.parts_of(clone);
         let runs = parts.iter().any(|part| sched.rscs[*part].active.contains(&place));
         let id = sched.rscs[clone].id.clone();
         let is_clone = sched.rscs[clone].variant == Variant::Clone;
@@ -491,6 +503,6 @@ fn missing_instances(scene: &Scene) -> Vec<String> {
 impl Incident {
     /// Describes the incident in at most ten lines. `now` is in milliseconds since 1970.
     pub fn report(&self, now: i64) -> Vec<String> {
-        words::report(self, now)
+        text::report(self, now)
     }
 }

@@ -14,8 +14,8 @@ pub fn split(line: &str) -> (Option<Priority>, &str) {
         let rest = line[from..].trim_start();
         let name = word.strip_suffix(':').unwrap_or(word);
         // Pacemaker writes `notice: …`, Corosync `notice [TOTEM ] …`.
-        let is_one = word.ends_with(':') || rest.starts_with('[');
-        if let Some(priority) = Priority::parse(name).filter(|_| is_one) {
+        let is_priority = word.ends_with(':') || rest.starts_with('[');
+        if let Some(priority) = Priority::parse(name).filter(|_| is_priority) {
             let message = rest.split_once(" | ").map_or(rest, |(message, _)| message);
             return (Some(priority), message.trim_end());
         }
@@ -74,8 +74,8 @@ pub enum Event<'a> {
 }
 
 /// The text between two delimiters, and the text after the second.
-fn between<'a>(text: &'a str, before: &str, behind: &str) -> Option<(&'a str, &'a str)> {
-    text.split_once(before)?.1.split_once(behind)
+fn between<'a>(text: &'a str, before: &str, after: &str) -> Option<(&'a str, &'a str)> {
+    text.split_once(before)?.1.split_once(after)
 }
 
 /// Parses a message as returned by [`split`].
@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_split_whoever_wrote_it() {
+    fn all_log_formats_are_split() {
         for (line, priority, message) in [
             (
                 "Dec 22 13:26:56.873 n2 pacemaker-controld  [15] (perform) \tnotice: Node n1 state is \
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn known_messages_are_understood() {
+    fn known_messages_are_parsed() {
         let operation = |task, node, outcome, expected| Event::Operation {
             resource: "web",
             task,

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// The cluster's own logs come before the system logs.
-const USUAL: [&str; 5] = [
+const DEFAULT_PATHS: [&str; 5] = [
     "var/log/pacemaker/pacemaker.log",
     "var/log/pacemaker.log",
     "var/log/cluster/corosync.log",
@@ -16,7 +16,7 @@ const USUAL: [&str; 5] = [
 
 /// The number of bytes read per log: from the end of a plain file, from the start of a compressed
 /// one.
-const MAX: u64 = if cfg!(test) { 1 << 20 } else { 256 << 20 };
+const READ_MAX: u64 = if cfg!(test) { 1 << 20 } else { 256 << 20 };
 
 /// A host's existing logs, at configured and default paths, without duplicates.
 pub fn of_host(root: &Path) -> Vec<PathBuf> {
@@ -35,7 +35,7 @@ pub fn of_host(root: &Path) -> Vec<PathBuf> {
     }
     let conf = fs::read_to_string(root.join("etc/corosync/corosync.conf")).unwrap_or_default();
     settings(&conf, ':').filter(|(key, _)| *key == "logfile").for_each(|(_, path)| add(path));
-    USUAL.into_iter().for_each(add);
+    DEFAULT_PATHS.into_iter().for_each(add);
     paths
 }
 
@@ -90,29 +90,29 @@ pub fn open(path: &Path) -> io::Result<Box<dyn Read>> {
     })
 }
 
-fn is_packed(path: &Path) -> bool {
+fn is_compressed(path: &Path) -> bool {
     path.extension().is_some_and(|end| ["gz", "bz2", "xz", "zst"].iter().any(|e| end == *e))
 }
 
 /// Reads up to 256 MiB of a log, decompressing it according to its extension.
 pub fn read(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
-    if is_packed(path) {
-        open(path)?.take(MAX).read_to_end(&mut bytes)?;
+    if is_compressed(path) {
+        open(path)?.take(READ_MAX).read_to_end(&mut bytes)?;
     } else {
         let mut file = fs::File::open(path)?;
         let size = file.metadata()?.len();
-        if size > MAX {
-            file.seek(io::SeekFrom::Start(size - MAX))?;
+        if size > READ_MAX {
+            file.seek(io::SeekFrom::Start(size - READ_MAX))?;
         }
-        file.take(MAX).read_to_end(&mut bytes)?;
+        file.take(READ_MAX).read_to_end(&mut bytes)?;
     }
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Whether [`read`] leaves out the beginning of a log.
-pub fn is_cut(path: &Path) -> bool {
-    !is_packed(path) && fs::metadata(path).is_ok_and(|meta| meta.len() > MAX)
+pub fn is_truncated(path: &Path) -> bool {
+    !is_compressed(path) && fs::metadata(path).is_ok_and(|meta| meta.len() > READ_MAX)
 }
 
 /// A warning if [`read`] omits a part of the log that may fall between `from` and `to` (Unix time).
@@ -122,14 +122,14 @@ pub fn truncation_warning(
     (from, to): (i64, i64),
     time_of: impl Fn(&str) -> Option<i64>,
 ) -> Option<String> {
-    let (part, omitted, time) = if is_packed(path) {
-        let size = io::copy(&mut open(path).ok()?.take(MAX + 1), &mut io::sink()).ok()?;
-        if size <= MAX {
+    let (part, omitted, time) = if is_compressed(path) {
+        let size = io::copy(&mut open(path).ok()?.take(READ_MAX + 1), &mut io::sink()).ok()?;
+        if size <= READ_MAX {
             return None;
         }
         let last = read(path).ok()?.lines().rev().find_map(time_of);
         ("first", "after", last.filter(|last| *last <= to)?)
-    } else if is_cut(path) {
+    } else if is_truncated(path) {
         // The first line is probably incomplete.
         let first = read(path).ok()?.lines().skip(1).find_map(time_of);
         ("last", "before", first.filter(|first| *first >= from)?)
@@ -140,7 +140,7 @@ pub fn truncation_warning(
         "{} is too large: only its {part} {} MiB were read. For lines {omitted} {}, read the file \
          directly",
         path.display(),
-        MAX >> 20,
+        READ_MAX >> 20,
         status::clock::iso_local(time)
     ))
 }
@@ -172,7 +172,7 @@ mod tests {
     use std::io::Write;
 
     #[test]
-    fn what_rotation_makes_of_a_name() {
+    fn rotation_suffixes_are_recognized() {
         for (suffix, want) in [
             (".1", true),
             (".12.gz", true),

@@ -13,7 +13,7 @@ use xml::Element;
 use super::records::{Clock, Span};
 use super::times;
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of scheduler inputs to fetch.
 const INPUTS_MAX: usize = 1000;
 /// How many of them may predate the requested span. The last incident may be older than the span.
@@ -35,7 +35,7 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
     let files = kept::read_list(&peer.ask(&Question::List)?);
     let written = |error: std::io::Error| format!("cannot write {}: {error}", folder.display());
     fs::create_dir_all(folder.join("pengine")).map_err(written)?;
-    let mut left_out = Vec::new();
+    let mut omissions = Vec::new();
     let (mut inputs, logs): (Vec<&File>, Vec<&File>) =
         files.iter().partition(|file| file.name.starts_with("pe-"));
     inputs.sort_by_key(|file| file.written);
@@ -43,7 +43,7 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
     let end = inputs.partition_point(|file| file.written <= span.to);
     let start = older.saturating_sub(OLDER_MAX).max(end.saturating_sub(INPUTS_MAX));
     if start > older {
-        left_out.push(format!("of {} inputs of {node} the last {INPUTS_MAX}", end - older));
+        omissions.push(format!("of {} inputs of {node} the last {INPUTS_MAX}", end - older));
     }
     for input in &inputs[start..end] {
         let bytes = peer.read(input, 0)?;
@@ -54,14 +54,15 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
         if log.written < span.from {
             continue;
         }
-        let is_packed = [".gz", ".bz2", ".xz", ".zst"].iter().any(|end| log.name.ends_with(end));
-        let bytes = if is_packed { peer.read(log, 0)? } else { peer.tail(log, span, clock)? };
-        if !is_packed && bytes.len() as u64 >= LOG_MAX {
-            left_out.push(format!("of {} of {node} the last {} MiB", log.name, LOG_MAX >> 20));
+        let is_compressed =
+            [".gz", ".bz2", ".xz", ".zst"].iter().any(|end| log.name.ends_with(end));
+        let bytes = if is_compressed { peer.read(log, 0)? } else { peer.tail(log, span, clock)? };
+        if !is_compressed && bytes.len() as u64 >= LOG_MAX {
+            omissions.push(format!("of {} of {node} the last {} MiB", log.name, LOG_MAX >> 20));
         }
         save(&folder.join(&log.name), log, &bytes).map_err(written)?;
     }
-    Ok(left_out)
+    Ok(omissions)
 }
 
 /// Preserves the modification time, which is used to date transitions.
@@ -75,7 +76,7 @@ impl Peer<'_> {
     fn ask(&mut self, question: &Question) -> Result<Element, String> {
         let request =
             Request { data: Some(question.to_xml()), host: Some(self.name), ..Request::default() };
-        let answer = self.manager.call(Op::Kept, &request, PATIENCE);
+        let answer = self.manager.call(Op::Kept, &request, REPLY_TIMEOUT);
         match answer.map_err(|failure| failure.rc) {
             Ok(Some(answer)) => Ok(answer),
             Err(cib::Rc::EACCES) => {
@@ -120,8 +121,10 @@ impl Peer<'_> {
             start = begin;
             // The first line may be incomplete.
             let text = String::from_utf8_lossy(&part);
-            let first =
-                text.lines().skip(1).find_map(|line| times::moment(line, clock.now, &clock.zone));
+            let first = text
+                .lines()
+                .skip(1)
+                .find_map(|line| times::timestamp_ms(line, clock.now, &clock.zone));
             let is_early = first.is_some_and(|at| at.div_euclid(1000) < span.from);
             parts.push(part);
             if is_early {

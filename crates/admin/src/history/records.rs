@@ -15,7 +15,7 @@ const INPUTS: &str = "var/lib/pacemaker/pengine";
 const LOGS: &[&str] =
     &["pacemaker.log", "ha-log.txt", "cluster-log.txt", "journal.log", "messages", "syslog"];
 /// Corosync logs to a separate file.
-const ENGINE: &[&str] = &["corosync.log"];
+const COROSYNC_LOGS: &[&str] = &["corosync.log"];
 
 /// A time span, in seconds since 1970.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +69,7 @@ impl Node {
         Node {
             name: name.to_owned(),
             inputs: inputs(&root.join(INPUTS)),
-            logs: chosen(&logs::of_host(root)),
+            logs: preferred_logs(&logs::of_host(root)),
             document: None,
         }
     }
@@ -87,12 +87,13 @@ impl Node {
         Some(Node {
             name: dir.file_name()?.to_string_lossy().into_owned(),
             inputs: inputs(&dir.join("pengine")),
-            logs: chosen(&files),
+            logs: preferred_logs(&files),
             document: Some(dir.join("cib.xml")).filter(|path| path.is_file()),
         })
     }
 
-    /// One warning for each log that is too large for [`lines`](Self::lines) to cover all of `span`.
+    /// One warning for each log that is too large for [`lines`](Self::lines) to cover all of
+    /// `span`.
     pub fn truncation_warnings(&self, span: Span, clock: &Clock) -> Vec<String> {
         let time_of = |line: &str| times::of_line(line, clock.now, &clock.zone);
         let files = self.logs.iter().flat_map(|log| logs::with_rotated(log, span.from));
@@ -109,7 +110,7 @@ impl Node {
                 let Ok(text) = logs::read(&file) else { continue };
                 let mut is_inside = false;
                 for text in text.lines() {
-                    match times::moment(text, clock.now, &clock.zone) {
+                    match times::timestamp_ms(text, clock.now, &clock.zone) {
                         Some(at) => {
                             is_inside = (span.from..=span.to).contains(&at.div_euclid(1000));
                             if is_inside {
@@ -173,14 +174,14 @@ pub fn number_of(name: &str) -> Option<u64> {
     name.rsplit_once('-')?.1.parse().ok()
 }
 
-fn chosen(files: &[PathBuf]) -> Vec<PathBuf> {
+fn preferred_logs(files: &[PathBuf]) -> Vec<PathBuf> {
     let is_named = |path: &Path, name: &str| {
         path.file_name().is_some_and(|file| file.to_string_lossy().starts_with(name))
     };
     let find = |names: &[&str]| {
         names.iter().find_map(|name| files.iter().find(|path| is_named(path, name)).cloned())
     };
-    [find(LOGS), find(ENGINE)].into_iter().flatten().collect()
+    [find(LOGS), find(COROSYNC_LOGS)].into_iter().flatten().collect()
 }
 
 #[cfg(test)]
@@ -188,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_is_read_whoever_made_it() {
+    fn reports_of_other_tools_are_read() {
         let dir = std::env::temp_dir().join(format!("history-kept-{}", std::process::id()));
         let node = dir.join("report/n1");
         std::fs::create_dir_all(node.join("pengine")).unwrap();
@@ -209,8 +210,8 @@ mod tests {
         let now = 1_795_248_000;
         let clock = Clock { now, zone: TimeZone::UTC };
         let lines = nodes[0].lines(Span { from: now, to: now + 5 }, &clock);
-        let said: Vec<&str> = lines.iter().map(|line| &line.text[22..]).collect();
-        assert_eq!(said, ["a\n more", "ring", "b"]);
+        let messages: Vec<&str> = lines.iter().map(|line| &line.text[22..]).collect();
+        assert_eq!(messages, ["a\n more", "ring", "b"]);
         assert!(nodes_of_report(&node.join("pengine")).is_err());
         std::fs::remove_dir_all(dir).unwrap();
     }

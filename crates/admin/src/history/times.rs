@@ -122,14 +122,14 @@ fn latest_stamp(month: i8, day: i8, time: Time, now: i64, zone: &TimeZone) -> Op
     in_year(year).filter(|at| at.as_second() <= now + 86_400).or_else(|| in_year(year - 1))
 }
 
-/// Like [`moment`], in seconds.
+/// Like [`timestamp_ms`], in seconds.
 pub fn of_line(line: &str, now: i64, zone: &TimeZone) -> Option<i64> {
-    moment(line, now, zone).map(|ms| ms.div_euclid(1000))
+    timestamp_ms(line, now, zone).map(|ms| ms.div_euclid(1000))
 }
 
 /// A log line's time stamp, in milliseconds since 1970: `Nov 21 07:55:16[.123] …` (in the most
 /// recent matching year) or `2026-11-21[T ]07:55:16…`. `None` for continuation lines.
-pub fn moment(line: &str, now: i64, zone: &TimeZone) -> Option<i64> {
+pub fn timestamp_ms(line: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     let mut words = line.split_ascii_whitespace();
     let first = words.next()?;
     if let Some(month) = month_of(first) {
@@ -176,7 +176,7 @@ mod tests {
     const NOW: i64 = 1_795_248_000;
 
     #[test]
-    fn what_people_type() {
+    fn time_arguments_are_parsed() {
         for (text, want) in [
             ("2026-11-21 08:00:00", Some(NOW)),
             ("2026-11-21", Some(NOW - 8 * 3600)),
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_of_logs() {
+    fn log_time_stamps_are_parsed() {
         for (line, want) in [
             ("Nov 21 07:59:59.123 node pacemakerd", Some(NOW - 1)),
             ("Nov 21 08:00:00 node corosync[1]:", Some(NOW)),
@@ -219,7 +219,11 @@ mod tests {
             ("2026-11-21T07:59:59.5+00:00 node x", 500),
             ("2026-11-21 07:59:59,25 node x", 250),
         ] {
-            assert_eq!(moment(line, NOW, &TimeZone::UTC), Some((NOW - 1) * 1000 + ms), "{line}");
+            assert_eq!(
+                timestamp_ms(line, NOW, &TimeZone::UTC),
+                Some((NOW - 1) * 1000 + ms),
+                "{line}"
+            );
         }
         let december = of_line("Dec 25 00:00:00 node x", NOW, &TimeZone::UTC).unwrap();
         assert!(december < NOW && december > NOW - 366 * 86_400);

@@ -73,10 +73,10 @@ pub fn of_node(node: &Node, span: Span, clock: &Clock) -> Vec<Transition> {
     for transition in found.iter_mut().rev() {
         transition.file = files.remove(transition.name.as_str()).map(Path::to_owned);
     }
-    let untold = node.inputs.iter().filter(|input| {
+    let unlogged = node.inputs.iter().filter(|input| {
         files.contains_key(input.name.as_str()) && (span.from..=span.to).contains(&input.written)
     });
-    found.extend(untold.map(|input| Transition {
+    found.extend(unlogged.map(|input| Transition {
         node: node.name.clone(),
         name: input.name.clone(),
         file: Some(input.path.clone()),
@@ -173,7 +173,7 @@ mod tests {
         };
         let clock = Clock { now, zone: TimeZone::UTC };
         let all = of_all(&[node], Span { from: now, to: now + 60 }, &clock);
-        let told: Vec<(&str, i64, Option<i64>, bool)> = all
+        let actual: Vec<(&str, i64, Option<i64>, bool)> = all
             .iter()
             .map(|t| {
                 let after = |at: i64| at - now * 1000;
@@ -181,7 +181,7 @@ mod tests {
             })
             .collect();
         assert_eq!(
-            told,
+            actual,
             [
                 ("pe-input-1", 1500, Some(3500), true),
                 ("pe-input-2", 4000, None, true),

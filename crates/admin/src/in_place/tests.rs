@@ -71,7 +71,7 @@ impl Fake {
     }
 }
 
-impl Medium for Fake {
+impl Storage for Fake {
     fn write_copy(&mut self, content: &[u8]) -> io::Result<()> {
         let halves = self.step(true)?;
         self.copy = Some(content[..content.len() * halves / 2].to_vec());
@@ -105,7 +105,7 @@ impl Medium for Fake {
         if halves == 2 { Ok(()) } else { Err(io::Error::other("killed")) }
     }
 
-    fn cut(&mut self, length: u64) -> io::Result<()> {
+    fn truncate(&mut self, length: u64) -> io::Result<()> {
         self.step(false)?;
         self.file.truncate(length as usize);
         Ok(())
@@ -119,9 +119,9 @@ impl Medium for Fake {
     }
 }
 
-fn change(medium: &mut Fake, content: &[u8]) -> io::Result<()> {
-    medium.write_copy(content)?;
-    replace(medium, content)
+fn change(storage: &mut Fake, content: &[u8]) -> io::Result<()> {
+    storage.write_copy(content)?;
+    replace(storage, content)
 }
 
 #[test]
@@ -138,20 +138,20 @@ fn no_interruption_leaves_half_a_document() {
         for at in 0..whole.calls {
             for fault in faults {
                 let what = format!("{fault:?} at call {at} from {} to {}", old.len(), new.len());
-                let mut medium = fresh.clone();
-                medium.fault = Some((at, fault));
-                let done = change(&mut medium, new);
+                let mut storage = fresh.clone();
+                storage.fault = Some((at, fault));
+                let done = change(&mut storage, new);
                 if fault == Fault::Full && done.is_err() {
                     // Other programs must be able to read the file without recovery.
-                    assert_eq!(medium.file, old, "{what}");
+                    assert_eq!(storage.file, old, "{what}");
                 }
-                medium.restart();
-                settle(&mut medium).unwrap();
-                assert!(medium.file == old || medium.file == new, "{what}: {:?}", medium.file);
-                assert!(done.is_err() || medium.file == new, "{what}: lost");
+                storage.restart();
+                recover(&mut storage).unwrap();
+                assert!(storage.file == old || storage.file == new, "{what}: {:?}", storage.file);
+                assert!(done.is_err() || storage.file == new, "{what}: lost");
                 // Later changes still work.
-                change(&mut medium, b"<next/>").unwrap();
-                assert_eq!(medium.file, b"<next/>", "{what}");
+                change(&mut storage, b"<next/>").unwrap();
+                assert_eq!(storage.file, b"<next/>", "{what}");
                 tried += 1;
             }
         }
@@ -177,7 +177,7 @@ impl Drop for Dir {
 }
 
 #[test]
-fn the_file_stays_the_same_one() {
+fn replacing_keeps_the_inode() {
     let dir = Dir::new("same");
     let (path, link) = (dir.0.join("f.xml"), dir.0.join("link"));
     std::fs::write(&path, "<old/>").unwrap();
@@ -186,7 +186,7 @@ fn the_file_stays_the_same_one() {
     let mut held = File::open(&path).unwrap();
     let before = held.metadata().unwrap();
 
-    Open::new(&link).unwrap().replace(b"<much-newer/>").unwrap();
+    LockedFile::new(&link).unwrap().replace(b"<much-newer/>").unwrap();
     let mut text = String::new();
     held.read_to_string(&mut text).unwrap();
     let after = std::fs::metadata(&path).unwrap();
@@ -197,7 +197,7 @@ fn the_file_stays_the_same_one() {
 }
 
 #[test]
-fn a_torn_file_is_finished_by_whoever_opens_it_next() {
+fn a_torn_file_is_repaired_on_open() {
     let dir = Dir::new("torn");
     let path = dir.0.join("f.xml");
     let copy = dir.0.join(".f.xml.new");
@@ -223,11 +223,11 @@ fn a_change_by_others_is_noticed() {
     let path = dir.0.join("f.xml");
     std::fs::write(&path, "<a/>").unwrap();
     // A file that was just written could change again without getting a new ctime.
-    let (_, seen) = read(&path).unwrap();
-    assert!(!Open::new(&path).unwrap().is_as_seen(seen));
-    std::thread::sleep(2 * SETTLED);
-    let (_, seen) = read(&path).unwrap();
-    assert!(Open::new(&path).unwrap().is_as_seen(seen));
+    let (_, version) = read(&path).unwrap();
+    assert!(!LockedFile::new(&path).unwrap().is_unchanged(version));
+    std::thread::sleep(2 * CTIME_MIN_AGE);
+    let (_, version) = read(&path).unwrap();
+    assert!(LockedFile::new(&path).unwrap().is_unchanged(version));
     std::fs::write(&path, "<b/>").unwrap();
-    assert!(!Open::new(&path).unwrap().is_as_seen(seen));
+    assert!(!LockedFile::new(&path).unwrap().is_unchanged(version));
 }

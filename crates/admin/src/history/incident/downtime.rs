@@ -10,9 +10,9 @@ use crate::history::lines::{self, Event};
 use crate::history::records::Line;
 
 /// The longest assumed delay between a node's failure and Pacemaker reporting it as lost.
-pub const RING: i64 = 60_000;
+pub const DETECTION_DELAY_MAX_MS: i64 = 60_000;
 /// Token losses logged at most this far apart count as the same event.
-const TOGETHER: i64 = 3000;
+const SAME_EVENT_MS: i64 = 3000;
 
 /// A resource came up or went down, or a node was lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub struct Change {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Absence {
+pub struct Downtime {
     /// If the service is still down, this counts up to the last known event.
     pub ms: i64,
     /// Whether the service is running again.
@@ -38,18 +38,18 @@ pub struct Absence {
 
 /// Returns the state changes found in the logs or implied by the problems, and the lost nodes for
 /// which only the time of detection is known.
-pub fn of_lines(lines: &[Line], begun: i64, troubles: &[Problem]) -> (Vec<Change>, Vec<String>) {
+pub fn of_lines(lines: &[Line], begun: i64, problems: &[Problem]) -> (Vec<Change>, Vec<String>) {
     let mut changes: Vec<Change> = Vec::new();
-    let mut missed: Vec<String> = Vec::new();
-    let mut silent: Vec<i64> = Vec::new();
+    let mut failure_time_unknown: Vec<String> = Vec::new();
+    let mut token_losses: Vec<i64> = Vec::new();
     for Line { at, text, .. } in lines {
         match lines::event(lines::split(text).1) {
-            Some(Event::TokenLost { after_ms }) => silent.push(at - after_ms),
+            Some(Event::TokenLost { after_ms }) => token_losses.push(at - after_ms),
             Some(Event::Node { name, state: "lost" }) => {
                 let is_known = changes.iter().any(|c| c.resource.is_none() && c.node == name);
-                if !is_known && troubles.contains(&Problem::Lost(name.to_owned())) {
-                    let since = fell_silent(&silent, *at);
-                    missed.extend(since.is_none().then(|| name.to_owned()));
+                if !is_known && problems.contains(&Problem::Lost(name.to_owned())) {
+                    let since = failure_time(&token_losses, *at);
+                    failure_time_unknown.extend(since.is_none().then(|| name.to_owned()));
                     changes.push(lost(name, since.unwrap_or(*at)));
                 }
             }
@@ -72,30 +72,30 @@ pub fn of_lines(lines: &[Line], begun: i64, troubles: &[Problem]) -> (Vec<Change
             _ => {}
         }
     }
-    let mut untold = Vec::new();
-    for trouble in troubles {
-        match trouble {
+    let mut unlogged = Vec::new();
+    for problem in problems {
+        match problem {
             Problem::Lost(name) => {
                 if !changes.iter().any(|c| c.resource.is_none() && c.node == *name) {
-                    missed.push(name.clone());
-                    untold.push(lost(name, begun));
+                    failure_time_unknown.push(name.clone());
+                    unlogged.push(lost(name, begun));
                 }
             }
-            Problem::Failed { resource, task, node, at, took, .. } if task == "monitor" => {
-                let is_it = |c: &Change| {
+            Problem::Failed { resource, task, node, at, duration_ms, .. } if task == "monitor" => {
+                let is_match = |c: &Change| {
                     !c.is_up && c.node == *node && c.resource.as_deref() == Some(resource.as_str())
                 };
-                if !changes.iter().any(is_it) {
-                    let (at, resource) = (at * 1000 + took, Some(resource.clone()));
+                if !changes.iter().any(is_match) {
+                    let (at, resource) = (at * 1000 + duration_ms, Some(resource.clone()));
                     let node = node.clone();
-                    untold.push(Change { at, node, resource, is_up: false, promotion: None });
+                    unlogged.push(Change { at, node, resource, is_up: false, promotion: None });
                 }
             }
             Problem::Failed { .. } | Problem::NoQuorum => {}
         }
     }
-    changes.extend(untold);
-    (changes, missed)
+    changes.extend(unlogged);
+    (changes, failure_time_unknown)
 }
 
 fn lost(node: &str, at: i64) -> Change {
@@ -103,9 +103,12 @@ fn lost(node: &str, at: i64) -> Change {
 }
 
 /// Estimates from token losses when a node failed that was reported lost at time `lost`.
-fn fell_silent(silent: &[i64], lost: i64) -> Option<i64> {
-    let last = silent.iter().filter(|at| (lost - RING..=lost).contains(*at)).max()?;
-    silent.iter().filter(|at| (last - TOGETHER..=*last).contains(*at)).min().copied()
+fn failure_time(token_losses: &[i64], lost: i64) -> Option<i64> {
+    let last = token_losses
+        .iter()
+        .filter(|at| (lost - DETECTION_DELAY_MAX_MS..=lost).contains(*at))
+        .max()?;
+    token_losses.iter().filter(|at| (last - SAME_EVENT_MS..=*last).contains(*at)).min().copied()
 }
 
 /// The state changes since `begun` that are in the CIB's operation history but not in `known`.
@@ -145,9 +148,9 @@ pub fn of_document(cib: &Element, begun: i64, known: &[Change]) -> Vec<Change> {
 
 /// The downtime and final nodes of a service that initially ran on `from`. `None` if it had no
 /// downtime.
-pub fn absence(from: &[String], changes: &[&Change]) -> Option<(Absence, Vec<String>)> {
+pub fn measure(from: &[String], changes: &[&Change]) -> Option<(Downtime, Vec<String>)> {
     let mut running: BTreeSet<&str> = from.iter().map(String::as_str).collect();
-    let (mut ms, mut since, mut was_away) = (0, None, false);
+    let (mut ms, mut since, mut was_down) = (0, None, false);
     for change in changes {
         if change.is_up {
             running.insert(&change.node);
@@ -156,14 +159,14 @@ pub fn absence(from: &[String], changes: &[&Change]) -> Option<(Absence, Vec<Str
             running.remove(change.node.as_str());
             if running.is_empty() && since.is_none() {
                 since = Some(change.at);
-                was_away = true;
+                was_down = true;
             }
         }
     }
     let last = changes.last().map_or(0, |change| change.at);
-    let absence =
-        Absence { ms: ms + since.map_or(0, |since| last - since), is_over: since.is_none() };
-    was_away.then(|| (absence, running.into_iter().map(str::to_owned).collect()))
+    let measure =
+        Downtime { ms: ms + since.map_or(0, |since| last - since), is_over: since.is_none() };
+    was_down.then(|| (measure, running.into_iter().map(str::to_owned).collect()))
 }
 
 #[cfg(test)]
@@ -175,22 +178,23 @@ mod tests {
     }
 
     #[test]
-    fn a_service_is_away_while_it_runs_nowhere() {
-        let told = |from: &[&str], changes: &[Change]| {
+    fn downtime_counts_while_no_instance_runs() {
+        let actual = |from: &[&str], changes: &[Change]| {
             let from: Vec<String> = from.iter().map(|node| (*node).to_owned()).collect();
             let changes: Vec<&Change> = changes.iter().collect();
-            absence(&from, &changes).map(|(away, to)| (away.ms, away.is_over, to.join(" ")))
+            measure(&from, &changes)
+                .map(|(downtime, to)| (downtime.ms, downtime.is_over, to.join(" ")))
         };
         let moved = [change(10, "n1", false), change(25, "n2", true)];
-        assert_eq!(told(&["n1"], &moved), Some((15, true, "n2".into())));
-        assert_eq!(told(&["n1", "n2"], &moved), None);
+        assert_eq!(actual(&["n1"], &moved), Some((15, true, "n2".into())));
+        assert_eq!(actual(&["n1", "n2"], &moved), None);
         let twice = [&moved[..], &[change(30, "n2", false), change(31, "n2", true)]].concat();
-        assert_eq!(told(&["n1"], &twice), Some((16, true, "n2".into())));
-        assert_eq!(told(&["n1"], &moved[..1]), Some((0, false, String::new())));
+        assert_eq!(actual(&["n1"], &twice), Some((16, true, "n2".into())));
+        assert_eq!(actual(&["n1"], &moved[..1]), Some((0, false, String::new())));
     }
 
     #[test]
-    fn a_node_is_away_since_it_fell_silent() {
+    fn node_failure_is_dated_from_token_loss() {
         let line = |at: i64, text: &str| Line { at, node: "n2".into(), text: text.into() };
         let lines = [
             line(
@@ -204,15 +208,15 @@ mod tests {
                 "x info: Transition 0 action 1 (a_start_0 on n2): expected 'ok' and got 'ok'",
             ),
         ];
-        let troubles = [Problem::Lost("n1".into())];
-        let (changes, missed) = of_lines(&lines, 90_000, &troubles);
-        let told: Vec<(i64, &str, bool)> =
+        let problems = [Problem::Lost("n1".into())];
+        let (changes, failure_time_unknown) = of_lines(&lines, 90_000, &problems);
+        let actual: Vec<(i64, &str, bool)> =
             changes.iter().map(|change| (change.at, change.node.as_str(), change.is_up)).collect();
-        assert_eq!(told, [(97_000, "n1", false), (104_000, "n2", true)]);
-        assert!(missed.is_empty());
+        assert_eq!(actual, [(97_000, "n1", false), (104_000, "n2", true)]);
+        assert!(failure_time_unknown.is_empty());
         // A clean shutdown does not count as a loss.
         assert_eq!(of_lines(&lines, 90_000, &[]).0.len(), 1);
         // Without Corosync's log, only the time of detection is known.
-        assert_eq!(of_lines(&lines[1..], 90_000, &troubles).1, ["n1"]);
+        assert_eq!(of_lines(&lines[1..], 90_000, &problems).1, ["n1"]);
     }
 }

@@ -7,7 +7,7 @@ use scheduler::summary::{Change, Item};
 use super::{Edit, Incident, Problem, Service};
 
 /// How many names an abbreviated list shows.
-const NAMES: usize = 5;
+const NAMES_MAX: usize = 5;
 
 /// Formats milliseconds since 1970 as the local time of day.
 pub fn time(ms: i64) -> String {
@@ -34,11 +34,11 @@ pub fn span(ms: i64) -> String {
 }
 
 /// Joins names, abbreviating a long list with "and N more".
-pub fn some(names: &[String]) -> String {
-    if names.len() <= NAMES + 1 {
+pub fn abbreviate(names: &[String]) -> String {
+    if names.len() <= NAMES_MAX + 1 {
         return names.join(", ");
     }
-    format!("{} and {} more", names[..NAMES].join(", "), names.len() - NAMES)
+    format!("{} and {} more", names[..NAMES_MAX].join(", "), names.len() - NAMES_MAX)
 }
 
 /// Splits an action into its verb, object and location.
@@ -55,14 +55,14 @@ pub fn of_item(item: &Item) -> (String, String, String) {
                 (_, Some(node)) | (Some(node), None) => format!(" on {node}"),
                 (None, None) => String::new(),
             };
-            let hindered = if *blocked { ", which cannot be done" } else { "" };
-            (verb.to_lowercase(), rsc.clone(), place + hindered)
+            let blocked_note = if *blocked { ", which cannot be done" } else { "" };
+            (verb.to_lowercase(), rsc.clone(), place + blocked_note)
         }
     }
 }
 
-pub fn trouble(trouble: &Problem) -> String {
-    match trouble {
+pub fn describe_problem(problem: &Problem) -> String {
+    match problem {
         Problem::Lost(node) => format!("{node} was lost"),
         Problem::NoQuorum => "quorum was lost".into(),
         Problem::Failed { resource, task, node, outcome, .. } => {
@@ -72,38 +72,38 @@ pub fn trouble(trouble: &Problem) -> String {
 }
 
 /// One line per group of services with the same old and new nodes, with each service's downtime.
-fn ways(services: &[Service]) -> Vec<String> {
-    let mut ways: Vec<(String, Vec<String>)> = Vec::new();
+fn groups(services: &[Service]) -> Vec<String> {
+    let mut groups: Vec<(String, Vec<String>)> = Vec::new();
     for service in services {
         let (from, to) = (service.from.join(" "), service.to.join(" "));
-        let way = match &service.to[..] {
+        let movement = match &service.to[..] {
             [] => format!("not running (was on {from})"),
             _ if from == to => format!("on {from} again"),
             _ => format!("{from} -> {to}"),
         };
-        let away = span(service.away.ms);
-        let told = if service.away.is_over {
-            format!("{} {away}", service.id)
+        let downtime = span(service.downtime.ms);
+        let text = if service.downtime.is_over {
+            format!("{} {downtime}", service.id)
         } else {
             service.id.clone()
         };
-        match ways.iter_mut().find(|(known, _)| *known == way) {
-            Some((_, all)) => all.push(told),
-            None => ways.push((way, vec![told])),
+        match groups.iter_mut().find(|(known, _)| *known == movement) {
+            Some((_, all)) => all.push(text),
+            None => groups.push((movement, vec![text])),
         }
     }
-    ways.into_iter().map(|(way, all)| format!("{}: {way}", some(&all))).collect()
+    groups.into_iter().map(|(movement, all)| format!("{}: {movement}", abbreviate(&all))).collect()
 }
 
 /// Truncates a list of lines and appends the number omitted to the last one.
-fn at_most(lines: Vec<String>, most: usize, what: &str) -> Vec<String> {
-    if lines.len() <= most {
+fn at_most(lines: Vec<String>, limit: usize, what: &str) -> Vec<String> {
+    if lines.len() <= limit {
         return lines;
     }
-    let left = lines.len() - most;
-    let mut lines: Vec<String> = lines.into_iter().take(most).collect();
+    let omitted = lines.len() - limit;
+    let mut lines: Vec<String> = lines.into_iter().take(limit).collect();
     if let Some(last) = lines.last_mut() {
-        last.push_str(&format!(" (and {left} more {what})"));
+        last.push_str(&format!(" (and {omitted} more {what})"));
     }
     lines
 }
@@ -134,14 +134,17 @@ pub fn report(incident: &Incident, now: i64) -> Vec<String> {
         format_time(incident.begun, "%a %Y-%m-%d %H:%M:%S"),
         span(incident.ended - incident.begun)
     )];
-    let mut tell = |title: &str, all: Vec<String>| {
+    let mut add_section = |title: &str, all: Vec<String>| {
         for (n, line) in all.into_iter().enumerate() {
             lines.push(format!("  {:<8} {line}", if n == 0 { title } else { "" }));
         }
     };
-    tell("failed", at_most(incident.troubles.iter().map(trouble).collect(), 2, "failures"));
+    add_section(
+        "failed",
+        at_most(incident.problems.iter().map(describe_problem).collect(), 2, "failures"),
+    );
     let decided = &incident.decisions;
-    tell(
+    add_section(
         "decided",
         match decided.len() {
             0 => vec!["nothing was to be done".into()],
@@ -149,41 +152,46 @@ pub fn report(incident: &Incident, now: i64) -> Vec<String> {
             n => vec![format!("{}; and {} more", decided[..2].join("; "), n - 2)],
         },
     );
-    tell("because", incident.why.iter().cloned().collect());
-    tell(
+    add_section("because", incident.why.iter().cloned().collect());
+    add_section(
         "away",
         match &incident.services[..] {
             [] => vec!["no service".into()],
             all => {
-                let mut ways = at_most(ways(all), 2, "ways");
-                if let (Some(last), false) = (ways.last_mut(), incident.missed.is_empty()) {
-                    last.push_str(&format!(" (since {} was missed)", some(&incident.missed)));
+                let mut groups = at_most(groups(all), 2, "ways");
+                if let (Some(last), false) =
+                    (groups.last_mut(), incident.failure_time_unknown.is_empty())
+                {
+                    last.push_str(&format!(
+                        " (since {} was missed)",
+                        abbreviate(&incident.failure_time_unknown)
+                    ));
                 }
-                ways
+                groups
             }
         },
     );
-    tell("changed", incident.change.iter().cloned().collect());
-    tell(
+    add_section("changed", incident.change.iter().cloned().collect());
+    add_section(
         "now",
-        match &incident.left[..] {
+        match &incident.unresolved[..] {
             [] => vec!["everything that should run runs".into()],
             [one] => vec![one.clone()],
             [one, more @ ..] => vec![format!("{one} (and {} more: crm status)", more.len())],
         },
     );
-    tell("more", vec![format!("crm history transition {}", incident.transition)]);
+    add_section("more", vec![format!("crm history transition {}", incident.transition)]);
     lines
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::incident::away::Absence;
+    use crate::history::incident::downtime::Downtime;
 
     #[test]
-    fn times_are_told_as_people_do() {
-        for (ms, told) in [
+    fn durations_use_suitable_units() {
+        for (ms, text) in [
             (-5, "0.0 s"),
             (1450, "1.4 s"),
             (12_900, "12 s"),
@@ -191,27 +199,27 @@ mod tests {
             (7_500_000, "2 h 5 min"),
             (259_200_000, "3 days"),
         ] {
-            assert_eq!(span(ms), told);
+            assert_eq!(span(ms), text);
         }
     }
 
     #[test]
-    fn a_story_has_ten_lines_at_most() {
+    fn a_report_has_at_most_ten_lines() {
         let names = |n: usize| (0..n).map(|n| format!("r{n}")).collect::<Vec<_>>();
         let service = |id: String, to: &str| Service {
             id,
             from: vec!["n1".into()],
             to: vec![to.into()],
-            away: Absence { ms: 1500, is_over: true },
+            downtime: Downtime { ms: 1500, is_over: true },
         };
         let many = names(9).into_iter().map(|id| service(id, "n2"));
         let incident = Incident {
-            troubles: names(4).into_iter().map(Problem::Lost).collect(),
+            problems: names(4).into_iter().map(Problem::Lost).collect(),
             decisions: names(9),
             why: Some("w".into()),
             services: many.chain([service("x".into(), "n3"), service("y".into(), "n1")]).collect(),
             change: Some("c".into()),
-            left: names(3),
+            unresolved: names(3),
             ..Incident::default()
         };
         let report = incident.report(0);
