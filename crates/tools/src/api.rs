@@ -30,8 +30,8 @@ pub fn files() -> Vec<File> {
 
 fn file(name: &str, contents: &[&'static str]) -> File {
     let grammar = grammar(contents).to_pretty();
-    let says = format!("<!-- What a tool answers in XML, api-version {API_VERSION}. -->");
-    let text = format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{says}\n{grammar}");
+    let comment = format!("<!-- What a tool answers in XML, api-version {API_VERSION}. -->");
+    let text = format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{comment}\n{grammar}");
     File { name: format!("{name}.rng"), text }
 }
 
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn every_row_is_there_once_and_needed() {
+    fn rows_are_unique_and_used() {
         let mut reached: Vec<&str> = TOOLS.iter().flat_map(|(_, content)| keys(content)).collect();
         reached.push("status");
         let mut at = 0;
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_a_file_for_all_and_one_for_each() {
+    fn combined_and_per_tool_schemas_are_generated() {
         let files = files();
         assert_eq!(files.len(), TOOLS.len() + 1);
         assert_eq!(files[0].name, "api-result.rng");

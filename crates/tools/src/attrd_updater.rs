@@ -3,7 +3,7 @@
 
 use admin::attributes;
 use admin::nvpairs::AttributeError;
-use admin::source::{CibLocation, PATIENCE, result_code};
+use admin::source::{CibLocation, STARTUP_TIMEOUT, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
 use base::text::shown;
@@ -150,7 +150,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         ..Update::default()
     };
     if command == "delete" {
-        delete_forgotten(location, &which, change.node)?;
+        delete_stale(location, &which, change.node)?;
     }
     open()
         .and_then(|mut attrd| {
@@ -166,11 +166,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 }
 
 /// Deletes attributes that are in the CIB but unknown to the attribute managers.
-fn delete_forgotten(
-    location: &CibLocation,
-    which: &Which<'_>,
-    node: Option<&str>,
-) -> Result<(), Fail> {
+fn delete_stale(location: &CibLocation, which: &Which<'_>, node: Option<&str>) -> Result<(), Fail> {
     let (name, pattern) = match which {
         Which::Name(name) => (*name, None),
         Which::Regex(pattern) => (*pattern, Some(Regex::new(pattern))),
@@ -183,23 +179,23 @@ fn delete_forgotten(
     if pattern.is_none() && open().and_then(is_known).unwrap_or(true) {
         return Ok(());
     }
-    let is_meant = |found: &str| match &pattern {
+    let is_selected = |found: &str| match &pattern {
         Some(Ok(pattern)) => pattern.is_match(found),
         Some(Err(_)) => false,
         None => found == name,
     };
-    match attributes::delete_forgotten(location, "attrd_updater", node, &is_meant) {
+    match attributes::delete_stale(location, "attrd_updater", node, &is_selected) {
         // Nothing needs deleting if the node or the CIB is unavailable.
         Ok(())
         | Err(
             AttributeError::NoNode(_) | AttributeError::NoCib(_) | AttributeError::NoLocalName(_),
         ) => Ok(()),
-        Err(trouble) => Err(Fail::new(trouble.exit(), trouble.to_string())),
+        Err(error) => Err(Fail::new(error.exit(), error.to_string())),
     }
 }
 
 fn open() -> Result<Attrd, Rc> {
-    Attrd::connect_patiently("attrd_updater", PATIENCE).map_err(result_code)
+    Attrd::connect_patiently("attrd_updater", STARTUP_TIMEOUT).map_err(result_code)
 }
 
 fn could_not(what: &str, name: &str, value: Option<&str>, rc: Rc) -> Fail {

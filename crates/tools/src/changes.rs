@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::change::CommitError;
 use admin::plan;
 use admin::source::{CibLocation, OpenMode, Source};
-use admin::undo::{UndoError, describe, last_by_hand, number, summarize, undo, version_of};
+use admin::undo::{UndoError, describe, last_manual_change, number, summarize, undo, version_of};
 use base::options::{Parsed, Table, flag, value};
 use base::{CrmExit, Json};
 use cib::journal::{Journal, Walk};
@@ -54,7 +54,7 @@ pub fn changes(location: &CibLocation, args: &[String]) -> i32 {
 }
 
 pub fn undo_one(location: &CibLocation, args: &[String]) -> i32 {
-    output::run(&UNDO, args, |parsed, out| take_back(location, parsed, out))
+    output::run(&UNDO, args, |parsed, out| undo_change(location, parsed, out))
 }
 
 fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
@@ -108,7 +108,7 @@ fn steps<'a>(journal: &'a Journal, now: &Element) -> Result<Walk<'a>, Fail> {
 }
 
 fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    let most = match parsed.value("number") {
+    let limit = match parsed.value("number") {
         None => 20,
         Some(word) => word
             .parse()
@@ -116,7 +116,7 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     };
     let (journal, now) = journal(&mut open(location, OpenMode::ReadOnly)?)?;
     let mut all = Vec::new();
-    for step in steps(&journal, &now)?.take(most) {
+    for step in steps(&journal, &now)?.take(limit) {
         let change = step.change;
         if parsed.has("json") {
             let what = describe(&step.before, &step.after);
@@ -147,7 +147,7 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(CrmExit::Ok)
 }
 
-fn take_back(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     // A leading `--plan` has already been removed by the caller.
     if parsed.has("plan") {
         return Err(Fail::usage("--plan must come first: quorate undo --plan [CHANGE]"));
@@ -155,7 +155,7 @@ fn take_back(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<C
     let mut source = open(location, OpenMode::ReadWrite)?;
     let (journal, now) = journal(&mut source)?;
     let version = match parsed.rest.as_slice() {
-        [] => last_by_hand(&journal).ok_or_else(|| {
+        [] => last_manual_change(&journal).ok_or_else(|| {
             Fail::new(CrmExit::Nosuch, "This node keeps no change that somebody made".to_owned())
         })?,
         [word] => version_of(word).ok_or_else(|| {
@@ -166,8 +166,8 @@ fn take_back(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<C
     let step = steps(&journal, &now)?.find(|step| step.change.version == version);
     let left = undo(&mut source, &journal, version).map_err(|error| {
         let exit = match &error {
-            UndoError::Unknown(_) | UndoError::Broken(_) => CrmExit::Nosuch,
-            UndoError::Behind => CrmExit::Tempfail,
+            UndoError::Unknown(_) | UndoError::JournalGap(_) => CrmExit::Nosuch,
+            UndoError::JournalBehind => CrmExit::Tempfail,
             UndoError::Commit(_) => CrmExit::Error,
         };
         let mut message = error.to_string();

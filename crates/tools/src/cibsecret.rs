@@ -8,7 +8,7 @@
 
 mod peers;
 mod store;
-mod world;
+mod system;
 
 #[cfg(test)]
 mod tests;
@@ -18,7 +18,7 @@ use base::CrmExit;
 use base::options::{Table, flag, version_text};
 
 use self::store::Store;
-use self::world::{Real, World};
+use self::system::{RealSystem, System};
 use crate::output::print_best_effort;
 
 /// The value of a secret parameter in the CIB.
@@ -82,23 +82,23 @@ fn help() -> String {
 }
 
 /// An error carries only the exit status; its message has already been printed.
-type Ended = Result<(), CrmExit>;
+type CommandResult = Result<(), CrmExit>;
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     let words: Vec<&str> = args.iter().skip(1).map(String::as_str).collect();
-    let mut real = Real::new(location.clone());
+    let mut real = RealSystem::new(location.clone());
     match run(&mut real, &Store::default(), &words) {
         Ok(()) => CrmExit::Ok.code(),
         Err(exit) => exit.code(),
     }
 }
 
-fn usage(exit: CrmExit) -> Ended {
+fn usage(exit: CrmExit) -> CommandResult {
     print_best_effort(&help());
     if exit == CrmExit::Ok { Ok(()) } else { Err(exit) }
 }
 
-fn run(world: &mut dyn World, store: &Store, words: &[&str]) -> Ended {
+fn run(system: &mut dyn System, store: &Store, words: &[&str]) -> CommandResult {
     let mut with_cib = true;
     let mut words = words;
     // Options must precede the command. Later words are data, even if they start with `-`.
@@ -112,8 +112,8 @@ fn run(world: &mut dyn World, store: &Store, words: &[&str]) -> Ended {
                 return Ok(());
             }
             "-C" | "--no-cib" => with_cib = false,
-            "-Q" | "--quiet" => world.set_quiet(),
-            "-V" | "--verbose" => world.set_verbose(),
+            "-Q" | "--quiet" => system.set_quiet(),
+            "-V" | "--verbose" => system.set_verbose(),
             _ => return usage(CrmExit::Usage),
         }
         words = rest;
@@ -126,20 +126,20 @@ fn run(world: &mut dyn World, store: &Store, words: &[&str]) -> Ended {
     if *takes != parameters.len() {
         return usage(CrmExit::Error);
     }
-    if peers::Remote::choose(world).is_none() {
-        world.error("please install pssh, pdsh, or ssh to run cibsecret");
+    if peers::RemoteShell::choose(system).is_none() {
+        system.error("please install pssh, pdsh, or ssh to run cibsecret");
         return Err(CrmExit::NotInstalled);
     }
-    if !world.is_controller_running() {
-        world.error("pacemaker not running? cibsecret needs pacemaker");
+    if !system.is_controller_running() {
+        system.error("pacemaker not running? cibsecret needs pacemaker");
         return Err(CrmExit::Unavailable);
     }
-    let mut job = Job { world, store, with_cib, name };
+    let mut job = Job { system, store, with_cib, name };
     match (*name, parameters) {
         ("sync", _) => job.sync(),
         ("set", [resource, parameter, value]) => job.set(resource, parameter, value),
         (_, [resource, parameter]) => match *name {
-            "get" => job.get(resource, parameter).map(|value| job.world.say(&value)),
+            "get" => job.get(resource, parameter).map(|value| job.system.print(&value)),
             "check" => job.get(resource, parameter).map(drop),
             "stash" => job.stash(resource, parameter),
             "unstash" => job.unstash(resource, parameter),
@@ -151,7 +151,7 @@ fn run(world: &mut dyn World, store: &Store, words: &[&str]) -> Ended {
 
 /// The context of the running command.
 struct Job<'a> {
-    world: &'a mut dyn World,
+    system: &'a mut dyn System,
     store: &'a Store,
     with_cib: bool,
     name: &'a str,
@@ -160,73 +160,77 @@ struct Job<'a> {
 impl Job<'_> {
     /// Reports that the command failed partway through.
     fn failed(&mut self, code: i32) -> CrmExit {
-        self.world.error(&format!("{}(): failed with rc: {code}", self.name));
+        self.system.error(&format!("{}(): failed with rc: {code}", self.name));
         CrmExit::Error
     }
 
     /// The parameter's value in the CIB, or an empty string if it is not set.
     fn value(&mut self, resource: &str, parameter: &str) -> Result<String, CrmExit> {
-        match self.world.value(resource, parameter) {
+        match self.system.value(resource, parameter) {
             Ok(value) => Ok(value.unwrap_or_default()),
             Err(why) => {
-                self.world.error(&why);
+                self.system.error(&why);
                 Err(CrmExit::Nosuch)
             }
         }
     }
 
     /// Sets the parameter in the CIB, or with `None` deletes it.
-    fn change(&mut self, resource: &str, parameter: &str, value: Option<&str>) -> Ended {
-        let done = self.world.change(resource, parameter, value);
+    fn change(&mut self, resource: &str, parameter: &str, value: Option<&str>) -> CommandResult {
+        let done = self.system.change(resource, parameter, value);
         done.map_err(|exit| self.failed(exit.code()))
     }
 
-    fn set(&mut self, resource: &str, parameter: &str, value: &str) -> Ended {
+    fn set(&mut self, resource: &str, parameter: &str, value: &str) -> CommandResult {
         if self.with_cib {
             let old = self.value(resource, parameter)?;
             if !old.is_empty() && old != PLACEHOLDER && old != value {
-                self.world.error(&format!(
+                self.system.error(&format!(
                     "CIB value <{old}> different for {resource} parameter {parameter}; please \
                      delete it first"
                 ));
                 return Err(CrmExit::Config);
             }
         }
-        self.keep(resource, parameter, value)
+        self.store_secret(resource, parameter, value)
     }
 
     /// Stores a secret on all nodes, and the placeholder in the CIB.
-    fn keep(&mut self, resource: &str, parameter: &str, value: &str) -> Ended {
-        let place = self.place(resource, parameter)?;
-        if let Err(error) = place.write(value) {
-            self.world.print_error(&format!("{}: {error}", place.path().display()));
+    fn store_secret(&mut self, resource: &str, parameter: &str, value: &str) -> CommandResult {
+        let secret_file = self.secret_file(resource, parameter)?;
+        if let Err(error) = secret_file.write(value) {
+            self.system.print_error(&format!("{}: {error}", secret_file.path().display()));
             return Err(self.failed(1));
         }
-        self.spread(&place)?;
+        self.distribute(&secret_file)?;
         if self.with_cib {
             self.change(resource, parameter, Some(PLACEHOLDER))?;
         }
         Ok(())
     }
 
-    fn place(&mut self, resource: &str, parameter: &str) -> Result<store::Place, CrmExit> {
-        self.store.place(resource, parameter).map_err(|name| {
-            self.world.error(&format!("\"{name}\" cannot be the name of a file of secrets"));
+    fn secret_file(
+        &mut self,
+        resource: &str,
+        parameter: &str,
+    ) -> Result<store::SecretFile, CrmExit> {
+        self.store.secret_file(resource, parameter).map_err(|name| {
+            self.system.error(&format!("\"{name}\" cannot be the name of a file of secrets"));
             CrmExit::InvalidParam
         })
     }
 
     /// Copies a secret's files to the other nodes, or deletes them there.
-    fn spread(&mut self, place: &store::Place) -> Ended {
+    fn distribute(&mut self, secret_file: &store::SecretFile) -> CommandResult {
         let doing = if self.name == "delete" { ("deleting", "from") } else { ("syncing", "to") };
-        let peers = self.peers(doing, &place.path().display().to_string())?;
-        let (dir, path, sign) = place.names();
-        let mut code = peers.run(self.world, &["mkdir", "-p", &dir]);
+        let peers = self.peers(doing, &secret_file.path().display().to_string())?;
+        let (dir, path, sign) = secret_file.names();
+        let mut code = peers.run(self.system, &["mkdir", "-p", &dir]);
         if code == 0 {
-            code = if place.path().exists() {
-                peers.copy(self.world, &[&path, &sign], &dir)
+            code = if secret_file.path().exists() {
+                peers.copy(self.system, &[&path, &sign], &dir)
             } else {
-                peers.run(self.world, &["rm", "-f", &path, &sign])
+                peers.run(self.system, &["rm", "-f", &path, &sign])
             };
         }
         if code == 0 { Ok(()) } else { Err(self.failed(code)) }
@@ -234,32 +238,32 @@ impl Job<'_> {
 
     /// The other reachable nodes. Fails if there are none.
     fn peers(&mut self, doing: (&str, &str), path: &str) -> Result<peers::Peers, CrmExit> {
-        let peers = peers::Peers::find(self.world)?;
-        if peers.are_none() {
-            self.world.info("no other nodes live");
+        let peers = peers::Peers::find(self.system)?;
+        if peers.is_empty() {
+            self.system.info("no other nodes live");
             return Err(self.failed(1));
         }
         let (verb, direction) = doing;
-        self.world.info(&format!("{verb} {path} {direction} {}  ...", peers.listed()));
+        self.system.info(&format!("{verb} {path} {direction} {}  ...", peers.listed()));
         Ok(peers)
     }
 
-    fn sync(&mut self) -> Ended {
+    fn sync(&mut self) -> CommandResult {
         let root = self.store.root().display().to_string();
         // Syncing from a node without secrets would delete them on all other nodes.
         if !self.store.root().is_dir() {
-            self.world.error(&format!("{root} is not on this node, nothing to sync"));
+            self.system.error(&format!("{root} is not on this node, nothing to sync"));
             return Err(CrmExit::Nosuch);
         }
         let parent = self.store.root().parent().map(|dir| dir.display().to_string());
         let parent = parent.unwrap_or_else(|| "/".into());
         let peers = self.peers(("syncing", "to"), &root)?;
-        let mut code = peers.run(self.world, &["rm", "-rf", &root]);
+        let mut code = peers.run(self.system, &["rm", "-rf", &root]);
         if code == 0 {
-            code = peers.run(self.world, &["mkdir", "-p", &parent]);
+            code = peers.run(self.system, &["mkdir", "-p", &parent]);
         }
         if code == 0 {
-            code = peers.copy(self.world, &[&root], &parent);
+            code = peers.copy(self.system, &[&root], &parent);
         }
         if code == 0 { Ok(()) } else { Err(self.failed(code)) }
     }
@@ -268,33 +272,33 @@ impl Job<'_> {
     fn get(&mut self, resource: &str, parameter: &str) -> Result<String, CrmExit> {
         let of = format!("resource {resource} parameter {parameter}");
         if self.with_cib && self.value(resource, parameter)? != PLACEHOLDER {
-            self.world.error(&format!("{of} not set as secret, nothing to check"));
+            self.system.error(&format!("{of} not set as secret, nothing to check"));
             return Err(CrmExit::Config);
         }
-        let place = self.place(resource, parameter)?;
-        let Some(sign) = place.sign() else {
-            self.world.error(&format!("no MD5 hash for {of}"));
+        let secret_file = self.secret_file(resource, parameter)?;
+        let Some(sign) = secret_file.sign() else {
+            self.system.error(&format!("no MD5 hash for {of}"));
             return Err(CrmExit::Osfile);
         };
-        match place.value() {
+        match secret_file.value() {
             Some(value) if store::digest(&value) == sign => Ok(value),
             _ => {
-                self.world.error(&format!("MD5 hash mismatch for {of}"));
+                self.system.error(&format!("MD5 hash mismatch for {of}"));
                 Err(CrmExit::Digest)
             }
         }
     }
 
     /// Fails if `--no-cib` was given.
-    fn needs_cib(&mut self) -> Ended {
+    fn needs_cib(&mut self) -> CommandResult {
         if self.with_cib {
             return Ok(());
         }
-        self.world.error(&format!("no access to Pacemaker, {} not supported", self.name));
+        self.system.error(&format!("no access to Pacemaker, {} not supported", self.name));
         Err(CrmExit::Usage)
     }
 
-    fn stash(&mut self, resource: &str, parameter: &str) -> Ended {
+    fn stash(&mut self, resource: &str, parameter: &str) -> CommandResult {
         self.needs_cib()?;
         let value = self.value(resource, parameter)?;
         let (exit, text) = match value.as_str() {
@@ -309,46 +313,46 @@ impl Job<'_> {
                      stash"
                 ),
             ),
-            _ => return self.keep(resource, parameter, &value),
+            _ => return self.store_secret(resource, parameter, &value),
         };
-        self.world.error(&text);
+        self.system.error(&text);
         Err(exit)
     }
 
-    fn unstash(&mut self, resource: &str, parameter: &str) -> Ended {
+    fn unstash(&mut self, resource: &str, parameter: &str) -> CommandResult {
         self.needs_cib()?;
-        let place = self.place(resource, parameter)?;
-        let Some(value) = place.value().filter(|value| !value.is_empty()) else {
-            self.world.error(&format!(
+        let secret_file = self.secret_file(resource, parameter)?;
+        let Some(value) = secret_file.value().filter(|value| !value.is_empty()) else {
+            self.system.error(&format!(
                 "nothing to unstash for resource {resource} parameter {parameter}"
             ));
             return Err(CrmExit::Nosuch);
         };
         if self.value(resource, parameter)? != PLACEHOLDER {
-            self.world.warn(&format!(
+            self.system.warn(&format!(
                 "resource {resource} parameter {parameter} not set as secret, but we have local \
                  value so proceeding anyway"
             ));
         }
-        self.remove(&place);
-        self.spread(&place)?;
+        self.remove(&secret_file);
+        self.distribute(&secret_file)?;
         self.change(resource, parameter, Some(&value))
     }
 
-    fn remove(&mut self, place: &store::Place) {
+    fn remove(&mut self, secret_file: &store::SecretFile) {
         // Continue after an error, so that the secret is still deleted on the other nodes.
-        if let Err(error) = place.remove() {
-            self.world.print_error(&format!("{}: {error}", place.path().display()));
+        if let Err(error) = secret_file.remove() {
+            self.system.print_error(&format!("{}: {error}", secret_file.path().display()));
         }
     }
 
-    fn delete(&mut self, resource: &str, parameter: &str) -> Ended {
+    fn delete(&mut self, resource: &str, parameter: &str) -> CommandResult {
         if self.with_cib {
             self.value(resource, parameter)?;
         }
-        let place = self.place(resource, parameter)?;
-        self.remove(&place);
-        self.spread(&place)?;
+        let secret_file = self.secret_file(resource, parameter)?;
+        self.remove(&secret_file);
+        self.distribute(&secret_file)?;
         if self.with_cib {
             self.change(resource, parameter, None)?;
         }

@@ -141,7 +141,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn performing(rc: Rc) -> Fail {
+fn operation_failure(rc: Rc) -> Fail {
     Fail::new(rc.exit(), format!("Error performing operation: {rc}"))
 }
 
@@ -211,7 +211,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             };
             match attributes::set(&mut source, TOOL, &section, &selector, value, options) {
                 Ok(()) => Ok(CrmExit::Ok),
-                Err(trouble) => Err(print_error(out, &section, &selector, trouble, Some(value))),
+                Err(error) => Err(report_error(out, &section, &selector, error, Some(value))),
             }
         }
         _ => match attributes::delete(&mut source, TOOL, &section, &selector) {
@@ -221,7 +221,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
                 }
                 Ok(CrmExit::Ok)
             }
-            Err(trouble) => Err(print_error(out, &section, &selector, trouble, None)),
+            Err(error) => Err(report_error(out, &section, &selector, error, None)),
         },
     }
 }
@@ -259,7 +259,7 @@ fn section_of(
         "nodes" | "status" => {
             let until = if kind == "nodes" { Lifetime::Forever } else { Lifetime::Reboot };
             attributes::section_of(source, node, until, parsed.has("utilization"))
-                .map_err(|trouble| Fail::new(trouble.exit(), trouble.to_string()))?
+                .map_err(|error| Fail::new(error.exit(), error.to_string()))?
         }
         other => return Err(Fail::usage(format!("Invalid section '{other}'"))),
     };
@@ -273,20 +273,22 @@ fn query(
     section: &Section,
     selector: &Selector,
 ) -> Result<CrmExit, Fail> {
-    let found = nvpairs::find(source, section, selector).map_err(performing)?;
+    let found = nvpairs::find(source, section, selector).map_err(operation_failure)?;
     if found.is_empty() {
-        let Some(default) = parsed.value("default") else { return Err(performing(Rc::ENXIO)) };
+        let Some(default) = parsed.value("default") else {
+            return Err(operation_failure(Rc::ENXIO));
+        };
         let name = selector.name.clone().or_else(|| selector.pattern.clone()).unwrap_or_default();
-        say(out, section, &name, default);
+        print_attribute(out, section, &name, default);
         return Ok(CrmExit::Ok);
     }
     for pair in &found {
-        say(out, section, &pair.name, &pair.value);
+        print_attribute(out, section, &pair.name, &pair.value);
     }
     Ok(CrmExit::Ok)
 }
 
-fn say(out: &mut Out, section: &Section, name: &str, value: &str) {
+fn print_attribute(out: &mut Out, section: &Section, name: &str, value: &str) {
     if out.quiet {
         out.value(value);
     } else {
@@ -300,14 +302,14 @@ fn say(out: &mut Out, section: &Section, name: &str, value: &str) {
     });
 }
 
-fn print_error(
+fn report_error(
     out: &mut Out,
     section: &Section,
     selector: &Selector,
-    trouble: AttributeError,
+    error: AttributeError,
     value: Option<&str>,
 ) -> Fail {
-    match trouble {
+    match error {
         AttributeError::Several(found) => {
             let name = selector.name.as_deref().unwrap_or("<null>");
             out.err(
@@ -327,7 +329,7 @@ fn print_error(
                     section.name()
                 ));
             }
-            performing(rc)
+            operation_failure(rc)
         }
         other => Fail::new(other.exit(), other.to_string()),
     }

@@ -111,7 +111,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     };
     let Some(mut patch) = patch else { return Ok(CrmExit::Ok) };
     if parsed.has("cib")
-        && let Some(digest) = cib::digest::common(&new, writer_of(&new))
+        && let Some(digest) = cib::digest::common(&new, feature_set_of(&new))
     {
         patch.set("digest", digest);
     }
@@ -121,7 +121,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
 }
 
 /// The feature set, which selects the digest algorithm. Defaults to the oldest.
-fn writer_of(document: &Element) -> FeatureSet {
+fn feature_set_of(document: &Element) -> FeatureSet {
     FeatureSet::of(document).unwrap_or(FeatureSet::new(0, 0, 0))
 }
 
@@ -143,7 +143,7 @@ fn apply(old: &Element, patch: &Element, out: &mut Out) -> Result<CrmExit, Fail>
     let failed = |text: String| Fail::new(CrmExit::Error, format!("Could not apply patch: {text}"));
     let new = cib::patch::apply(old, patch).map_err(|rc| failed(rc.description()))?;
     if let Some(digest) = patch.get("digest")
-        && !cib::digest::is_for_feature_set(&new, writer_of(&new), digest)
+        && !cib::digest::is_for_feature_set(&new, feature_set_of(&new), digest)
     {
         return Err(failed("Application of update diff failed".to_owned()));
     }

@@ -192,7 +192,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
 }
 
 /// The display options selected on the command line.
-fn wanted(parsed: &Parsed, format: Format) -> Result<Show, Fail> {
+fn display_options(parsed: &Parsed, format: Format) -> Result<Show, Fail> {
     let default = if format == Format::Xml { Sections::ALL } else { Sections::DEFAULT };
     let mut show = if format == Format::Xml { Show::everything() } else { Show::default() };
     for item in &parsed.items {
@@ -242,7 +242,7 @@ fn wanted(parsed: &Parsed, format: Format) -> Result<Show, Fail> {
     }
     if parsed.items.iter().any(|item| item.name == "include")
         && parsed.value("fence-history").is_none()
-        && show.sections.has(Sections::FENCE_WORKED)
+        && show.sections.has(Sections::FENCE_SUCCEEDED)
     {
         show.fence_level = show.fence_level.max(2);
     }
@@ -261,7 +261,7 @@ fn work(
     parsed: &Parsed,
     out: &mut Out,
 ) -> Result<CrmExit, Fail> {
-    let show = wanted(parsed, out.format)?;
+    let show = display_options(parsed, out.format)?;
     let interval = match parsed.value("interval") {
         None => Duration::from_secs(5),
         Some(text) => base::interval::parse(text)

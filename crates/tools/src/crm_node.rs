@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use admin::error::AdminError;
 use admin::nodes;
-use admin::source::{CibLocation, PATIENCE, result_code};
+use admin::source::{CibLocation, STARTUP_TIMEOUT, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
 use cib::Rc;
@@ -59,11 +59,11 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn connection(rc: Rc) -> Fail {
+fn connection_failure(rc: Rc) -> Fail {
     Fail::new(rc.exit(), format!("error: Could not connect to controller: {rc}"))
 }
 
-fn performing(rc: Rc) -> Fail {
+fn operation_failure(rc: Rc) -> Fail {
     Fail::new(rc.exit(), format!("error: {rc}"))
 }
 
@@ -78,18 +78,18 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let argument = command.value.as_deref().unwrap_or("");
     match command.name {
         "name" => {
-            let name = nodes::local_name().map_err(connection)?;
+            let name = nodes::local_name().map_err(connection_failure)?;
             out.line(&name);
             out.xml(|| Element::new("node-info").with("uname", name.as_str()));
         }
         "cluster-id" => {
-            let info = asked(open()?.node_info(None, None, TIMEOUT))?;
-            let id = info.id.ok_or_else(|| performing(Rc::NODE_UNKNOWN))?;
+            let info = check_reply(open()?.node_info(None, None, TIMEOUT))?;
+            let id = info.id.ok_or_else(|| operation_failure(Rc::NODE_UNKNOWN))?;
             out.line(&id);
             out.xml(|| Element::new("node-info").with("nodeid", id.as_str()));
         }
         "quorum" => {
-            let quorum = asked(open()?.node_info(None, None, TIMEOUT))?.has_quorum;
+            let quorum = check_reply(open()?.node_info(None, None, TIMEOUT))?.has_quorum;
             out.line(if quorum { "1" } else { "0" });
             out.xml(|| Element::new("cluster-info").with("quorum", quorum.to_string()));
             return Ok(if quorum { CrmExit::Ok } else { CrmExit::Quorum });
@@ -98,7 +98,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             let Some(id) = argument.parse::<u32>().ok().filter(|id| *id > 0) else {
                 return Err(Fail::usage(format!("'{argument}' is not a node id")));
             };
-            let info = asked(open()?.node_info(Some(id), None, TIMEOUT))?;
+            let info = check_reply(open()?.node_info(Some(id), None, TIMEOUT))?;
             let Some(name) = info.uname else {
                 out.err("Node is not known to cluster");
                 return Err(Fail::silent(CrmExit::Nohost));
@@ -109,7 +109,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             });
         }
         "list" | "partition" => {
-            let mut nodes = asked(open()?.list_nodes(TIMEOUT))?;
+            let mut nodes = check_reply(open()?.list_nodes(TIMEOUT))?;
             nodes.sort_by(|a, b| a.1.cmp(&b.1));
             if command.name == "list" {
                 for (id, name, state) in &nodes {
@@ -156,17 +156,17 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 }
 
 fn open() -> Result<Controld, Fail> {
-    Controld::connect_patiently("crm_node", PATIENCE)
-        .map_err(|error| connection(result_code(error)))
+    Controld::connect_patiently("crm_node", STARTUP_TIMEOUT)
+        .map_err(|error| connection_failure(result_code(error)))
 }
 
-fn asked<T>(answer: Result<T, ClientError>) -> Result<T, Fail> {
-    answer.map_err(|error| performing(result_code(error)))
+fn check_reply<T>(answer: Result<T, ClientError>) -> Result<T, Fail> {
+    answer.map_err(|error| operation_failure(result_code(error)))
 }
 
 fn remove(location: &CibLocation, name: &str) -> Result<(), Fail> {
-    nodes::purge(location, "crm_node", name).map_err(|trouble| match trouble {
-        AdminError::NoController(rc) => connection(rc),
-        trouble => Fail::new(trouble.exit(), format!("error: {trouble}")),
+    nodes::purge(location, "crm_node", name).map_err(|error| match error {
+        AdminError::NoController(rc) => connection_failure(rc),
+        error => Fail::new(error.exit(), format!("error: {error}")),
     })
 }

@@ -150,7 +150,7 @@ pub fn main(args: &[String]) -> i32 {
     let done = if parsed.has("features") {
         features()
     } else if let Some(node) = parsed.value("collect") {
-        part(&parsed, node)
+        collect_to_stdout(&parsed, node)
     } else {
         work(&parsed)
     };
@@ -233,7 +233,7 @@ fn plan(parsed: &Parsed) -> Result<Plan, Failure> {
     Ok(Plan { from, to, dest, top })
 }
 
-fn cannot(path: &Path, error: &std::io::Error) -> Failure {
+fn io_failure(path: &Path, error: &std::io::Error) -> Failure {
     (CrmExit::Cantcreat, format!("cannot write {}: {error}", path.display()))
 }
 
@@ -241,12 +241,12 @@ fn cannot(path: &Path, error: &std::io::Error) -> Failure {
 fn new_directory(path: &Path) -> Result<(), Failure> {
     let mut builder = fs::DirBuilder::new();
     builder.mode(0o700).create(path).map_err(|error| match error.kind() {
-        std::io::ErrorKind::AlreadyExists => already(path),
-        _ => cannot(path, &error),
+        std::io::ErrorKind::AlreadyExists => already_exists(path),
+        _ => io_failure(path, &error),
     })
 }
 
-fn already(path: &Path) -> Failure {
+fn already_exists(path: &Path) -> Failure {
     let text = format!("{} already exists, name another with --dest", path.display());
     (CrmExit::Error, text)
 }
@@ -278,12 +278,12 @@ fn words(parsed: &Parsed, option: &str) -> Vec<String> {
 }
 
 /// Prints a progress message to stderr, prefixed with the host name.
-fn tell(text: &str) {
+fn print_progress(text: &str) {
     print_error(&format!("{}:  {text}", collect::host_name()));
 }
 
 /// Implements `--collect`: writes this node's archive to stdout.
-fn part(parsed: &Parsed, node: &str) -> Result<(), Failure> {
+fn collect_to_stdout(parsed: &Parsed, node: &str) -> Result<(), Failure> {
     if node.contains('/') || node.starts_with('.') {
         return Err((CrmExit::Usage, format!("{node} is no name of a node")));
     }
@@ -298,8 +298,8 @@ fn part(parsed: &Parsed, node: &str) -> Result<(), Failure> {
     });
     // An earlier error takes precedence over a failed cleanup.
     let removed = fs::remove_dir_all(&dest);
-    collector.notes.iter().for_each(|note| tell(note));
-    sent.and(removed).map_err(|error| cannot(&dest, &error))
+    collector.notes.iter().for_each(|note| print_progress(note));
+    sent.and(removed).map_err(|error| io_failure(&dest, &error))
 }
 
 fn work(parsed: &Parsed) -> Result<(), Failure> {
@@ -307,19 +307,19 @@ fn work(parsed: &Parsed) -> Result<(), Failure> {
     let archive = plan.dest.with_file_name(format!("{}.tar.bz2", plan.top));
     let as_directory = parsed.has("as-directory");
     if !as_directory && archive.exists() {
-        return Err(already(&archive));
+        return Err(already_exists(&archive));
     }
     let host = collect::host_name();
     let mut collector = collector(parsed, &plan, host.clone())?;
     new_directory(&plan.dest)?;
     let (from, to) = (status::clock::iso_local(plan.from), status::clock::iso_local(plan.to));
-    tell(&format!("Collecting data from {host} ({from} to {to})"));
-    let members = collector.run().map_err(|error| cannot(&plan.dest, &error))?;
-    collector.notes.iter().for_each(|note| tell(note));
+    print_progress(&format!("Collecting data from {host} ({from} to {to})"));
+    let members = collector.run().map_err(|error| io_failure(&plan.dest, &error))?;
+    collector.notes.iter().for_each(|note| print_progress(note));
     let mut nodes = vec![host.clone()];
     if !parsed.has("single-node") && !parsed.has("sos-mode") {
         let others: Vec<String> = members.iter().filter(|name| **name != host).cloned().collect();
-        nodes.extend(from_others(parsed, &plan, others));
+        nodes.extend(collect_from_peers(parsed, &plan, others));
     }
     let finish = || {
         analysis::write(&plan.dest, &nodes)?;
@@ -334,30 +334,31 @@ fn work(parsed: &Parsed) -> Result<(), Failure> {
         );
         fs::write(plan.dest.join("report.out"), summary)
     };
-    finish().map_err(|error| cannot(&plan.dest, &error))?;
+    finish().map_err(|error| io_failure(&plan.dest, &error))?;
     let result = if as_directory {
         &plan.dest
     } else {
-        archive::pack(&plan.dest, &plan.top, &archive).map_err(|error| cannot(&archive, &error))?;
-        fs::remove_dir_all(&plan.dest).map_err(|error| cannot(&plan.dest, &error))?;
+        archive::pack(&plan.dest, &plan.top, &archive)
+            .map_err(|error| io_failure(&archive, &error))?;
+        fs::remove_dir_all(&plan.dest).map_err(|error| io_failure(&plan.dest, &error))?;
         &archive
     };
-    tell(&format!("Collected results are available in {}", result.display()));
+    print_progress(&format!("Collected results are available in {}", result.display()));
     Ok(())
 }
 
 /// Fetches the other nodes' data and returns the nodes that delivered it. Unreachable nodes are
 /// skipped, since reports are usually made when something is broken.
-fn from_others(parsed: &Parsed, plan: &Plan, others: Vec<String>) -> Vec<String> {
+fn collect_from_peers(parsed: &Parsed, plan: &Plan, others: Vec<String>) -> Vec<String> {
     let options: Vec<String> = parsed.values("ssh-options").map(str::to_owned).collect();
-    let way = peers::Way {
+    let remote = peers::RemoteShell {
         shell: parsed.value("rsh").unwrap_or("ssh -T"),
         options: &options,
         user: parsed.value("user").unwrap_or("root"),
     };
-    let mut came = Vec::new();
+    let mut collected = Vec::new();
     for node in others {
-        tell(&format!("Collecting data from {node}"));
+        print_progress(&format!("Collecting data from {node}"));
         let mut words = vec![
             format!("--collect={node}"),
             format!("--from=@{}", plan.from),
@@ -369,13 +370,13 @@ fn from_others(parsed: &Parsed, plan: &Plan, others: Vec<String>) -> Vec<String>
         if parsed.has("no-search") {
             words.push("--no-search".into());
         }
-        match peers::fetch(&way, &node, &words, &plan.dest) {
-            Ok(()) => came.push(node),
-            Err(error) => tell(&format!(
+        match peers::fetch(&remote, &node, &words, &plan.dest) {
+            Ok(()) => collected.push(node),
+            Err(error) => print_progress(&format!(
                 "WARN: {node} is not part of this report: {error}; \"crm_report -S\" collects it \
                  there"
             )),
         }
     }
-    came
+    collected
 }

@@ -399,23 +399,27 @@ struct Job<'a> {
 }
 
 /// A failure with only the generic error line.
-fn performing(exit: CrmExit) -> Fail {
+fn operation_failure(exit: CrmExit) -> Fail {
     Fail::new(exit, format!("Error performing operation: {}", exit.description()))
 }
 
 /// A failure with a specific message, followed by the generic error line.
-fn failing(exit: CrmExit, text: &str) -> Fail {
+fn failure_with_reason(exit: CrmExit, text: &str) -> Fail {
     Fail::new(exit, format!("{text}\nError performing operation: {}", exit.description()))
 }
 
 impl From<AdminError> for Fail {
-    fn from(trouble: AdminError) -> Fail {
-        Fail::new(trouble.exit(), trouble.report())
+    fn from(error: AdminError) -> Fail {
+        Fail::new(error.exit(), error.report())
     }
 }
 
-fn say(out: &mut Out, told: &Progress) {
-    if told.is_for_all() { out.line(&told.to_string()) } else { out.info(&told.to_string()) }
+fn print_progress(out: &mut Out, progress: &Progress) {
+    if progress.is_shown_when_quiet() {
+        out.line(&progress.to_string())
+    } else {
+        out.info(&progress.to_string())
+    }
 }
 
 impl<'a> Job<'a> {
@@ -424,9 +428,9 @@ impl<'a> Job<'a> {
         parsed: &'a Parsed,
         out: &'a mut Out,
     ) -> Result<Job<'a>, Fail> {
-        let cluster = Cluster::open(location, "crm_resource").inspect_err(|trouble| {
-            if *trouble == AdminError::Unread(Rc::EACCES) {
-                out.err(&trouble.to_string());
+        let cluster = Cluster::open(location, "crm_resource").inspect_err(|error| {
+            if *error == AdminError::ReadFailed(Rc::EACCES) {
+                out.err(&error.to_string());
             }
         })?;
         Ok(Job { location, parsed, out, cluster })
@@ -438,13 +442,13 @@ impl<'a> Job<'a> {
     }
 
     /// Like [`name`](Self::name), but a missing `-r` is a usage error.
-    fn needed_name(&self) -> Result<&'a str, Fail> {
+    fn required_name(&self) -> Result<&'a str, Fail> {
         self.name().ok_or_else(|| Fail::usage("Must supply a resource id with -r"))
     }
 
     /// The resource given with `-r`: by id, or by the id its instances share.
     fn resource(&self) -> Result<RscIx, Fail> {
-        Ok(self.cluster.resource(self.needed_name()?)?)
+        Ok(self.cluster.resource(self.required_name()?)?)
     }
 
     /// The node given with `-N`, which must exist.
@@ -452,9 +456,9 @@ impl<'a> Job<'a> {
         Ok(self.parsed.value("node").map(|name| self.cluster.node(name)).transpose()?)
     }
 
-    fn wish(&self) -> Result<Move<'a>, Fail> {
+    fn move_request(&self) -> Result<Move<'a>, Fail> {
         Ok(Move {
-            resource: self.needed_name()?,
+            resource: self.required_name()?,
             node: self.parsed.value("node"),
             promoted: self.parsed.has("promoted"),
             lifetime: self.parsed.value("lifetime"),
@@ -465,10 +469,10 @@ impl<'a> Job<'a> {
     /// Runs an operation and prints its progress.
     fn act(
         &mut self,
-        deed: impl FnOnce(&mut Cluster, OnProgress<'_>) -> Result<(), AdminError>,
+        operation: impl FnOnce(&mut Cluster, OnProgress<'_>) -> Result<(), AdminError>,
     ) -> Result<CrmExit, Fail> {
         let out = &mut *self.out;
-        deed(&mut self.cluster, &mut |told| say(out, &told))?;
+        operation(&mut self.cluster, &mut |progress| print_progress(out, &progress))?;
         Ok(CrmExit::Ok)
     }
 
@@ -480,11 +484,11 @@ impl<'a> Job<'a> {
             expired: self.parsed.has("expired"),
             force: self.parsed.has("force"),
         };
-        self.act(|cluster, tell| moves::clear(cluster, &which, tell))
+        self.act(|cluster, on_progress| moves::clear(cluster, &which, on_progress))
     }
 
     /// `-C` and `-R`: clears failures or the whole history.
-    fn forget(&mut self, failures_only: bool) -> Result<CrmExit, Fail> {
+    fn clean_up(&mut self, failures_only: bool) -> Result<CrmExit, Fail> {
         let interval = self.parsed.value("interval").unwrap_or("0");
         let what = Cleanup {
             resource: self.name(),
@@ -493,7 +497,8 @@ impl<'a> Job<'a> {
             failures_only,
             force: self.parsed.has("force"),
         };
-        let done = self.act(|cluster, tell| cleanup::clear_history(cluster, &what, tell))?;
+        let done =
+            self.act(|cluster, on_progress| cleanup::clear_history(cluster, &what, on_progress))?;
         if let Some(name) = self.name() {
             self.out.xml(|| xml::Element::new("check").with("id", name));
         }
@@ -505,8 +510,8 @@ impl<'a> Job<'a> {
         let Some(node) = self.parsed.value("node") else {
             return Err(Fail::usage("Must supply a node name with -N"));
         };
-        let name = self.needed_name()?;
-        self.act(|cluster, tell| cleanup::fail(cluster, name, node, tell))
+        let name = self.required_name()?;
+        self.act(|cluster, on_progress| cleanup::fail(cluster, name, node, on_progress))
     }
 }
 
@@ -588,17 +593,17 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         "stack" => constraints::show(&mut job, true),
         "why" => why::show(&mut job),
         "move" => {
-            let wish = job.wish()?;
-            job.act(|cluster, tell| moves::relocate(cluster, &wish, tell))
+            let move_request = job.move_request()?;
+            job.act(|cluster, on_progress| moves::relocate(cluster, &move_request, on_progress))
         }
         "ban" => {
-            let wish = job.wish()?;
-            job.act(|cluster, tell| moves::ban(cluster, &wish, tell))
+            let move_request = job.move_request()?;
+            job.act(|cluster, on_progress| moves::ban(cluster, &move_request, on_progress))
         }
         "clear" => job.clear(),
         "delete" => params::remove(&mut job),
-        "cleanup" => job.forget(true),
-        "refresh" => job.forget(false),
+        "cleanup" => job.clean_up(true),
+        "refresh" => job.clean_up(false),
         "fail" => job.fail(),
         "restart" => wait::restart(&mut job),
         "digests" => digests::show(&mut job),

@@ -155,7 +155,7 @@ fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Ver
             None => Verdict::Unknown(Rc::UNPACK_ERROR, "Rule has an invalid end date"),
         },
         _ => {
-            let end = end.or_else(|| lasting(expression, start?));
+            let end = end.or_else(|| end_after_duration(expression, start?));
             if start.is_some_and(|start| at.epoch < start.epoch) {
                 Verdict::Is(Rc::BEFORE_RANGE)
             } else if end.is_some_and(|end| at.epoch > end.epoch) {
@@ -168,7 +168,7 @@ fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Ver
 }
 
 /// The end of a range that is specified by a `duration` child.
-fn lasting(expression: &Element, start: DateTime) -> Option<DateTime> {
+fn end_after_duration(expression: &Element, start: DateTime) -> Option<DateTime> {
     let span = expression.child("duration")?;
     let number = |name: &str| span.get(name).and_then(|text| text.parse().ok()).unwrap_or(0);
     let span = Duration {

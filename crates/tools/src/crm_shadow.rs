@@ -152,13 +152,13 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 
 fn fail(error: ShadowError) -> Fail {
     let exit = match &error {
-        ShadowError::Unread(_, rc)
-        | ShadowError::NoFolder(_, rc)
-        | ShadowError::Unwritten(_, rc)
-        | ShadowError::Kept(_, rc)
+        ShadowError::ReadFailed(_, rc)
+        | ShadowError::CreateDirFailed(_, rc)
+        | ShadowError::WriteFailed(_, rc)
+        | ShadowError::RemoveFailed(_, rc)
         | ShadowError::NoCluster(rc)
         | ShadowError::Refused(_, rc) => rc.exit(),
-        ShadowError::NoXml(..) | ShadowError::Empty(_) => CrmExit::Config,
+        ShadowError::InvalidXml(..) | ShadowError::Empty(_) => CrmExit::Config,
     };
     Fail::new(exit, error.to_string())
 }

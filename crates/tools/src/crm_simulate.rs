@@ -5,11 +5,11 @@
 //!
 //! Source: `spec/cli-pacemaker.md` §9, `spec/scheduler.md` §4.
 
-mod document;
 pub(crate) mod events;
 mod input;
 mod profile;
 mod run;
+mod xml_output;
 
 use admin::source::CibLocation;
 use base::CrmExit;
@@ -151,7 +151,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         return profile::profile(dir, parsed.value("repeat"), out);
     }
     let mut run = run::Run::new(location, parsed, out.quiet)?;
-    run.go(parsed, out)?;
+    run.simulate(parsed, out)?;
     // Skip freeing a large CIB just before the process exits.
     std::mem::forget(run);
     Ok(CrmExit::Ok)

@@ -6,7 +6,7 @@ use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
 use cib::Rc;
 use status::clock::ctime;
-use status::tickets::awaited;
+use status::tickets::without_state;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
@@ -147,7 +147,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let Some(id) = ticket else { return Err(Fail::usage("Must supply ticket ID with -t")) };
     let old = states.first();
     if command == "cleanup" {
-        if old.is_none() && awaited(&document).iter().any(|state| state.id() == Some(id)) {
+        if old.is_none() && without_state(&document).iter().any(|state| state.id() == Some(id)) {
             // The ticket has no state to clean up.
             return Ok(CrmExit::Ok);
         }
@@ -159,13 +159,13 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         // The ticket has no state, so it has no attributes to delete.
         return Ok(CrmExit::Ok);
     }
-    guard(parsed, id, old, &changes)?;
+    require_force(parsed, id, old, &changes)?;
     change(id, old, &changes, &mut source)?;
     Ok(CrmExit::Ok)
 }
 
 /// Requires --force for granting and revoking, because this tool cannot check the other sites.
-fn guard(
+fn require_force(
     parsed: &Parsed,
     id: &str,
     old: Option<&Element>,
@@ -312,7 +312,7 @@ fn query(
     let mut states = states.to_vec();
     if command != "query-xml" {
         states.extend(
-            awaited(document)
+            without_state(document)
                 .into_iter()
                 .filter(|state| ticket.is_none_or(|id| state.id() == Some(id))),
         );

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use admin::nodes::{self, Kind};
-use admin::source::{Call, CibLocation, OpenMode, PATIENCE, result_code};
+use admin::source::{Call, CibLocation, OpenMode, STARTUP_TIMEOUT, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use cib::Rc;
@@ -77,7 +77,7 @@ fn failed(rc: Rc) -> Fail {
 }
 
 /// Reports a failed request to the controller.
-fn unanswered(rc: Rc, out: &mut Out, timeout: Duration) -> Fail {
+fn request_failure(rc: Rc, out: &mut Out, timeout: Duration) -> Fail {
     if rc == Rc::ETIMEDOUT {
         let ms = timeout.as_millis();
         out.err(&format!("error: No reply received from controller before timeout ({ms}ms)"));
@@ -86,7 +86,7 @@ fn unanswered(rc: Rc, out: &mut Out, timeout: Duration) -> Fail {
 }
 
 fn open(out: &mut Out) -> Result<Controld, Fail> {
-    Controld::connect_patiently("crmadmin", PATIENCE).map_err(|error| {
+    Controld::connect_patiently("crmadmin", STARTUP_TIMEOUT).map_err(|error| {
         let rc = result_code(error);
         out.err(&format!("error: Could not connect to controller: {rc}"));
         failed(rc)
@@ -110,23 +110,23 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     };
     match command.name {
         "nodes" => list(location, parsed, command.value.as_deref(), out),
-        "dc_lookup" => designated(out, timeout),
+        "dc_lookup" => show_dc(out, timeout),
         "status" => state(command.value.as_deref().unwrap_or(""), out, timeout),
         "shutdown" => Err(Fail::usage("error: -K is not supported by any current cluster")),
         _ => pacemakerd(parsed.value("ipc-name").unwrap_or("crmadmin"), out, timeout),
     }
 }
 
-fn designated(out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> {
+fn show_dc(out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> {
     let mut controller = open(out)?;
     // A request sent while the cluster has no DC is never answered, so retry with growing timeouts.
     let deadline = Instant::now() + timeout;
-    let mut patience = Duration::from_millis(500);
+    let mut attempt_timeout = Duration::from_millis(500);
     let answer = loop {
         let left = deadline.saturating_duration_since(Instant::now());
-        match controller.ping(None, patience.min(left)).map_err(result_code) {
-            Err(Rc::ETIMEDOUT) if left > patience => patience *= 2,
-            Err(rc) => return Err(unanswered(rc, out, timeout)),
+        match controller.ping(None, attempt_timeout.min(left)).map_err(result_code) {
+            Err(Rc::ETIMEDOUT) if left > attempt_timeout => attempt_timeout *= 2,
+            Err(rc) => return Err(request_failure(rc, out, timeout)),
             Ok(answer) => break answer,
         }
     };
@@ -144,7 +144,7 @@ fn state(node: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> 
     let mut controller = open(out)?;
     let ping = controller
         .ping(Some(node), timeout)
-        .map_err(|error| unanswered(result_code(error), out, timeout))?;
+        .map_err(|error| request_failure(result_code(error), out, timeout))?;
     let (system, state, result) = (ping.subsystem, ping.state, ping.result);
     let from = if ping.node.is_empty() { node.to_owned() } else { ping.node };
     if out.quiet {

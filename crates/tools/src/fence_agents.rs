@@ -78,7 +78,7 @@ fn metadata(
 
 /// The arguments from the command line or, if it is empty, from stdin.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Wishes {
+struct Args {
     action: Option<String>,
     node: Option<String>,
     plugin: Option<String>,
@@ -87,8 +87,8 @@ struct Wishes {
 }
 
 /// Parses `NAME=VALUE` lines. The error is the number of the invalid line.
-fn read_lines(text: &str) -> Result<Wishes, usize> {
-    let mut wishes = Wishes::default();
+fn read_lines(text: &str) -> Result<Args, usize> {
+    let mut request = Args::default();
     for (index, line) in text.lines().enumerate() {
         let line = line.trim();
         if line.is_empty() || line.starts_with('#') {
@@ -100,16 +100,16 @@ fn read_lines(text: &str) -> Result<Wishes, usize> {
             return Err(index + 1);
         }
         match name {
-            "option" | "action" => wishes.action = Some(value.to_owned()),
-            "nodename" => wishes.node = Some(value.to_owned()),
-            "plugin" => wishes.plugin = Some(value.to_owned()),
+            "option" | "action" => request.action = Some(value.to_owned()),
+            "nodename" => request.node = Some(value.to_owned()),
+            "plugin" => request.plugin = Some(value.to_owned()),
             _ => {}
         }
         if !matches!(name, "option" | "action" | "plugin") {
-            wishes.params.push((name.to_owned(), value.to_owned()));
+            request.params.push((name.to_owned(), value.to_owned()));
         }
     }
-    Ok(wishes)
+    Ok(request)
 }
 
 fn read_stdin() -> String {
@@ -192,7 +192,7 @@ const LEGACY_ACTIONS: &[&str] = &[
     "poweroff", "poweron",
 ];
 
-fn wrong(what: &str) -> i32 {
+fn usage_error(what: &str) -> i32 {
     eprintln!("usage: fence_legacy [-t SUBAGENT] [-n NODE] [-o ACTION] [-s COMMAND] [-q] [-h]");
     eprintln!("                    [-V]");
     eprintln!("fence_legacy: error: {what}");
@@ -200,14 +200,14 @@ fn wrong(what: &str) -> i32 {
 }
 
 pub fn legacy(args: &[String]) -> i32 {
-    let mut wishes = Wishes::default();
+    let mut request = Args::default();
     let (mut stonith, mut quiet) = ("stonith".to_owned(), false);
     let mut asked = false;
     let mut words = args.iter().skip(1);
     while let Some(word) = words.next() {
         let (letter, glued) = match word.strip_prefix('-') {
             Some(rest) if rest.is_char_boundary(1) && !rest.is_empty() => rest.split_at(1),
-            _ => return wrong(&format!("unrecognized arguments: {word}")),
+            _ => return usage_error(&format!("unrecognized arguments: {word}")),
         };
         let mut value = || match glued.is_empty() {
             true => words.next().cloned(),
@@ -225,33 +225,35 @@ pub fn legacy(args: &[String]) -> i32 {
             "q" => quiet = true,
             "t" | "n" | "o" | "s" => {
                 let Some(value) = value() else {
-                    return wrong(&format!("argument -{letter}: expected one argument"));
+                    return usage_error(&format!("argument -{letter}: expected one argument"));
                 };
                 match letter {
-                    "t" => wishes.plugin = Some(value),
-                    "n" => wishes.node = Some(value),
+                    "t" => request.plugin = Some(value),
+                    "n" => request.node = Some(value),
                     "s" => stonith = value,
-                    _ => wishes.action = Some(value),
+                    _ => request.action = Some(value),
                 }
                 asked |= letter != "s";
             }
-            _ => return wrong(&format!("unrecognized arguments: {word}")),
+            _ => return usage_error(&format!("unrecognized arguments: {word}")),
         }
     }
     if !asked {
         match read_lines(&read_stdin()) {
-            Ok(read) => wishes = read,
+            Ok(read) => request = read,
             Err(line) => {
                 eprintln!("parse error: illegal name in option {line}");
                 return 2;
             }
         }
     }
-    let action = wishes.action.clone().unwrap_or_else(|| "reset".to_owned());
+    let action = request.action.clone().unwrap_or_else(|| "reset".to_owned());
     if !LEGACY_ACTIONS.contains(&action.as_str()) {
         let choices: Vec<String> = LEGACY_ACTIONS.iter().map(|name| format!("'{name}'")).collect();
         let choices = choices.join(", ");
-        return wrong(&format!("argument -o: invalid choice: '{action}' (choose from {choices})"));
+        return usage_error(&format!(
+            "argument -o: invalid choice: '{action}' (choose from {choices})"
+        ));
     }
     if action == "metadata" {
         let actions = ["enable", "disable", "reboot", "off", "on", "status", "list", "metadata"];
@@ -260,13 +262,13 @@ pub fn legacy(args: &[String]) -> i32 {
         print_best_effort(&metadata("fence_pcmk", short, long, LEGACY, &actions));
         return 0;
     }
-    run_stonith(&stonith, &wishes, &action, quiet)
+    run_stonith(&stonith, &request, &action, quiet)
 }
 
 /// Runs `stonith`, passing the plug-in's parameters in the environment (`-E`).
-fn run_stonith(stonith: &str, wishes: &Wishes, action: &str, quiet: bool) -> i32 {
-    let node = wishes.node.as_deref().unwrap_or("");
-    let mut words = vec!["-t", wishes.plugin.as_deref().unwrap_or("none"), "-E"];
+fn run_stonith(stonith: &str, request: &Args, action: &str, quiet: bool) -> i32 {
+    let node = request.node.as_deref().unwrap_or("");
+    let mut words = vec!["-t", request.plugin.as_deref().unwrap_or("none"), "-E"];
     let lists = matches!(action, "list" | "hostlist");
     match action {
         "list" | "hostlist" => words.push("-l"),
@@ -283,7 +285,7 @@ fn run_stonith(stonith: &str, wishes: &Wishes, action: &str, quiet: bool) -> i32
     if tells {
         print_best_effort(&format!("Performing: {stonith} {}\n", words.join(" ")));
     }
-    let params = wishes.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let params = request.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let code = match Command::new(stonith).args(&words).envs(params).status() {
         Ok(status) => status.code().unwrap_or(1),
         Err(error) => {
@@ -304,12 +306,12 @@ mod tests {
 
     #[test]
     fn lines_are_read() {
-        let wishes = read_lines("# x\naction=off\nplugin=external/ssh\nnodename=n1\nfoo=bar x\n");
-        let wishes = wishes.unwrap();
-        assert_eq!(wishes.action.as_deref(), Some("off"));
-        assert_eq!(wishes.plugin.as_deref(), Some("external/ssh"));
-        assert_eq!(wishes.node.as_deref(), Some("n1"));
-        assert_eq!(wishes.params.len(), 2);
+        let request = read_lines("# x\naction=off\nplugin=external/ssh\nnodename=n1\nfoo=bar x\n");
+        let request = request.unwrap();
+        assert_eq!(request.action.as_deref(), Some("off"));
+        assert_eq!(request.plugin.as_deref(), Some("external/ssh"));
+        assert_eq!(request.node.as_deref(), Some("n1"));
+        assert_eq!(request.params.len(), 2);
         assert_eq!(read_lines("action=off\nbogus\n"), Err(2));
     }
 

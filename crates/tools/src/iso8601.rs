@@ -138,7 +138,7 @@ fn duration_text(span: Duration) -> String {
     text
 }
 
-fn say(out: &mut Out, label: &str, tag: &str, text: &str) {
+fn print_result(out: &mut Out, label: &str, tag: &str, text: &str) {
     out.line(&format!("{label}: {text}"));
     out.xml(|| text_element(tag, text));
 }
@@ -161,22 +161,22 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let mut date = None;
     if has("now") {
         let current = DateTime { epoch: now, offset: zone };
-        say(out, "Current date/time", "now", &style.show(current, false));
+        print_result(out, "Current date/time", "now", &style.show(current, false));
         date = Some(current);
     }
     if let Some(text) = parsed.value("date") {
         let parsed =
             DateTime::read(text, now, zone).map_err(|error| invalid(error, "date/time", text))?;
-        say(out, "Date", "date", &style.show(parsed, false));
+        print_result(out, "Date", "date", &style.show(parsed, false));
         date = Some(parsed);
     }
     let mut result = date;
     if let Some(text) = parsed.value("duration") {
         let span = Duration::read(text).map_err(|error| invalid(error, "duration", text))?;
-        say(out, "Duration", "duration", &duration_text(span));
+        print_result(out, "Duration", "duration", &duration_text(span));
         if let Some(start) = date {
             let end = span.after(start);
-            say(out, "Duration ends at", "duration_ends", &style.show(end, true));
+            print_result(out, "Duration ends at", "duration_ends", &style.show(end, true));
             result = Some(end);
         }
     }
@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_are_worded_as_the_library_does() {
+    fn durations_use_the_upstream_format() {
         for (text, words) in [
             ("P2Y5MT6M", "   2 years  5 months 360 seconds (6 minutes)"),
             ("P-1M", "-1 months "),

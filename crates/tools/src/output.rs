@@ -115,7 +115,7 @@ pub fn run(
 }
 
 /// Writes to stdout, with terminal control characters escaped.
-pub fn print_shown(text: &str) {
+pub fn print_escaped(text: &str) {
     print_best_effort(&shown_lines(text));
 }
 
@@ -198,7 +198,7 @@ impl Out {
 
     /// In text format, writes text that contains color codes. The caller must escape untrusted
     /// parts.
-    pub fn drawn(&mut self, text: &str) {
+    pub fn colored_text(&mut self, text: &str) {
         if self.format == Format::Text {
             self.raw(text);
         }

@@ -53,7 +53,7 @@ const SHELL: [(&str, &[&str]); 3] = [
 ];
 
 /// An error message if the command does not support `--plan`.
-fn refusal(name: &str, args: &[String]) -> Option<String> {
+fn unsupported_reason(name: &str, args: &[String]) -> Option<String> {
     if !COMMANDS.contains(&name) {
         return Some(format!("{name} has no {OPTION}: it does not change the configuration"));
     }
@@ -74,15 +74,15 @@ fn refusal(name: &str, args: &[String]) -> Option<String> {
     })
 }
 
-/// Runs the command `name` on a copy of the CIB. `args` exclude `--plan`; `shell` is the entry point
-/// of `crm`.
+/// Runs the command `name` on a copy of the CIB. `args` exclude `--plan`; `shell` is the entry
+/// point of `crm`.
 pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
-    if let Some(refusal) = refusal(name, args) {
-        eprintln!("{name}: {refusal}");
+    if let Some(unsupported_reason) = unsupported_reason(name, args) {
+        eprintln!("{name}: {unsupported_reason}");
         return CrmExit::Usage.code();
     }
-    let trial = match DryRun::begin(&CibLocation::from_environment()) {
-        Ok(trial) => trial,
+    let dry_run = match DryRun::begin(&CibLocation::from_environment()) {
+        Ok(dry_run) => dry_run,
         Err(rc) => {
             eprintln!("{name}: cannot make a copy of the configuration: {rc}");
             return rc.exit().code();
@@ -90,13 +90,13 @@ pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
     };
     // `crm` is the only one of `COMMANDS` that is not in this crate.
     let command = crate::cib_command(name).unwrap_or(shell);
-    let status = command(trial.location(), args);
+    let status = command(dry_run.location(), args);
     if status != 0 {
         return status;
     }
-    match trial.end() {
+    match dry_run.end() {
         Ok(outcome) => {
-            crate::output::print_shown(&report(outcome));
+            crate::output::print_escaped(&report(outcome));
             0
         }
         Err(rc) => {
@@ -122,10 +122,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_changes_of_the_configuration_can_be_tried() {
+    fn only_configuration_changes_support_plan() {
         let refused = |line: &str| {
             let args: Vec<String> = line.split(' ').map(str::to_owned).collect();
-            refusal(&args[0], &args).is_some()
+            unsupported_reason(&args[0], &args).is_some()
         };
         for line in [
             "crm resource move web n2",

@@ -1,9 +1,9 @@
 //! `stonith_admin`: manages fence devices, shows the fencing history and requests fencing. Source:
 //! `spec/cli-pacemaker.md` §10.1.
 
+mod fence;
 mod history;
-mod order;
-mod setup;
+mod register;
 
 use agents::class::{AgentName, Class};
 use agents::fence::FenceCall;
@@ -179,7 +179,7 @@ const COMMANDS: &[&str] = &[
     "confirm",
 ];
 
-fn went(error: &ClientError) -> Fail {
+fn client_failure(error: &ClientError) -> Fail {
     let rc = error.rc();
     Fail::new(rc.exit(), rc.description())
 }
@@ -197,7 +197,7 @@ fn open(parsed: &Parsed) -> Result<Fenced, Fail> {
 }
 
 /// The exit status and message for a failed operation.
-fn refused(outcome: &Outcome) -> (CrmExit, String) {
+fn describe_failure(outcome: &Outcome) -> (CrmExit, String) {
     let rc = outcome.legacy;
     if rc != Rc::OK {
         return (rc.exit(), rc.description());
@@ -219,7 +219,7 @@ fn seconds(parsed: &Parsed, name: &str, default: i32) -> Result<i32, Fail> {
 }
 
 /// Prints a usage error, followed by the help.
-fn misused(what: &str) -> Fail {
+fn usage_error(what: &str) -> Fail {
     eprint!("{what}\n{}", TABLE.help(false, None));
     Fail::silent(CrmExit::Usage)
 }
@@ -237,7 +237,7 @@ fn known_devices(
     data.set("st_device_action", "off");
     let outcome = fencer
         .command("st_query", Some(data), options::ALLOW_SELF, timeout)
-        .map_err(|error| went(&error))?;
+        .map_err(|error| client_failure(&error))?;
     let devices = outcome.data.iter().flat_map(Element::descendants);
     let devices = devices.filter(|element| element.has("agent"));
     Ok(devices.filter_map(|device| device.id().map(str::to_owned)).collect())
@@ -249,7 +249,7 @@ fn execute(fencer: &mut Fenced, device: &str, action: &str, timeout: u32) -> Res
         .with("st_origin", "stonith_admin")
         .with("st_device_id", device)
         .with("st_device_action", action);
-    fencer.command("st_execute", Some(data), 0, timeout).map_err(|error| went(&error))
+    fencer.command("st_execute", Some(data), 0, timeout).map_err(|error| client_failure(&error))
 }
 
 fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
@@ -280,7 +280,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         "history" => history::history(parsed, out, &mut fencer, subject, timeout),
         "last" => history::last(parsed, out, &mut fencer, subject, timeout),
         "fence" | "reboot" | "unfence" | "confirm" => {
-            order::fence(parsed, &mut fencer, command.name, subject, timeout)
+            fence::fence(parsed, &mut fencer, command.name, subject, timeout)
         }
         "query" => {
             // `monitor` fails where the fencing resource is not running, but `list` may still work.
@@ -288,30 +288,34 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             if !outcome.is_ok() {
                 outcome = execute(&mut fencer, subject, "list", timeout)?;
             }
-            if outcome.is_ok() { Ok(CrmExit::Ok) } else { Err(Fail::silent(refused(&outcome).0)) }
+            if outcome.is_ok() {
+                Ok(CrmExit::Ok)
+            } else {
+                Err(Fail::silent(describe_failure(&outcome).0))
+            }
         }
         "list-targets" => {
             let outcome = execute(&mut fencer, subject, "list", timeout)?;
             if !outcome.is_ok() {
-                let (exit, text) = refused(&outcome);
+                let (exit, text) = describe_failure(&outcome);
                 out.err(&format!("Couldn't list targets: {text}"));
                 return Err(Fail::silent(exit));
             }
             let targets = agents::fence::targets(outcome.output.as_deref().unwrap_or(""));
             Ok(list(out, &targets, Kind::Targets))
         }
-        "register" => setup::register(parsed, &mut fencer, subject),
-        "deregister" => setup::deregister(&mut fencer, subject),
-        _ => setup::level(parsed, out, &mut fencer, command.name, subject, timeout),
+        "register" => register::register(parsed, &mut fencer, subject),
+        "deregister" => register::deregister(&mut fencer, subject),
+        _ => register::level(parsed, out, &mut fencer, command.name, subject, timeout),
     }
 }
 
 /// `--validate`: runs the agent directly to check its parameters.
 fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let Some(agent) = parsed.value("agent") else {
-        return Err(misused("Please specify an agent to query using -a,--agent [value]"));
+        return Err(usage_error("Please specify an agent to query using -a,--agent [value]"));
     };
-    let params = setup::parameters(parsed)?;
+    let params = register::parameters(parsed)?;
     let (code, stderr) = match Places::system().fence_program(agent) {
         Some(FenceProgram::Plugin { .. }) => {
             out.err("Cannot validate Linux-HA fence agents: Operation not supported (95)");
@@ -382,7 +386,7 @@ fn list(out: &mut Out, names: &[String], kind: Kind) -> CrmExit {
 
 fn metadata(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let Some(agent) = parsed.value("agent") else {
-        return Err(misused("Please specify an agent to query using -a,--agent [value]"));
+        return Err(usage_error("Please specify an agent to query using -a,--agent [value]"));
     };
     let name = AgentName::new(Class::Stonith, None, agent);
     match agents::run::metadata_text(&name, &Places::system()) {

@@ -6,7 +6,7 @@ use admin::source::{Call, CibLocation, OpenMode};
 use base::options::{Arg, Outcome, Parsed, Table, flag, old, value};
 use base::{CrmExit, Score};
 
-use crate::output::{print_best_effort, print_error, print_shown};
+use crate::output::{print_best_effort, print_error, print_escaped};
 
 pub(crate) const STANDBY: Table = Table {
     tool: "crm_standby",
@@ -240,24 +240,24 @@ pub fn failcount(location: &CibLocation, args: &[String]) -> i32 {
         Ok(parsed) => parsed,
         Err(exit) => return exit,
     };
-    let wrong = |message: &str| {
+    let usage_error = |message: &str| {
         print_error(message);
         eprint!("{}", FAILCOUNT.help(false, None));
         CrmExit::Usage.code()
     };
     let Some(resource) = parsed.value("resource").filter(|name| !name.is_empty()) else {
-        return wrong("error: resource name required");
+        return usage_error("error: resource name required");
     };
     if let Some(value) = parsed.value("update")
         && value != "0"
     {
-        return wrong("error: a fail count can only be deleted, not set");
+        return usage_error("error: a fail count can only be deleted, not set");
     }
     let node = match parsed.value("node") {
         Some(node) => node.to_owned(),
         None => match nodes::local_name() {
             Ok(node) => node,
-            Err(_) => return wrong("error: node name required"),
+            Err(_) => return usage_error("error: node name required"),
         },
     };
     if parsed.has("delete") || parsed.value("update").is_some() {
@@ -271,14 +271,14 @@ pub fn failcount(location: &CibLocation, args: &[String]) -> i32 {
         return crate::crm_resource::main(location, &args);
     }
     if !parsed.has("query") {
-        return wrong("error: must specify --query or --delete");
+        return usage_error("error: must specify --query or --delete");
     }
     match count(location, resource, &node, parsed.value("operation"), parsed.value("interval")) {
         Ok(count) => {
             if parsed.has("quiet") {
                 print_best_effort(&format!("{count}\n"));
             } else {
-                print_shown(&format!("scope=status  name=fail-count-{resource} value={count}\n"));
+                print_escaped(&format!("scope=status  name=fail-count-{resource} value={count}\n"));
             }
             CrmExit::Ok.code()
         }
@@ -294,13 +294,13 @@ fn count(
     operation: Option<&str>,
     interval: Option<&str>,
 ) -> Result<Score, i32> {
-    let tell = |rc: cib::Rc| {
+    let report_error = |rc: cib::Rc| {
         print_error(&format!("crm_failcount: Could not connect to the CIB: {rc}"));
         rc.exit().code()
     };
-    let mut source = location.open("crm_failcount", OpenMode::ReadOnly).map_err(tell)?;
-    let answer = source.call(&Call { op: "cib_query", ..Call::default() }).map_err(tell)?;
-    let Some(cib) = answer.output else { return Err(tell(answer.rc)) };
+    let mut source = location.open("crm_failcount", OpenMode::ReadOnly).map_err(report_error)?;
+    let answer = source.call(&Call { op: "cib_query", ..Call::default() }).map_err(report_error)?;
+    let Some(cib) = answer.output else { return Err(report_error(answer.rc)) };
     let nodes = nodes::all(&cib);
     let Some(node) = nodes::find(&nodes, node) else {
         print_error(&format!("crm_failcount: Could not map name={node} to a UUID"));

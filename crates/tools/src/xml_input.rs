@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reasons_are_the_librarys() {
+    fn errors_match_libxml2() {
         for (text, reason, caret) in [
             ("invalidxml\n", "Start tag expected, '<' not found", "^"),
             ("\n  x", "Start tag expected, '<' not found", "  ^"),

@@ -125,7 +125,7 @@ fn the_scheduler_decides_as_upstream_does() {
 
 /// Generated clusters that combine many features.
 #[test]
-fn the_scheduler_decides_as_upstream_does_on_clusters_that_nobody_wrote_by_hand() {
+fn the_scheduler_decides_as_upstream_does_on_generated_clusters() {
     check("scheduler-made-up", 20);
 }
 

@@ -66,7 +66,7 @@ pub(super) fn show(
     let mut page = Page { map: &map, mode, depth: 0, text: String::new() };
     page.text.push_str(&format!("<!-- ACLs as evaluated for user {} -->\n", shown(user)));
     page.element(element, path, map.at(path), None);
-    out.drawn(&page.text);
+    out.colored_text(&page.text);
     out.xml(|| text_element("output", &page.text));
     Ok(())
 }

@@ -25,7 +25,7 @@ pub(super) fn digest(text: &str) -> String {
 }
 
 /// Whether a name is safe both as a file name and as an unquoted word in a remote shell.
-fn is_plain(name: &str) -> bool {
+fn is_safe_name(name: &str) -> bool {
     let good = |c: char| c.is_alphanumeric() || "_-.:@%+=,".contains(c);
     !name.is_empty()
         && !name.starts_with('-')
@@ -44,20 +44,24 @@ impl Store {
     }
 
     /// The file of a secret. If a name is unsafe, returns that name as the error.
-    pub(super) fn place(&self, resource: &str, parameter: &str) -> Result<Place, String> {
-        match [resource, parameter].into_iter().find(|name| !is_plain(name)) {
+    pub(super) fn secret_file(
+        &self,
+        resource: &str,
+        parameter: &str,
+    ) -> Result<SecretFile, String> {
+        match [resource, parameter].into_iter().find(|name| !is_safe_name(name)) {
             Some(name) => Err(name.to_owned()),
-            None => Ok(Place { path: self.root.join(resource).join(parameter) }),
+            None => Ok(SecretFile { path: self.root.join(resource).join(parameter) }),
         }
     }
 }
 
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct SecretFile {
     path: PathBuf,
 }
 
-impl Place {
+impl SecretFile {
     pub(super) fn path(&self) -> &Path {
         &self.path
     }

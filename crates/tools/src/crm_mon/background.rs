@@ -24,7 +24,7 @@ use status::html::{self, Page};
 use status::{Show, View, text};
 use xml::Element;
 
-use super::screen::{self, Known};
+use super::screen::{self, Connection};
 use crate::output::{Fail, Format};
 
 /// Set in the environment of the background process.
@@ -92,7 +92,7 @@ impl Drop for PidFile {
 
 /// An event to pass to the external agent.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Happening {
+struct AgentEvent {
     node: String,
     rsc: String,
     task: String,
@@ -103,7 +103,7 @@ struct Happening {
 }
 
 /// The resource operations recorded by a CIB patch.
-fn operations(patch: &Element, name_of: &dyn Fn(&str) -> String) -> Vec<Happening> {
+fn operations(patch: &Element, name_of: &dyn Fn(&str) -> String) -> Vec<AgentEvent> {
     let mut found = Vec::new();
     for change in patch.children_named("change") {
         let path = change.get("path").unwrap_or("");
@@ -125,7 +125,7 @@ fn operations(patch: &Element, name_of: &dyn Fn(&str) -> String) -> Vec<Happenin
     found
 }
 
-fn operation(op: &Element, node: Option<&str>) -> Option<Happening> {
+fn operation(op: &Element, node: Option<&str>) -> Option<AgentEvent> {
     let number = |name: &str| op.get(name).and_then(|text| text.parse::<i64>().ok());
     let status = number("op-status").unwrap_or(0);
     let key = op.get("operation_key").or(op.id())?;
@@ -141,7 +141,7 @@ fn operation(op: &Element, node: Option<&str>) -> Option<Happening> {
             .map_or_else(|| rc.to_string(), |exit| exit.description().to_owned()),
         other => status::Words::Newest.status(i32::try_from(other).unwrap_or(1)).to_owned(),
     };
-    Some(Happening {
+    Some(AgentEvent {
         node: op.get("on_node").or(node).unwrap_or("").to_owned(),
         rsc: rsc.to_owned(),
         task: task.to_owned(),
@@ -153,7 +153,7 @@ fn operation(op: &Element, node: Option<&str>) -> Option<Happening> {
 }
 
 /// Converts a notification from the fencer.
-fn fencing(event: &Element) -> Option<Happening> {
+fn fencing(event: &Element) -> Option<AgentEvent> {
     let notify = event.descendants().find(|element| element.name() == "st_notify_fence")?;
     let get = |name: &str| notify.get(name).unwrap_or("");
     let (action, target, origin) = (get("st_device_action"), get("st_target"), get("st_origin"));
@@ -170,7 +170,7 @@ fn fencing(event: &Element) -> Option<Happening> {
             .map_or(Rc::GENERIC, Rc::from_wire)
             .description(),
     };
-    Some(Happening {
+    Some(AgentEvent {
         node: target.to_owned(),
         rsc: String::new(),
         task: "st_notify_fence".to_owned(),
@@ -192,7 +192,7 @@ struct Agent<'a> {
 }
 
 impl Agent<'_> {
-    fn tell(&mut self, what: &Happening) {
+    fn notify(&mut self, what: &AgentEvent) {
         // Reap the children that have exited.
         self.children.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
         let started = Command::new(self.program)
@@ -275,10 +275,10 @@ pub(super) fn run(
         recipient: parsed.value("external-recipient").unwrap_or(""),
         children: Vec::new(),
     });
-    let mut known = screen::connect(location);
+    let mut connection = screen::connect(location);
     let mut fencer = watch_fencing(parsed);
     loop {
-        if let (Known::State(watch), Some(path)) = (&mut known, file) {
+        if let (Connection::Connected(watch), Some(path)) = (&mut connection, file) {
             let view = &mut watch.view;
             let mut show = show.clone();
             super::restrict(parsed, view, &mut show);
@@ -287,12 +287,12 @@ pub(super) fn run(
             }
         }
         let until = Instant::now()
-            + match known {
-                Known::Nothing(_) => screen::RETRY,
-                Known::State(..) => interval,
+            + match connection {
+                Connection::Disconnected(_) => screen::RECONNECT_DELAY,
+                Connection::Connected(..) => interval,
             };
         let mut fds = vec![signals.as_fd()];
-        if let Known::State(watch) = &mut known {
+        if let Connection::Connected(watch) = &mut connection {
             fds.extend(watch.fds());
         }
         fds.extend(fencer.as_ref().map(Fenced::fd));
@@ -301,12 +301,12 @@ pub(super) fn run(
             return Ok(CrmExit::Ok);
         }
         let mut lost = false;
-        if let Some(connection) = &mut fencer {
+        if let Some(client) = &mut fencer {
             loop {
-                match connection.try_event() {
+                match client.try_event() {
                     Ok(Some(event)) => {
                         if let (Some(agent), Some(what)) = (&mut agent, fencing(&event)) {
-                            agent.tell(&what);
+                            agent.notify(&what);
                         }
                     }
                     Ok(None) => break,
@@ -320,11 +320,13 @@ pub(super) fn run(
         if lost || fencer.is_none() {
             fencer = watch_fencing(parsed);
         }
-        known = match known {
-            Known::Nothing(_) => screen::connect(location),
-            Known::State(mut watch) => {
-                match watch.hear(|view, event| tell_operations(view, event, &mut agent)) {
-                    Ok(()) => screen::again(location, Known::State(watch), true),
+        connection = match connection {
+            Connection::Disconnected(_) => screen::connect(location),
+            Connection::Connected(mut watch) => {
+                match watch.drain_events(|view, event| notify_operations(view, event, &mut agent)) {
+                    Ok(()) => {
+                        screen::refresh_or_reconnect(location, Connection::Connected(watch), true)
+                    }
                     Err(_) => screen::connect(location),
                 }
             }
@@ -342,7 +344,7 @@ fn watch_fencing(parsed: &Parsed) -> Option<Fenced> {
 }
 
 /// Runs the agent for each operation in a CIB change notification.
-fn tell_operations(view: &View, event: &Event, agent: &mut Option<Agent<'_>>) {
+fn notify_operations(view: &View, event: &Event, agent: &mut Option<Agent<'_>>) {
     let name_of = |id: &str| {
         let states = view.cib.child("status").into_iter().flat_map(Element::children);
         let found = states.into_iter().find(|state| state.id() == Some(id));
@@ -351,7 +353,7 @@ fn tell_operations(view: &View, event: &Event, agent: &mut Option<Agent<'_>>) {
     if let (Event::Diff { rc, patch: Some(patch), .. }, Some(agent)) = (event, agent.as_mut())
         && rc.is_ok()
     {
-        operations(patch, &name_of).iter().for_each(|what| agent.tell(what));
+        operations(patch, &name_of).iter().for_each(|what| agent.notify(what));
     }
 }
 
@@ -376,7 +378,7 @@ mod tests {
         assert_eq!(
             found,
             [
-                Happening {
+                AgentEvent {
                     node: "n1".to_owned(),
                     rsc: "a".to_owned(),
                     task: "start".to_owned(),
@@ -385,7 +387,7 @@ mod tests {
                     target_rc: 0,
                     status: 0,
                 },
-                Happening {
+                AgentEvent {
                     node: "n1".to_owned(),
                     rsc: "b".to_owned(),
                     task: "monitor".to_owned(),
@@ -399,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn fencing_is_told() {
+    fn fencing_notifications_are_converted() {
         let event = xml::parse(
             "<notify><st_calldata><st_notify_fence state='2' st_target='n2' \
              st_device_action='reboot' st_origin='n1' st_clientname='x' rc-code='0'/>\

@@ -7,7 +7,7 @@ const KEYS: &str = "cfnortALDRbjm";
 
 /// What the caller must do after a key press.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Press {
+pub(super) enum KeyAction {
     Quit,
     Redraw,
 }
@@ -25,15 +25,15 @@ fn section(key: char) -> Option<Sections> {
     })
 }
 
-pub(super) fn press(key: char, show: &mut Show, help: &mut bool) -> Press {
+pub(super) fn press(key: char, show: &mut Show, help: &mut bool) -> KeyAction {
     match key {
-        'q' | '\x03' => return Press::Quit,
+        'q' | '\x03' => return KeyAction::Quit,
         '?' => *help = !*help,
         // Toggle keys keep the help page open; any other key closes it.
         key if *help && !KEYS.contains(key) => *help = false,
         key => toggle(key, show),
     }
-    Press::Redraw
+    KeyAction::Redraw
 }
 
 fn toggle(key: char, show: &mut Show) {
@@ -108,8 +108,8 @@ mod tests {
         for key in ['c', 'f', 'o', 'A', 'L', 'D', 'n', 'r', 'b', 'R', 'j', 't', 'x'] {
             let before =
                 (show.sections, show.by_node, show.inactive, show.brief, show.detail, show.timing);
-            assert_eq!(press(key, &mut show, &mut help), Press::Redraw);
-            assert_eq!(press(key, &mut show, &mut help), Press::Redraw);
+            assert_eq!(press(key, &mut show, &mut help), KeyAction::Redraw);
+            assert_eq!(press(key, &mut show, &mut help), KeyAction::Redraw);
             if key != 't' {
                 assert_eq!(
                     before,
@@ -125,11 +125,11 @@ mod tests {
                 );
             }
         }
-        assert_eq!(press('q', &mut show, &mut help), Press::Quit);
+        assert_eq!(press('q', &mut show, &mut help), KeyAction::Quit);
     }
 
     #[test]
-    fn the_help_page_comes_and_goes() {
+    fn the_help_page_opens_and_closes() {
         let (mut show, mut on) = (Show::default(), false);
         press('?', &mut show, &mut on);
         assert!(on);

@@ -22,9 +22,9 @@ use super::watch::Watch;
 use crate::output::{Fail, print_best_effort};
 
 /// Changes arrive in bursts, so wait this long before redrawing.
-const QUIET: Duration = Duration::from_millis(250);
+const REDRAW_DELAY: Duration = Duration::from_millis(250);
 /// The delay between attempts to reconnect.
-pub(super) const RETRY: Duration = Duration::from_secs(2);
+pub(super) const RECONNECT_DELAY: Duration = Duration::from_secs(2);
 
 /// Switches to the alternate screen with unbuffered input and no echo, until dropped.
 struct Terminal {
@@ -53,7 +53,7 @@ impl Terminal {
             _ => (80, 24),
         };
         let mut out = String::from("\x1b[H");
-        for (at, line) in folded(text, columns).take(rows).enumerate() {
+        for (at, line) in wrap_lines(text, columns).take(rows).enumerate() {
             if at > 0 {
                 out.push_str("\r\n");
             }
@@ -77,16 +77,16 @@ impl Drop for Terminal {
 }
 
 /// Wraps a text at the window width.
-fn folded(text: &str, columns: usize) -> impl Iterator<Item = String> {
+fn wrap_lines(text: &str, columns: usize) -> impl Iterator<Item = String> {
     text.lines().flat_map(move |line| {
-        let line: Vec<char> = expanded(line).chars().collect();
+        let line: Vec<char> = expand_tabs(line).chars().collect();
         let parts: Vec<String> = line.chunks(columns.max(1)).map(String::from_iter).collect();
         if parts.is_empty() { vec![String::new()] } else { parts }
     })
 }
 
 /// Expands tabs to spaces, so that the line's width can be counted.
-fn expanded(line: &str) -> String {
+fn expand_tabs(line: &str) -> String {
     let mut out = String::new();
     let mut column = 0;
     for c in line.chars() {
@@ -103,18 +103,18 @@ fn expanded(line: &str) -> String {
 }
 
 /// The connection to the cluster, or a message to display while disconnected.
-pub(super) enum Known {
-    Nothing(String),
-    State(Box<Watch>),
+pub(super) enum Connection {
+    Disconnected(String),
+    Connected(Box<Watch>),
 }
 
-pub(super) fn connect(location: &CibLocation) -> Known {
+pub(super) fn connect(location: &CibLocation) -> Connection {
     match Watch::open(location) {
-        Ok(watch) => Known::State(Box::new(watch)),
-        Err(Rc::ENOTCONN | Rc::ECONNREFUSED) => {
-            Known::Nothing("Waiting until cluster is available on this node ...".to_owned())
-        }
-        Err(rc) => Known::Nothing(format!("Reconnecting... ({rc})")),
+        Ok(watch) => Connection::Connected(Box::new(watch)),
+        Err(Rc::ENOTCONN | Rc::ECONNREFUSED) => Connection::Disconnected(
+            "Waiting until cluster is available on this node ...".to_owned(),
+        ),
+        Err(rc) => Connection::Disconnected(format!("Reconnecting... ({rc})")),
     }
 }
 
@@ -149,22 +149,22 @@ pub(super) fn run(
         ),
         false => None,
     };
-    let mut known = connect(location);
+    let mut connection = connect(location);
     let mut help = false;
     let mut next_poll = Instant::now() + interval;
     loop {
-        draw(parsed, &mut known, &mut show, terminal.as_ref(), help);
+        draw(parsed, &mut connection, &mut show, terminal.as_ref(), help);
         let drawn = Instant::now();
         let mut stale = false;
         loop {
-            let until = match known {
-                Known::Nothing(_) => drawn + RETRY,
-                Known::State(..) => next_poll,
+            let until = match connection {
+                Connection::Disconnected(_) => drawn + RECONNECT_DELAY,
+                Connection::Connected(..) => next_poll,
             };
             let left = until.saturating_duration_since(Instant::now());
-            let cluster = match &mut known {
-                Known::State(watch) => watch.fds(),
-                Known::Nothing(_) => Vec::new(),
+            let cluster = match &mut connection {
+                Connection::Connected(watch) => watch.fds(),
+                Connection::Disconnected(_) => Vec::new(),
             };
             let stdin = rustix::stdio::stdin();
             let mut fds = vec![signals.as_fd()];
@@ -188,8 +188,8 @@ pub(super) fn run(
                     _ => return Ok(CrmExit::Ok),
                 }
                 match keys::press(char::from(byte[0]), &mut show, &mut help) {
-                    keys::Press::Quit => return Ok(CrmExit::Ok),
-                    keys::Press::Redraw => {
+                    keys::KeyAction::Quit => return Ok(CrmExit::Ok),
+                    keys::KeyAction::Redraw => {
                         stale = !help;
                         break;
                     }
@@ -197,7 +197,7 @@ pub(super) fn run(
             }
             if ready.iter().rev().take(n_cluster).any(|ready| *ready) {
                 // Wait for the rest of the burst, then redraw once.
-                std::thread::sleep(QUIET);
+                std::thread::sleep(REDRAW_DELAY);
                 stale = true;
                 break;
             }
@@ -211,31 +211,35 @@ pub(super) fn run(
             next_poll = Instant::now() + interval;
         }
         if stale {
-            known = again(location, known, due);
+            connection = refresh_or_reconnect(location, connection, due);
         }
     }
 }
 
 /// Refreshes the state, or tries to reconnect if disconnected.
-pub(super) fn again(location: &CibLocation, known: Known, due: bool) -> Known {
-    let Known::State(mut watch) = known else { return connect(location) };
-    match watch.hear(|_, _| {}).and_then(|()| watch.renew(due)) {
-        Ok(()) => Known::State(watch),
-        Err(_) => Known::Nothing("Reconnecting...".to_owned()),
+pub(super) fn refresh_or_reconnect(
+    location: &CibLocation,
+    connection: Connection,
+    due: bool,
+) -> Connection {
+    let Connection::Connected(mut watch) = connection else { return connect(location) };
+    match watch.drain_events(|_, _| {}).and_then(|()| watch.refresh(due)) {
+        Ok(()) => Connection::Connected(watch),
+        Err(_) => Connection::Disconnected("Reconnecting...".to_owned()),
     }
 }
 
 fn draw(
     parsed: &Parsed,
-    known: &mut Known,
+    connection: &mut Connection,
     show: &mut Show,
     terminal: Option<&Terminal>,
     help: bool,
 ) {
-    let page = match known {
+    let page = match connection {
         _ if help => keys::help(show),
-        Known::Nothing(why) => format!("{why}\n"),
-        Known::State(watch) => {
+        Connection::Disconnected(why) => format!("{why}\n"),
+        Connection::Connected(watch) => {
             super::restrict(parsed, &watch.view, show);
             text::render(&watch.view.blocks(show))
         }
@@ -256,14 +260,14 @@ fn draw(
 mod tests {
     #[test]
     fn tabs_reach_the_next_eighth_column() {
-        assert_eq!(super::expanded("a\tb"), "a       b");
-        assert_eq!(super::expanded("12345678\tx"), "12345678        x");
+        assert_eq!(super::expand_tabs("a\tb"), "a       b");
+        assert_eq!(super::expand_tabs("12345678\tx"), "12345678        x");
     }
 
     #[test]
     fn long_lines_are_folded() {
-        let lines: Vec<String> = super::folded("abcdefg\n\nxyz\n1234\n", 3).collect();
+        let lines: Vec<String> = super::wrap_lines("abcdefg\n\nxyz\n1234\n", 3).collect();
         assert_eq!(lines, ["abc", "def", "g", "", "xyz", "123", "4"]);
-        assert_eq!(super::folded("ab", 0).count(), 2);
+        assert_eq!(super::wrap_lines("ab", 0).count(), 2);
     }
 }

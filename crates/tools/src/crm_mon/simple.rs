@@ -3,7 +3,7 @@
 use admin::source::CibLocation;
 use base::CrmExit;
 
-use crate::output::{Fail, print_shown};
+use crate::output::{Fail, print_escaped};
 
 /// Exits with the Nagios plug-in status: 0 OK, 1 warning, 2 critical.
 pub(super) fn run(location: &CibLocation) -> Result<CrmExit, Fail> {
@@ -11,7 +11,7 @@ pub(super) fn run(location: &CibLocation) -> Result<CrmExit, Fail> {
         Ok(view) => view.one_line(),
         Err(rc) => status::OneLine::unreachable(&rc),
     };
-    print_shown(&format!("{line}\n"));
+    print_escaped(&format!("{line}\n"));
     Ok(match line {
         status::OneLine::Ok(_) => CrmExit::Ok,
         status::OneLine::Warning(_) => CrmExit::Error,

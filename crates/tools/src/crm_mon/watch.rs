@@ -21,7 +21,7 @@ pub(super) struct Watch {
     /// The CIB has changed since `view` was built.
     has_new_document: bool,
     /// `view.live` may be out of date.
-    has_old_answers: bool,
+    has_stale_daemon_state: bool,
 }
 
 impl Watch {
@@ -29,7 +29,7 @@ impl Watch {
         let mut source = location.open("crm_mon", OpenMode::ReadOnly)?;
         let fencer = if source.is_local() { listen() } else { None };
         let live = if source.is_local() {
-            Some(admin::query::ask_daemons("crm_mon", None)?)
+            Some(admin::query::query_daemons("crm_mon", None)?)
         } else {
             None
         };
@@ -40,7 +40,7 @@ impl Watch {
         }
         let document = document(&mut source)?;
         let view = View::new(document, status::clock::now(), live);
-        Ok(Watch { view, source, fencer, has_new_document: false, has_old_answers: false })
+        Ok(Watch { view, source, fencer, has_new_document: false, has_stale_daemon_state: false })
     }
 
     /// The descriptors to poll for notifications.
@@ -51,17 +51,17 @@ impl Watch {
 
     /// Drains pending notifications and passes those of the CIB manager to the callback. An error
     /// means that the connection was lost.
-    pub(super) fn hear(&mut self, mut tell: impl FnMut(&View, &Event)) -> Result<(), Rc> {
+    pub(super) fn drain_events(&mut self, mut notify: impl FnMut(&View, &Event)) -> Result<(), Rc> {
         if let Some(connection) = self.source.connection() {
             while let Some(event) = connection.try_event().map_err(result_code)? {
                 self.has_new_document = true;
-                self.has_old_answers = true;
-                tell(&self.view, &event);
+                self.has_stale_daemon_state = true;
+                notify(&self.view, &event);
             }
         }
         while let Some(fencer) = &mut self.fencer {
             match fencer.try_event() {
-                Ok(Some(_)) => self.has_old_answers = true,
+                Ok(Some(_)) => self.has_stale_daemon_state = true,
                 Ok(None) => break,
                 Err(_) => self.fencer = None,
             }
@@ -70,9 +70,9 @@ impl Watch {
     }
 
     /// Rebuilds the view. The other daemons are queried only if `due` is set.
-    pub(super) fn renew(&mut self, due: bool) -> Result<(), Rc> {
-        let is_told = self.source.is_live();
-        let document = if self.has_new_document || !is_told {
+    pub(super) fn refresh(&mut self, due: bool) -> Result<(), Rc> {
+        let has_notifications = self.source.is_live();
+        let document = if self.has_new_document || !has_notifications {
             document(&mut self.source)?
         } else {
             Element::clone(&self.view.cib)
@@ -81,11 +81,12 @@ impl Watch {
         if due && self.source.is_local() {
             if self.fencer.is_none() {
                 self.fencer = listen();
-                self.has_old_answers = true;
+                self.has_stale_daemon_state = true;
             }
-            if self.has_old_answers {
-                live = Some(admin::query::ask_daemons("crm_mon", live.and_then(|live| live.node))?);
-                self.has_old_answers = false;
+            if self.has_stale_daemon_state {
+                live =
+                    Some(admin::query::query_daemons("crm_mon", live.and_then(|live| live.node))?);
+                self.has_stale_daemon_state = false;
             }
         }
         self.has_new_document = false;

@@ -5,10 +5,11 @@ use std::io;
 use std::path::Path;
 
 /// Files that should be identical on all nodes.
-const ALIKE: [&str; 5] = ["members.txt", "cib.xml", "corosync.conf", "crm_mon.txt", "sysinfo.txt"];
+const COMPARED_FILES: [&str; 5] =
+    ["members.txt", "cib.xml", "corosync.conf", "crm_mon.txt", "sysinfo.txt"];
 
 /// Limits the lines shown per difference.
-const SHOWN: usize = 20;
+const DIFF_LINES_MAX: usize = 20;
 
 /// Writes the top-level `analysis.txt` and `events.txt` from the per-node files.
 pub(super) fn write(dest: &Path, nodes: &[String]) -> io::Result<()> {
@@ -17,7 +18,7 @@ pub(super) fn write(dest: &Path, nodes: &[String]) -> io::Result<()> {
         Some(if file == "cib.xml" { ordered(text) } else { text })
     };
     let mut text = String::new();
-    for file in ALIKE {
+    for file in COMPARED_FILES {
         let mut parts = nodes.iter().filter_map(|node| Some((node, read(node, file)?)));
         let Some((first, mine)) = parts.next() else { continue };
         let mut differs = String::new();
@@ -65,11 +66,11 @@ fn difference(a: (&str, &str), b: (&str, &str)) -> String {
     let tail = one.iter().rev().zip(other.iter().rev()).take_while(|(x, y)| x == y).count();
     let mut out = format!("--- {}\n+++ {}\n@@ from line {} @@\n", a.0, b.0, head + 1);
     for (mark, lines) in [('-', &one[..one.len() - tail]), ('+', &other[..other.len() - tail])] {
-        for line in lines.iter().take(SHOWN) {
+        for line in lines.iter().take(DIFF_LINES_MAX) {
             out.push_str(&format!("{mark}{line}\n"));
         }
-        if lines.len() > SHOWN {
-            out.push_str(&format!("{mark}({} more)\n", lines.len() - SHOWN));
+        if lines.len() > DIFF_LINES_MAX {
+            out.push_str(&format!("{mark}({} more)\n", lines.len() - DIFF_LINES_MAX));
         }
     }
     out

@@ -90,7 +90,7 @@ impl Collector {
         self.learn_secrets();
         let mut members = self.configuration(&dir)?;
         if members.is_empty() {
-            members = self.members_of_the_ring();
+            members = self.corosync_node_names();
         }
         if !self.members.is_empty() {
             members.clone_from(&self.members);
@@ -136,7 +136,7 @@ impl Collector {
     }
 
     /// The node names in `corosync.conf`, for use when no CIB is available.
-    fn members_of_the_ring(&self) -> Vec<String> {
+    fn corosync_node_names(&self) -> Vec<String> {
         let path = self.root.join("etc/corosync/corosync.conf");
         let text = fs::read_to_string(path).unwrap_or_default();
         let pairs = text.lines().filter_map(|line| line.split_once(':'));
@@ -205,7 +205,7 @@ impl Collector {
         {
             let mut command = Command::new(program.unwrap_or_else(|| name.into()));
             command.arg0(name).args(*args);
-            match ask(&mut command, dir, TIMEOUT) {
+            match capture_output(&mut command, dir, TIMEOUT) {
                 Ok(text) => {
                     self.write(&dir.join(file), &format!("$ {name} {}\n{text}\n", args.join(" ")))?;
                 }
@@ -242,7 +242,7 @@ impl Collector {
         paths.sort();
         for path in paths {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            if !name.ends_with(".bz2") || !self.is_of_the_time(&path) {
+            if !name.ends_with(".bz2") || !self.is_in_time_range(&path) {
                 continue;
             }
             let text = match admin::source::read_file(&path.to_string_lossy()) {
@@ -268,7 +268,7 @@ impl Collector {
     fn traces(&mut self, dir: &Path) -> io::Result<()> {
         for kind in fs::read_dir(self.root.join(TRACES)).into_iter().flatten().flatten() {
             for file in fs::read_dir(kind.path()).into_iter().flatten().flatten() {
-                if !self.is_of_the_time(&file.path()) {
+                if !self.is_in_time_range(&file.path()) {
                     continue;
                 }
                 let Some(text) = self.read(&file.path()) else { continue };
@@ -280,7 +280,7 @@ impl Collector {
         Ok(())
     }
 
-    fn is_of_the_time(&self, path: &Path) -> bool {
+    fn is_in_time_range(&self, path: &Path) -> bool {
         use std::os::unix::fs::MetadataExt;
         fs::metadata(path).is_ok_and(|meta| (self.from..=self.to).contains(&meta.mtime()))
     }
@@ -297,7 +297,7 @@ impl Collector {
         for path in paths {
             let mut part = String::new();
             for file in logs::with_rotated(&path, self.from) {
-                if logs::is_cut(&file) {
+                if logs::is_truncated(&file) {
                     let name = file.display();
                     self.notes.push(format!("{name}: only the last 256 MB are in this report"));
                 }
@@ -315,13 +315,13 @@ impl Collector {
             }
             parts.push((name, part));
         }
-        // The journal repeats the cluster's own log.
+        // Quick mode can skip the journal: the cluster's own log has the same messages.
         if self.search && !self.quick {
             let (since, until) = (format!("@{}", self.from), format!("@{}", self.to));
             let words = ["--no-pager", "-q", "-o", "short-iso", "--since", &since, "--until"];
             let mut command = Command::new("journalctl");
             command.args(words).arg(&until);
-            match ask(&mut command, dir, JOURNAL_TIMEOUT) {
+            match capture_output(&mut command, dir, JOURNAL_TIMEOUT) {
                 Ok(text) => parts.push(("journal.log".into(), text)),
                 Err(error) => self.notes.push(format!("journalctl: {error}")),
             }
@@ -363,7 +363,7 @@ impl Collector {
 
 /// Runs a program and returns its output. Using a file instead of a pipe means that neither large
 /// output nor a hung program can block us.
-fn ask(command: &mut Command, dir: &Path, limit: Duration) -> io::Result<String> {
+fn capture_output(command: &mut Command, dir: &Path, limit: Duration) -> io::Result<String> {
     let path = dir.join(".output");
     let file = fs::File::create(&path)?;
     command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file);

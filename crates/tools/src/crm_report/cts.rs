@@ -21,7 +21,7 @@ pub(super) fn numbers<'a>(texts: impl Iterator<Item = &'a str>) -> Result<Vec<u6
 }
 
 /// The test number, if the line marks the start of a test.
-fn begun(line: &str) -> Option<u64> {
+fn started_test(line: &str) -> Option<u64> {
     let (_, rest) = line.split_once("Running test ")?;
     let (_, number) = rest.rsplit_once('[')?;
     number.split(']').next()?.trim().parse().ok()
@@ -34,7 +34,7 @@ pub(super) fn range(log: &str, tests: &[u64], now: i64, zone: &TimeZone) -> Opti
     let mut is_inside = false;
     for line in log.lines() {
         let Some(at) = times::of_line(line, now, zone) else { continue };
-        let number = begun(line);
+        let number = started_test(line);
         if is_inside && let Some((_, end)) = &mut range {
             *end = at;
         }

@@ -208,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn secrets_go_and_the_rest_stays() {
+    fn only_secrets_are_masked() {
         let masker = Masker::new(["token"]).unwrap();
         for (text, want) in [
             (
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_secret_in_the_configuration_is_secret_in_logs() {
+    fn configured_secrets_are_masked_in_logs() {
         let mut masker = Masker::new([]).unwrap();
         masker.learn(
             r#"<nvpair name="passwd" value="s3cret-x"/><nvpair name="passwd" value="abc"/>"#,

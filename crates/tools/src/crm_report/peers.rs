@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use admin::history::archive;
 
 /// How to run commands on other nodes.
-pub(super) struct Way<'a> {
+pub(super) struct RemoteShell<'a> {
     /// The command with its options; `ssh -T` by default.
     pub(super) shell: &'a str,
     /// Additional options from `--ssh-options`.
@@ -35,17 +35,17 @@ fn line(words: &[String]) -> String {
 }
 
 /// The local command that starts the remote shell.
-fn command(way: &Way<'_>, node: &str, words: &[String]) -> Vec<String> {
-    let mut all: Vec<String> = way.shell.split_whitespace().map(str::to_owned).collect();
-    all.extend(way.options.iter().flat_map(|text| text.split_whitespace()).map(str::to_owned));
-    all.extend(["-l", way.user, node, "--"].map(str::to_owned));
+fn command(remote: &RemoteShell<'_>, node: &str, words: &[String]) -> Vec<String> {
+    let mut all: Vec<String> = remote.shell.split_whitespace().map(str::to_owned).collect();
+    all.extend(remote.options.iter().flat_map(|text| text.split_whitespace()).map(str::to_owned));
+    all.extend(["-l", remote.user, node, "--"].map(str::to_owned));
     all.push(line(words));
     all
 }
 
 /// Fetches a node's data into `dest`. The error is a message for the user.
 pub(super) fn fetch(
-    way: &Way<'_>,
+    remote: &RemoteShell<'_>,
     node: &str,
     words: &[String],
     dest: &Path,
@@ -53,7 +53,7 @@ pub(super) fn fetch(
     if node.starts_with('-') || node.contains('/') || matches!(node, "." | "..") {
         return Err("this is no name of a node".into());
     }
-    let all = command(way, node, words);
+    let all = command(remote, node, words);
     let Some((program, rest)) = all.split_first() else {
         return Err("the command of -e is empty".into());
     };
@@ -87,22 +87,22 @@ mod tests {
 
     #[test]
     fn command_lines() {
-        let way = Way { shell: "ssh -T", options: &["-p 22".to_owned()], user: "root" };
+        let remote = RemoteShell { shell: "ssh -T", options: &["-p 22".to_owned()], user: "root" };
         let words = ["-p".to_owned(), "a'b c".to_owned()];
-        let all = command(&way, "n2", &words);
+        let all = command(&remote, "n2", &words);
         assert_eq!(all[..8], ["ssh", "-T", "-p", "22", "-l", "root", "n2", "--"]);
         assert_eq!(all[8], r"PATH=$PATH:/usr/sbin:/sbin crm_report -p 'a'\''b c'");
         assert_eq!(quoted(""), "''");
-        assert!(fetch(&way, "-oProxyCommand=x", &words, Path::new("/nonexistent")).is_err());
+        assert!(fetch(&remote, "-oProxyCommand=x", &words, Path::new("/nonexistent")).is_err());
     }
 
     #[test]
-    fn a_node_that_fails_is_told() {
+    fn remote_failures_are_reported() {
         let dir = std::env::temp_dir().join(format!("report-peers-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         for shell in ["false", "true", "echo text", "/nonexistent/ssh", ""] {
-            let way = Way { shell, options: &[], user: "root" };
-            assert!(fetch(&way, "n2", &[], &dir).is_err(), "{shell}");
+            let remote = RemoteShell { shell, options: &[], user: "root" };
+            assert!(fetch(&remote, "n2", &[], &dir).is_err(), "{shell}");
         }
         assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 0);
         std::fs::remove_dir_all(dir).unwrap();

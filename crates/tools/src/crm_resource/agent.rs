@@ -13,7 +13,7 @@ use cib::Rc;
 use status::Words;
 use xml::Element;
 
-use super::{Job, failing, performing};
+use super::{Job, failure_with_reason, operation_failure};
 use crate::output::{Fail, Out, text_element};
 
 fn list(out: &mut Out, tag: &str, item: &str, names: &[String]) -> CrmExit {
@@ -54,7 +54,10 @@ pub(super) fn providers(out: &mut Out) -> Result<CrmExit, Fail> {
 pub(super) fn alternatives(out: &mut Out, agent: &str) -> Result<CrmExit, Fail> {
     let names = Places::system().providers_of(agent);
     if names.is_empty() {
-        return Err(failing(CrmExit::Nosuch, &format!("No OCF providers found for {agent}")));
+        return Err(failure_with_reason(
+            CrmExit::Nosuch,
+            &format!("No OCF providers found for {agent}"),
+        ));
     }
     for name in &names {
         out.line(name);
@@ -120,7 +123,7 @@ fn parse_spec(spec: &str) -> Option<AgentName> {
 /// `--show-metadata`
 pub(super) fn metadata(out: &mut Out, spec: &str) -> Result<CrmExit, Fail> {
     let Some(agent) = parse_spec(spec) else {
-        return Err(failing(
+        return Err(failure_with_reason(
             CrmExit::Nosuch,
             &format!("'{spec}' is not a valid agent specification"),
         ));
@@ -140,13 +143,14 @@ pub(super) fn metadata(out: &mut Out, spec: &str) -> Result<CrmExit, Fail> {
             });
             Ok(CrmExit::Ok)
         }
-        Err(_) if !Places::system().exists(&agent) => Err(failing(
+        Err(_) if !Places::system().exists(&agent) => Err(failure_with_reason(
             CrmExit::Nosuch,
             &format!("Metadata query for {spec} failed: {}", Rc::ENXIO),
         )),
-        Err(error) => {
-            Err(failing(CrmExit::Error, &format!("Metadata query for {spec} failed: {error}")))
-        }
+        Err(error) => Err(failure_with_reason(
+            CrmExit::Error,
+            &format!("Metadata query for {spec} failed: {error}"),
+        )),
     }
 }
 
@@ -216,14 +220,14 @@ pub(super) fn by_resource(
     let name = job.name().unwrap_or("").to_owned();
     let sched = &job.cluster.view.sched;
     if sched.rscs[rsc].variant != scheduler::model::Variant::Primitive {
-        return Err(failing(
+        return Err(failure_with_reason(
             CrmExit::UnimplementFeature,
             &format!("We can only process primitive resources, not {name}"),
         ));
     }
     let (class, provider, kind) = sched.agent(rsc);
     let Some(class) = Class::parse(class) else {
-        return Err(performing(CrmExit::Nosuch));
+        return Err(operation_failure(CrmExit::Nosuch));
     };
     let agent = AgentName::new(class, provider, kind);
     let overrides = overrides(job.parsed)?;
@@ -251,7 +255,7 @@ fn run_agent(parsed: &Parsed, out: &mut Out, run: &Run<'_>) -> Result<CrmExit, F
         _ => "demote",
     };
     if action == "validate-all" && !matches!(run.agent.class, Class::Ocf | Class::Stonith) {
-        return Err(performing(CrmExit::UnimplementFeature));
+        return Err(operation_failure(CrmExit::UnimplementFeature));
     }
     let timeout = match parsed.value("timeout") {
         Some(text) => base::interval::parse(text)
@@ -299,10 +303,10 @@ fn run_agent(parsed: &Parsed, out: &mut Out, run: &Run<'_>) -> Result<CrmExit, F
     } else {
         out.line(&format!("{head} could not be executed ({}{reason})", run.words.status(status)));
     }
-    let said = [("stdout", ran.stdout.trim_end()), ("stderr", ran.stderr.trim_end())];
-    let said = said.into_iter().filter(|(_, text)| !text.is_empty());
+    let agent_output = [("stdout", ran.stdout.trim_end()), ("stderr", ran.stderr.trim_end())];
+    let agent_output = agent_output.into_iter().filter(|(_, text)| !text.is_empty());
     if out.is_text() {
-        for (stream, text) in said.clone() {
+        for (stream, text) in agent_output.clone() {
             if stream == "stdout" { out.line(text) } else { out.err(text) }
         }
     }
@@ -337,7 +341,7 @@ fn run_agent(parsed: &Parsed, out: &mut Out, run: &Run<'_>) -> Result<CrmExit, F
         element.push(changed);
         element.push(agent_status);
         let mut command = Element::new("command").with("code", code.to_string());
-        for (stream, text) in said {
+        for (stream, text) in agent_output {
             command.push(text_element("output", text).with("source", stream));
         }
         if !command.is_leaf() {

@@ -8,7 +8,7 @@ use scheduler::digest::digest_of;
 use scheduler::model::{Attrs, Variant};
 use xml::Element;
 
-use super::{Job, performing};
+use super::{Job, operation_failure};
 use crate::output::Fail;
 
 /// `NAME=VALUE` arguments override the configured parameters.
@@ -16,7 +16,7 @@ pub(super) fn show(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     let node = job.node()?.ok_or_else(|| Fail::usage("Must supply a node name with -N"))?;
     let rsc = job.resource()?;
     if job.cluster.view.sched.rscs[rsc].variant != Variant::Primitive {
-        return Err(performing(CrmExit::UnimplementFeature));
+        return Err(operation_failure(CrmExit::UnimplementFeature));
     }
     let mut overrides = Attrs::new();
     let mut interval_ms = 0;

@@ -41,7 +41,7 @@ fn without_nodes(job: &Job<'_>, show: &Show) -> Vec<Line> {
         view.sched.resource_line(rsc, level, text)
     };
     let mut items = Vec::new();
-    for rsc in view.sched.top.iter().copied().filter(|rsc| view.wants_resource(show, *rsc)) {
+    for rsc in view.sched.top.iter().copied().filter(|rsc| view.is_resource_selected(show, *rsc)) {
         let r = &view.sched.rscs[rsc];
         if r.removed && !view.sched.is_active(rsc, false) {
             continue;
@@ -202,7 +202,7 @@ fn show_operation(
 
 /// `-W`: where a resource runs.
 pub(super) fn locate(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
-    let name = job.needed_name()?;
+    let name = job.required_name()?;
     let found = job.cluster.running_on(name)?;
     if found.is_empty() {
         job.out.err(&format!("resource {name} is NOT running"));
@@ -230,7 +230,7 @@ pub(super) fn locate(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
 
 /// `-q` and `-w`: prints a resource's XML, with or without template expansion.
 pub(super) fn xml(job: &mut Job<'_>, expanded: bool) -> Result<CrmExit, Fail> {
-    let rsc = job.cluster.configured_as(job.needed_name()?)?;
+    let rsc = job.cluster.configured_as(job.required_name()?)?;
     let shown = rsc;
     let r = &job.cluster.view.sched.rscs[rsc];
     let id = r.xml.id().unwrap_or("").to_owned();

@@ -8,10 +8,10 @@ use base::CrmExit;
 use cib::Rc;
 use xml::Element;
 
-use super::{Job, say};
+use super::{Job, print_progress};
 use crate::output::{Fail, text_element};
 
-fn wanted<'a>(job: &Job<'a>, name: &'a str) -> Result<Parameter<'a>, Fail> {
+fn parameter<'a>(job: &Job<'a>, name: &'a str) -> Result<Parameter<'a>, Fail> {
     let kind = job.parsed.items.iter().rev().find_map(|item| match item.name {
         "meta" => Some(Kind::Meta),
         "utilization" => Some(Kind::Utilization),
@@ -19,7 +19,7 @@ fn wanted<'a>(job: &Job<'a>, name: &'a str) -> Result<Parameter<'a>, Fail> {
         _ => None,
     });
     Ok(Parameter {
-        resource: job.needed_name()?,
+        resource: job.required_name()?,
         kind: kind.unwrap_or_default(),
         name,
         set: job.parsed.value("set-name"),
@@ -31,9 +31,9 @@ fn wanted<'a>(job: &Job<'a>, name: &'a str) -> Result<Parameter<'a>, Fail> {
 
 /// `-g`: prints the value of a parameter.
 pub(super) fn get<'a>(job: &mut Job<'a>, name: &'a str) -> Result<CrmExit, Fail> {
-    let wanted = wanted(job, name)?;
-    let Some(value) = params::get(&job.cluster, &wanted)? else {
-        job.out.err(&format!("Attribute '{name}' not found for '{}'", wanted.resource));
+    let parameter = parameter(job, name)?;
+    let Some(value) = params::get(&job.cluster, &parameter)? else {
+        job.out.err(&format!("Attribute '{name}' not found for '{}'", parameter.resource));
         return Ok(CrmExit::Ok);
     };
     job.out.value(&value);
@@ -47,20 +47,20 @@ pub(super) fn get<'a>(job: &mut Job<'a>, name: &'a str) -> Result<CrmExit, Fail>
 
 /// `-p`: sets a parameter.
 pub(super) fn set<'a>(job: &mut Job<'a>, name: &'a str) -> Result<CrmExit, Fail> {
-    let wanted = wanted(job, name)?;
-    job.cluster.configured_as(wanted.resource)?;
+    let parameter = parameter(job, name)?;
+    job.cluster.configured_as(parameter.resource)?;
     let Some(value) = job.parsed.value("parameter-value") else {
         return Err(Fail::usage("You need to supply a value with the -v option"));
     };
     let mut settings = Element::new("resource-settings");
     let out = &mut *job.out;
-    params::set(&mut job.cluster, &wanted, value, &mut |told| {
-        if let Progress::Set(setting) = &told {
+    params::set(&mut job.cluster, &parameter, value, &mut |progress| {
+        if let Progress::Set(setting) = &progress {
             settings.push(element(setting));
         }
-        say(out, &told);
+        print_progress(out, &progress);
     })?;
-    if wanted.kind != Kind::Element {
+    if parameter.kind != Kind::Element {
         job.out.xml(|| settings);
     }
     Ok(CrmExit::Ok)
@@ -77,8 +77,8 @@ fn element(setting: &Setting) -> Element {
 
 /// `-d`: deletes a parameter. Succeeds if it is not set.
 pub(super) fn delete<'a>(job: &mut Job<'a>, name: &'a str) -> Result<CrmExit, Fail> {
-    let wanted = wanted(job, name)?;
-    job.act(|cluster, tell| params::delete(cluster, &wanted, tell))
+    let parameter = parameter(job, name)?;
+    job.act(|cluster, on_progress| params::delete(cluster, &parameter, on_progress))
 }
 
 /// `-D`: removes a resource from the configuration.
@@ -86,12 +86,12 @@ pub(super) fn remove(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     let Some(kind) = job.parsed.value("resource-type") else {
         return Err(Fail::usage("You need to specify a resource type with -t"));
     };
-    let rsc = job.cluster.configured_as(job.needed_name()?)?;
+    let rsc = job.cluster.configured_as(job.required_name()?)?;
     let data = Element::new(kind).with("id", job.cluster.config_id(rsc));
     let call =
         Call { op: "cib_delete", section: Some("resources"), data: Some(&data), ..Call::default() };
     match job.cluster.change(&call) {
         Ok(()) | Err(AdminError::Refused(Rc::ENXIO)) => Ok(CrmExit::Ok),
-        Err(trouble) => Err(trouble.into()),
+        Err(error) => Err(error.into()),
     }
 }

@@ -10,7 +10,7 @@ use base::CrmExit;
 use base::options::Parsed;
 use qb::mainloop::Signals;
 
-use super::{Job, say};
+use super::{Job, print_progress};
 use crate::output::{Fail, Out};
 
 fn timeout(parsed: &Parsed) -> Result<Option<Duration>, Fail> {
@@ -23,7 +23,7 @@ fn timeout(parsed: &Parsed) -> Result<Option<Duration>, Fail> {
 }
 
 /// Prints the pending actions after a timeout.
-fn say_pending(out: &mut Out, result: Result<(), AdminError>) -> Result<CrmExit, Fail> {
+fn print_pending(out: &mut Out, result: Result<(), AdminError>) -> Result<CrmExit, Fail> {
     if let Err(AdminError::Unsettled(pending)) = &result
         && !pending.is_empty()
     {
@@ -37,7 +37,7 @@ fn say_pending(out: &mut Out, result: Result<(), AdminError>) -> Result<CrmExit,
 /// `--wait`: waits until the cluster is idle, by default for up to an hour.
 pub(super) fn run(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let span = timeout(parsed)?.unwrap_or(wait_idle::DEFAULT_TIMEOUT);
-    say_pending(out, wait_idle::wait(location, "crm_resource", span))
+    print_pending(out, wait_idle::wait(location, "crm_resource", span))
 }
 
 /// These signals are caught, so that an interrupted restart does not leave the resource stopped.
@@ -51,14 +51,16 @@ pub(super) fn restart(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     let span = timeout(job.parsed)?.unwrap_or(wait_idle::DEFAULT_TIMEOUT);
     let signals = Signals::new(&INTERRUPTS)
         .map_err(|error| Fail::new(CrmExit::Error, format!("cannot watch signals: {error}")))?;
-    let wish = Restart {
-        resource: job.needed_name()?,
+    let move_request = Restart {
+        resource: job.required_name()?,
         node: job.parsed.value("node"),
         deadline: Instant::now() + span,
         is_interrupted: &|| signals.read().is_some(),
     };
     let out = &mut *job.out;
-    let restarted = restart::restart(&mut job.cluster, &wish, &mut |told| say(out, &told));
+    let restarted = restart::restart(&mut job.cluster, &move_request, &mut |progress| {
+        print_progress(out, &progress)
+    });
     signals.release(&INTERRUPTS);
-    say_pending(job.out, restarted)
+    print_pending(job.out, restarted)
 }

@@ -43,7 +43,7 @@ fn reasons(job: &Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Reasons {
     found
 }
 
-fn say(job: &mut Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Element {
+fn print_reasons(job: &mut Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Element {
     let found = reasons(job, rsc, node);
     // A member of a group or clone is reported under its top-level parent.
     let id = job.cluster.view.sched.rscs[job.cluster.view.sched.uber(rsc)].id.to_string();
@@ -113,7 +113,7 @@ pub(super) fn show(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
                 reason.set("running", if running { "true" } else { "false" });
             }
         }
-        let check = say(job, rsc, node);
+        let check = print_reasons(job, rsc, node);
         reason.push(check);
         job.out.xml(|| reason);
         return Ok(CrmExit::Ok);
@@ -145,7 +145,7 @@ pub(super) fn show(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
                 ));
             }
         }
-        element.push(say(job, rsc, node));
+        element.push(print_reasons(job, rsc, node));
         all.push(element);
     }
     reason.push(all);

@@ -17,37 +17,37 @@ use xml::Element;
 use crate::output::{Fail, print_error};
 
 /// The input CIB and the destinations for the result.
-pub(super) struct Start {
+pub(super) struct SimulationInput {
     /// The CIB, upgraded to the scheduler's schema.
     pub(super) cib: Element,
     /// The CIB in the schema used for saving results.
-    pub(super) kept: Element,
+    pub(super) to_save: Element,
     /// The CIB comes from a cluster or shadow CIB, so its values are not masked.
     pub(super) live: bool,
-    pub(super) stores: Vec<Store>,
+    pub(super) destinations: Vec<Destination>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Store {
+pub(super) enum Destination {
     /// A file named by the user; `-` is stdout.
     File(String),
     /// The active shadow CIB.
     Shadow(PathBuf),
 }
 
-impl Store {
+impl Destination {
     pub(super) fn save(&self, cib: &Element) -> Result<(), Fail> {
         match self {
-            Store::File(path) => write_file(path, &cib.to_pretty()),
-            Store::Shadow(path) => file_cib::save(path, cib)
+            Destination::File(path) => write_file(path, &cib.to_pretty()),
+            Destination::Shadow(path) => file_cib::save(path, cib)
                 .map_err(|rc| Fail::new(rc.exit(), format!("Could not write the CIB: {rc}"))),
         }
     }
 }
 
-pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Start, Fail> {
+pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<SimulationInput, Fail> {
     let in_place = parsed.has("in-place");
-    let mut stores = Vec::new();
+    let mut destinations = Vec::new();
     let (mut cib, text) = if parsed.has("live-check") {
         let fail = |rc: cib::Rc| {
             Fail::new(rc.exit_without_input(), format!("Live CIB query failed: {rc}"))
@@ -58,29 +58,29 @@ pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Start, Fai
             .map_err(fail)?;
         // --in-place may write to a shadow CIB, but never to a live cluster.
         if let Some(path) = location.active_shadow_file().filter(|_| in_place) {
-            stores.push(Store::Shadow(path));
+            destinations.push(Destination::Shadow(path));
         }
         (cib, Text::default())
     } else {
         if let Some(path) = parsed.value("xml-file").filter(|path| in_place && *path != "-") {
-            stores.push(Store::File(path.to_owned()));
+            destinations.push(Destination::File(path.to_owned()));
         }
         read_text(parsed)?
     };
     if let Some(path) = parsed.value("save-output") {
-        stores.push(Store::File(path.to_owned()));
+        destinations.push(Destination::File(path.to_owned()));
     }
     cib.child_or_new("status");
-    let mut kept = cib.clone();
+    let mut to_save = cib.clone();
     let cib = in_current_schema(cib, &text)?;
     // The oldest supported peer must be able to read the saved CIB. Keep its schema, or upgrade it
     // only as far as that peer would.
-    if schema::version_of(kept.get("validate-with").unwrap_or("")).is_some_and(|v| v < 300)
-        && let Ok(upgraded) = cib::upgrade::upgrade(&kept, None)
+    if schema::version_of(to_save.get("validate-with").unwrap_or("")).is_some_and(|v| v < 300)
+        && let Ok(upgraded) = cib::upgrade::upgrade(&to_save, None)
     {
-        kept = upgraded;
+        to_save = upgraded;
     }
-    Ok(Start { cib, kept, live: parsed.has("live-check"), stores })
+    Ok(SimulationInput { cib, to_save, live: parsed.has("live-check"), destinations })
 }
 
 /// Upgrades the CIB to the schema that the scheduler needs.
@@ -110,7 +110,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
         return match schema::validate_as(&cib, version) {
             Ok(()) => Ok(cib),
             Err(problems) => {
-                say_problems(&problems, text);
+                print_problems(&problems, text);
                 Err(Fail::silent(CrmExit::Config))
             }
         };
@@ -124,7 +124,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
     }
     let refuse = |why: String| {
         if let Err(problems) = schema::validate_as(&cib, version) {
-            say_problems(&problems, text);
+            print_problems(&problems, text);
         }
         print_error(&format!(
             "Cannot upgrade configuration (claiming {name} schema) to at least {newest} because \
@@ -149,7 +149,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
 const NEWEST: Version = scheduler::upgrade::SCHEMA;
 
 /// Prints validation errors as `FILE:LINE:COLUMN: MESSAGE`.
-fn say_problems(problems: &[schema::Problem], text: &Text) {
+fn print_problems(problems: &[schema::Problem], text: &Text) {
     for problem in problems {
         let place = problem.line.and_then(|number| {
             let line = text.text.lines().nth(usize::try_from(number).ok()?.checked_sub(1)?)?;

@@ -15,19 +15,19 @@ use status::text::Block;
 use status::{Sections, Show, View};
 use xml::Element;
 
-use super::document;
-use super::input::{self, Store, effective_time, write_file};
+use super::input::{self, Destination, effective_time, write_file};
+use super::xml_output;
 use crate::output::{Fail, Out};
 
 pub(super) struct Run {
     cib: Arc<Element>,
     /// The CIB in the schema used for saving. Updated along with `cib` if it will be saved.
-    kept: Option<Arc<Element>>,
+    to_save: Option<Arc<Element>>,
     live: bool,
     quiet: bool,
     /// Print only scores, without headings.
     bare: bool,
-    stores: Vec<Store>,
+    destinations: Vec<Destination>,
     show: Show,
     injections: Injections,
     op_fail: Vec<OpSpec>,
@@ -67,14 +67,14 @@ impl Run {
         if parsed.has("show-failcounts") {
             sections = sections.with(Sections::FAILCOUNTS).with(Sections::FAILURES);
         }
-        let stores_it = !start.stores.is_empty() || parsed.has("save-input");
+        let saves_result = !start.destinations.is_empty() || parsed.has("save-input");
         Ok(Run {
             cib: Arc::new(start.cib),
-            kept: stores_it.then(|| Arc::new(start.kept)),
+            to_save: saves_result.then(|| Arc::new(start.to_save)),
             live: start.live,
             quiet,
             bare: quiet && scores,
-            stores: start.stores,
+            destinations: start.destinations,
             show: Show { sections, inactive: true, ..Show::default() },
             injections,
             op_fail,
@@ -103,7 +103,7 @@ impl Run {
         view
     }
 
-    fn say(&mut self, out: &mut Out, text: &str) {
+    fn print(&mut self, out: &mut Out, text: &str) {
         if !self.quiet && !text.is_empty() {
             out.text(text);
             self.printed = true;
@@ -112,59 +112,60 @@ impl Run {
 
     fn block(&mut self, out: &mut Out, text: &str) {
         if self.printed {
-            self.say(out, "\n");
+            self.print(out, "\n");
         }
-        self.say(out, text);
+        self.print(out, text);
     }
 
-    fn say_time(&mut self, out: &mut Out) {
+    fn print_time(&mut self, out: &mut Out) {
         // No blank line follows this line.
         let printed = self.printed;
         if let Some(line) = self.time.1.clone() {
-            self.say(out, &format!("{line}\n"));
+            self.print(out, &format!("{line}\n"));
         }
         self.printed = printed;
     }
 
-    pub(super) fn go(&mut self, parsed: &Parsed, out: &mut Out) -> Result<(), Fail> {
-        let execute_it = parsed.has("simulate") || parsed.has("in-place") || parsed.has("op-fail");
-        let run_it = execute_it
+    pub(super) fn simulate(&mut self, parsed: &Parsed, out: &mut Out) -> Result<(), Fail> {
+        let should_execute =
+            parsed.has("simulate") || parsed.has("in-place") || parsed.has("op-fail");
+        let should_schedule = should_execute
             || ["run", "show-scores", "show-utilization", "save-graph", "save-dotfile"]
                 .iter()
                 .any(|name| parsed.has(name));
-        self.say_time(out);
+        self.print_time(out);
         let mut view = self.view();
         let banner = header(&view.sched);
         if !banner.is_empty() {
             // A blank line follows the maintenance mode banner.
-            self.say(out, &banner);
+            self.print(out, &banner);
         }
         self.status(out, &mut view, "Current cluster status", true);
         if !self.injections.is_empty() {
             let now = clock::now();
             let steps = inject(&mut self.cib, &self.injections, &view.sched, now);
-            if let Some(kept) = &mut self.kept {
-                inject(kept, &self.injections, &view.sched, now);
+            if let Some(to_save) = &mut self.to_save {
+                inject(to_save, &self.injections, &view.sched, now);
             }
             self.steps(out, "Performing Requested Modifications", &steps);
-            out.xml(|| document::modifications(&steps));
-            if self.injections.quorum.is_some() || run_it {
-                self.say_time(out);
+            out.xml(|| xml_output::modifications(&steps));
+            if self.injections.quorum.is_some() || should_schedule {
+                self.print_time(out);
             }
             view = self.view();
         }
         // The saved input includes the injected events.
         if let Some(file) = parsed.value("save-input") {
-            write_file(file, &self.kept.as_ref().unwrap_or(&self.cib).to_pretty())?;
+            write_file(file, &self.to_save.as_ref().unwrap_or(&self.cib).to_pretty())?;
         }
-        if run_it {
-            self.plan(parsed, out, view.sched, execute_it)?;
+        if should_schedule {
+            self.plan(parsed, out, view.sched, should_execute)?;
         }
-        for store in &self.stores {
-            store.save(self.kept.as_ref().unwrap_or(&self.cib))?;
+        for store in &self.destinations {
+            store.save(self.to_save.as_ref().unwrap_or(&self.cib))?;
         }
-        if execute_it {
-            self.say_time(out);
+        if should_execute {
+            self.print_time(out);
             let mut revised = self.view();
             self.status(out, &mut revised, "Revised Cluster Status", false);
         }
@@ -179,7 +180,7 @@ impl Run {
         parsed: &Parsed,
         out: &mut Out,
         state: scheduler::Sched,
-        execute_it: bool,
+        should_execute: bool,
     ) -> Result<(), Fail> {
         let mut input = self.input();
         input.show_scores = parsed.has("show-scores");
@@ -192,7 +193,7 @@ impl Run {
         }
         self.show_scores(out, &plan.sched.score_lines, input);
         self.list(out, "Transition Summary", &plan.summary);
-        out.xml(|| document::actions(&plan.changes));
+        out.xml(|| xml_output::actions(&plan.changes));
         if let Some(file) = parsed.value("save-graph") {
             write_file(file, &plan.sched.graph_text())?;
         }
@@ -200,14 +201,14 @@ impl Run {
             let dot = plan.sched.to_dot(parsed.has("all-actions"), parsed.has("verbose"));
             write_file(file, &dot)?;
         }
-        if execute_it {
+        if should_execute {
             let now = clock::now();
             let done = execute(&mut self.cib, &plan.sched, &self.op_fail, now);
-            if let Some(kept) = &mut self.kept {
-                execute(kept, &plan.sched, &self.op_fail, now);
+            if let Some(to_save) = &mut self.to_save {
+                execute(to_save, &plan.sched, &self.op_fail, now);
             }
             self.steps(out, "Executing Cluster Transition", &done.steps);
-            out.xml(|| document::transition(&done.steps));
+            out.xml(|| xml_output::transition(&done.steps));
             if done.invalid {
                 out.err("Transition failed: terminated");
                 out.err("An invalid transition was produced");
@@ -228,8 +229,8 @@ impl Run {
         for step in steps {
             match step {
                 Step::Wrong(message) => out.err(message),
-                Step::Pretended { .. } => self.say(out, &format!("{}\n", step.text())),
-                _ => self.say(out, &render(&[Line::plain(1, step.text())])),
+                Step::Pretended { .. } => self.print(out, &format!("{}\n", step.text())),
+                _ => self.print(out, &render(&[Line::plain(1, step.text())])),
             }
         }
     }
@@ -241,7 +242,7 @@ impl Run {
         self.block(out, &text);
         let mut show = self.show.clone();
         let name = if before { "cluster_status" } else { "revised_cluster_status" };
-        out.xml(|| document::status(name, view, &show));
+        out.xml(|| xml_output::status(name, view, &show));
         if !out.is_text() {
             return;
         }
@@ -259,7 +260,7 @@ impl Run {
             let nested: Vec<Line> = std::iter::once(Line::plain(1, format!("{title}:")))
                 .chain(items.into_iter().map(|line| Line { level: line.level + 1, ..line }))
                 .collect();
-            self.say(out, &format!("\n{}", render(&nested)));
+            self.print(out, &format!("\n{}", render(&nested)));
         }
     }
 
@@ -271,7 +272,7 @@ impl Run {
             (false, true) => "Utilization Information",
             (false, false) => return,
         };
-        out.xml(|| document::scores(lines, scores, utilization));
+        out.xml(|| xml_output::scores(lines, scores, utilization));
         if self.bare {
             for line in lines.iter().filter(|line| !matches!(line, ScoreLine::Info(_))) {
                 out.line(&line.to_string());
@@ -281,8 +282,8 @@ impl Run {
         self.list(out, title, &[]);
         for line in lines {
             match line {
-                ScoreLine::Info(text) => self.say(out, &format!("{text}\n")),
-                line => self.say(out, &render(&[Line::plain(1, line.to_string())])),
+                ScoreLine::Info(text) => self.print(out, &format!("{text}\n")),
+                line => self.print(out, &render(&[Line::plain(1, line.to_string())])),
             }
         }
     }

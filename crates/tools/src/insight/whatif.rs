@@ -56,7 +56,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn typed_events(parsed: &Parsed) -> Result<Events, Fail> {
+fn parse_events(parsed: &Parsed) -> Result<Events, Fail> {
     let list = |name: &'static str| parsed.values(name).map(str::to_owned).collect();
     let quorum = match parsed.value("quorum") {
         None => None,
@@ -99,7 +99,7 @@ fn typed_events(parsed: &Parsed) -> Result<Events, Fail> {
     })
 }
 
-fn impossible(error: EventError) -> Fail {
+fn event_failure(error: EventError) -> Fail {
     let exit = match error {
         EventError::NoNode(_) | EventError::NoResource(_) => CrmExit::Nosuch,
         EventError::NotRunning(_) | EventError::Collective(_) => CrmExit::Usage,
@@ -122,7 +122,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     if let Some(word) = parsed.rest.first() {
         return Err(Fail::usage(format!("what about `{word}`? Events are options: --node-fail …")));
     }
-    let events = typed_events(parsed)?;
+    let events = parse_events(parsed)?;
     let op_fail = parsed
         .values("op-fail")
         .map(OpSpec::parse)
@@ -130,7 +130,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         .map_err(Fail::usage)?;
     let mut state = State::read(location, "whatif", parsed)?;
     let before = scheduler::status(&state.cib, state.input());
-    let happens = apply(&mut state.cib, &events, &before, state.now).map_err(impossible)?;
+    let happens = apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
     let report = Report::new(happens, &before, &state, &op_fail);
     if parsed.has("json") {
         out.line(&report.json().to_string());

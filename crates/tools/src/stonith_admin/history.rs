@@ -10,12 +10,12 @@ use status::xml_view::fence_event_xml;
 use status::{FenceEvent, FenceState};
 use xml::Element;
 
-use super::went;
+use super::client_failure;
 use crate::output::{Fail, Out};
 
 fn events(fencer: &mut Fenced, target: &str, timeout: u32) -> Result<Vec<FenceEvent>, Fail> {
     let target = (target != "*" && !target.is_empty()).then_some(target);
-    let records = fencer.history(target, timeout).map_err(|error| went(&error))?;
+    let records = fencer.history(target, timeout).map_err(|error| client_failure(&error))?;
     let mut events: Vec<FenceEvent> = records.iter().map(FenceEvent::of).collect();
     events.sort_by_key(|event| {
         (
@@ -61,14 +61,14 @@ pub(super) fn history(
     if parsed.has("cleanup") {
         out.line(&format!("cleaning up fencing-history for node {shown}"));
         let target = (shown != "*").then_some(shown);
-        fencer.clean_history(target).map_err(|error| went(&error))?;
+        fencer.clean_history(target).map_err(|error| client_failure(&error))?;
     }
     if parsed.has("broadcast") {
         out.line("gather fencing-history from all nodes");
         let data = Element::new("st_fence_history").with("st_origin", "stonith_api_history");
         fencer
             .command("st_fence_history", Some(data), options::BROADCAST, timeout)
-            .map_err(|error| went(&error))?;
+            .map_err(|error| client_failure(&error))?;
     }
     if parsed.has("cleanup") {
         return Ok(CrmExit::Ok);

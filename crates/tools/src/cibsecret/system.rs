@@ -9,14 +9,14 @@ use admin::cluster::Cluster;
 use admin::nodes;
 use admin::params::{self, Parameter};
 use admin::progress::Progress;
-use admin::source::{CibLocation, OpenMode, PATIENCE};
+use admin::source::{CibLocation, OpenMode, STARTUP_TIMEOUT};
 use base::CrmExit;
 use pacemaker_client::client::ClientError;
 use pacemaker_client::controld::Controld;
 
 const TOOL: &str = "cibsecret";
 
-pub(super) trait World {
+pub(super) trait System {
     /// Whether the program is installed.
     fn has(&self, program: &str) -> bool;
     fn is_controller_running(&self) -> bool;
@@ -33,15 +33,15 @@ pub(super) trait World {
         value: Option<&str>,
     ) -> Result<(), CrmExit>;
     /// Runs a program and returns its stdout.
-    fn probe(&mut self, words: &[&str]) -> String;
+    fn capture_output(&mut self, words: &[&str]) -> String;
     /// Which of these hosts answer `ping`.
-    fn pinged(&mut self, hosts: &[String]) -> Vec<String>;
+    fn reachable(&mut self, hosts: &[String]) -> Vec<String>;
     /// Runs a program on the user's terminal and returns its exit status.
     fn command(&mut self, words: &[&str]) -> i32;
     /// Prints a line to stdout.
-    fn say(&mut self, text: &str);
+    fn print(&mut self, text: &str);
     /// Prints a line unless `--quiet` was given.
-    fn remark(&mut self, text: &str);
+    fn print_info(&mut self, text: &str);
     /// Prints a line to stderr.
     fn print_error(&mut self, text: &str);
     fn set_quiet(&mut self);
@@ -49,29 +49,29 @@ pub(super) trait World {
     fn set_verbose(&mut self);
 }
 
-impl dyn World + '_ {
+impl dyn System + '_ {
     pub(super) fn error(&mut self, text: &str) {
-        self.say(&format!("ERROR: {text}"));
+        self.print(&format!("ERROR: {text}"));
     }
 
     pub(super) fn warn(&mut self, text: &str) {
-        self.say(&format!("WARNING: {text}"));
+        self.print(&format!("WARNING: {text}"));
     }
 
     pub(super) fn info(&mut self, text: &str) {
-        self.remark(&format!("INFO: {text}"));
+        self.print_info(&format!("INFO: {text}"));
     }
 }
 
-pub(super) struct Real {
+pub(super) struct RealSystem {
     location: CibLocation,
     quiet: bool,
     verbose: bool,
 }
 
-impl Real {
-    pub(super) fn new(location: CibLocation) -> Real {
-        Real { location, quiet: false, verbose: false }
+impl RealSystem {
+    pub(super) fn new(location: CibLocation) -> RealSystem {
+        RealSystem { location, quiet: false, verbose: false }
     }
 }
 
@@ -91,7 +91,7 @@ fn other(words: &[&str]) -> Command {
     command
 }
 
-impl World for Real {
+impl System for RealSystem {
     fn has(&self, program: &str) -> bool {
         find(program).is_some()
     }
@@ -99,7 +99,7 @@ impl World for Real {
     fn is_controller_running(&self) -> bool {
         // A controller that rejects this user is still running.
         use std::io::ErrorKind::{ConnectionRefused, NotFound};
-        match Controld::connect_patiently(TOOL, PATIENCE) {
+        match Controld::connect_patiently(TOOL, STARTUP_TIMEOUT) {
             Err(ClientError::Io(error)) => !matches!(error.kind(), NotFound | ConnectionRefused),
             _ => true,
         }
@@ -120,8 +120,8 @@ impl World for Real {
 
     fn value(&mut self, resource: &str, parameter: &str) -> Result<Option<String>, String> {
         let wanted = Parameter { resource, name: parameter, ..Parameter::default() };
-        let cluster = Cluster::open(&self.location, TOOL).map_err(|trouble| trouble.to_string())?;
-        params::get(&cluster, &wanted).map_err(|trouble| trouble.to_string())
+        let cluster = Cluster::open(&self.location, TOOL).map_err(|error| error.to_string())?;
+        params::get(&cluster, &wanted).map_err(|error| error.to_string())
     }
 
     fn change(
@@ -132,23 +132,24 @@ impl World for Real {
     ) -> Result<(), CrmExit> {
         let cluster = Cluster::open(&self.location, TOOL);
         let wanted = Parameter { resource, name: parameter, ..Parameter::default() };
-        let mut say = |told: Progress| self.remark(&told.to_string());
+        let mut print = |progress: Progress| self.print_info(&progress.to_string());
         let done = cluster.and_then(|mut cluster| match value {
-            Some(value) => params::set(&mut cluster, &wanted, value, &mut say),
-            None => params::delete(&mut cluster, &wanted, &mut say),
+            Some(value) => params::set(&mut cluster, &wanted, value, &mut print),
+            None => params::delete(&mut cluster, &wanted, &mut print),
         });
-        done.map_err(|trouble| {
-            self.print_error(&trouble.to_string());
-            trouble.exit()
+        done.map_err(|error| {
+            self.print_error(&error.to_string());
+            error.exit()
         })
     }
 
-    fn probe(&mut self, words: &[&str]) -> String {
+    fn capture_output(&mut self, words: &[&str]) -> String {
         let output = other(words).stdin(Stdio::null()).output();
-        output.map_or_else(|_| String::new(), |said| String::from_utf8_lossy(&said.stdout).into())
+        output
+            .map_or_else(|_| String::new(), |output| String::from_utf8_lossy(&output.stdout).into())
     }
 
-    fn pinged(&mut self, hosts: &[String]) -> Vec<String> {
+    fn reachable(&mut self, hosts: &[String]) -> Vec<String> {
         // Ping in parallel, so that the timeouts of unreachable hosts do not add up.
         let ping = |host: &String| {
             let mut command = Command::new("ping");
@@ -172,13 +173,13 @@ impl World for Real {
         run(other(words).stdin(Stdio::null()))
     }
 
-    fn say(&mut self, text: &str) {
+    fn print(&mut self, text: &str) {
         crate::output::print_best_effort(&format!("{text}\n"));
     }
 
-    fn remark(&mut self, text: &str) {
+    fn print_info(&mut self, text: &str) {
         if !self.quiet {
-            self.say(text);
+            self.print(text);
         }
     }
 

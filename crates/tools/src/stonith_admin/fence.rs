@@ -3,7 +3,7 @@
 use base::CrmExit;
 use pacemaker_client::fenced::{Fence, Fenced, options};
 
-use super::{refused, seconds, went};
+use super::{client_failure, describe_failure, seconds};
 use crate::output::Fail;
 use base::options::Parsed;
 
@@ -36,10 +36,10 @@ pub(super) fn fence(
         delay: seconds(parsed, "delay", 0)?,
         options: confirmed | options::ALLOW_SELF,
     };
-    let outcome = fencer.fence(&request).map_err(|error| went(&error))?;
+    let outcome = fencer.fence(&request).map_err(|error| client_failure(&error))?;
     if outcome.is_ok() {
         return Ok(CrmExit::Ok);
     }
-    let (exit, text) = refused(&outcome);
+    let (exit, text) = describe_failure(&outcome);
     Err(Fail::new(exit, format!("Couldn't {word} {target}: {text}")))
 }

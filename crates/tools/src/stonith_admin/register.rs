@@ -7,28 +7,29 @@ use base::CrmExit;
 use pacemaker_client::fenced::{Fenced, Outcome};
 use xml::Element;
 
-use super::{misused, refused, went};
+use super::{client_failure, describe_failure, usage_error};
 use crate::output::{Fail, Out};
 use base::options::Parsed;
 
 pub(super) fn register(parsed: &Parsed, fencer: &mut Fenced, id: &str) -> Result<CrmExit, Fail> {
     let Some(agent) = parsed.value("agent") else {
-        return Err(misused("Please specify an agent to query using -a,--agent [value]"));
+        return Err(usage_error("Please specify an agent to query using -a,--agent [value]"));
     };
     let params = parameters(parsed)?;
-    let outcome = fencer.register_device(id, None, agent, &params).map_err(|error| went(&error))?;
-    answered(&outcome)
+    let outcome =
+        fencer.register_device(id, None, agent, &params).map_err(|error| client_failure(&error))?;
+    check_outcome(&outcome)
 }
 
 pub(super) fn deregister(fencer: &mut Fenced, id: &str) -> Result<CrmExit, Fail> {
-    answered(&fencer.remove_device(id).map_err(|error| went(&error))?)
+    check_outcome(&fencer.remove_device(id).map_err(|error| client_failure(&error))?)
 }
 
-fn answered(outcome: &Outcome) -> Result<CrmExit, Fail> {
+fn check_outcome(outcome: &Outcome) -> Result<CrmExit, Fail> {
     if outcome.is_ok() {
         return Ok(CrmExit::Ok);
     }
-    let (exit, text) = refused(outcome);
+    let (exit, text) = describe_failure(outcome);
     Err(Fail::new(exit, text))
 }
 
@@ -87,11 +88,12 @@ pub(super) fn level(
     } else {
         "st_level_remove"
     };
-    let outcome = fencer.command(op, Some(data), 0, timeout).map_err(|error| went(&error))?;
+    let outcome =
+        fencer.command(op, Some(data), 0, timeout).map_err(|error| client_failure(&error))?;
     if outcome.is_ok() {
         return Ok(CrmExit::Ok);
     }
-    let (exit, text) = refused(&outcome);
+    let (exit, text) = describe_failure(&outcome);
     let what = if is_new { "register" } else { "unregister" };
     out.err(&format!("Can't {what} topology level {index} for {target}: {text}"));
     Err(Fail::silent(exit))
