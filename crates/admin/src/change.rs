@@ -33,13 +33,14 @@ pub enum PatchError {
 /// Why a commit failed. The CIB is unchanged.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum CommitError {
-    #[error("somebody else changed the same meanwhile, in {} places", .0.len())]
+    #[error("conflicting change by another client (conflicts: {}); nothing was written", .0.len())]
     Conflicts(Vec<Conflict>),
     /// The CIB could not be read, or the patch was rejected.
     #[error("could not commit the changes: {0}")]
     Refused(String),
     #[error(
-        "could not commit the changes: others changed the CIB before each of {0} tries; try again"
+        "could not commit the changes: other clients changed the CIB during all {0} attempts; try \
+         again"
     )]
     TooManyRetries(u32),
 }
@@ -51,7 +52,9 @@ impl CibStore for Source {
         let answer = self.call(&query).map_err(failed)?;
         match (answer.rc, answer.output) {
             (Rc::OK, Some(cib)) => Ok(cib),
-            (Rc::OK, None) => Err("cannot read the CIB: the manager's answer is empty".into()),
+            (Rc::OK, None) => {
+                Err("cannot read the CIB: the CIB manager sent an empty reply".into())
+            }
             (rc, _) => Err(failed(rc)),
         }
     }

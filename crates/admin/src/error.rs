@@ -34,9 +34,9 @@ pub enum AdminError {
         /// The number of nodes on which it is promoted, if it is promotable.
         promoted: Option<usize>,
     },
-    #[error("'{0}' is active in several places, where one is allowed")]
+    #[error("'{0}' is active on several nodes, but may run on only one")]
     MultipleActive(String),
-    #[error("'{0}' runs on {1} already")]
+    #[error("'{0}' is already running on {1}")]
     AlreadyOnNode(String, String),
     #[error("Error connecting to the controller: {0}")]
     NoController(Rc),
@@ -55,8 +55,8 @@ pub enum AdminError {
     },
     /// The cluster would not stop the resource. Nothing was changed.
     #[error(
-        "{0} cannot be restarted, because the cluster would not stop it. `quorate explain {0}` says \
-         why; an unmanaged resource has to be managed first"
+        "{0} cannot be restarted, because the cluster would not stop it. `quorate explain {0}` \
+         shows why. If it is unmanaged, run `crm resource manage {0}` first"
     )]
     Unstoppable(String),
     /// The cluster is idle, but these resources are still running.
@@ -66,17 +66,17 @@ pub enum AdminError {
     #[error("These resources did not start again: {}. `crm status` shows what failed", .0.join(", "))]
     NotStarted(Vec<String>),
     /// A restart was interrupted. Its temporary changes were reverted.
-    #[error("Interrupted: the cluster starts again what has stopped")]
+    #[error("Interrupted: the cluster will start the stopped resources again")]
     Interrupted,
     /// These attributes are still in the CIB after a request to delete them.
     #[error(
-        "Still recorded: {}. The attribute managers have not deleted them yet; when the cluster has \
-         quorum and is at rest, repeat this",
+        "Still recorded: {}. The attribute managers have not deleted them yet. Try again when the \
+         cluster is quorate and idle",
         .0.join(", ")
     )]
     StillRecorded(Vec<String>),
     /// The timeout expired with these actions pending.
-    #[error("the cluster has still to do:\n{}", .0.join("\n"))]
+    #[error("timed out with these actions pending:\n{}", .0.join("\n"))]
     Unsettled(Vec<String>),
 }
 

@@ -182,7 +182,7 @@ fn lock(file: &File, exclusively: bool) -> io::Result<()> {
             Err(TryLockError::WouldBlock) => {
                 return Err(io::Error::new(
                     io::ErrorKind::ResourceBusy,
-                    "another program has had it locked for 10 seconds",
+                    "still locked by another program after 10 seconds",
                 ));
             }
             // Some file systems do not support locks. Continue without one.

@@ -191,7 +191,7 @@ pub fn find(source: &mut Source, section: &Section, selector: &Selector) -> Resu
 fn select(whole: &Element, section: &Section, selector: &Selector) -> Result<Vec<Found>, Rc> {
     let pattern = match &selector.pattern {
         Some(pattern) => Some(Regex::new(pattern).map_err(|error| {
-            print_error(&format!("`{pattern}` is no regular expression: {error}"));
+            print_error(&format!("invalid regular expression `{pattern}`: {error}"));
             Rc::ENXIO
         })?),
         None => None,
@@ -223,7 +223,7 @@ fn select(whole: &Element, section: &Section, selector: &Selector) -> Result<Vec
 
 #[derive(Debug, thiserror::Error)]
 pub enum AttributeError {
-    #[error("several attributes match; name one by its id")]
+    #[error("several attributes match; select one by its id")]
     Several(Vec<Found>),
     #[error("Could not connect to the CIB: {0}")]
     NoCib(Rc),

@@ -15,7 +15,7 @@ use crate::source::{Call, CibLocation, OpenMode, call};
 pub enum ShadowError {
     #[error("Could not access shadow instance '{0}': {1}")]
     ReadFailed(String, Rc),
-    #[error("Shadow instance '{0}' is no XML: {1}")]
+    #[error("Shadow instance '{0}' is not valid XML: {1}")]
     InvalidXml(String, String),
     #[error("Couldn't create user-specific shadow directory {0}: {1}")]
     CreateDirFailed(String, Rc),

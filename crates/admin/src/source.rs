@@ -174,7 +174,7 @@ impl CibLocation {
         }
         self.open_real(tool, mode).inspect_err(|rc| {
             if let (Some(path), Rc::ENXIO) = (&self.file, *rc) {
-                print_error(&format!("CIB_file names {path}, which is not there"));
+                print_error(&format!("CIB_file names {path}, which does not exist"));
             }
         })
     }
@@ -332,9 +332,9 @@ fn too_long_message(call: &Call<'_>) -> String {
     // Allow for the message envelope and round up to whole MiB.
     let wanted = (size + size / 8).next_multiple_of(1 << 20);
     format!(
-        "The request has {size} bytes when compressed, and messages to the cluster may have {limit}. \
-         Make it in smaller parts, or repeat this with PCMK_ipc_buffer={wanted} in its environment. \
-         Nodes that run Debian's Pacemaker need the same in /etc/default/pacemaker"
+        "The request is too large: {size} bytes compressed, but the IPC limit is {limit}. Split \
+         it up, or repeat the command with PCMK_ipc_buffer={wanted} in its environment. Nodes \
+         that run Debian's Pacemaker need the same setting in /etc/default/pacemaker"
     )
 }
 

@@ -12,13 +12,13 @@ use crate::source;
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum UndoError {
     /// The change is too old or never existed.
-    #[error("there is no change {}: `quorate changes` lists those that are kept", number(*.0))]
+    #[error("there is no change {}: `quorate changes` lists the recorded changes", number(*.0))]
     Unknown(CibVersion),
     /// The journal has a gap because this node was offline, or is unreadable.
-    #[error("this node does not know what was before change {}: try another one", number(*.0))]
+    #[error("this node has no record of the state before change {}: try another node", number(*.0))]
     JournalGap(CibVersion),
     /// The latest change is not in the journal yet.
-    #[error("the configuration was changed a moment ago: try again in some seconds")]
+    #[error("the latest change is not in the journal yet: try again in a few seconds")]
     JournalBehind,
     /// A later change conflicts, or the cluster rejected the patch.
     #[error(transparent)]
@@ -89,7 +89,7 @@ fn keep_passwords(before: &mut Element, after: &Element, not_restored: &mut Vec<
         if is_dropped {
             let name = pair.get("name").unwrap_or_default();
             not_restored
-                .push(format!("`{name}` has to be set again: former passwords are not kept"));
+                .push(format!("`{name}` has to be set again: old passwords are not stored"));
         }
         !is_dropped
     });
@@ -100,8 +100,7 @@ fn keep_passwords(before: &mut Element, after: &Element, not_restored: &mut Vec<
             if let Some(value) = value.map(str::to_owned) {
                 child.set("value", value);
                 let name = child.get("name").unwrap_or_default();
-                not_restored
-                    .push(format!("`{name}` stays as it is: former passwords are not kept"));
+                not_restored.push(format!("`{name}` stays as it is: old passwords are not stored"));
             }
         }
         keep_passwords(child, after, not_restored);
@@ -293,7 +292,7 @@ mod tests {
         assert!(!all.contains("id=\"b\"") && all.contains("value=\"2\""), "{all}");
         let journal = cluster.journal.clone();
         let not_restored = undo(&mut cluster, &journal, third).unwrap();
-        assert_eq!(not_restored, ["`password` stays as it is: former passwords are not kept"]);
+        assert_eq!(not_restored, ["`password` stays as it is: old passwords are not stored"]);
         let all = cluster.resources();
         assert!(all.contains("value=\"1\"") && all.contains("secret2"), "{all}");
         let unknown = CibVersion { epoch: 77, ..CibVersion::default() };

@@ -81,7 +81,10 @@ fn unpack_tar(
         let mut entry = entry?;
         let name = entry.path()?.into_owned();
         if !is_allowed(&name) {
-            return Err(invalid_data(&format!("the name {} leads elsewhere", name.display())));
+            return Err(invalid_data(&format!(
+                "entry {} is outside the expected directory",
+                name.display()
+            )));
         }
         let path = dest.join(name);
         match entry.header().entry_type() {
@@ -98,12 +101,12 @@ fn unpack_tar(
                 let written = Duration::from_secs(entry.header().mtime().unwrap_or(0));
                 file.set_modified(UNIX_EPOCH + written)?;
             }
-            _ => return Err(invalid_data("neither directory nor file")),
+            _ => return Err(invalid_data("an entry is neither a directory nor a regular file")),
         }
         count += 1;
     }
     if count == 0 {
-        return Err(invalid_data("this is no archive"));
+        return Err(invalid_data("the archive is empty or invalid"));
     }
     // Drain the input so that the sender does not get a broken pipe.
     io::copy(&mut archive.into_inner(), &mut io::sink())?;

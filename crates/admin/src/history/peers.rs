@@ -30,7 +30,7 @@ struct Peer<'a> {
 /// each limit that was reached, or an error message for the user.
 pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec<String>, String> {
     let manager = Live::connect("cib_ro", "crm")
-        .map_err(|error| format!("this node's CIB manager does not answer: {error}"))?;
+        .map_err(|error| format!("cannot connect to the local CIB manager: {error}"))?;
     let mut peer = Peer { manager, name: node };
     let files = kept::read_list(&peer.ask(&Question::List)?);
     let written = |error: std::io::Error| format!("cannot write {}: {error}", folder.display());
@@ -43,7 +43,8 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
     let end = inputs.partition_point(|file| file.written <= span.to);
     let start = older.saturating_sub(OLDER_MAX).max(end.saturating_sub(INPUTS_MAX));
     if start > older {
-        omissions.push(format!("of {} inputs of {node} the last {INPUTS_MAX}", end - older));
+        omissions
+            .push(format!("the last {INPUTS_MAX} of {} scheduler inputs on {node}", end - older));
     }
     for input in &inputs[start..end] {
         let bytes = peer.read(input, 0)?;
@@ -58,7 +59,7 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
             [".gz", ".bz2", ".xz", ".zst"].iter().any(|end| log.name.ends_with(end));
         let bytes = if is_compressed { peer.read(log, 0)? } else { peer.tail(log, span, clock)? };
         if !is_compressed && bytes.len() as u64 >= LOG_MAX {
-            omissions.push(format!("of {} of {node} the last {} MiB", log.name, LOG_MAX >> 20));
+            omissions.push(format!("the last {} MiB of {} on {node}", LOG_MAX >> 20, log.name));
         }
         save(&folder.join(&log.name), log, &bytes).map_err(written)?;
     }
@@ -80,12 +81,12 @@ impl Peer<'_> {
         match answer.map_err(|failure| failure.rc) {
             Ok(Some(answer)) => Ok(answer),
             Err(cib::Rc::EACCES) => {
-                Err("with access control only root and hacluster may read its logs".to_owned())
+                Err("with ACLs enabled, only root and hacluster may read its logs".to_owned())
             }
-            Err(cib::Rc::ETIMEDOUT) => Err("it did not answer (does it run Quorate, and a \
-                                            release that knows the question?)"
-                .to_owned()),
-            Ok(None) => Err("its answer is empty".to_owned()),
+            Err(cib::Rc::ETIMEDOUT) => {
+                Err("it did not answer; check that it runs a current release of Quorate".to_owned())
+            }
+            Ok(None) => Err("it sent an empty reply".to_owned()),
             Err(rc) => Err(rc.to_string()),
         }
     }
@@ -94,7 +95,7 @@ impl Peer<'_> {
         let answer = self.ask(&Question::Part { name: name.to_owned(), from })?;
         kept::read_part(&answer)
             .map(|part| part.bytes)
-            .map_err(|error| format!("{name} arrived damaged: {error}"))
+            .map_err(|error| format!("received a corrupt copy of {name}: {error}"))
     }
 
     /// Reads a file from byte offset `from` to its end.

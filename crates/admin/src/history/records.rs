@@ -149,7 +149,7 @@ pub fn nodes_of_report(dir: &Path) -> Result<Vec<Node>, String> {
     match &below[..] {
         _ if !nodes.is_empty() => Ok(nodes),
         [only] => nodes_of_report(only),
-        _ => Err(format!("{} is no report: there is no node in it", dir.display())),
+        _ => Err(format!("{} is not a report: it contains no node directories", dir.display())),
     }
 }
 
