@@ -176,7 +176,7 @@ mod tests {
             }
         }
         for (key, ..) in ROWS {
-            assert!(reached.contains(key), "{key} is in no answer");
+            assert!(reached.contains(key), "{key} is unused");
         }
     }
 

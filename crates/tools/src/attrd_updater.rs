@@ -49,7 +49,7 @@ pub(crate) const TABLE: Table = Table {
         flag("update-delay", 'Y', "command", "Update the attribute's dampening (needs -d)"),
         flag("query", 'Q', "command", "Query the attribute's value"),
         flag("delete", 'D', "command", "Unset the attribute"),
-        flag("refresh", 'R', "command", "(Advanced) Have all current values written to the CIB"),
+        flag("refresh", 'R', "command", "(Advanced) Write all current values to the CIB"),
         value(
             "delay",
             'd',
@@ -84,7 +84,7 @@ pub(crate) const TABLE: Table = Table {
             'W',
             "UNTIL",
             "additional",
-            "Wait until the change took effect: no (default), local, cluster",
+            "Wait until the change takes effect: no (default), local, cluster",
         ),
         flag("utilization", 'z', "additional", "The attribute is a utilization attribute"),
         flag("quiet", 'q', "", "Ignored"),

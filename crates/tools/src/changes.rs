@@ -21,11 +21,11 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 const CHANGES: Table = Table {
     tool: "quorate changes",
-    summary: "list the last changes of the configuration: when, who, with which command, what",
+    summary: "list recent configuration changes with their time, user and command",
     usage: "",
     groups: &[],
     options: &[
-        value("number", 'n', "N", "", "So many at most (default 20)"),
+        value("number", 'n', "N", "", "Show at most N changes (default 20)"),
         flag("json", 'j', "", "Print JSON"),
     ],
     formats: &[],
@@ -34,7 +34,7 @@ const CHANGES: Table = Table {
 
 const UNDO: Table = Table {
     tool: "quorate undo",
-    summary: "take a change of the configuration back; what was changed after it stays",
+    summary: "undo a configuration change, keeping later changes",
     usage: "[--plan] [CHANGE]",
     groups: &[],
     options: &[flag(
@@ -44,9 +44,8 @@ const UNDO: Table = Table {
         "Show what would change, but change nothing (must come first)",
     )],
     formats: &[],
-    notes: "CHANGE is the number that `quorate changes` gives it, without one the last that an\n\
-            administrator made.\n\
-            Taking back what was taken back does it again.\n",
+    notes: "CHANGE is a number from `quorate changes`. The default is the last change made by\n\
+            an administrator. To redo a change, undo its undo.\n",
 };
 
 pub fn changes(location: &CibLocation, args: &[String]) -> i32 {
@@ -62,8 +61,8 @@ fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
         |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
     let source = location.open("quorate", mode).map_err(unreadable)?;
     if !source.is_local() && !plan::is_dry_run(location) {
-        let message = "changes are kept by the nodes of a cluster: run this on one of them, \
-                       without CIB_file, CIB_shadow and CIB_server";
+        let message = "the change journal is stored on the cluster nodes: run this command on a \
+                       node, without CIB_file, CIB_shadow and CIB_server";
         return Err(Fail::new(CrmExit::Usage, message));
     }
     Ok(source)
@@ -84,35 +83,36 @@ fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
             Some(_) => sleep(PAUSE),
             None if std::fs::read(format!("{DIRECTORY}/changes.xml")).is_ok() => {
                 let message = format!(
-                    "{DIRECTORY}/changes.xml is damaged: the next change of the configuration begins \
-                     a new one"
+                    "{DIRECTORY}/changes.xml is damaged: the next configuration change starts a \
+                     new journal"
                 );
                 return Err(Fail::new(CrmExit::Noinput, message));
             }
             None => {
                 let message = format!(
-                    "There is no journal of changes in {DIRECTORY} that this user can read: root \
-                     and hacluster can, once something was changed"
+                    "Cannot read the change journal in {DIRECTORY}. It is created by the first \
+                     configuration change, and only root and hacluster can read it"
                 );
                 return Err(Fail::new(CrmExit::Noinput, message));
             }
         }
     }
-    let message = "The configuration changes all the time: its journal is always behind";
+    let message = "The change journal has not caught up with ongoing changes: try again later";
     Err(Fail::new(CrmExit::Tempfail, message))
 }
 
 fn steps<'a>(journal: &'a Journal, now: &Element) -> Result<Walk<'a>, Fail> {
-    let behind = |_| Fail::new(CrmExit::Tempfail, "The journal of changes is behind: try again");
+    let behind =
+        |_| Fail::new(CrmExit::Tempfail, "The change journal is not up to date yet: try again");
     journal.walk(now).map_err(behind)
 }
 
 fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let limit = match parsed.value("number") {
         None => 20,
-        Some(word) => word
-            .parse()
-            .map_err(|_| Fail::usage(format!("`{word}` is no number of changes (--number)")))?,
+        Some(word) => word.parse().map_err(|_| {
+            Fail::usage(format!("invalid value `{word}` for --number: expected a number"))
+        })?,
     };
     let (journal, now) = journal(&mut open(location, OpenMode::ReadOnly)?)?;
     let mut all = Vec::new();
@@ -156,12 +156,16 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
     let (journal, now) = journal(&mut source)?;
     let version = match parsed.rest.as_slice() {
         [] => last_manual_change(&journal).ok_or_else(|| {
-            Fail::new(CrmExit::Nosuch, "This node keeps no change that somebody made".to_owned())
+            Fail::new(CrmExit::Nosuch, "No user changes are recorded on this node".to_owned())
         })?,
         [word] => version_of(word).ok_or_else(|| {
-            Fail::usage(format!("`{word}` is no change: `quorate changes` gives their numbers"))
+            Fail::usage(format!("invalid change number `{word}`: see `quorate changes`"))
         })?,
-        [_, more, ..] => return Err(Fail::usage(format!("what about `{more}`? One at a time"))),
+        [_, more, ..] => {
+            return Err(Fail::usage(format!(
+                "unexpected argument `{more}`: undo one change at a time"
+            )));
+        }
     };
     let step = steps(&journal, &now)?.find(|step| step.change.version == version);
     let left = undo(&mut source, &journal, version).map_err(|error| {
@@ -172,7 +176,10 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
         };
         let mut message = error.to_string();
         if let UndoError::Commit(CommitError::Conflicts(all)) = &error {
-            message = format!("Change {} was built upon; nothing was undone:", number(version));
+            message = format!(
+                "Change {} conflicts with later changes; nothing was undone:",
+                number(version)
+            );
             for conflict in all {
                 message.push_str(&format!("\n  {conflict}"));
             }

@@ -43,18 +43,18 @@ pub(crate) const TABLE: Table = Table {
     options: &[flag("no-cib", 'C', "", "Neither read nor write the CIB, only the local files")],
     formats: &[],
     notes: "Commands:\n\
-            set RESOURCE PARAMETER VALUE   make VALUE the secret of a parameter\n\
+            set RESOURCE PARAMETER VALUE   store VALUE as a secret parameter\n\
             get RESOURCE PARAMETER         show a secret as it is stored on this node\n\
-            check RESOURCE PARAMETER       compare a secret with the MD5 stored beside it\n\
-            stash RESOURCE PARAMETER       make a secret of a value that is in the CIB (not with -C)\n\
+            check RESOURCE PARAMETER       verify a secret against its stored MD5 digest\n\
+            stash RESOURCE PARAMETER       move a value from the CIB into a secret (not with -C)\n\
             unstash RESOURCE PARAMETER     put a secret back into the CIB (not with -C)\n\
             delete RESOURCE PARAMETER      remove a parameter and its secret\n\
             sync                           copy all secrets of this node to all other nodes\n\
             \n\
             Secrets are plain files in /var/lib/pacemaker/lrm/secrets that only root can read.\n\
-            They get to the other nodes by pssh, pdsh or ssh, whichever is found first; nodes that\n\
-            do not answer fping (or ping) are left out and want \"cibsecret sync\" later. A change\n\
-            of a secret is no change of the CIB: the agent sees it at its next call. Run this on a\n\
+            They are copied to other nodes by pssh, pdsh or ssh, whichever is found first; nodes that\n\
+            do not answer fping (or ping) are skipped and need \"cibsecret sync\" later. A change\n\
+            to a secret does not change the CIB: the agent gets it on its next run. Run this on a\n\
             cluster node, not on a Pacemaker Remote node.",
 };
 
@@ -68,7 +68,7 @@ fn help() -> String {
         "cibsecret - {}\n\nUsage:\n    cibsecret [<options>] <command> [<parameters>]\n\nOptions:\n    \
          --help         Show this text\n    --version      Show the version\n    \
          -C, --no-cib   Neither read nor write the CIB, only the local files\n    \
-         -Q, --quiet    Say only what is asked for and what failed\n    \
+         -Q, --quiet    Print only results and errors\n    \
          -V, --verbose  Show the commands that are run on other nodes\n\n",
         TABLE.summary
     );
@@ -215,7 +215,7 @@ impl Job<'_> {
         parameter: &str,
     ) -> Result<store::SecretFile, CrmExit> {
         self.store.secret_file(resource, parameter).map_err(|name| {
-            self.system.error(&format!("\"{name}\" cannot be the name of a file of secrets"));
+            self.system.error(&format!("\"{name}\" is not a valid file name for a secret"));
             CrmExit::InvalidParam
         })
     }

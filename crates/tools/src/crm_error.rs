@@ -25,7 +25,7 @@ pub(crate) const TABLE: Table = Table {
         flag("list", 'l', "", "Show all known errors (enabled by default if no rc is specified)"),
         flag("exit", 'X', "", "Interpret as exit code rather than legacy function return value"),
         flag("rc", 'r', "", "Interpret as return code rather than legacy function return value"),
-        flag("explain", ' ', "", "Say what the code means in practice and what to do next"),
+        flag("explain", ' ', "", "Explain what the code means in practice and what to do next"),
     ],
     formats: &["text", "xml"],
     notes: "",

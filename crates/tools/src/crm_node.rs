@@ -45,9 +45,10 @@ pub(crate) const TABLE: Table = Table {
             'R',
             "NAME",
             "commands",
-            "(Advanced) Remove the (stopped) node of this name from Pacemaker's configuration and caches; it must have been removed from the cluster layer before",
+            "(Advanced) Remove the (stopped) node of this name from Pacemaker's configuration and \
+             caches; remove it from the cluster layer first",
         ),
-        flag("force", 'f', "additional", "Do what would be refused otherwise"),
+        flag("force", 'f', "additional", "Confirm a dangerous command (required with --remove)"),
         old("corosync", 'C', "ignored", Arg::No),
         old("openais", 'A', "ignored", Arg::No),
     ],

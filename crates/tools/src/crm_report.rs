@@ -43,14 +43,14 @@ pub(crate) const TABLE: Table = Table {
             'l',
             "FILE",
             "",
-            "Log file to collect also (may be specified multiple times)",
+            "Additional log file to collect (may be specified multiple times)",
         ),
         value(
             "mask",
             'p',
             "PATT",
             "",
-            "Regular expression of further variables to mask (always: passw.*)",
+            "Regular expression for additional variables to mask (always: passw.*)",
         ),
         value(
             "log-pattern",
@@ -67,10 +67,10 @@ pub(crate) const TABLE: Table = Table {
             "quick",
             ' ',
             "",
-            "Only logs, configuration and inputs of the scheduler: no program is asked",
+            "Collect only logs, configuration and scheduler inputs; run no programs",
         ),
         flag("sos-mode", ' ', "", "Use defaults suitable for sosreport: this node, no log search"),
-        value("user", 'u', "USER", "", "Whom to be on other nodes (default: root)"),
+        value("user", 'u', "USER", "", "User name for ssh to other nodes (default: root)"),
         value(
             "rsh",
             'e',
@@ -78,7 +78,7 @@ pub(crate) const TABLE: Table = Table {
             "",
             "Command to use to run commands on other nodes (default: ssh -T)",
         ),
-        value("ssh-options", 'X', "OPTIONS", "", "Further options of that command"),
+        value("ssh-options", 'X', "OPTIONS", "", "Additional options for the remote shell"),
         value(
             "cts",
             'T',
@@ -86,8 +86,8 @@ pub(crate) const TABLE: Table = Table {
             "",
             "CTS test to extract (a number, or FIRST-LAST), instead of -f",
         ),
-        value("cts-log", ' ', "FILE", "", "Log that tells when CTS tests ran"),
-        value("max-depth", 'D', "DEPTH", "", "Accepted; no effect: no directories are searched"),
+        value("cts-log", ' ', "FILE", "", "CTS log file, used to find when the tests ran"),
+        value("max-depth", 'D', "DEPTH", "", "Ignored (accepted for compatibility)"),
         flag("features", ' ', "", "Display software features"),
         flag("version", 'v', "", "Display software version"),
         value("dest", ' ', "DEST", "", "Destination directory or file name"),
@@ -95,10 +95,10 @@ pub(crate) const TABLE: Table = Table {
         COLLECT,
     ],
     formats: &[],
-    notes: "Collects all nodes of the cluster (those of -n, of the CIB, or of corosync.conf) by running\n\
-            itself there, which -e must be able to do as the user of -u; a node that cannot be\n\
-            reached is named and left out. Variables that match are masked in every file, on the\n\
-            node they are on. Examples:\n\
+    notes: "Collects data from all nodes (from -n, the CIB or corosync.conf) by running\n\
+            crm_report on each, using the remote shell (-e) and user (-u). Unreachable nodes\n\
+            are listed and skipped. Secrets are masked in every file before it leaves its\n\
+            node. Examples:\n\
             crm_report -f \"2011-12-14 13:05:00\" unexplained-apache-failure\n\
             crm_report -f 13:05:00 -t 13:12:00 brief-outage",
 };
@@ -187,29 +187,29 @@ fn range(parsed: &Parsed, now: i64) -> Result<(i64, i64), Failure> {
     let usage = |message: String| (CrmExit::Usage, message);
     let time = |text: &str| {
         times::parse_argument(text, now, &zone)
-            .ok_or_else(|| usage(format!("\"{text}\" is no time; write it as \"YYYY-M-D H:M:S\"")))
+            .ok_or_else(|| usage(format!("\"{text}\" is not a valid time; use \"YYYY-M-D H:M:S\"")))
     };
     if parsed.has("cts") {
-        let log = parsed.value("cts-log").ok_or_else(|| {
-            usage("where are the tests? Name the log of CTS with --cts-log".to_owned())
-        })?;
+        let log = parsed
+            .value("cts-log")
+            .ok_or_else(|| usage("no CTS log given; specify it with --cts-log".to_owned()))?;
         let text = logs::read(Path::new(log))
             .map_err(|error| (CrmExit::Noinput, format!("{log}: {error}")))?;
         let tests = cts::numbers(parsed.values("cts")).map_err(usage)?;
         return cts::range(&text, &tests, now, &zone)
-            .ok_or_else(|| (CrmExit::Nosuch, format!("{log} does not tell of these tests")));
+            .ok_or_else(|| (CrmExit::Nosuch, format!("{log} does not contain these tests")));
     }
     let from = match parsed.value("from") {
         Some(text) => time(text)?,
         None if parsed.has("sos-mode") => now - 86_400,
         None => {
-            let text = "from when on? Give the time with -f (or tests with -T), see --help";
+            let text = "no start time given; use -f TIME, or -T for CTS tests (see --help)";
             return Err((CrmExit::Error, text.into()));
         }
     };
     let to = parsed.value("to").map_or(Ok(now), time)?;
     if to < from {
-        return Err(usage("the time of -t is before that of -f".into()));
+        return Err(usage("the end time (-t) is before the start time (-f)".into()));
     }
     Ok((from, to))
 }
@@ -229,7 +229,7 @@ fn plan(parsed: &Parsed) -> Result<Plan, Failure> {
     let named = named.strip_suffix(".tar.bz2").unwrap_or(named);
     let dest = std::path::absolute(named).map_err(|error| usage(format!("{named}: {error}")))?;
     let top = dest.file_name().map(|name| name.to_string_lossy().into_owned());
-    let top = top.ok_or_else(|| usage(format!("{named} is no name for a report")))?;
+    let top = top.ok_or_else(|| usage(format!("{named} is not a valid report name")))?;
     Ok(Plan { from, to, dest, top })
 }
 
@@ -247,7 +247,7 @@ fn new_directory(path: &Path) -> Result<(), Failure> {
 }
 
 fn already_exists(path: &Path) -> Failure {
-    let text = format!("{} already exists, name another with --dest", path.display());
+    let text = format!("{} already exists, choose another name with --dest", path.display());
     (CrmExit::Error, text)
 }
 
@@ -285,7 +285,7 @@ fn print_progress(text: &str) {
 /// Implements `--collect`: writes this node's archive to stdout.
 fn collect_to_stdout(parsed: &Parsed, node: &str) -> Result<(), Failure> {
     if node.contains('/') || node.starts_with('.') {
-        return Err((CrmExit::Usage, format!("{node} is no name of a node")));
+        return Err((CrmExit::Usage, format!("{node} is not a valid node name")));
     }
     let (from, to) = range(parsed, status::clock::now())?;
     let dest = std::env::temp_dir().join(format!("crm_report-{}", std::process::id()));
@@ -373,8 +373,8 @@ fn collect_from_peers(parsed: &Parsed, plan: &Plan, others: Vec<String>) -> Vec<
         match peers::fetch(&remote, &node, &words, &plan.dest) {
             Ok(()) => collected.push(node),
             Err(error) => print_progress(&format!(
-                "WARN: {node} is not part of this report: {error}; \"crm_report -S\" collects it \
-                 there"
+                "WARN: {node} is not part of this report: {error}; run \"crm_report -S\" on that \
+                 node"
             )),
         }
     }

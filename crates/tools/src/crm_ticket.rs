@@ -249,7 +249,8 @@ fn cleanup(
         return Err(Fail::new(
             CrmExit::Unsafe,
             format!(
-                "The ticket '{id}' is granted here.\nIf you really want to forget it, please specify --force."
+                "The ticket '{id}' is granted here.\nIf you really want to delete its state, \
+                 please specify --force."
             ),
         ));
     }

@@ -24,7 +24,7 @@ const FILE: Opt = value(
     'x',
     "FILE",
     "",
-    "Read the state from a file (a CIB, or a saved input of the scheduler, also .bz2; \"-\" for \
+    "Read the state from a file (a CIB, or a saved scheduler input, also .bz2; \"-\" for \
      stdin) instead of the cluster",
 );
 
@@ -70,8 +70,8 @@ impl State {
         cib.child_or_new("status");
         if live && source::hides_root(&cib) {
             eprintln!(
-                "Your role does not let you see whether there is quorum. This assumes that there is. (The \
-                 permission is `read` for the attributes of `/cib`.)"
+                "Your ACL role hides the quorum state, so quorum is assumed. To see it, the role \
+                 needs `read` permission for the attributes of `/cib`."
             );
             cib.set("have-quorum", "1");
         }

@@ -68,8 +68,8 @@ fn unsupported_reason(name: &str, args: &[String]) -> Option<String> {
     });
     (!is_known).then(|| {
         format!(
-            "`crm {level} {command}` cannot be tried: {OPTION} is for commands that change the \
-             configuration, like `crm {OPTION} resource move web node2`"
+            "`crm {level} {command}` does not support {OPTION}, which is for commands that change \
+             the configuration, like `crm {OPTION} resource move web node2`"
         )
     })
 }

@@ -12,11 +12,11 @@ use cib::schema::{Version, relaxng};
 
 const USAGE: &str = "Usage: quorate schemas DIRECTORY [--newest VERSION]
 
-Writes pacemaker-X.Y.rng for every version of the configuration grammar, pacemaker.rng,
-versions.rng, and in the directory api what the tools answer in XML.
+Writes pacemaker-X.Y.rng for every version of the CIB schema, pacemaker.rng,
+versions.rng, and the schemas of the tools' XML output in the subdirectory api.
 
-  --newest VERSION  end with this version, such as 3.9, which is then pacemaker.rng.
-                    Without it there are files for all versions, and pacemaker.rng is 3.9.";
+  --newest VERSION  Stop at this version, such as 3.9, and use it for pacemaker.rng.
+                    By default, all versions are written and pacemaker.rng is 3.9.";
 
 const OPTIONS: &[Opt] = &[value("newest", ' ', "VERSION", "", "")];
 

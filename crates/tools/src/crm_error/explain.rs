@@ -4,128 +4,136 @@ use base::CrmExit;
 
 pub(super) fn explain(exit: CrmExit) -> &'static str {
     match exit {
-        CrmExit::Ok => "All went well. Nothing to do.",
+        CrmExit::Ok => "Success. No action is needed.",
         CrmExit::Error => {
-            "Something failed for which there is no better code. The message on standard error says what; from an \
-             agent, its log and exit reason do (crm_mon -1, pacemaker.log)."
+            "An unspecified error occurred. See the message on stderr or, for an agent, its exit \
+             reason and log (crm_mon -1, pacemaker.log)."
         }
         CrmExit::InvalidParam => {
-            "A parameter has a value that cannot be right. From an agent: check the resource's instance attributes, \
-             for example with crm_resource --validate -r RESOURCE."
+            "A parameter has an invalid value. For an agent, check the resource's instance \
+             attributes, for example with crm_resource --validate -r RESOURCE."
         }
         CrmExit::UnimplementFeature => {
-            "The agent or tool does not know that action. Check the agent's actions with crm_resource \
-             --show-metadata, and that the operation is not configured by mistake."
+            "The agent or tool does not support this action. Compare the configured operations \
+             with the agent's actions (crm_resource --show-metadata)."
         }
         CrmExit::InsufficientPriv | CrmExit::Noperm => {
-            "The user may not do that: neither root nor hacluster, or an ACL denies it. See what is allowed with \
-             cibadmin -Q -U USER --show-access."
+            "Permission was denied: the user is not root or hacluster, or an ACL forbids the \
+             action. Check the user's access with cibadmin -Q -U USER --show-access."
         }
         CrmExit::NotInstalled => {
             "The agent or a program that it needs is not on that node. Install it there and clean up the resource \
              (crm_resource --cleanup -r RESOURCE -N NODE)."
         }
         CrmExit::NotConfigured => {
-            "The resource's configuration is wrong on every node, often a missing required parameter. Correct it; \
-             the cluster tries again by itself."
+            "The resource's configuration is invalid on every node, often because a required \
+             parameter is missing. Fix it; the cluster then retries automatically."
         }
         CrmExit::NotRunning => {
-            "The service is cleanly stopped. That is what a probe on other nodes should find; where the service \
-             ought to run, look for who stopped it."
+            "The service is cleanly stopped. This is normal for probes on nodes where it should \
+             not run. Otherwise, find out what stopped it."
         }
-        CrmExit::Promoted => "The instance runs in the promoted role. Fine where it was promoted.",
+        CrmExit::Promoted => {
+            "The instance is running in the promoted role. This is normal after a promotion."
+        }
         CrmExit::FailedPromoted => {
-            "The instance is in the promoted role and broken. The cluster demotes or restarts it; its log says why."
+            "The promoted instance has failed. The cluster will demote or restart it. See its log \
+             for the cause."
         }
-        CrmExit::Usage => "The command line is wrong. TOOL --help-all lists what is possible.",
+        CrmExit::Usage => "The command line is invalid. TOOL --help-all lists the options.",
         CrmExit::Dataerr => {
-            "The data given is not what it should be, mostly XML that cannot be read. The message names line and \
+            "The input is invalid, usually malformed XML. The error message gives the line and \
              column."
         }
         CrmExit::Noinput => {
-            "The input file is not there or cannot be read. Check its name and permissions."
+            "The input file is missing or unreadable. Check its name and permissions."
         }
         CrmExit::Nouser => "There is no such user on this host. Check the name, also in CIB_user.",
         CrmExit::Nohost => {
-            "The cluster knows no node of that name or id. crm_node -l lists those it knows."
+            "The cluster has no node with this name or id. crm_node -l lists the nodes."
         }
         CrmExit::Unavailable => {
-            "A service that is needed does not answer. Check that corosync and pacemakerd run on this node."
+            "A required service is not responding. Check that corosync and pacemakerd are running \
+             on this node."
         }
         CrmExit::Software => {
-            "An error inside the program. Please report it, with the command line and the input."
+            "An internal error occurred. Please report it, with the command line and the input."
         }
         CrmExit::Oserr => {
-            "The operating system refused something: memory, processes, descriptors. See its log."
+            "A system call failed, for example for lack of memory, processes or file descriptors. \
+             See the system log."
         }
-        CrmExit::Osfile => "A file of the system is missing or unreadable. The message names it.",
+        CrmExit::Osfile => "A system file is missing or unreadable. The error message names it.",
         CrmExit::Cantcreat => {
-            "An output file cannot be made. Check the directory, its permissions, free space."
+            "An output file cannot be created. Check the directory's permissions and free space."
         }
         CrmExit::Ioerr => "Reading or writing failed. Check the disk and free space.",
-        CrmExit::Tempfail => "It did not work now. Try again.",
+        CrmExit::Tempfail => "A temporary failure occurred. Try again.",
         CrmExit::Protocol => {
-            "Two programs did not understand each other, mostly because their versions differ. Compare the versions \
-             (pacemakerd --features) on both ends."
+            "A protocol error occurred, usually because of a version mismatch. Compare pacemakerd \
+             --features on both ends."
         }
         CrmExit::Config => {
-            "The configuration, or what it would become, is not valid. crm_verify -LV names what is wrong."
+            "The configuration is invalid, or the change would make it invalid. crm_verify -LV \
+             lists the errors."
         }
         CrmExit::Fatal => {
-            "A daemon met something it cannot go on with, and is not started again. Its last log lines say what; \
-             correct that, then start the cluster on this node."
+            "A daemon had a fatal error and will not be restarted. Fix the cause shown in its \
+             last log lines, then start the cluster on this node."
         }
-        CrmExit::Panic => {
-            "The node had to be reset at once. Look in the log for what asked for it."
-        }
+        CrmExit::Panic => "The node had to be reset immediately. See the log for the cause.",
         CrmExit::Disconnect => {
-            "No connection to the cluster. Is it started on this node (crm_mon -1)? Else give CIB_file to work on a \
-             file."
+            "Cannot connect to the cluster. Check that it is running on this node (crm_mon -1), \
+             or set CIB_file to work on a file."
         }
         CrmExit::Old => {
-            "The update is made from an older configuration than the one in place. Query again, redo the change, \
-             and apply that; or raise epoch or admin_epoch."
+            "The update is based on an outdated configuration. Query the CIB again and redo the \
+             change, or increase epoch or admin_epoch."
         }
         CrmExit::Digest => {
-            "Contents and checksum differ: a file was edited by hand, or a patch does not fit. Use the tools to \
-             change the configuration, or make a new patch."
+            "The content does not match its digest: a file was edited by hand, or a patch does \
+             not apply. Use the tools to change the configuration, or create a new patch."
         }
         CrmExit::Nosuch => {
-            "What was asked for is not there. Check names: crm_resource -l, crm_node -l, cibadmin -Q."
+            "The requested object does not exist. Check its name with crm_resource -l, crm_node \
+             -l or cibadmin -Q."
         }
         CrmExit::Quorum => {
-            "This partition has no quorum, so it may not do that. Bring back nodes; corosync-quorumtool shows votes."
+            "The operation requires quorum. Bring more nodes online; corosync-quorumtool shows \
+             the votes."
         }
         CrmExit::Unsafe => {
-            "That could do harm, so nothing was done. Read the message; --force does it nevertheless."
+            "The operation is dangerous and was not performed. Read the error message, then \
+             repeat with --force if you are sure."
         }
-        CrmExit::Exists => "It is there already. Change it instead, or choose another id.",
+        CrmExit::Exists => "The object already exists. Modify it instead, or choose another id.",
         CrmExit::Multiple => {
-            "More than one thing fits. Say which: the message lists ids, or use --set-name, -i."
+            "Several objects match. Select one of the listed ids with -i or --set-name."
         }
         CrmExit::Expired => {
-            "Its time is over. Remove it, or give it another end (crm_resource --clear --expired)."
+            "The rule or constraint has expired. Change its end date, or remove it (crm_resource \
+             --clear --expired)."
         }
-        CrmExit::NotYetInEffect => "Its time has not come. Wait, or change its start.",
+        CrmExit::NotYetInEffect => "The rule is not in effect yet. Wait, or change its start date.",
         CrmExit::Indeterminate => {
-            "It cannot be said either way: something is missing, for example a date in a rule. The message says what."
+            "The result cannot be determined because information is missing, such as a date in a \
+             rule. See the error message."
         }
-        CrmExit::Unsatisfied => {
-            "The conditions for that are not met now. Nothing was wrong with the request itself."
-        }
+        CrmExit::Unsatisfied => "The request is valid, but its conditions are not currently met.",
         CrmExit::NoDc => {
-            "The nodes have not elected a designated controller yet. Wait a moment; if it lasts, see pacemaker.log \
-             for the election."
+            "No DC has been elected yet. Try again; if this persists, check the election messages \
+             in pacemaker.log."
         }
         CrmExit::Timeout => {
-            "It took longer than allowed. Look whether it works by hand and how long it takes, then raise the \
-             timeout of the operation or of the command."
+            "The operation timed out. Run it by hand to see how long it takes, then increase the \
+             timeout of the operation or command."
         }
         CrmExit::Degraded | CrmExit::DegradedPromoted => {
-            "The service works and its agent expects it to fail soon. See the agent's log now, while there is time."
+            "The service is running, but its agent expects it to fail soon. Check the agent's log \
+             now."
         }
         CrmExit::NoStatus => {
-            "There is no result (yet): the operation still runs, or was never run."
+            "No result is available: the operation is still running or has never run."
         }
     }
 }

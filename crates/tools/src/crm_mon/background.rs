@@ -260,7 +260,7 @@ pub(super) fn run(
         true => {
             // Detach from the controlling terminal.
             if let Err(error) = rustix::process::setsid() {
-                base::info!("Cannot begin a session: {error}");
+                base::info!("Cannot detach from the terminal: {error}");
             }
             Some(PidFile::take(pid_file(parsed))?)
         }

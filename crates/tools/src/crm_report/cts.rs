@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 pub(super) fn numbers<'a>(texts: impl Iterator<Item = &'a str>) -> Result<Vec<u64>, String> {
     let mut found = Vec::new();
     for word in texts.flat_map(|text| text.split([' ', ','])).filter(|word| !word.is_empty()) {
-        let bad = || format!("\"{word}\" is no test's number, nor FIRST-LAST");
+        let bad = || format!("\"{word}\" is not a test number or a range FIRST-LAST");
         let (first, last) = word.split_once('-').unwrap_or((word, word));
         let first: u64 = first.parse().map_err(|_| bad())?;
         let last: u64 = last.parse().map_err(|_| bad())?;

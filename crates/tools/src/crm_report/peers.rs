@@ -51,11 +51,11 @@ pub(super) fn fetch(
     dest: &Path,
 ) -> Result<(), String> {
     if node.starts_with('-') || node.contains('/') || matches!(node, "." | "..") {
-        return Err("this is no name of a node".into());
+        return Err("invalid node name".into());
     }
     let all = command(remote, node, words);
     let Some((program, rest)) = all.split_first() else {
-        return Err("the command of -e is empty".into());
+        return Err("the remote shell command (-e) is empty".into());
     };
     let child = Command::new(program)
         .args(rest)
@@ -77,7 +77,7 @@ fn unpack(mut child: std::process::Child, node: &str, dest: &Path) -> Result<(),
         (Ok(0), false) => Err(format!("the command ended with {status}")),
         // Keep a complete archive. The remote command has already printed its error.
         (Ok(_), false) => Ok(()),
-        (Err(error), _) => Err(format!("no report came from there ({error}); {status}")),
+        (Err(error), _) => Err(format!("no valid report was received ({error}); {status}")),
     }
 }
 

@@ -192,7 +192,7 @@ pub(super) fn effective_time(
     if let Some(text) = wanted {
         let time = DateTime::parse(text, now, clock::local_offset(now)).ok_or_else(|| {
             Fail::usage(format!(
-                "`{text}` is no date: expected ISO 8601, like 2024-02-29 12:00:00Z"
+                "`{text}` is not a valid date: expected ISO 8601, like 2024-02-29 12:00:00Z"
             ))
         })?;
         return Ok((time.epoch, Some(format!("Setting effective cluster time: {text}"))));

@@ -16,7 +16,7 @@ pub(super) fn profile(dir: &str, repeat: Option<&str>, out: &mut Out) -> Result<
         None => 1,
         Some(text) => match text.parse::<u32>() {
             Ok(n) if n > 0 => n,
-            _ => return Err(Fail::usage(format!("`{text}` is no number of repetitions"))),
+            _ => return Err(Fail::usage(format!("`{text}` is not a valid number of repetitions"))),
         },
     };
     let unreadable = |error: std::io::Error| Fail::new(CrmExit::Noinput, format!("{dir}: {error}"));

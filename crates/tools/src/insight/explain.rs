@@ -11,7 +11,7 @@ use crate::output::{self, Fail, Out};
 
 const TABLE: Table = Table {
     tool: "quorate explain",
-    summary: "say why a resource, an action or a node is as it is",
+    summary: "explain a resource's placement, an action or a node's state",
     usage: "[OPTION…] RESOURCE|NODE|ACTION…",
     groups: &[],
     options: &[
@@ -20,7 +20,8 @@ const TABLE: Table = Table {
             'n',
             "NODE",
             "",
-            "Look at this node only: why is the resource (not) there, which of several actions",
+            "Explain why the resource does or does not run on this node, or select the action on \
+             it",
         ),
         FILE,
         JSON,

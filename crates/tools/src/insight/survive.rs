@@ -18,18 +18,24 @@ use crate::output::{self, Fail, Out};
 
 const TABLE: Table = Table {
     tool: "quorate survive",
-    summary: "try every failure of nodes and say what would not run any more",
+    summary: "simulate node failures and list the resources that would stop running",
     usage: "[OPTION…]",
     groups: &[],
     options: &[
-        value("failures", 'k', "K", "", "Up to so many nodes fail at once (1 or 2; default 1)"),
+        value(
+            "failures",
+            'k',
+            "K",
+            "",
+            "Maximum number of simultaneous node failures (1 or 2; default 1)",
+        ),
         flag(
             "keep-quorum",
             ' ',
             "",
-            "Suppose that quorum is never lost (a quorum device, no-quorum-policy=ignore)",
+            "Assume that quorum is never lost (a quorum device, no-quorum-policy=ignore)",
         ),
-        value("threads", ' ', "N", "", "Work on so many threads (default: one for each CPU)"),
+        value("threads", ' ', "N", "", "Number of threads (default: one per CPU)"),
         FILE,
         JSON,
     ],
@@ -53,7 +59,7 @@ fn number(
     match text.parse() {
         Ok(n) if range.contains(&n) => Ok(Some(n)),
         _ => Err(Fail::usage(format!(
-            "`{text}` is no number from {} to {} (--{name})",
+            "`{text}` is not a number from {} to {} (--{name})",
             range.start(),
             range.end()
         ))),
@@ -62,7 +68,7 @@ fn number(
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if let Some(word) = parsed.rest.first() {
-        return Err(Fail::usage(format!("what about `{word}`? There are only options")));
+        return Err(Fail::usage(format!("unexpected argument `{word}`; see --help")));
     }
     let failures = number(parsed, "failures", 1..=FAILURES_MAX)?.unwrap_or(1);
     let threads = number(parsed, "threads", 1..=1024)?

@@ -17,14 +17,14 @@ use crate::output::{self, Fail, Out};
 
 const TABLE: Table = Table {
     tool: "quorate whatif",
-    summary: "say what the cluster would do if something happened",
+    summary: "show how the cluster would react to events",
     usage: "EVENT…",
     groups: &[],
     options: &[
         events::NODE_DOWN,
         events::NODE_FAIL,
         value("standby", 's', "NODE", "", "The node is put into standby"),
-        value("online", 'u', "NODE", "", "The node comes back, and out of standby"),
+        value("online", 'u', "NODE", "", "The node comes online and leaves standby"),
         value(
             "resource-fail",
             'r',
@@ -33,13 +33,7 @@ const TABLE: Table = Table {
             "The resource fails: its monitor finds it not running (where it runs, or on NODE)",
         ),
         events::OP_FAIL,
-        value(
-            "cib",
-            'c',
-            "FILE",
-            "",
-            "The configuration becomes that of this file; what runs now stays known",
-        ),
+        value("cib", 'c', "FILE", "", "Use the configuration in this file with the current status"),
         value("quorum", 'q', "yes|no", "", "The partition gains or loses quorum"),
         events::TICKET_GRANT,
         value("ticket-revoke", ' ', "TICKET", "", "The ticket is revoked"),
@@ -120,7 +114,9 @@ pub fn of_configuration(outcome: Outcome) -> String {
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if let Some(word) = parsed.rest.first() {
-        return Err(Fail::usage(format!("what about `{word}`? Events are options: --node-fail …")));
+        return Err(Fail::usage(format!(
+            "unexpected argument `{word}`; give events as options, such as --node-fail"
+        )));
     }
     let events = parse_events(parsed)?;
     let op_fail = parsed
