@@ -281,8 +281,8 @@ fn run_stonith(stonith: &str, request: &Args, action: &str, quiet: bool) -> i32 
         "on" | "poweron" => words.extend(["-T", "on", node]),
         _ => words.extend(["-T", "off", node]),
     }
-    let tells = !quiet && !lists;
-    if tells {
+    let is_verbose = !quiet && !lists;
+    if is_verbose {
         print_best_effort(&format!("Performing: {stonith} {}\n", words.join(" ")));
     }
     let params = request.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -293,7 +293,7 @@ fn run_stonith(stonith: &str, request: &Args, action: &str, quiet: bool) -> i32 
             127
         }
     };
-    if tells {
+    if is_verbose {
         let word = if code == 0 { "success" } else { "failed" };
         print_best_effort(&format!("{word}: {node} {code}\n"));
     }

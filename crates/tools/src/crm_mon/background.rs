@@ -243,9 +243,9 @@ fn write_file(
         }
         Format::Text | Format::Console | Format::None => text::render(&view.blocks(show)),
     };
-    let beside = format!("{path}.{}", std::process::id());
-    std::fs::write(&beside, content)?;
-    std::fs::rename(&beside, path)
+    let temporary = format!("{path}.{}", std::process::id());
+    std::fs::write(&temporary, content)?;
+    std::fs::rename(&temporary, path)
 }
 
 /// Updates the file and notifies the agent until a signal arrives.
