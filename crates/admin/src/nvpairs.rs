@@ -255,7 +255,7 @@ impl AttributeError {
 /// Updates the selected pair, or creates it.
 ///
 /// # Errors
-/// [`AttributeError::Several`] if more than one pair matches. Nothing is written in that case.
+/// [`AttributeError::MultipleMatches`] if more than one pair matches. Nothing is written.
 pub fn set(
     source: &mut Source,
     section: &Section,
@@ -302,8 +302,7 @@ pub fn set(
 /// Deletes the selected pairs, if any, and returns them.
 ///
 /// # Errors
-/// [`AttributeError::Several`] if more than one pair matches a name. Nothing is deleted in that
-/// case.
+/// [`AttributeError::MultipleMatches`] if more than one pair matches a name. Nothing is deleted.
 pub fn delete(
     source: &mut Source,
     section: &Section,

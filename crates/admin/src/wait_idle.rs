@@ -31,7 +31,7 @@ pub fn wait(
 /// Waits until the DC is idle and the scheduler has no actions left.
 ///
 /// # Errors
-/// [`AdminError::Unsettled`] on timeout, or the error of a failed query.
+/// [`AdminError::NotIdle`] on timeout, or the error of a failed query.
 pub fn until_idle(
     source: &mut Source,
     tool: &'static str,

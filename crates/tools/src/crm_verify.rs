@@ -89,7 +89,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     report.verdict()
 }
 
-/// Prints findings in the wording of a Pacemaker version (see [`Words`]).
+/// Prints findings in the wording of a Pacemaker version (see [`Wording`]).
 struct Report<'a> {
     out: &'a mut Out,
     verbose: usize,
