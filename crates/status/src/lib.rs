@@ -351,14 +351,14 @@ mod tests {
         )
         .unwrap();
         for (notice, end) in [
-            ("8 8 5 1 n1 db_start_0", "; last exit reason: no pgdata"),
-            ("8 8 5 1 n1 db:0_pre_notify_demote_0", "; last exit reason: no pgdata"),
-            ("8 8 5 1 n2 db_start_0", "`crm history log n2`"),
-            ("8 8 5 0 n1 db_start_0", "; next try in 8s"),
+            ("108 8 5 1 n1 db_start_0", "; last exit reason: no pgdata"),
+            ("108 8 5 1 n1 db:0_pre_notify_demote_0", "; last exit reason: no pgdata"),
+            ("108 8 5 1 n2 db_start_0", "`crm history log n2`"),
+            ("108 8 5 0 n1 db_start_0", "; next try in 8s"),
         ] {
             let repeated = Notice::parse(notice);
             let live = Live { pacemakerd: None, node: None, fencing: Ok(Vec::new()), repeated };
-            let text = View::new(cib.clone(), 0, Some(live)).retry_delay_text().unwrap();
+            let text = View::new(cib.clone(), 100, Some(live)).retry_delay_text().unwrap();
             assert!(text.ends_with(end), "{text}");
         }
     }
