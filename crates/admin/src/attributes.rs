@@ -1,4 +1,4 @@
-//! Attributes of nodes: those in the configuration, and those that go with a node's next start.
+//! Reads and changes permanent and transient node attributes.
 
 use cib::Rc;
 use pacemaker_client::attrd::{Attrd, Update, Which};
@@ -6,73 +6,61 @@ use regex_lite::Regex;
 
 use crate::nodes;
 use crate::nvpairs::{self, AttributeError, Found, Section, Selector};
-use crate::source::{CibLocation, OpenMode, PATIENCE, Source, result_code};
+use crate::source::{CibLocation, OpenMode, STARTUP_TIMEOUT, Source, result_code};
 use crate::stale;
 
-/// Until when an attribute counts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Lifetime {
-    /// Until somebody takes it back: it is in the configuration.
+    /// Permanent: stored in the configuration.
     Forever,
-    /// Until the node's next start: the attribute managers have it.
+    /// Transient: held by the attribute managers until the node restarts.
     Reboot,
 }
 
-/// The attributes of one node.
+/// The permanent attributes, transient attributes or utilization of one node.
 pub struct Attributes {
     source: Source,
     section: Section,
     tool: &'static str,
 }
 
-/// Where the attributes of a node are; without a name those of the node that we are on.
-///
-/// # Errors
-/// [`AttributeError::NoLocalName`], [`AttributeError::NoNode`], [`AttributeError::Cib`].
+/// The CIB section that holds a node's attributes. `node` defaults to the local node.
 pub fn section_of(
     source: &mut Source,
     node: Option<&str>,
-    until: Lifetime,
+    lifetime: Lifetime,
     utilization: bool,
 ) -> Result<Section, AttributeError> {
     let name = match node {
-        Some(node) if !nodes::is_here(node) => node.to_owned(),
+        Some(node) if !nodes::is_local_alias(node) => node.to_owned(),
         _ => nodes::local_name().map_err(AttributeError::NoLocalName)?,
     };
     let known = nodes::of_name(source, &name).map_err(AttributeError::Cib)?;
     let node = known.ok_or(AttributeError::NoNode(name))?;
-    Ok(match until {
+    Ok(match lifetime {
         Lifetime::Forever => Section::Nodes { node, utilization },
         Lifetime::Reboot => Section::Status { node },
     })
 }
 
 impl Attributes {
-    /// Opens those of a node.
-    ///
-    /// # Errors
-    /// [`AttributeError::NoCib`], and as [`section_of`].
     pub fn open(
         location: &CibLocation,
         tool: &'static str,
         node: &str,
-        until: Lifetime,
+        lifetime: Lifetime,
         utilization: bool,
     ) -> Result<Attributes, AttributeError> {
         let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AttributeError::NoCib)?;
-        let section = section_of(&mut source, Some(node), until, utilization)?;
+        let section = section_of(&mut source, Some(node), lifetime, utilization)?;
         Ok(Attributes { source, section, tool })
     }
 
-    /// Where they are.
     pub fn section(&self) -> &Section {
         &self.section
     }
 
-    /// Those of a name.
-    ///
-    /// # Errors
-    /// [`AttributeError::Cib`]; also when there is none.
+    /// All attributes with this name. Fails with `ENXIO` if none exists.
     pub fn get(&mut self, name: &str) -> Result<Vec<Found>, AttributeError> {
         let found = nvpairs::find(&mut self.source, &self.section, &named(name));
         match found.map_err(AttributeError::Cib)? {
@@ -81,43 +69,31 @@ impl Attributes {
         }
     }
 
-    /// Whether there is one of this name.
-    ///
-    /// # Errors
-    /// [`AttributeError::Cib`].
     pub fn has(&mut self, name: &str) -> Result<bool, AttributeError> {
         let found = nvpairs::find(&mut self.source, &self.section, &named(name));
         found.map(|found| !found.is_empty()).map_err(AttributeError::Cib)
     }
 
-    /// Sets one.
-    ///
-    /// # Errors
-    /// As [`set`].
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), AttributeError> {
         set(&mut self.source, self.tool, &self.section, &named(name), value, 0)
     }
 
-    /// Takes one back, and tells which it was if it was in the configuration.
-    ///
-    /// # Errors
-    /// As [`delete`].
+    /// Deletes an attribute. See [`delete`] for the return value.
     pub fn delete(&mut self, name: &str) -> Result<Vec<Found>, AttributeError> {
         delete(&mut self.source, self.tool, &self.section, &named(name))
     }
 }
 
-/// What a node can be excused from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NodeMode {
-    /// From running resources: they go elsewhere.
+    /// The node may not run resources; they move elsewhere.
     Standby,
-    /// From the cluster's care: what runs there stays, and nobody looks after it.
+    /// The node's resources keep running, but the cluster does not manage or monitor them.
     Maintenance,
 }
 
 impl NodeMode {
-    /// The attribute that says so.
+    /// The node attribute that enables this mode.
     pub fn attribute(self) -> &'static str {
         match self {
             NodeMode::Standby => "standby",
@@ -126,53 +102,43 @@ impl NodeMode {
     }
 }
 
-/// Excuses a node.
-///
-/// # Errors
-/// As [`Attributes::open`] and [`set`].
 pub fn enter_mode(
     location: &CibLocation,
     tool: &'static str,
     node: &str,
-    what: NodeMode,
-    until: Lifetime,
+    mode: NodeMode,
+    lifetime: Lifetime,
 ) -> Result<(), AttributeError> {
-    Attributes::open(location, tool, node, until, false)?.set(what.attribute(), "on")
+    Attributes::open(location, tool, node, lifetime, false)?.set(mode.attribute(), "on")
 }
 
-/// Takes a node back to work: also where the excuse was to end with its next start, which would go
-/// before what the configuration says.
-///
-/// # Errors
-/// As [`enter_mode`].
+/// Ends standby or maintenance. Also deletes the transient attribute, which would override the
+/// permanent one.
 pub fn leave_mode(
     location: &CibLocation,
     tool: &'static str,
     node: &str,
-    what: NodeMode,
+    mode: NodeMode,
 ) -> Result<(), AttributeError> {
-    let name = what.attribute();
+    let name = mode.attribute();
     let mut transient = Attributes::open(location, tool, node, Lifetime::Reboot, false)?;
     let was_until_reboot = transient.has(name)?;
     if was_until_reboot {
         transient.delete(name)?;
     }
-    let mut lasting = Attributes::open(location, tool, node, Lifetime::Forever, false)?;
-    if was_until_reboot && !lasting.has(name)? {
+    let mut permanent = Attributes::open(location, tool, node, Lifetime::Forever, false)?;
+    if was_until_reboot && !permanent.has(name)? {
         return Ok(());
     }
-    lasting.set(name, "off")
+    permanent.set(name, "off")
 }
 
 fn named(name: &str) -> Selector {
     Selector { name: Some(name.to_owned()), ..Selector::default() }
 }
 
-/// Sets what is selected, where it lives: transient attributes in the attribute managers, all others
-/// in the document.
-///
-/// # Errors
-/// As [`nvpairs::set`].
+/// Sets the selected attribute. In a live cluster, transient attributes go through the attribute
+/// manager; all others are written to the CIB.
 pub fn set(
     source: &mut Source,
     tool: &'static str,
@@ -189,10 +155,8 @@ pub fn set(
     }
 }
 
-/// Removes what is selected, where it lives, and tells what was removed from the document.
-///
-/// # Errors
-/// As [`nvpairs::delete`].
+/// Deletes the selected attributes and returns them. The list is empty if the deletion goes through
+/// the attribute manager.
 pub fn delete(
     source: &mut Source,
     tool: &'static str,
@@ -202,31 +166,28 @@ pub fn delete(
     match section {
         Section::Status { node } if source.is_live() => {
             let pattern = selector.pattern.as_deref().and_then(|text| Regex::new(text).ok());
-            let is_meant = |name: &str| match &pattern {
+            let is_selected = |name: &str| match &pattern {
                 Some(pattern) => pattern.is_match(name),
                 None => selector.name.as_deref() == Some(name),
             };
-            stale::remove(source, tool, node, &is_meant)?;
+            stale::remove(source, tool, node, &is_selected)?;
             through_attrd(tool, selector, &node.name, None).map(|()| Vec::new())
         }
         _ => nvpairs::delete(source, section, selector),
     }
 }
 
-/// Removes a transient attribute that no attribute manager knows on a node (without one: here) and
-/// the document has all the same.
-///
-/// # Errors
-/// As [`section_of`] and [`delete`].
-pub fn delete_forgotten(
+/// Deletes matching transient attributes that are in the CIB but unknown to the attribute managers.
+/// `node` defaults to the local node.
+pub fn delete_stale(
     location: &CibLocation,
     tool: &'static str,
     node: Option<&str>,
-    is_meant: &dyn Fn(&str) -> bool,
+    is_selected: &dyn Fn(&str) -> bool,
 ) -> Result<(), AttributeError> {
     let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AttributeError::NoCib)?;
     match section_of(&mut source, node, Lifetime::Reboot, false)? {
-        Section::Status { node } => stale::remove(&mut source, tool, &node, is_meant),
+        Section::Status { node } => stale::remove(&mut source, tool, &node, is_selected),
         _ => Ok(()),
     }
 }
@@ -243,7 +204,7 @@ fn through_attrd(
     };
     let change =
         Update { value, node: Some(node), set: selector.set.as_deref(), ..Update::default() };
-    Attrd::connect_patiently(tool, PATIENCE)
+    Attrd::connect_patiently(tool, STARTUP_TIMEOUT)
         .and_then(|mut attrd| attrd.update(which, &change))
         .map_err(|error| AttributeError::Cib(result_code(error)))
 }

@@ -1,7 +1,7 @@
-//! Writing a change so that nothing is lost that others did meanwhile.
+//! Commits a change without overwriting concurrent changes.
 //!
-//! The document is read, the change merged into it ([`cib::merge`]), and the difference sent as a
-//! patch that fits this version of the document only. When somebody was faster, all begins anew.
+//! A commit reads the CIB, merges the change into it ([`cib::merge`]), and sends a patch that
+//! applies only to the version it read. If another client wrote first, the commit is retried.
 
 use cib::Rc;
 use cib::merge::{self, Conflict};
@@ -9,45 +9,40 @@ use xml::Element;
 
 use crate::source::{Call, Source, call};
 
-/// Patches that are tried. Every refusal means that somebody else's change went through; on a busy
-/// cluster these are mostly results of actions.
+/// Each retry means that another change was applied first. On a busy cluster, most of those are
+/// action results.
 const TRIES_MAX: u32 = 200;
 
-/// Who keeps the document.
+/// A CIB that can be read and patched.
 pub trait CibStore {
-    /// The document as it is now. `Err` is a sentence for people.
+    /// Returns the current CIB, or an error message for the user.
     fn read(&mut self) -> Result<Element, String>;
 
-    /// Applies a patch to the version of the document that it names.
-    ///
-    /// # Errors
-    /// Nothing was changed then.
-    fn patch(&mut self, patch: &Element) -> Result<(), Refusal>;
+    /// Applies a patch to the CIB version that it names. On error, nothing is changed.
+    fn patch(&mut self, patch: &Element) -> Result<(), PatchError>;
 }
 
-/// Why a keeper did not apply a patch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Refusal {
-    /// The document is no longer the one that the patch is for.
+pub enum PatchError {
+    /// The CIB has changed since the patch was made.
     Outdated,
-    /// Anything else, as a sentence for people.
+    /// An error message for the user.
     Other(String),
 }
 
-/// Why a change was not written. The document is as it was.
+/// Why a commit failed. The CIB is unchanged.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum CommitError {
-    /// Somebody else changed the same things.
-    #[error("somebody else changed the same meanwhile, in {} places", .0.len())]
+    #[error("conflicting change by another client (conflicts: {}); nothing was written", .0.len())]
     Conflicts(Vec<Conflict>),
-    /// The document cannot be read, or the keeper refused.
+    /// The CIB could not be read, or the patch was rejected.
     #[error("could not commit the changes: {0}")]
     Refused(String),
-    /// Others were faster each time.
     #[error(
-        "could not commit the changes: others changed the CIB before each of {0} tries; try again"
+        "could not commit the changes: other clients changed the CIB during all {0} attempts; try \
+         again"
     )]
-    Overtaken(u32),
+    TooManyRetries(u32),
 }
 
 impl CibStore for Source {
@@ -57,48 +52,48 @@ impl CibStore for Source {
         let answer = self.call(&query).map_err(failed)?;
         match (answer.rc, answer.output) {
             (Rc::OK, Some(cib)) => Ok(cib),
-            (Rc::OK, None) => Err("cannot read the CIB: the manager's answer is empty".into()),
+            (Rc::OK, None) => {
+                Err("cannot read the CIB: the CIB manager sent an empty reply".into())
+            }
             (rc, _) => Err(failed(rc)),
         }
     }
 
-    fn patch(&mut self, patch: &Element) -> Result<(), Refusal> {
+    fn patch(&mut self, patch: &Element) -> Result<(), PatchError> {
         let call = Call { op: "cib_apply_diff", data: Some(patch), ..Call::default() };
         match self.call(&call).map_or_else(|rc| rc, |answer| answer.rc) {
             Rc::OK => Ok(()),
-            Rc::OLD_DATA => Err(Refusal::Outdated),
-            rc => Err(Refusal::Other(rc.to_string())),
+            Rc::OLD_DATA => Err(PatchError::Outdated),
+            rc => Err(PatchError::Other(rc.to_string())),
         }
     }
 }
 
-/// Writes what changed from `read` to `wanted`. What others changed since `read` stays.
-///
-/// # Errors
-/// See [`CommitError`]; nothing was written then.
+/// Commits the difference between `read` and `wanted`, preserving changes made by other clients
+/// since `read`.
 pub fn commit(
-    keeper: &mut dyn CibStore,
+    store: &mut dyn CibStore,
     read: &Element,
     wanted: &Element,
 ) -> Result<(), CommitError> {
     for _ in 0..TRIES_MAX {
-        let now = keeper.read().map_err(CommitError::Refused)?;
+        let now = store.read().map_err(CommitError::Refused)?;
         let merged = merge::merge(read, wanted, &now).map_err(CommitError::Conflicts)?;
         let Some(patch) = merge::patch(&now, &merged) else { return Ok(()) };
-        match keeper.patch(&patch) {
+        match store.patch(&patch) {
             Ok(()) => return Ok(()),
-            Err(Refusal::Outdated) => {}
-            Err(Refusal::Other(why)) => return Err(CommitError::Refused(why)),
+            Err(PatchError::Outdated) => {}
+            Err(PatchError::Other(why)) => return Err(CommitError::Refused(why)),
         }
     }
-    Err(CommitError::Overtaken(TRIES_MAX))
+    Err(CommitError::TooManyRetries(TRIES_MAX))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// A document that others change between reading and writing.
+    /// A CIB that other clients change between a read and the following patch.
     struct Busy {
         cib: Element,
         others: u32,
@@ -119,13 +114,13 @@ mod tests {
             Ok(self.cib.clone())
         }
 
-        fn patch(&mut self, patch: &Element) -> Result<(), Refusal> {
+        fn patch(&mut self, patch: &Element) -> Result<(), PatchError> {
             if self.others > 0 {
                 self.others -= 1;
                 set(&mut self.cib, &format!("other{}", self.others), "1");
             }
             self.patches += 1;
-            self.cib = cib::patch::apply(&self.cib, patch).map_err(|_| Refusal::Outdated)?;
+            self.cib = cib::patch::apply(&self.cib, patch).map_err(|_| PatchError::Outdated)?;
             Ok(())
         }
     }
@@ -145,20 +140,20 @@ mod tests {
     }
 
     #[test]
-    fn whoever_was_overtaken_tries_again_and_keeps_all() {
+    fn commit_retries_and_preserves_concurrent_changes() {
         let read = document();
         let mut wanted = read.clone();
         set(&mut wanted, "mine", "2");
-        let mut keeper = Busy { cib: read.clone(), others: 5, patches: 0 };
-        commit(&mut keeper, &read, &wanted).unwrap();
-        assert_eq!(keeper.patches, 6);
-        assert_eq!(value(&keeper.cib, "mine"), Some("2"));
+        let mut store = Busy { cib: read.clone(), others: 5, patches: 0 };
+        commit(&mut store, &read, &wanted).unwrap();
+        assert_eq!(store.patches, 6);
+        assert_eq!(value(&store.cib, "mine"), Some("2"));
         for other in 0..5 {
-            assert_eq!(value(&keeper.cib, &format!("other{other}")), Some("1"));
+            assert_eq!(value(&store.cib, &format!("other{other}")), Some("1"));
         }
         let mut endless = Busy { cib: read.clone(), others: u32::MAX, patches: 0 };
         let error = commit(&mut endless, &read, &wanted).unwrap_err();
-        assert_eq!(error, CommitError::Overtaken(TRIES_MAX));
+        assert_eq!(error, CommitError::TooManyRetries(TRIES_MAX));
         assert_eq!(value(&endless.cib, "mine"), Some("1"));
     }
 
@@ -169,9 +164,9 @@ mod tests {
         set(&mut wanted, "mine", "2");
         set(&mut wanted, "more", "2");
         set(&mut now, "mine", "3");
-        let mut keeper = Busy { cib: now.clone(), others: 0, patches: 0 };
-        let error = commit(&mut keeper, &read, &wanted).unwrap_err();
+        let mut store = Busy { cib: now.clone(), others: 0, patches: 0 };
+        let error = commit(&mut store, &read, &wanted).unwrap_err();
         assert!(matches!(&error, CommitError::Conflicts(all) if all.len() == 1), "{error:?}");
-        assert_eq!((keeper.patches, &keeper.cib), (0, &now));
+        assert_eq!((store.patches, &store.cib), (0, &now));
     }
 }

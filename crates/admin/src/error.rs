@@ -1,113 +1,99 @@
-//! Why something was not done.
+//! Errors of administrative operations, with their messages and exit statuses.
 
 use base::CrmExit;
 use cib::Rc;
 
-/// Why something was not done. What was done before is told.
+/// Why an operation failed. Steps completed before the failure were reported as progress.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
-    /// Nobody answers for the document.
     #[error("Could not connect to the CIB: {0}")]
     NoCib(Rc),
-    /// The document cannot be read.
     #[error("Could not obtain the current CIB: {0}")]
-    Unread(Rc),
-    /// The document was not changed.
+    ReadFailed(Rc),
+    /// A request failed and changed nothing.
     #[error("{0}")]
     Refused(Rc),
-    /// There is no such resource.
     #[error("Resource '{0}' not found")]
     NoResource(String),
-    /// There is no such node.
     #[error("Node '{0}' not found")]
     NoNode(String),
-    /// Only the whole can be moved.
+    /// A single clone instance cannot be moved.
     #[error("Cannot operate on clone resource instance '{0}'")]
-    Instance(String),
-    /// No length of time.
+    CloneInstance(String),
     #[error(
         "Invalid duration specified: {0}\nPlease refer to \
          https://en.wikipedia.org/wiki/ISO_8601#Durations for examples of valid durations"
     )]
-    Lifetime(String),
-    /// It runs in several places, or in none: which one it shall leave is for people to say.
+    InvalidLifetime(String),
+    /// The resource is not active on exactly one node, so the user must name a node.
     #[error("{}", ambiguous(.resource, *.active, *.promoted))]
     Ambiguous {
-        /// The resource.
         resource: String,
-        /// In how many places it is active.
+        /// The number of nodes on which it is active.
         active: usize,
-        /// In how many it is promoted, if it can be.
+        /// The number of nodes on which it is promoted, if it is promotable.
         promoted: Option<usize>,
     },
-    /// It must run in one place, and runs in several.
-    #[error("'{0}' is active in several places, where one is allowed")]
-    TooActive(String),
-    /// It is where it is wanted.
-    #[error("'{0}' runs on {1} already")]
-    ThereAlready(String, String),
-    /// Nobody answers for the controllers.
+    #[error("'{0}' is active on several nodes, but may run on only one")]
+    MultipleActive(String),
+    #[error("'{0}' is already running on {1}")]
+    AlreadyOnNode(String, String),
     #[error("Error connecting to the controller: {0}")]
     NoController(Rc),
-    /// A controller did not take the request.
     #[error("{0}")]
-    Unasked(Rc),
-    /// A controller was asked and did not answer.
+    ControllerRequestFailed(Rc),
     #[error("Aborting because no messages received in {0} seconds")]
     NoReply(u64),
-    /// The attribute manager did not forget the failures.
+    /// The attribute manager did not clear the fail counts.
     #[error("Unable to clean up resource history: {0}")]
-    NotForgotten(Rc),
-    /// What does not run cannot be restarted.
+    CleanupFailed(Rc),
     #[error("{resource} is not running{} and so cannot be restarted", on_node(.node.as_deref()))]
     NotRunning {
-        /// The resource.
         resource: String,
-        /// Where it does not run; none for everywhere.
+        /// `None` if it is not running anywhere.
         node: Option<String>,
     },
-    /// The cluster would leave it alone. Nothing was changed.
+    /// The cluster would not stop the resource. Nothing was changed.
     #[error(
-        "{0} cannot be restarted, because the cluster would not stop it. `quorate explain {0}` says \
-         why; an unmanaged resource has to be managed first"
+        "{0} cannot be restarted, because the cluster would not stop it. `quorate explain {0}` \
+         shows why. If it is unmanaged, run `crm resource manage {0}` first"
     )]
     Unstoppable(String),
-    /// The cluster has done all it will do, and these resources run on.
+    /// The cluster is idle, but these resources are still running.
     #[error("These resources did not stop: {}. `crm status` shows what failed", .0.join(", "))]
     StillRunning(Vec<String>),
-    /// The cluster has done all it will do, and these resources do not run.
+    /// The cluster is idle, but these resources are not running.
     #[error("These resources did not start again: {}. `crm status` shows what failed", .0.join(", "))]
     NotStarted(Vec<String>),
-    /// Interrupted; what was changed for a while is as it was.
-    #[error("Interrupted: the cluster starts again what has stopped")]
+    /// A restart was interrupted. Its temporary changes were reverted.
+    #[error("Interrupted: the cluster will start the stopped resources again")]
     Interrupted,
-    /// The attribute managers were asked to delete these, and they are still there.
+    /// These attributes are still in the CIB after a request to delete them.
     #[error(
-        "Still recorded: {}. The attribute managers have not deleted them yet; when the cluster has \
-         quorum and is at rest, repeat this",
+        "Still recorded: {}. The attribute managers have not deleted them yet. Try again when the \
+         cluster is quorate and idle",
         .0.join(", ")
     )]
     StillRecorded(Vec<String>),
-    /// The time is over, and the cluster has still this to do.
-    #[error("the cluster has still to do:\n{}", .0.join("\n"))]
+    /// The timeout expired with these actions pending.
+    #[error("timed out with these actions pending:\n{}", .0.join("\n"))]
     Unsettled(Vec<String>),
 }
 
 impl AdminError {
-    /// The exit status of a command that ends so.
     pub fn exit(&self) -> CrmExit {
         match self {
             AdminError::NoCib(rc)
-            | AdminError::Unread(rc)
+            | AdminError::ReadFailed(rc)
             | AdminError::Refused(rc)
             | AdminError::NoController(rc)
-            | AdminError::Unasked(rc)
-            | AdminError::NotForgotten(rc) => rc.exit(),
+            | AdminError::ControllerRequestFailed(rc)
+            | AdminError::CleanupFailed(rc) => rc.exit(),
             AdminError::NoResource(_) | AdminError::NoNode(_) => CrmExit::Nosuch,
-            AdminError::Instance(_) => CrmExit::InvalidParam,
-            AdminError::Lifetime(_) | AdminError::Ambiguous { .. } => CrmExit::Usage,
-            AdminError::TooActive(_) => CrmExit::Multiple,
-            AdminError::ThereAlready(..) => CrmExit::Exists,
+            AdminError::CloneInstance(_) => CrmExit::InvalidParam,
+            AdminError::InvalidLifetime(_) | AdminError::Ambiguous { .. } => CrmExit::Usage,
+            AdminError::MultipleActive(_) => CrmExit::Multiple,
+            AdminError::AlreadyOnNode(..) => CrmExit::Exists,
             AdminError::NotRunning { .. }
             | AdminError::Unstoppable(_)
             | AdminError::StillRunning(_)
@@ -119,7 +105,8 @@ impl AdminError {
         }
     }
 
-    /// What commands say: the reason where scripts know one, and the line that ends all failures.
+    /// The message for stderr in the form that scripts expect: the reason, the generic "Error
+    /// performing operation" line, or both.
     pub fn report(&self) -> String {
         let exit = self.exit();
         let end = format!("Error performing operation: {}", exit.description());
@@ -127,20 +114,20 @@ impl AdminError {
             AdminError::Ambiguous { .. }
             | AdminError::NotRunning { .. }
             | AdminError::Unstoppable(_) => self.to_string(),
-            AdminError::Unread(_)
+            AdminError::ReadFailed(_)
             | AdminError::Refused(_)
-            | AdminError::Unasked(_)
-            | AdminError::TooActive(_)
-            | AdminError::ThereAlready(..)
+            | AdminError::ControllerRequestFailed(_)
+            | AdminError::MultipleActive(_)
+            | AdminError::AlreadyOnNode(..)
             | AdminError::Unsettled(_) => end,
             AdminError::NoCib(_)
             | AdminError::NoResource(_)
             | AdminError::NoNode(_)
-            | AdminError::Instance(_)
-            | AdminError::Lifetime(_)
+            | AdminError::CloneInstance(_)
+            | AdminError::InvalidLifetime(_)
             | AdminError::NoController(_)
             | AdminError::NoReply(_)
-            | AdminError::NotForgotten(_)
+            | AdminError::CleanupFailed(_)
             | AdminError::StillRunning(_)
             | AdminError::NotStarted(_)
             | AdminError::Interrupted

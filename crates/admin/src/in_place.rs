@@ -1,17 +1,17 @@
-//! Writing into a file that others hold open, without ever losing what is in it.
+//! Crash-safe replacement of a file's content while other programs hold it open.
 //!
-//! Programs give tools a file to work on (`CIB_file`) and read it back through the descriptor they
-//! have: it must stay the same file, with its owner, its mode and its links. So its content is
-//! replaced where it is, in steps that can be finished after an interruption at any of them:
+//! Programs pass a file in `CIB_file` and read it back through their own descriptor, so its inode,
+//! owner, mode and links must not change. The content is replaced in place, in steps that can be
+//! completed after an interruption:
 //!
-//! 1. the new content goes into a copy beside the file, complete on the medium;
-//! 2. the first byte becomes 0, which no document begins with: the file is **torn**;
-//! 3. it grows to the new length: a disk that is full says so here, and the first byte comes back;
-//! 4. the rest is written, then the first byte;
-//! 5. the copy goes.
+//! 1. Write the new content to a copy next to the file, and sync it.
+//! 2. Set the first byte to 0, which no document starts with. The file is now **torn**.
+//! 3. Grow the file to the new length. If the disk is full, restore the first byte and fail.
+//! 4. Write the rest, then the first byte.
+//! 5. Remove the copy.
 //!
-//! Whoever finds a torn file finds a complete copy beside it. A copy beside a whole file means
-//! nothing: either the work had not begun, or it was done, or somebody else wrote since.
+//! A torn file always has a complete copy. A copy next to an intact file is ignored: the
+//! replacement had not started, had finished, or was overwritten by another program.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read};
@@ -19,102 +19,96 @@ use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// How long another tool may have the file. A change takes milliseconds.
-const LOCK_TIME: Duration = Duration::from_secs(10);
+/// How long to wait for another tool's lock. A change normally takes milliseconds.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a file must have been left alone for its times to tell whether it has changed: the
-/// kernel's clock for them ticks every few milliseconds.
-const SETTLED: Duration = Duration::from_millis(50);
+/// A file's ctime reveals later changes only once it is this old, because the kernel's clock for
+/// file times ticks every few milliseconds.
+const CTIME_MIN_AGE: Duration = Duration::from_millis(50);
 
-/// The file and the copy beside it, as the steps need them. Each call is one step that is done, not
-/// done, or interrupted.
-trait Medium {
-    /// Writes a new copy and has it on the medium, name and content.
+/// Operations on the file and its copy. Tests inject failures and interruptions at each call.
+trait Storage {
+    /// Writes a new copy and syncs its content and directory entry.
     fn write_copy(&mut self, content: &[u8]) -> io::Result<()>;
-    /// The copy's content, if there is one that may be trusted.
+    /// The copy's content, if it exists and can be trusted.
     fn read_copy(&mut self) -> io::Result<Option<Vec<u8>>>;
-    /// Removes the copy, if there is one.
+    /// Succeeds if the copy does not exist.
     fn remove_copy(&mut self) -> io::Result<()>;
-    /// The length of the file.
     fn length(&mut self) -> io::Result<u64>;
     /// The first byte of the file.
     fn first(&mut self) -> io::Result<Option<u8>>;
-    /// Writes into the file.
     fn write(&mut self, at: u64, bytes: &[u8]) -> io::Result<()>;
-    /// Cuts the file.
-    fn cut(&mut self, length: u64) -> io::Result<()>;
-    /// Has what was written to the file on the medium.
+    fn truncate(&mut self, length: u64) -> io::Result<()>;
     fn sync(&mut self) -> io::Result<()>;
 }
 
-/// Replaces the file's content once the copy is there: steps 2 to 5.
-fn replace(medium: &mut impl Medium, content: &[u8]) -> io::Result<()> {
-    let (old, first) = (medium.length()?, medium.first()?);
-    if let Err(error) = tear_and_grow(medium, old, content.len() as u64) {
-        // None of this needs room on the disk.
-        medium.cut(old)?;
-        medium.write(0, first.as_slice())?;
-        medium.sync()?;
-        medium.remove_copy()?;
+/// Steps 2 to 5. The copy must already exist.
+fn replace(storage: &mut impl Storage, content: &[u8]) -> io::Result<()> {
+    let (old, first) = (storage.length()?, storage.first()?);
+    if let Err(error) = tear_and_grow(storage, old, content.len() as u64) {
+        // Rolling back needs no free disk space.
+        storage.truncate(old)?;
+        storage.write(0, first.as_slice())?;
+        storage.sync()?;
+        storage.remove_copy()?;
         return Err(error);
     }
-    finish(medium, content)
+    finish(storage, content)
 }
 
-fn tear_and_grow(medium: &mut impl Medium, old: u64, new: u64) -> io::Result<()> {
-    medium.write(0, &[0])?;
-    medium.sync()?;
+fn tear_and_grow(storage: &mut impl Storage, old: u64, new: u64) -> io::Result<()> {
+    storage.write(0, &[0])?;
+    storage.sync()?;
     let more = usize::try_from(new.saturating_sub(old)).unwrap_or(usize::MAX);
-    medium.write(old, &vec![0; more])
+    storage.write(old, &vec![0; more])
 }
 
-/// What is left to do with a torn file. It can be done again as often as it takes.
-fn finish(medium: &mut impl Medium, content: &[u8]) -> io::Result<()> {
-    medium.write(1, content.get(1..).unwrap_or_default())?;
-    medium.cut(content.len() as u64)?;
-    medium.sync()?;
-    medium.write(0, content.get(..1).unwrap_or_default())?;
-    medium.sync()?;
-    medium.remove_copy()
+/// Steps 4 and 5. They are idempotent.
+fn finish(storage: &mut impl Storage, content: &[u8]) -> io::Result<()> {
+    storage.write(1, content.get(1..).unwrap_or_default())?;
+    storage.truncate(content.len() as u64)?;
+    storage.sync()?;
+    storage.write(0, content.get(..1).unwrap_or_default())?;
+    storage.sync()?;
+    storage.remove_copy()
 }
 
-/// Finishes what was interrupted.
-fn settle(medium: &mut impl Medium) -> io::Result<()> {
-    match lost(medium)? {
-        Some(content) => finish(medium, &content),
+/// Completes an interrupted replacement, if any.
+fn recover(storage: &mut impl Storage) -> io::Result<()> {
+    match pending_content(storage)? {
+        Some(content) => finish(storage, &content),
         None => Ok(()),
     }
 }
 
-/// The content of a torn file; `None` if the file is whole.
-fn lost(medium: &mut impl Medium) -> io::Result<Option<Vec<u8>>> {
-    if medium.first()? == Some(0) { medium.read_copy() } else { Ok(None) }
+/// The intended content of a torn file; `None` if the file is intact.
+fn pending_content(storage: &mut impl Storage) -> io::Result<Option<Vec<u8>>> {
+    if storage.first()? == Some(0) { storage.read_copy() } else { Ok(None) }
 }
 
-/// A file of this host, open and locked.
 #[derive(Debug)]
-struct Place {
+struct DiskStorage {
     file: File,
     copy: PathBuf,
 }
 
-impl Place {
-    /// Where the copy is: beside the file itself, not beside a link to it.
-    fn new(file: File, path: &Path) -> io::Result<Place> {
+impl DiskStorage {
+    /// Resolves symbolic links, so that the copy is next to the real file.
+    fn new(file: File, path: &Path) -> io::Result<DiskStorage> {
         let real = path.canonicalize()?;
         let mut name = std::ffi::OsString::from(".");
         name.push(real.file_name().unwrap_or_default());
         name.push(".new");
-        Ok(Place { file, copy: real.with_file_name(name) })
+        Ok(DiskStorage { file, copy: real.with_file_name(name) })
     }
 }
 
-impl Medium for Place {
+impl Storage for DiskStorage {
     fn write_copy(&mut self, content: &[u8]) -> io::Result<()> {
         self.remove_copy()?;
         let owner = self.file.metadata()?;
         let copy = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&self.copy)?;
-        // Only root may give files away, and only root's file would be another's.
+        // Best effort: only root can change the owner, and normally only root needs to.
         let _ = fchown(&copy, Some(owner.uid()), Some(owner.gid()));
         let written = copy.write_all_at(content, 0).and_then(|()| copy.sync_all()).and_then(|()| {
             let directory = self.copy.parent().unwrap_or(Path::new("."));
@@ -135,10 +129,10 @@ impl Medium for Place {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             other => other?,
         };
-        let (copy_is, file_is) = (copy.metadata()?, self.file.metadata()?);
-        // In a directory for everybody anybody can put a file of that name.
+        let (copy_meta, file_meta) = (copy.metadata()?, self.file.metadata()?);
+        // In a world-writable directory, any user could have created a file with this name.
         let ours = rustix::process::geteuid().as_raw();
-        if !copy_is.is_file() || ![0, ours, file_is.uid()].contains(&copy_is.uid()) {
+        if !copy_meta.is_file() || ![0, ours, file_meta.uid()].contains(&copy_meta.uid()) {
             return Ok(None);
         }
         let mut content = Vec::new();
@@ -166,7 +160,7 @@ impl Medium for Place {
         self.file.write_all_at(bytes, at)
     }
 
-    fn cut(&mut self, length: u64) -> io::Result<()> {
+    fn truncate(&mut self, length: u64) -> io::Result<()> {
         self.file.set_len(length)
     }
 
@@ -175,9 +169,9 @@ impl Medium for Place {
     }
 }
 
-/// Waits until no other tool writes the file (or, to write it, has it at all).
+/// Waits up to [`LOCK_TIMEOUT`] for a shared or exclusive lock.
 fn lock(file: &File, exclusively: bool) -> io::Result<()> {
-    let until = Instant::now() + LOCK_TIME;
+    let until = Instant::now() + LOCK_TIMEOUT;
     loop {
         let tried = if exclusively { file.try_lock() } else { file.try_lock_shared() };
         match tried {
@@ -188,26 +182,26 @@ fn lock(file: &File, exclusively: bool) -> io::Result<()> {
             Err(TryLockError::WouldBlock) => {
                 return Err(io::Error::new(
                     io::ErrorKind::ResourceBusy,
-                    "another program has had it locked for 10 seconds",
+                    "still locked by another program after 10 seconds",
                 ));
             }
-            // Some file systems have no locks; there one goes without.
+            // Some file systems do not support locks. Continue without one.
             Err(TryLockError::Error(_)) => return Ok(()),
         }
     }
 }
 
-/// By what a file is known to be as it was read.
+/// The metadata used to detect that a file has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Times {
+struct FileStamp {
     inode: u64,
     length: u64,
     changed: (i64, i64),
 }
 
-impl Times {
-    /// `None` if the file was changed just now, and may be once more without its times telling.
-    fn of(file: &File) -> io::Result<Option<Times>> {
+impl FileStamp {
+    /// `None` if the file changed so recently that another change could get the same ctime.
+    fn of(file: &File) -> io::Result<Option<FileStamp>> {
         let meta = file.metadata()?;
         let changed = (meta.ctime(), meta.ctime_nsec());
         let since = Duration::new(
@@ -216,81 +210,67 @@ impl Times {
         );
         let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         let age = now.unwrap_or_default().checked_sub(since);
-        let times = Times { inode: meta.ino(), length: meta.len(), changed };
-        Ok(age.is_some_and(|age| age > SETTLED).then_some(times))
+        let times = FileStamp { inode: meta.ino(), length: meta.len(), changed };
+        Ok(age.is_some_and(|age| age > CTIME_MIN_AGE).then_some(times))
     }
 }
 
-/// What was read, to be asked later whether it still holds.
+/// The state of a file when it was read, for detecting later changes.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Seen(Option<Times>);
+pub(crate) struct FileVersion(Option<FileStamp>);
 
-/// Reads a file that tools may be writing; a torn one is finished, if that is ours to do.
-///
-/// # Errors
-/// What the system says, and what [`xml::read_bytes`] does.
-pub(crate) fn read(path: &Path) -> io::Result<(Vec<u8>, Seen)> {
+/// Reads a file that other tools may be writing. Repairs a torn file if it is writable.
+pub(crate) fn read(path: &Path) -> io::Result<(Vec<u8>, FileVersion)> {
     let file = File::open(path)?;
     if !file.metadata()?.is_file() {
-        return Ok((xml::read_bytes(file)?, Seen::default()));
+        return Ok((xml::read_bytes(file)?, FileVersion::default()));
     }
     lock(&file, false)?;
-    let mut place = Place::new(file, path)?;
-    if let Some(content) = lost(&mut place)? {
-        drop(place);
-        // Who may not write the file still reads what it is to be.
-        if let Ok(open) = Open::new(path) {
+    let mut disk = DiskStorage::new(file, path)?;
+    if let Some(content) = pending_content(&mut disk)? {
+        drop(disk);
+        // Without write permission, return the intended content and leave the file torn.
+        if let Ok(open) = LockedFile::new(path) {
             return open.read();
         }
-        return Ok((content, Seen::default()));
+        return Ok((content, FileVersion::default()));
     }
-    let seen = Times::of(&place.file)?;
-    Ok((xml::read_bytes(&place.file)?, Seen(seen)))
+    let version = FileStamp::of(&disk.file)?;
+    Ok((xml::read_bytes(&disk.file)?, FileVersion(version)))
 }
 
-/// A file that nobody else reads or writes until this is dropped.
+/// A file that is locked exclusively until this value is dropped.
 #[derive(Debug)]
-pub(crate) struct Open(Place);
+pub(crate) struct LockedFile(DiskStorage);
 
-impl Open {
-    /// Opens a file to write it; a torn one is finished first.
-    ///
-    /// # Errors
-    /// What the system says.
-    pub(crate) fn new(path: &Path) -> io::Result<Open> {
+impl LockedFile {
+    /// Opens a file for writing, and repairs it if it is torn.
+    pub(crate) fn new(path: &Path) -> io::Result<LockedFile> {
         let file = OpenOptions::new().read(true).write(true).open(path)?;
         lock(&file, true)?;
-        let mut place = Place::new(file, path)?;
-        settle(&mut place)?;
-        Ok(Open(place))
+        let mut disk = DiskStorage::new(file, path)?;
+        recover(&mut disk)?;
+        Ok(LockedFile(disk))
     }
 
-    /// Whether the file is as it was read.
-    pub(crate) fn is_as_seen(&self, seen: Seen) -> bool {
-        seen.0.is_some() && Times::of(&self.0.file).is_ok_and(|times| times == seen.0)
+    pub(crate) fn is_unchanged(&self, version: FileVersion) -> bool {
+        version.0.is_some() && FileStamp::of(&self.0.file).is_ok_and(|times| times == version.0)
     }
 
-    /// Reads the file.
-    ///
-    /// # Errors
-    /// As [`read`].
-    pub(crate) fn read(&self) -> io::Result<(Vec<u8>, Seen)> {
-        let seen = Times::of(&self.0.file)?;
-        // Another handle, because this one's place in the file is shared with who reads next.
+    pub(crate) fn read(&self) -> io::Result<(Vec<u8>, FileVersion)> {
+        let version = FileStamp::of(&self.0.file)?;
+        // Use a separate offset, so that later reads also start at the beginning.
         let mut at = 0;
         let bytes = xml::read_bytes(ReadAt { file: &self.0.file, at: &mut at })?;
-        Ok((bytes, Seen(seen)))
+        Ok((bytes, FileVersion(version)))
     }
 
-    /// Replaces the content.
-    ///
-    /// # Errors
-    /// What the system says. The file then has the old content, or the next tool that opens it
-    /// gives it the new one.
+    /// Replaces the content. After an error, either the file has the old content or the next tool
+    /// to open it completes the replacement.
     pub(crate) fn replace(&mut self, content: &[u8]) -> io::Result<()> {
         match self.0.write_copy(content) {
             Ok(()) => replace(&mut self.0, content),
-            // Files may be writable where directories are not.
+            // The file may be writable even though its directory is not.
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
                 self.replace_without_copy(content)
             }
@@ -298,7 +278,7 @@ impl Open {
         }
     }
 
-    /// Replaces the content where no copy can be; an error brings the old one back.
+    /// The fallback if no copy can be created. Restores the old content on error.
     fn replace_without_copy(&mut self, content: &[u8]) -> io::Result<()> {
         let (old, _) = self.read()?;
         let file = &self.0.file;
@@ -311,10 +291,7 @@ impl Open {
     }
 }
 
-/// Makes a file with that content, which is whole once it has its name.
-///
-/// # Errors
-/// What the system says.
+/// Creates a file atomically.
 pub(crate) fn create(path: &Path, content: &[u8]) -> io::Result<()> {
     let mut name = path.file_name().unwrap_or_default().to_os_string();
     name.push(format!(".{}", std::process::id()));
@@ -325,13 +302,13 @@ pub(crate) fn create(path: &Path, content: &[u8]) -> io::Result<()> {
         std::fs::rename(&temporary, path)
     });
     if made.is_err() {
-        // What matters is why there is no file.
+        // Report the original error even if the cleanup fails.
         let _ = std::fs::remove_file(&temporary);
     }
     made
 }
 
-/// Reads a file from its begin without moving anybody's place in it.
+/// Reads a file without moving the descriptor's offset.
 struct ReadAt<'a> {
     file: &'a File,
     at: &'a mut u64,

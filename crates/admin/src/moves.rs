@@ -1,4 +1,4 @@
-//! Moving resources: location constraints whose ids begin with `cli-`, made and removed.
+//! Moves and bans resources by creating and removing `cli-*` location constraints.
 //! Source: `spec/cli-pacemaker.md` §8.2.
 
 use base::dates::{DateTime, Duration};
@@ -13,134 +13,131 @@ use crate::error::AdminError;
 use crate::progress::{OnProgress, Progress};
 use crate::source::{Call, call};
 
-/// What is to be moved, and how.
+/// The arguments of a move or ban.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Move<'a> {
-    /// The resource.
     pub resource: &'a str,
-    /// The node it shall be on, or not be on; none for where it runs.
+    /// The node to move to or ban from. `None` bans the resource from its current node.
     pub node: Option<&'a str>,
-    /// Only the promoted role counts.
+    /// Apply only to the promoted role.
     pub promoted: bool,
-    /// For how long, as ISO 8601 has it; none for ever.
+    /// An ISO 8601 duration. With `None`, the constraint does not expire.
     pub lifetime: Option<&'a str>,
-    /// Also away from where it runs, whatever speaks against it.
+    /// When moving, also ban the resource from its current node.
     pub force: bool,
 }
 
-/// Which constraints of earlier moves are to go.
+/// Selects the move and ban constraints to remove.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Clear<'a> {
-    /// Those of this resource.
     pub resource: Option<&'a str>,
-    /// Those about this node.
     pub node: Option<&'a str>,
-    /// Only those whose time is over.
+    /// Remove only expired constraints.
     pub expired: bool,
-    /// Preferences for other nodes, too.
+    /// Also remove preferences for nodes other than `node`.
     pub force: bool,
 }
 
-/// Keeps a resource off a node, or off the one it runs on.
+/// Bans a resource from the given node, or from its current one.
 ///
 /// # Errors
-/// The resource or the node is not there, it is not clear which node is meant, or the change was
-/// refused.
-pub fn ban(cluster: &mut Cluster, wish: &Move<'_>, tell: OnProgress<'_>) -> Result<(), AdminError> {
-    let rsc = subject(cluster, wish.resource)?;
-    match wish.node {
+/// The resource or node does not exist, the current node is ambiguous, or the change was rejected.
+pub fn ban(
+    cluster: &mut Cluster,
+    request: &Move<'_>,
+    on_progress: OnProgress<'_>,
+) -> Result<(), AdminError> {
+    let rsc = resolve_resource(cluster, request.resource)?;
+    match request.node {
         Some(node) => {
             let node = cluster.node(node)?;
-            forbid(cluster, wish, node, tell)
+            add_ban(cluster, request, node, on_progress)
         }
-        None => ban_where_it_runs(cluster, wish, rsc, tell),
+        None => ban_where_it_runs(cluster, request, rsc, on_progress),
     }
 }
 
-/// Moves a resource to a node, or away from where it is.
+/// Moves a resource to the given node, or away from its current one.
 ///
 /// # Errors
-/// As [`ban`]; besides, it is there already, or in several places at once.
+/// As for [`ban`]. Also fails if the resource is already there or is active on several nodes.
 pub fn relocate(
     cluster: &mut Cluster,
-    wish: &Move<'_>,
-    tell: OnProgress<'_>,
+    request: &Move<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let rsc = subject(cluster, wish.resource)?;
-    let Some(node) = wish.node else { return ban_where_it_runs(cluster, wish, rsc, tell) };
+    let rsc = resolve_resource(cluster, request.resource)?;
+    let Some(node) = request.node else {
+        return ban_where_it_runs(cluster, request, rsc, on_progress);
+    };
     let node = cluster.node(node)?;
-    let name = wish.resource;
+    let name = request.resource;
     let sched = &cluster.view.sched;
     let here = cluster.places(rsc, false);
     let promotable = sched.rscs[rsc].promotable;
-    let there = if wish.promoted && promotable {
+    let there = if request.promoted && promotable {
         cluster.places(rsc, true).contains(&node)
     } else {
         here.contains(&node) && here.len() == 1
     };
-    if wish.promoted && !promotable {
-        tell(Progress::NotPromotable { resource: name.to_owned() });
+    if request.promoted && !promotable {
+        on_progress(Progress::NotPromotable { resource: name.to_owned() });
     }
     let is_single =
         matches!(sched.rscs[sched.uber(rsc)].variant, Variant::Primitive | Variant::Group);
     let is_in_several = |part: RscIx| sched.rscs[part].active.len() > 1;
     if is_single && cluster.view.parts_of(rsc).into_iter().any(is_in_several) {
-        return Err(AdminError::TooActive(name.to_owned()));
+        return Err(AdminError::MultipleActive(name.to_owned()));
     }
-    // What moves of a promotable clone is its primary.
+    // Moving a promotable clone means moving its promoted instance.
     let primaries = if promotable { cluster.places(rsc, true) } else { Vec::new() };
     let from = match (primaries.as_slice(), here.as_slice()) {
         ([from], _) | (_, [from]) => Some(*from),
         _ => None,
     };
     let to = cluster.name_of(node);
-    if there && !wish.force {
-        return Err(AdminError::ThereAlready(name.to_owned(), to));
+    if there && !request.force {
+        return Err(AdminError::AlreadyOnNode(name.to_owned(), to));
     }
-    // Earlier wishes for the resource are forgotten, and that it shall not be there.
+    // Remove earlier preferences, and any ban from the destination.
     let about = |id: &str, node: Option<&str>| id.starts_with(PREFER) || node == Some(to.as_str());
     remove(cluster, Some(name), false, &about, &mut |_| {})?;
-    prefer(cluster, wish, &to, promotable, tell)?;
-    if wish.force
+    add_preference(cluster, request, &to, promotable, on_progress)?;
+    if request.force
         && let Some(from) = from.filter(|from| *from != node)
     {
-        forbid(cluster, wish, from, tell)?;
+        add_ban(cluster, request, from, on_progress)?;
     }
     Ok(())
 }
 
-/// Removes constraints that moves and bans have made.
-///
-/// # Errors
-/// The resource or the node is not there, or the change was refused.
+/// Removes constraints created by moves and bans.
 pub fn clear(
     cluster: &mut Cluster,
     which: &Clear<'_>,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     if let Some(name) = which.resource {
-        subject(cluster, name)?;
+        resolve_resource(cluster, name)?;
     }
     let node = which.node.map(|name| cluster.node(name)).transpose()?;
     let node = node.map(|node| cluster.name_of(node));
     let about = |id: &str, of: Option<&str>| {
         node.is_none() || of == node.as_deref() || which.force && id.starts_with(PREFER)
     };
-    remove(cluster, which.resource, which.expired, &about, tell)
+    remove(cluster, which.resource, which.expired, &about, on_progress)
 }
 
-/// Keeps a resource off a node until [`let_back`]. The constraint has an id of its own, so that a ban
-/// that stands already is neither replaced nor removed; `crm_resource --clear` finds it all the same.
-///
-/// # Errors
-/// [`AdminError::Refused`].
-pub(crate) fn hold_off(
+/// Bans a resource from a node until [`lift_temporary_ban`] is called. The constraint has a
+/// distinct id, so an existing ban is neither replaced nor removed. `crm_resource --clear` still
+/// finds it.
+pub(crate) fn ban_temporarily(
     cluster: &mut Cluster,
     resource: &str,
     node: &str,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let id = held_id(resource, node);
+    let id = temporary_ban_id(resource, node);
     let constraint = Element::new("rsc_location")
         .with("id", id.as_str())
         .with("rsc", resource)
@@ -148,7 +145,7 @@ pub(crate) fn hold_off(
         .with("node", node)
         .with("score", "-INFINITY");
     put(cluster, "cib_modify", &constraint)?;
-    tell(Progress::HeldOff {
+    on_progress(Progress::TemporarilyBanned {
         constraint: id,
         resource: resource.to_owned(),
         node: node.to_owned(),
@@ -156,34 +153,30 @@ pub(crate) fn hold_off(
     Ok(())
 }
 
-/// Ends what [`hold_off`] began.
-///
-/// # Errors
-/// [`AdminError::Refused`].
-pub(crate) fn let_back(
+pub(crate) fn lift_temporary_ban(
     cluster: &mut Cluster,
     resource: &str,
     node: &str,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let id = held_id(resource, node);
+    let id = temporary_ban_id(resource, node);
     put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id.as_str()))?;
-    tell(Progress::Removed { constraint: id });
+    on_progress(Progress::Removed { constraint: id });
     Ok(())
 }
 
-fn held_id(resource: &str, node: &str) -> String {
+fn temporary_ban_id(resource: &str, node: &str) -> String {
     format!("{BAN}{resource}-on-{node}-restart")
 }
 
 const BAN: &str = "cli-ban-";
 const PREFER: &str = "cli-prefer-";
 
-/// The resource a constraint is about: the collective of an inner one.
-fn subject(cluster: &Cluster, name: &str) -> Result<RscIx, AdminError> {
+/// Finds the resource to move. A single clone instance is rejected.
+fn resolve_resource(cluster: &Cluster, name: &str) -> Result<RscIx, AdminError> {
     let rsc = cluster.resource(name)?;
     if cluster.is_instance_name(rsc, name) {
-        return Err(AdminError::Instance(name.to_owned()));
+        return Err(AdminError::CloneInstance(name.to_owned()));
     }
     Ok(rsc)
 }
@@ -197,16 +190,19 @@ fn put(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), AdminError
     }
 }
 
-/// When a constraint with a lifetime ends.
-fn end_of_life(lifetime: Option<&str>, tell: OnProgress<'_>) -> Result<Option<String>, AdminError> {
+/// Calculates and reports when a constraint with this lifetime expires.
+fn expiry_time(
+    lifetime: Option<&str>,
+    on_progress: OnProgress<'_>,
+) -> Result<Option<String>, AdminError> {
     let Some(text) = lifetime else { return Ok(None) };
-    let span = Duration::parse(text).ok_or_else(|| AdminError::Lifetime(text.to_owned()))?;
+    let span = Duration::parse(text).ok_or_else(|| AdminError::InvalidLifetime(text.to_owned()))?;
     let end = span.after(DateTime::utc(clock::now())).to_utc_text();
-    tell(Progress::Until { end: end.clone() });
+    on_progress(Progress::Until { end: end.clone() });
     Ok(Some(end))
 }
 
-/// A location constraint and the ids of its parts.
+/// A location constraint and the ids of its child elements.
 struct Location<'a> {
     id: &'a str,
     rule: String,
@@ -248,20 +244,20 @@ impl Location<'_> {
     }
 }
 
-fn forbid(
+fn add_ban(
     cluster: &mut Cluster,
-    wish: &Move<'_>,
+    request: &Move<'_>,
     node: NodeIx,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let (name, node) = (wish.resource, cluster.name_of(node));
-    let end = end_of_life(wish.lifetime, tell)?;
+    let (name, node) = (request.resource, cluster.name_of(node));
+    let end = expiry_time(request.lifetime, on_progress)?;
     let id = format!("{BAN}{name}-on-{node}");
-    tell(Progress::Banned {
+    on_progress(Progress::Banned {
         constraint: id.clone(),
         resource: name.to_owned(),
         node: node.clone(),
-        only_promoted: wish.promoted,
+        only_promoted: request.promoted,
     });
     let location = Location {
         id: &id,
@@ -271,22 +267,22 @@ fn forbid(
         resource: name,
         node: &node,
         score: "-INFINITY",
-        promoted: wish.promoted,
+        promoted: request.promoted,
     };
     put(cluster, "cib_modify", &location.element(end.as_deref()))
 }
 
-fn prefer(
+fn add_preference(
     cluster: &mut Cluster,
-    wish: &Move<'_>,
+    request: &Move<'_>,
     node: &str,
     is_promotable: bool,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let name = wish.resource;
-    let end = end_of_life(wish.lifetime, tell)?;
+    let name = request.resource;
+    let end = expiry_time(request.lifetime, on_progress)?;
     let id = format!("{PREFER}{name}");
-    // A constraint of the other form must not stay beside its successor's parts.
+    // Delete the old constraint first, so that forms with and without a rule are not merged.
     put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id.as_str()))?;
     let location = Location {
         id: &id,
@@ -296,17 +292,17 @@ fn prefer(
         resource: name,
         node,
         score: "INFINITY",
-        promoted: wish.promoted && is_promotable,
+        promoted: request.promoted && is_promotable,
     };
     put(cluster, "cib_modify", &location.element(end.as_deref()))
 }
 
-/// Bans a resource from where it runs, if that is one place.
+/// Fails unless the resource has exactly one current node.
 fn ban_where_it_runs(
     cluster: &mut Cluster,
-    wish: &Move<'_>,
+    request: &Move<'_>,
     rsc: RscIx,
-    tell: OnProgress<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let all = cluster.places(rsc, false);
     let promoted = cluster.view.sched.rscs[rsc].promotable.then(|| cluster.places(rsc, true));
@@ -314,23 +310,22 @@ fn ban_where_it_runs(
         ([node], _) | (_, Some([node])) => *node,
         (all, promoted) => {
             return Err(AdminError::Ambiguous {
-                resource: wish.resource.to_owned(),
+                resource: request.resource.to_owned(),
                 active: all.len(),
                 promoted: promoted.map(<[NodeIx]>::len),
             });
         }
     };
-    forbid(cluster, wish, node, tell)
+    add_ban(cluster, request, node, on_progress)
 }
 
-/// Removes the constraints that moves have made, of one resource or all, if `is_meant` says so of
-/// the id and the node they are about.
+/// Removes the `cli-*` constraints of one or all resources whose id and node satisfy the predicate.
 fn remove(
     cluster: &mut Cluster,
     resource: Option<&str>,
     expired: bool,
-    is_meant: &dyn Fn(&str, Option<&str>) -> bool,
-    tell: OnProgress<'_>,
+    is_selected: &dyn Fn(&str, Option<&str>) -> bool,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let cib = cluster.view.cib.clone();
     let all = cib.at(&["configuration", "constraints"]);
@@ -339,13 +334,13 @@ fn remove(
         if constraint.name() != "rsc_location"
             || !(id.starts_with(BAN) || id.starts_with(PREFER))
             || resource.is_some_and(|name| constraint.get("rsc") != Some(name))
-            || !is_meant(id, node_of(constraint))
-            || expired && !is_over(constraint)
+            || !is_selected(id, node_of(constraint))
+            || expired && !is_expired(constraint)
         {
             continue;
         }
         put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id))?;
-        tell(Progress::Removed { constraint: id.to_owned() });
+        on_progress(Progress::Removed { constraint: id.to_owned() });
     }
     Ok(())
 }
@@ -355,7 +350,7 @@ fn node_of(constraint: &Element) -> Option<&str> {
     constraint.get("node").or_else(in_rule)
 }
 
-fn is_over(constraint: &Element) -> bool {
+fn is_expired(constraint: &Element) -> bool {
     let now = clock::now();
     let end = constraint.descendants().find(|e| e.name() == "date_expression");
     let end = end

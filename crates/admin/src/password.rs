@@ -1,4 +1,4 @@
-//! Asking for a password on a terminal, without showing it, once for each run of a command.
+//! Prompts for a password on the terminal, with echo disabled.
 //!
 //! Source: `spec/cli-pacemaker.md` §4 (`CIB_passwd`).
 
@@ -7,27 +7,26 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use pacemaker_client::cib::remote::Password;
 use rustix::termios::{self, LocalModes, OptionalActions, Termios};
 
-/// The longest password that is read.
 const LEN_MAX: u64 = 1023;
 
-/// Restores the terminal, whatever happens.
-struct Quiet {
+/// Disables terminal echo until dropped.
+struct EchoGuard {
     before: Termios,
 }
 
-impl Quiet {
-    fn new() -> io::Result<Quiet> {
+impl EchoGuard {
+    fn new() -> io::Result<EchoGuard> {
         let before = termios::tcgetattr(io::stdin())?;
         let mut quiet = before.clone();
         quiet.local_modes.remove(LocalModes::ECHO);
         termios::tcsetattr(io::stdin(), OptionalActions::Flush, &quiet)?;
-        Ok(Quiet { before })
+        Ok(EchoGuard { before })
     }
 }
 
-impl Drop for Quiet {
+impl Drop for EchoGuard {
     fn drop(&mut self) {
-        // If the terminal went meanwhile there is nothing to restore.
+        // If the terminal has been closed, nothing needs restoring.
         let _ = termios::tcsetattr(io::stdin(), OptionalActions::Flush, &self.before);
     }
 }
@@ -37,7 +36,7 @@ pub fn ask() -> Option<Password> {
     if !io::stdin().is_terminal() {
         return None;
     }
-    let quiet = Quiet::new().ok()?;
+    let quiet = EchoGuard::new().ok()?;
     eprint!("Password: ");
     io::stderr().flush().ok()?;
     let mut line = String::new();

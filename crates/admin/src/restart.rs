@@ -1,7 +1,6 @@
-//! Restarting a resource: it stops with what depends on it, and all of these start again. Nothing else
-//! is touched.
+//! Restarts a resource and the resources that depend on it, and no others.
 //!
-//! What will stop is worked out on a copy of the document before anything is changed.
+//! The affected resources are determined on a copy of the CIB before anything is changed.
 //! Source: `spec/cli-pacemaker.md` §8.2.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,118 +8,156 @@ use std::iter;
 use std::time::Instant;
 
 use ecow::EcoString;
+use scheduler::PlanOptions;
 use scheduler::ids::RscIx;
 use scheduler::model::Variant;
+use scheduler::summary::Item;
 use scheduler::whatif::{self, Placement, Play};
-use status::clock;
+use status::{View, clock};
 
 use crate::cluster::Cluster;
 use crate::error::AdminError;
 use crate::moves;
 use crate::params::{self, Kind, Parameter};
 use crate::progress::{OnProgress, Progress};
-use crate::wait_idle::{self, Work};
+use crate::wait_idle::{self, IdleWatcher};
 
-/// So often in a row an idle controller was asked that has something left to do: it will not do it.
-const IDLE_ENOUGH: u32 = 20;
+/// Give up on pending actions after the controller was idle for this many consecutive polls.
+const IDLE_POLLS_MAX: u32 = 20;
 
-/// What is to be restarted.
+/// The arguments of a restart.
 pub struct Restart<'a> {
-    /// The resource.
     pub resource: &'a str,
-    /// Only where it runs on this node.
+    /// Restart only on this node.
     pub node: Option<&'a str>,
-    /// When to give up.
     pub deadline: Instant,
     /// Whether the user interrupted the command.
     pub is_interrupted: &'a dyn Fn() -> bool,
 }
 
-/// Restarts a resource, or what of it runs on a node.
+/// Restarts a resource, or its instances on one node.
 ///
 /// # Errors
-/// It does not run there, the cluster would not stop it, or something did not stop or start. What kept
-/// it from running is taken back in any case.
+/// It is not running there, the cluster would not stop it, or a resource failed to stop or start.
+/// The temporary target role or ban is reverted even on error.
 pub fn restart(
     cluster: &mut Cluster,
-    wish: &Restart<'_>,
-    tell: OnProgress<'_>,
+    request: &Restart<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let Plan { hold, before, usual, held, stops } = Plan::of(cluster, wish)?;
+    let Plan { hold, before, baseline, held, stops } = Plan::of(cluster, request)?;
     let names: Vec<String> = stops.iter().map(|(unit, _)| unit.to_string()).collect();
-    let begun = hold.begin(cluster, tell);
+    let begun = hold.begin(cluster, on_progress);
     let stopped = begun.and_then(|()| {
-        tell(Progress::Stopping { resources: names.clone() });
-        let is_left = |now: &Count, place: &Place| now.at(place) > held.at(place);
-        wait(cluster, wish, &stops, is_left, AdminError::StillRunning)
+        on_progress(Progress::Stopping { resources: names.clone() });
+        let is_pending =
+            |now: &InstanceCounts, place: &ResourceOnNode| now.at(place) > held.at(place);
+        wait(cluster, request, &stops, is_pending, AdminError::StillRunning)
     });
-    hold.end(cluster, tell)?;
+    hold.end(cluster, on_progress)?;
     stopped?;
-    tell(Progress::Starting { resources: names });
-    let is_missing = |now: &Count, (unit, _): &Place| {
-        now.in_all(unit) < before.in_all(unit).min(usual.in_all(unit))
+    on_progress(Progress::Starting { resources: names });
+    let is_missing = |now: &InstanceCounts, (unit, _): &ResourceOnNode| {
+        now.total(unit) < before.total(unit).min(baseline.total(unit))
     };
-    wait(cluster, wish, &stops, is_missing, AdminError::NotStarted)?;
-    wait_idle::until_idle(&mut cluster.source, cluster.tool, wish.deadline)
+    wait(cluster, request, &stops, is_missing, AdminError::NotStarted)?;
+    wait_idle::until_idle(&mut cluster.source, cluster.tool, request.deadline)
 }
 
-/// What a restart will do.
+/// One warning for each resource that will restart because of the configuration changes made since
+/// `cluster` was last read. Returns none if the CIB cannot be read.
+pub fn warnings(cluster: &mut Cluster) -> Vec<String> {
+    let Ok(mut changed) = cluster.source.document() else { return Vec::new() };
+    // Use the old status: the cluster may already be stopping the resources.
+    if let Some(status) = cluster.view.cib.child("status") {
+        changed.child_or_new("status").clone_from(status);
+    }
+    let before = scheduled_restarts(&cluster.view);
+    let after = scheduled_restarts(&View::new(changed, cluster.view.now, None));
+    let mut nodes: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (resource, node) in after.difference(&before) {
+        nodes.entry(resource).or_default().push(node);
+    }
+    nodes
+        .iter()
+        .map(|(resource, nodes)| format!("this restarts {resource} on {}", nodes.join(", ")))
+        .collect()
+}
+
+fn scheduled_restarts(view: &View) -> BTreeSet<ResourceOnNode> {
+    let options = PlanOptions { input: scheduler_input(view), ..PlanOptions::default() };
+    let changes = scheduler::schedule(&view.cib, options).changes;
+    let restarts = changes.iter().filter_map(|item| match item {
+        Item::Rsc(change) if change.verb == "Restart" && !change.blocked => {
+            Some((scheduler::text::base_id(&change.rsc).into(), change.from.as_deref()?.into()))
+        }
+        _ => None,
+    });
+    restarts.collect()
+}
+
+fn scheduler_input(view: &View) -> scheduler::Input {
+    let (now, local_offset) = (view.now, clock::local_offset(view.now));
+    scheduler::Input { now, local_offset, ..Default::default() }.in_cluster(&view.cib)
+}
+
+/// The predicted effect of a restart.
 struct Plan {
-    hold: Hold,
-    /// What runs now.
-    before: Count,
-    /// What runs when the cluster is left alone.
-    usual: Count,
-    /// What runs while the resource is held.
-    held: Count,
+    hold: TemporaryStop,
+    /// The current placement.
+    before: InstanceCounts,
+    /// The placement that the cluster would reach without the restart.
+    baseline: InstanceCounts,
+    /// The placement while the resource is kept stopped.
+    held: InstanceCounts,
     /// What stops, and where.
-    stops: Vec<Place>,
+    stops: Vec<ResourceOnNode>,
 }
 
 impl Plan {
-    fn of(cluster: &Cluster, wish: &Restart<'_>) -> Result<Plan, AdminError> {
-        let (hold, parts) = Hold::for_restart(cluster, wish)?;
-        let before = Count::of(&cluster.view.sched.placement());
-        let mut paper = cluster.on_paper()?;
-        let usual = outcome(&paper);
-        hold.begin(&mut paper, &mut |_| {})?;
-        paper.refresh()?;
-        let held = outcome(&paper);
+    fn of(cluster: &Cluster, request: &Restart<'_>) -> Result<Plan, AdminError> {
+        let (hold, parts) = TemporaryStop::for_restart(cluster, request)?;
+        let before = InstanceCounts::of(&cluster.view.sched.placement());
+        let mut copy = cluster.in_memory()?;
+        let baseline = outcome(&copy);
+        hold.begin(&mut copy, &mut |_| {})?;
+        copy.refresh()?;
+        let held = outcome(&copy);
         let stops = before.lost_in(&held);
         if !stops.iter().any(|(unit, _)| parts.contains(unit)) {
-            return Err(AdminError::Unstoppable(wish.resource.to_owned()));
+            return Err(AdminError::Unstoppable(request.resource.to_owned()));
         }
-        Ok(Plan { hold, before, usual, held, stops })
+        Ok(Plan { hold, before, baseline, held, stops })
     }
 }
 
-/// A resource (all instances of a clone's member together) on a node.
-type Place = (EcoString, EcoString);
+/// A resource id, without instance number, and a node name.
+type ResourceOnNode = (EcoString, EcoString);
 
-/// How many instances run where.
-struct Count(BTreeMap<Place, usize>);
+/// The number of active instances per resource and node.
+struct InstanceCounts(BTreeMap<ResourceOnNode, usize>);
 
-impl Count {
-    fn of(placement: &Placement) -> Count {
+impl InstanceCounts {
+    fn of(placement: &Placement) -> InstanceCounts {
         let mut count = BTreeMap::new();
         for (unit, places) in &placement.0 {
             for (node, _) in places {
                 *count.entry((unit.clone(), node.clone())).or_default() += 1;
             }
         }
-        Count(count)
+        InstanceCounts(count)
     }
 
-    fn at(&self, place: &Place) -> usize {
+    fn at(&self, place: &ResourceOnNode) -> usize {
         self.0.get(place).copied().unwrap_or(0)
     }
 
-    fn in_all(&self, unit: &str) -> usize {
+    fn total(&self, unit: &str) -> usize {
         self.0.iter().filter(|((other, _), _)| other == unit).map(|(_, times)| times).sum()
     }
 
-    /// The places where fewer instances run in `other`.
-    fn lost_in(&self, other: &Count) -> Vec<Place> {
+    /// The entries that have fewer instances in `other`.
+    fn lost_in(&self, other: &InstanceCounts) -> Vec<ResourceOnNode> {
         self.0
             .iter()
             .filter(|(at, times)| other.at(at) < **times)
@@ -129,65 +166,64 @@ impl Count {
     }
 }
 
-/// Where everything runs when the cluster has done what the document wants.
-fn outcome(cluster: &Cluster) -> Count {
-    let now = cluster.view.now;
-    let input =
-        scheduler::Input { now, local_offset: clock::local_offset(now), ..Default::default() };
-    let input = input.in_cluster(&cluster.view.cib);
+/// The placement after all scheduled actions have completed.
+fn outcome(cluster: &Cluster) -> InstanceCounts {
+    let input = scheduler_input(&cluster.view);
     let settled = whatif::settle(&cluster.view.cib, Play { input, brief: true, ..Play::default() });
-    Count::of(&settled.placement())
+    InstanceCounts::of(&settled.placement())
 }
 
-/// Waits until `is_left` holds nowhere; `left` makes an error of those where it stays so.
+/// Waits until `is_pending` is false for all `places`. If the cluster goes idle first, `to_error`
+/// builds the error from the remaining ones.
 fn wait(
     cluster: &mut Cluster,
-    wish: &Restart<'_>,
-    places: &[Place],
-    is_left: impl Fn(&Count, &Place) -> bool,
-    left: fn(Vec<String>) -> AdminError,
+    request: &Restart<'_>,
+    places: &[ResourceOnNode],
+    is_pending: impl Fn(&InstanceCounts, &ResourceOnNode) -> bool,
+    to_error: fn(Vec<String>) -> AdminError,
 ) -> Result<(), AdminError> {
-    let mut work = Work::watch(&cluster.source, cluster.tool, IDLE_ENOUGH)?;
+    let mut watcher = IdleWatcher::watch(&cluster.source, cluster.tool, IDLE_POLLS_MAX)?;
     loop {
-        // Whether the cluster is at work is asked first: what it does meanwhile is seen.
-        let is_over = work.is_over(&mut cluster.source)?;
+        // Check for idleness before reading the CIB, so that no final action is missed.
+        let is_finished = watcher.is_finished(&mut cluster.source)?;
         cluster.refresh()?;
-        let now = Count::of(&cluster.view.sched.placement());
+        let now = InstanceCounts::of(&cluster.view.sched.placement());
         let rest: Vec<String> = (places.iter())
-            .filter(|place| is_left(&now, place))
+            .filter(|place| is_pending(&now, place))
             .map(|(unit, node)| format!("{unit} ({node})"))
             .collect();
         if rest.is_empty() {
             return Ok(());
         }
-        if (wish.is_interrupted)() {
+        if (request.is_interrupted)() {
             return Err(AdminError::Interrupted);
         }
-        if is_over {
-            return Err(left(rest));
+        if is_finished {
+            return Err(to_error(rest));
         }
-        if Instant::now() >= wish.deadline {
-            return Err(AdminError::Unsettled(work.pending));
+        if Instant::now() >= request.deadline {
+            return Err(AdminError::Unsettled(watcher.pending));
         }
-        std::thread::sleep(wait_idle::STEP);
+        std::thread::sleep(wait_idle::POLL_INTERVAL);
     }
 }
 
-/// What keeps a resource from running until it has stopped.
-enum Hold {
-    /// A target role, by the resources that have to have it, with their own before.
+/// The temporary change that makes the cluster stop a resource.
+enum TemporaryStop {
+    /// `target-role=Stopped` on these resources, each listed with its previous value.
     Role(Vec<(String, Option<String>)>),
-    /// A constraint, which only one node heeds.
+    /// A ban, for a restart on a single node.
     Ban { resource: String, node: String },
 }
 
-impl Hold {
-    /// The way to stop what is meant and no more, and the ids of the primitives that are meant.
+impl TemporaryStop {
+    /// Chooses a change that stops only what was requested. Also returns the ids of the requested
+    /// primitives.
     fn for_restart(
         cluster: &Cluster,
-        wish: &Restart<'_>,
-    ) -> Result<(Hold, BTreeSet<EcoString>), AdminError> {
-        let name = wish.resource;
+        request: &Restart<'_>,
+    ) -> Result<(TemporaryStop, BTreeSet<EcoString>), AdminError> {
+        let name = request.resource;
         let not_running = |node| AdminError::NotRunning { resource: name.to_owned(), node };
         let rsc = cluster.configured_as(name)?;
         let sched = &cluster.view.sched;
@@ -203,9 +239,9 @@ impl Hold {
             |rsc: &RscIx| matches!(sched.rscs[*rsc].variant, Variant::Clone | Variant::Bundle);
         let whole = iter::successors(Some(rsc), |rsc| sched.rscs[*rsc].parent).filter(is_several);
         let whole = whole.last();
-        let node = match wish.node {
+        let node = match request.node {
             Some(node) => Some(cluster.name_of(cluster.node(node)?)),
-            // An instance is where it runs.
+            // Naming a clone instance selects the node that it runs on.
             None if whole.is_some() && cluster.is_instance_name(rsc, name) => {
                 let place = sched.current_node(rsc).map(|node| cluster.name_of(node));
                 Some(place.ok_or_else(|| not_running(None))?)
@@ -216,38 +252,44 @@ impl Hold {
             return Err(not_running(node));
         }
         let hold = match (whole, node) {
-            (Some(whole), Some(node)) => Hold::Ban { resource: cluster.config_id(whole), node },
-            _ => Hold::Role(own_roles(cluster, &cluster.config_id(rsc))),
+            (Some(whole), Some(node)) => {
+                TemporaryStop::Ban { resource: cluster.config_id(whole), node }
+            }
+            _ => TemporaryStop::Role(own_roles(cluster, &cluster.config_id(rsc))),
         };
         Ok((hold, parts))
     }
 
-    fn begin(&self, cluster: &mut Cluster, tell: OnProgress<'_>) -> Result<(), AdminError> {
+    fn begin(&self, cluster: &mut Cluster, on_progress: OnProgress<'_>) -> Result<(), AdminError> {
         match self {
-            Hold::Role(all) => all
-                .iter()
-                .try_for_each(|(id, _)| params::set(cluster, &target_role(id), "stopped", tell)),
-            Hold::Ban { resource, node } => moves::hold_off(cluster, resource, node, tell),
+            TemporaryStop::Role(all) => all.iter().try_for_each(|(id, _)| {
+                params::set(cluster, &target_role(id), "stopped", on_progress)
+            }),
+            TemporaryStop::Ban { resource, node } => {
+                moves::ban_temporarily(cluster, resource, node, on_progress)
+            }
         }
     }
 
-    /// Takes all back, also when something of it fails.
-    fn end(&self, cluster: &mut Cluster, tell: OnProgress<'_>) -> Result<(), AdminError> {
-        // Where the pairs are is looked up in what was read last.
+    /// Reverts all changes, continuing after errors.
+    fn end(&self, cluster: &mut Cluster, on_progress: OnProgress<'_>) -> Result<(), AdminError> {
+        // The pairs are looked up in `cluster.view`, which must be current.
         cluster.refresh()?;
         match self {
-            Hold::Role(all) => {
+            TemporaryStop::Role(all) => {
                 let mut result = Ok(());
                 for (id, old) in all {
                     let restored = match old {
-                        Some(old) => params::set(cluster, &target_role(id), old, tell),
-                        None => params::delete(cluster, &target_role(id), tell),
+                        Some(old) => params::set(cluster, &target_role(id), old, on_progress),
+                        None => params::delete(cluster, &target_role(id), on_progress),
                     };
                     result = result.and(restored);
                 }
                 result
             }
-            Hold::Ban { resource, node } => moves::let_back(cluster, resource, node, tell),
+            TemporaryStop::Ban { resource, node } => {
+                moves::lift_temporary_ban(cluster, resource, node, on_progress)
+            }
         }
     }
 }
@@ -257,7 +299,7 @@ fn target_role(id: &str) -> Parameter<'_> {
     Parameter { resource: id, kind, name: "target-role", force: true, ..Parameter::default() }
 }
 
-/// The resource, and what in it has a target role of its own, which would go before the other's.
+/// The target roles of the resource and of any descendants that override it.
 fn own_roles(cluster: &Cluster, id: &str) -> Vec<(String, Option<String>)> {
     let own = |id: &str| (id.to_owned(), params::own_value(cluster, &target_role(id)));
     let inner = cluster.configured(id).into_iter().flat_map(|element| element.descendants());
@@ -276,8 +318,8 @@ mod tests {
     use super::*;
     use crate::moves::{Move, relocate};
 
-    /// Three nodes. A group `g` of `a`, `b` and `c` and `w`, which needs `b`, run on n1; `k` holds `kk`
-    /// and `m` the promotable `s` (n1 has the primary) on all of them; `free` is not managed.
+    /// Three nodes. Group `g` (`a`, `b`, `c`) and `w` (ordered after `b`) run on n1. Clone `k` of
+    /// `kk` and promotable clone `m` of `s` run on all nodes, promoted on n1. `free` is unmanaged.
     fn cluster() -> Cluster {
         let runs = [
             ("a", "start", 1),
@@ -350,7 +392,7 @@ mod tests {
         Cluster::of_document(Arc::new(xml::parse(&text).unwrap()), "test").unwrap()
     }
 
-    /// What a restart stops: resource and node.
+    /// What a restart would stop, as "resource node".
     fn stops(resource: &str, node: Option<&str>) -> Result<Vec<String>, AdminError> {
         let (cluster, deadline) = (cluster(), Instant::now());
         let plan =
@@ -359,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_named_and_what_needs_it_stops() {
+    fn only_the_resource_and_its_dependents_stop() {
         for (resource, node, want) in [
             ("a", None, &["a n1", "b n1", "c n1", "w n1"][..]),
             ("b", None, &["b n1", "c n1", "w n1"]),
@@ -376,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_restarted_is_left_alone() {
+    fn impossible_restarts_are_rejected() {
         let elsewhere = AdminError::NotRunning { resource: "w".into(), node: Some("n2".into()) };
         assert_eq!(stops("w", Some("n2")), Err(elsewhere));
         assert_eq!(stops("free", None), Err(AdminError::Unstoppable("free".into())));
@@ -395,8 +437,8 @@ mod tests {
             };
             let before = constraints(&cluster);
             let deadline = Instant::now();
-            let wish = Restart { resource, node, deadline, is_interrupted: &|| false };
-            let (hold, _) = Hold::for_restart(&cluster, &wish).unwrap();
+            let request = Restart { resource, node, deadline, is_interrupted: &|| false };
+            let (hold, _) = TemporaryStop::for_restart(&cluster, &request).unwrap();
             hold.begin(&mut cluster, &mut |_| {}).unwrap();
             hold.end(&mut cluster, &mut |_| {}).unwrap();
             cluster.refresh().unwrap();
@@ -408,10 +450,25 @@ mod tests {
     #[test]
     fn a_forced_move_of_a_promotable_clone_takes_its_primary_along() {
         let mut cluster = cluster();
-        let wish = Move { resource: "m", node: Some("n2"), force: true, ..Move::default() };
-        relocate(&mut cluster, &wish, &mut |_| {}).unwrap();
+        let request = Move { resource: "m", node: Some("n2"), force: true, ..Move::default() };
+        relocate(&mut cluster, &request, &mut |_| {}).unwrap();
         cluster.refresh().unwrap();
         let text = cluster.view.cib.at(&["configuration", "constraints"]).unwrap().to_text();
         assert!(text.contains("cli-ban-m-on-n1") && text.contains("cli-prefer-m"), "{text}");
+    }
+
+    #[test]
+    fn a_parameter_change_warns_of_the_restarts_it_causes() {
+        for (resource, kind, expected) in [
+            ("kk", Kind::Instance, &["this restarts kk on n1, n2, n3"][..]),
+            ("c", Kind::Instance, &["this restarts c on n1"]),
+            ("c", Kind::Meta, &[]),
+            ("free", Kind::Instance, &[]),
+        ] {
+            let mut cluster = cluster();
+            let parameter = Parameter { resource, kind, name: "port", ..Parameter::default() };
+            params::set(&mut cluster, &parameter, "80", &mut |_| {}).unwrap();
+            assert_eq!(warnings(&mut cluster), expected, "{resource}");
+        }
     }
 }

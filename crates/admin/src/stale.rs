@@ -1,8 +1,8 @@
-//! Transient attributes as the document has them, apart from what the attribute managers know.
+//! Removes stale transient attributes: those that are in the CIB but unknown to the attribute
+//! managers.
 //!
-//! The managers hold these attributes and write them into the document. They forget those of a node
-//! that left; one that stays in the document all the same cannot be deleted through them, since they
-//! write nothing about what they do not know.
+//! The attribute managers drop a node's attributes when it leaves. If one remains in the CIB, it
+//! must be deleted directly, because they ignore requests to delete unknown attributes.
 
 use cib::Rc;
 use pacemaker_client::attrd::Attrd;
@@ -10,27 +10,21 @@ use xml::Element;
 
 use crate::nodes::Node;
 use crate::nvpairs::AttributeError;
-use crate::source::{Call, PATIENCE, Source, call, result_code};
+use crate::source::{Call, STARTUP_TIMEOUT, Source, call, result_code};
 
-/// One that the document has.
+/// A transient attribute in the CIB.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pair {
-    /// Its XML id.
     id: String,
-    /// Its name.
     pub(crate) name: String,
-    /// Its value.
     pub(crate) value: String,
 }
 
-/// A node's attributes in the document whose names are meant.
-///
-/// # Errors
-/// [`AttributeError::Cib`].
+/// A node's transient attributes in the CIB whose names satisfy the predicate.
 pub(crate) fn in_document(
     source: &mut Source,
     node: &Node,
-    is_meant: &dyn Fn(&str) -> bool,
+    is_selected: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<Pair>, AttributeError> {
     let quote = if node.id.contains('\'') { '"' } else { '\'' };
     let xpath = format!("//node_state[@id={quote}{}{quote}]/transient_attributes", node.id);
@@ -52,26 +46,23 @@ pub(crate) fn in_document(
         let get = |name: &str| pair.get(name).unwrap_or("").to_owned();
         Pair { id: get("id"), name: get("name"), value: get("value") }
     });
-    Ok(pairs.filter(|pair| is_meant(&pair.name)).collect())
+    Ok(pairs.filter(|pair| is_selected(&pair.name)).collect())
 }
 
-/// Removes those of a node that are meant and that no attribute manager knows. Call it before the
-/// managers are asked to delete the others: afterwards they know none.
-///
-/// # Errors
-/// [`AttributeError::Cib`], [`AttributeError::Refused`].
+/// Removes a node's matching stale attributes. Call this before deleting through the attribute
+/// manager; afterwards, all of them would look stale.
 pub fn remove(
     source: &mut Source,
     tool: &'static str,
     node: &Node,
-    is_meant: &dyn Fn(&str) -> bool,
+    is_selected: &dyn Fn(&str) -> bool,
 ) -> Result<(), AttributeError> {
-    let found = in_document(source, node, is_meant)?;
+    let found = in_document(source, node, is_selected)?;
     if found.is_empty() {
         return Ok(());
     }
     let asked = |error| AttributeError::Cib(result_code(error));
-    let mut attrd = Attrd::connect_patiently(tool, PATIENCE).map_err(asked)?;
+    let mut attrd = Attrd::connect_patiently(tool, STARTUP_TIMEOUT).map_err(asked)?;
     for pair in found {
         let known = attrd.query(&pair.name, Some(&node.name)).map_err(asked)?;
         if known.is_some_and(|values| values.iter().any(|(_, value)| value.is_some())) {

@@ -1,4 +1,4 @@
-//! Waiting until the cluster is where it was told to go.
+//! Waits until the cluster has no pending actions.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,80 +10,75 @@ use status::clock;
 use xml::Element;
 
 use crate::error::AdminError;
-use crate::source::{CibLocation, OpenMode, PATIENCE, Source, result_code};
+use crate::source::{CibLocation, OpenMode, STARTUP_TIMEOUT, Source, result_code};
 
-/// How often the cluster is asked.
-pub const STEP: Duration = Duration::from_millis(500);
-/// How long people wait who do not say how long.
+pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(3600);
-/// So often in a row the controller is idle, whatever there might be to do.
-const IDLE_ENOUGH: u32 = 4;
+/// Ignore pending actions after the controller was idle for this many consecutive polls.
+const IDLE_POLLS_MAX: u32 = 4;
 
-/// Waits until the cluster that the environment names has nothing left to do.
-///
-/// # Errors
-/// [`AdminError::Unsettled`] after that time; what keeps from asking.
-pub fn wait(location: &CibLocation, tool: &'static str, span: Duration) -> Result<(), AdminError> {
-    let deadline = Instant::now() + span;
+/// Opens the CIB and calls [`until_idle`].
+pub fn wait(
+    location: &CibLocation,
+    tool: &'static str,
+    timeout: Duration,
+) -> Result<(), AdminError> {
+    let deadline = Instant::now() + timeout;
     let mut source = location.open(tool, OpenMode::ReadOnly).map_err(AdminError::Refused)?;
     until_idle(&mut source, tool, deadline)
 }
 
-/// Waits until the designated controller is idle and the scheduler finds nothing left to do.
+/// Waits until the DC is idle and the scheduler has no actions left.
 ///
 /// # Errors
-/// As [`wait`].
+/// [`AdminError::NotIdle`] on timeout, or the error of a failed query.
 pub fn until_idle(
     source: &mut Source,
     tool: &'static str,
     deadline: Instant,
 ) -> Result<(), AdminError> {
-    let mut work = Work::watch(source, tool, IDLE_ENOUGH)?;
-    while !work.is_over(source)? {
+    let mut watcher = IdleWatcher::watch(source, tool, IDLE_POLLS_MAX)?;
+    while !watcher.is_finished(source)? {
         if Instant::now() >= deadline {
-            return Err(AdminError::Unsettled(work.pending));
+            return Err(AdminError::Unsettled(watcher.pending));
         }
-        std::thread::sleep(STEP);
+        std::thread::sleep(POLL_INTERVAL);
     }
     Ok(())
 }
 
-/// What a cluster has to do. A change may have reached the CIB and not the controller yet; on the
-/// other hand there are actions that an idle controller will never do.
-pub(crate) struct Work {
-    /// A file has none: no cluster works on it.
+/// Polls both the DC and the scheduler. Neither is enough alone: the DC may not have seen a CIB
+/// change yet, and it never executes some scheduled actions.
+pub(crate) struct IdleWatcher {
+    /// `None` if the CIB is a file.
     controller: Option<Controld>,
     idle: u32,
-    idle_enough: u32,
-    /// What was left to do when it was asked last.
+    idle_polls_max: u32,
+    /// The pending actions at the last poll.
     pub(crate) pending: Vec<String>,
 }
 
-impl Work {
-    /// Begins to watch; a controller that was idle `idle_enough` times in a row will do nothing more.
-    ///
-    /// # Errors
-    /// [`AdminError::Unasked`].
+impl IdleWatcher {
+    /// Pending actions are ignored once the DC has been idle for `idle_polls_max` consecutive
+    /// polls.
     pub(crate) fn watch(
         source: &Source,
         tool: &'static str,
-        idle_enough: u32,
-    ) -> Result<Work, AdminError> {
+        idle_polls_max: u32,
+    ) -> Result<IdleWatcher, AdminError> {
         let controller = match source.is_live() {
             true => Some(
-                Controld::connect_patiently(tool, PATIENCE)
-                    .map_err(|error| AdminError::Unasked(result_code(error)))?,
+                Controld::connect_patiently(tool, STARTUP_TIMEOUT)
+                    .map_err(|error| AdminError::ControllerRequestFailed(result_code(error)))?,
             ),
             false => None,
         };
-        Ok(Work { controller, idle: 0, idle_enough, pending: Vec::new() })
+        Ok(IdleWatcher { controller, idle: 0, idle_polls_max, pending: Vec::new() })
     }
 
-    /// Whether nothing is left to do, or nothing that the cluster will do.
-    ///
-    /// # Errors
-    /// [`AdminError::Unasked`], [`AdminError::Unread`].
-    pub(crate) fn is_over(&mut self, source: &mut Source) -> Result<bool, AdminError> {
+    /// Polls once. Returns whether the cluster has finished all actions that it is going to
+    /// execute.
+    pub(crate) fn is_finished(&mut self, source: &mut Source) -> Result<bool, AdminError> {
         let ping = self.controller.as_mut().map(|controller| {
             controller
                 .ping(None, Duration::from_secs(5))
@@ -93,18 +88,18 @@ impl Work {
         let is_idle = match ping {
             None => true,
             Some(Ok(state)) => state == "S_IDLE",
-            // No DC now: there will be an election.
+            // The cluster has no DC; an election will follow.
             Some(Err(Rc::ETIMEDOUT)) => false,
-            Some(Err(rc)) => return Err(AdminError::Unasked(rc)),
+            Some(Err(rc)) => return Err(AdminError::ControllerRequestFailed(rc)),
         };
         self.idle = if is_idle { self.idle + 1 } else { 0 };
-        self.pending = pending_actions(source.document().map_err(AdminError::Unread)?);
-        let has_given_up = source.is_live() && self.idle >= self.idle_enough;
+        self.pending = pending_actions(source.document().map_err(AdminError::ReadFailed)?);
+        let has_given_up = source.is_live() && self.idle >= self.idle_polls_max;
         Ok(is_idle && (self.pending.is_empty() || has_given_up))
     }
 }
 
-/// What the scheduler would have done now, a line each, the last first.
+/// The actions that the scheduler would plan now, one per line, highest id first.
 fn pending_actions(cib: Element) -> Vec<String> {
     let now = clock::now();
     let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };

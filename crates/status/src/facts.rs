@@ -1,4 +1,5 @@
-//! Facts that both the text and the XML display need: history, failures, attributes, bans.
+//! Extracts the data shared by text and XML output: operation history, failures, attributes and
+//! bans.
 
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::Variant;
@@ -8,24 +9,20 @@ use xml::Element;
 
 use super::{Show, View};
 
-/// A resource's history on a node.
+/// A resource's history on one node.
 pub struct ResourceHistory {
-    /// The id it is recorded under.
+    /// The id in the status section.
     pub id: String,
-    /// Nothing configured any more.
+    /// The resource is no longer configured.
     pub orphan: bool,
-    /// Failures after which it moves away.
     pub migration_threshold: i32,
-    /// Failures so far.
     pub fail_count: i32,
-    /// Time of the last failure, 0 if none.
+    /// In seconds since 1970; 0 if it has not failed.
     pub last_failure: i64,
-    /// What was done, oldest first.
+    /// Oldest first.
     pub operations: Vec<Operation>,
 }
 
-/// One recorded operation.
-#[allow(missing_docs, reason = "named as recorded")]
 pub struct Operation {
     pub call: i64,
     pub task: String,
@@ -36,11 +33,10 @@ pub struct Operation {
     pub queue_ms: Option<String>,
 }
 
-/// One failed operation.
-#[allow(missing_docs, reason = "named as recorded")]
+/// A failed operation.
 pub struct Failure {
     pub op_key: String,
-    /// The record has no key; what stands in for it is its id.
+    /// The record has no operation key, so `op_key` holds its id.
     pub no_key: bool,
     pub rsc: String,
     pub task: String,
@@ -56,7 +52,6 @@ pub struct Failure {
 }
 
 /// A constraint that keeps a resource off a node.
-#[allow(missing_docs, reason = "named as configured")]
 pub struct Ban {
     pub id: String,
     pub resource: String,
@@ -71,7 +66,7 @@ fn number(element: &Element, name: &str) -> Option<i64> {
 }
 
 impl View {
-    /// The histories of all wanted nodes, in the order of the status section.
+    /// The histories on all selected nodes, in the order of the status section.
     pub fn histories(&mut self, show: &Show) -> Vec<(NodeIx, Vec<ResourceHistory>)> {
         let cib = self.cib.clone();
         let mut all = Vec::new();
@@ -82,7 +77,7 @@ impl View {
             .filter(|e| e.name() == "node_state")
         {
             let Some(node) = self.sched.find_node(state.id(), state.get("uname")) else { continue };
-            if !self.sched.nodes[node].online || !self.wants_node(show, node) {
+            if !self.sched.nodes[node].online || !self.is_node_selected(show, node) {
                 continue;
             }
             let mut resources = Vec::new();
@@ -100,15 +95,15 @@ impl View {
     fn history(&mut self, show: &Show, node: NodeIx, entry: &Element) -> Option<ResourceHistory> {
         let id = entry.id()?;
         let rsc = self.recorded_resource(id, node)?;
-        if !self.wants_history(show, rsc) {
+        if !self.is_history_selected(show, rsc) {
             return None;
         }
         let (fail_count, last_failure) = self.sched.failcount(rsc, node, false);
         let r = &self.sched.rscs[rsc];
         let mut operations: Vec<Operation> = entry.children().filter_map(operation).collect();
-        // One that has not ended has no number yet.
+        // Pending operations have no call id yet; sort them last.
         operations.sort_by_key(|op| if op.call < 0 { i64::MAX } else { op.call });
-        // The last failure is kept beside the operation itself.
+        // A failed operation is recorded twice: also as the last failure.
         operations.dedup_by(|a, b| {
             a.call == b.call && a.task == b.task && a.interval_ms == b.interval_ms
         });
@@ -122,10 +117,10 @@ impl View {
         })
     }
 
-    /// Histories are recorded under names that instances share: naming one means all of them, and
-    /// a part of a bundle means the bundle.
-    fn wants_history(&self, show: &Show, rsc: RscIx) -> bool {
-        if self.wants_resource(show, rsc) {
+    /// Clone instances share one history id, so selecting one instance selects all. Selecting part
+    /// of a bundle selects the bundle.
+    fn is_history_selected(&self, show: &Show, rsc: RscIx) -> bool {
+        if self.is_resource_selected(show, rsc) {
             return true;
         }
         let Some(only) = &show.only_resources else { return true };
@@ -144,11 +139,12 @@ impl View {
             own = r.parent;
         }
         let bundle = self.sched.top_of(rsc, true);
-        self.sched.rscs[bundle].variant == Variant::Bundle && self.wants_resource(show, bundle)
+        self.sched.rscs[bundle].variant == Variant::Bundle
+            && self.is_resource_selected(show, bundle)
     }
 
-    /// The resource that a history is about: an instance of an anonymous clone is recorded under
-    /// the name they share.
+    /// Finds the resource for a history id. Anonymous clone instances are recorded under their
+    /// shared id.
     fn recorded_resource(&self, id: &str, node: NodeIx) -> Option<RscIx> {
         let shared = |rsc: &RscIx| {
             let r = &self.sched.rscs[*rsc];
@@ -160,7 +156,7 @@ impl View {
             .or_else(|| self.sched.rscs.ids().find(shared))
     }
 
-    /// What failed and was not cleaned up.
+    /// The failed operations that have not been cleaned up.
     pub fn failures(&self, show: &Show) -> Vec<Failure> {
         let mut failures = Vec::new();
         for failed in &self.sched.failed_ops {
@@ -179,8 +175,8 @@ impl View {
             }
             let attr = |name: &str| op.get(name).unwrap_or("").to_owned();
             let (task, interval_ms) = (attr("operation"), number(op, "interval").unwrap_or(0));
-            // A probe that finds software missing is no failure: it only rules the node out. But
-            // why a remote node is not connected is told nowhere else.
+            // A probe that finds software missing only rules out the node and is not listed. Remote
+            // connections are the exception: nothing else shows why they are down.
             if task == "monitor"
                 && interval_ms == 0
                 && matches!(failed.rc, 2 | 5)
@@ -211,7 +207,8 @@ impl View {
         failures
     }
 
-    /// The attributes of a node that people care for, with the value a ping resource expects.
+    /// A node's attributes, except internal ones: name, value, and the value that a ping resource
+    /// expects.
     pub fn attributes(&self, node: NodeIx) -> Vec<(String, String, Option<i64>)> {
         let hidden = |name: &str| {
             ["shutdown", "terminate", "standby"].contains(&name)
@@ -228,7 +225,7 @@ impl View {
         list
     }
 
-    /// What a connectivity attribute should be where its ping resource runs.
+    /// The value of a connectivity attribute when the node's ping resource reaches all hosts.
     fn expected(&self, node: NodeIx, attribute: &str) -> Option<i64> {
         for rsc in &self.sched.nodes[node].running {
             let (_, _, agent) = self.sched.agent(*rsc);
@@ -249,13 +246,13 @@ impl View {
         None
     }
 
-    /// The parameters that a resource's agent gets where the resource runs, or where nothing is known
-    /// of a node: rules decide which sets count.
+    /// A resource's parameters, with rules evaluated for its current node, or without a node if it
+    /// is stopped.
     pub fn parameters(&self, rsc: RscIx) -> Vec<(String, String)> {
         self.parameters_on(rsc, self.sched.rscs[rsc].active.first().copied())
     }
 
-    /// The parameters that a resource's agent gets on a node.
+    /// A resource's parameters, with rules evaluated for `node`.
     pub fn parameters_on(&self, rsc: RscIx, node: Option<NodeIx>) -> Vec<(String, String)> {
         let params = match node {
             Some(_) => self.sched.params(rsc, node),
@@ -264,7 +261,6 @@ impl View {
         params.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
     }
 
-    /// Location constraints that keep resources off nodes.
     pub fn bans(&self, show: &Show) -> Vec<Ban> {
         let mut bans = Vec::new();
         for constraint in
@@ -280,7 +276,7 @@ impl View {
                 && !self
                     .sched
                     .find_resource(resource)
-                    .is_some_and(|rsc| self.wants_resource(show, rsc))
+                    .is_some_and(|rsc| self.is_resource_selected(show, rsc))
             {
                 continue;
             }
@@ -305,8 +301,8 @@ impl View {
         bans
     }
 
-    /// The nodes a location constraint is about, with their scores: its own, or those for which its
-    /// rule holds now.
+    /// The nodes and scores of a location constraint: the named node, or those that its rule
+    /// currently matches.
     pub fn located(&self, constraint: &Element) -> Vec<(NodeIx, i32)> {
         let score_of = |element: &Element| {
             element.get("score").and_then(base::Score::parse).map_or(0, base::Score::value)
@@ -351,7 +347,7 @@ fn operation(entry: &Element) -> Option<Operation> {
     let interval_ms = number(entry, "interval").unwrap_or(0);
     let rc = i32::try_from(number(entry, "rc-code").unwrap_or(0)).unwrap_or(1);
     let probe = recorded == "monitor" && interval_ms == 0;
-    // Notifications say nothing of the resource; neither does a probe that found it as expected.
+    // Omit notifications, and probes that found the resource stopped.
     if recorded == "notify" || probe && rc == 7 {
         return None;
     }
@@ -372,7 +368,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_location_whose_time_is_over_is_nowhere() {
+    fn an_expired_location_matches_no_node() {
         let document = |end: &str| {
             xml::parse(&format!(
                 "<cib validate-with='pacemaker-3.9' crm_feature_set='3.16.1'><configuration>\

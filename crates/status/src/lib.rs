@@ -1,6 +1,7 @@
-//! What a cluster looks like: what to show ([`Show`]), what it is made from ([`View`]: the document
-//! and the daemons' answers), and the sections as lines ([`text`]), as XML ([`xml_view`]) and as a
-//! page ([`html`]). Nothing here asks a daemon or prints: `admin` does the asking, who calls prints.
+//! Renders the cluster status as [`text`], XML ([`xml_view`]) or [`html`].
+//!
+//! A [`View`] holds the state and [`Show`] the display options. This crate neither queries daemons
+//! nor prints: `admin` collects the state, and the caller prints the result.
 //!
 //! Source: `spec/cli-pacemaker.md` §6.
 
@@ -10,6 +11,7 @@ use pacemaker_client::brake::Notice;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Message, NodeKind, Variant};
 use scheduler::present::Style;
+use scheduler::text::{base_id, parse_op_key};
 use scheduler::{Input, Sched};
 use xml::Element;
 
@@ -24,42 +26,38 @@ pub mod resources;
 pub mod sections;
 pub mod text;
 pub mod tickets;
-pub mod words;
+pub mod wording;
 pub mod xml_resources;
 pub mod xml_view;
 
 pub use fencing::{FenceEvent, FenceState};
 pub use one_line::OneLine;
 pub use sections::Sections;
-pub use words::Words;
+pub use wording::Words;
 
-/// What to show.
+/// Display options.
 #[derive(Clone, Debug)]
 pub struct Show {
-    /// Which sections.
     pub sections: Sections,
-    /// Also resources that are not running.
+    /// Include inactive resources.
     pub inactive: bool,
-    /// Resources below their nodes.
+    /// Group resources by node.
     pub by_node: bool,
-    /// Resources counted by agent.
+    /// Show only resource counts per agent.
     pub brief: bool,
-    /// Ids, each instance, technical lines.
+    /// Show node ids, individual clone instances and technical details.
     pub detail: bool,
-    /// Descriptions of resources.
+    /// Show resource descriptions.
     pub description: bool,
-    /// Operations with their times.
+    /// Show the timing of operations.
     pub timing: bool,
-    /// What operations are under way.
+    /// Show pending operations.
     pub pending: bool,
-    /// How much of the fencing history: 0 none, 1 failures and what is pending, 2 also successes,
-    /// 3 everything.
+    /// The fencing history to show: 0 none, 1 failed and pending, 2 also successful, 3 everything.
     pub fence_level: u8,
-    /// Bans whose id begins so; empty for all.
+    /// Show only bans whose id has this prefix.
     pub ban_prefix: String,
-    /// Only these nodes.
     pub only_nodes: Option<Vec<String>>,
-    /// Only these resources.
     pub only_resources: Option<Vec<String>>,
 }
 
@@ -83,7 +81,7 @@ impl Default for Show {
 }
 
 impl Show {
-    /// What programs get unless they say otherwise.
+    /// The default for XML output.
     pub fn everything() -> Show {
         Show {
             sections: Sections::ALL,
@@ -95,70 +93,82 @@ impl Show {
     }
 }
 
-/// What only a running cluster can tell.
+/// State that comes from running daemons rather than the CIB.
 #[derive(Clone, Debug)]
 pub struct Live {
-    /// pacemakerd's state in words, and its word.
+    /// The state of pacemakerd: its description and its keyword.
     pub pacemakerd: Option<(String, String)>,
-    /// The node that was asked.
+    /// The local node's name.
     pub node: Option<String>,
-    /// The fencing history, or why it cannot be had.
+    /// The fencing history, or an error message.
     pub fencing: Result<Vec<FenceEvent>, String>,
-    /// An action that the cluster repeats in vain, and therefore more slowly.
+    /// Set while the DC is delaying retries of an action.
     pub repeated: Option<Notice>,
 }
 
-impl Live {
-    /// A line about an action that is repeated in vain.
-    pub fn repeated_words(&self, now: i64) -> Option<String> {
-        let notice = self.repeated.as_ref()?;
-        let next = match notice.until.saturating_sub(now) {
+impl View {
+    /// Describes the action whose retries the DC is delaying, with the reason if it keeps failing.
+    pub fn retry_delay_text(&self) -> Option<String> {
+        let notice = self.live.as_ref()?.repeated.as_ref()?;
+        let next = match notice.until.saturating_sub(self.now) {
             left if left > 0 => format!("next try in {left}s"),
             _ => "being tried again".to_owned(),
         };
-        Some(format!("{}; {next}", notice.story()))
+        let reason = match notice.fails.then(|| self.exit_reason(&notice.key, &notice.node)) {
+            None => String::new(),
+            Some(Some(reason)) => format!("; last exit reason: {reason}"),
+            // Some failures, such as those of notifications, are not recorded in the CIB.
+            Some(None) => format!("; for the reason, run `crm history log {}`", notice.node),
+        };
+        Some(format!("{}; {next}{reason}", notice.story()))
+    }
+
+    /// The latest exit reason recorded on `node` for the resource of an operation key.
+    fn exit_reason(&self, key: &str, node: &str) -> Option<String> {
+        let resource = base_id(parse_op_key(key)?.0);
+        let failures = self.failures(&Show::everything()).into_iter().filter(|failure| {
+            failure.node == node && base_id(&failure.rsc) == resource && !failure.reason.is_empty()
+        });
+        failures.max_by_key(|failure| failure.last_rc_change).map(|failure| failure.reason)
     }
 }
 
-/// A state to be shown.
+/// A cluster state, ready for display.
 pub struct View {
-    /// The state.
     pub sched: Sched,
-    /// The document it was read from.
     pub cib: Arc<Element>,
     /// Effective time.
     pub now: i64,
-    /// Present when the cluster was asked, not a file.
+    /// `None` unless the state is that of the local cluster.
     pub live: Option<Live>,
 }
 
 impl View {
-    /// Works out the state that a document describes.
     pub fn new(cib: Element, now: i64, live: Option<Live>) -> View {
         let cib = Arc::new(cib);
         let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
         let input = if live.is_some() { input.in_cluster(&cib) } else { input };
         let mut sched = scheduler::status(&cib, input);
-        for state in tickets::awaited(&cib) {
+        for state in tickets::without_state(&cib) {
             sched.tickets.entry(state.id().unwrap_or("").into()).or_default();
         }
         View { sched, cib, now, live }
     }
 
-    /// The words that fit the document.
+    /// The wording that matches the CIB's feature set.
     pub fn words(&self) -> Words {
         Words::of(&self.cib)
     }
 
-    /// What the scheduler had to say, in the words that fit the document.
+    /// The scheduler's messages, in the wording that matches the CIB.
     pub fn messages(&self) -> Vec<Message> {
         match self.words() {
             Words::Pacemaker2 => self.sched.messages.clone(),
-            Words::Newest => messages::in_new_words(&self.sched.messages),
+            Words::Newest => messages::in_newest_wording(&self.sched.messages),
         }
     }
 
-    /// The words and the depth for resource lines.
+    /// The formatting options for resource lines.
     pub fn style(&self, show: &Show) -> Style {
         Style {
             inactive: show.inactive,
@@ -169,7 +179,7 @@ impl View {
         }
     }
 
-    /// Names that a word for nodes stands for: itself, or what is tagged with it.
+    /// Expands a node name or tag to node names.
     pub fn nodes_of(&self, word: &str) -> Vec<String> {
         if self.sched.node_by_name(word).is_some() {
             return vec![word.to_owned()];
@@ -183,7 +193,7 @@ impl View {
             .collect()
     }
 
-    /// Ids that a word for resources stands for: itself, or what is tagged with it.
+    /// Expands a resource id or tag to resource ids.
     pub fn resources_of(&self, word: &str) -> Vec<String> {
         let tagged = self.tagged(word);
         if tagged.is_empty() { vec![word.to_owned()] } else { tagged }
@@ -197,15 +207,14 @@ impl View {
             .unwrap_or_default()
     }
 
-    /// Whether a node is to be shown.
-    pub fn wants_node(&self, show: &Show, node: NodeIx) -> bool {
+    pub fn is_node_selected(&self, show: &Show, node: NodeIx) -> bool {
         let name = &self.sched.nodes[node].name;
         show.only_nodes
             .as_ref()
             .is_none_or(|only| only.iter().any(|wanted| wanted == name.as_str()))
     }
 
-    /// Whether a resource was named itself, by its id or its base id.
+    /// Whether the resource filter names this resource, with or without its instance number.
     pub fn names_resource(&self, show: &Show, rsc: RscIx) -> bool {
         let Some(only) = &show.only_resources else { return true };
         let r = &self.sched.rscs[rsc];
@@ -213,8 +222,8 @@ impl View {
         only.iter().any(|wanted| wanted == r.id.as_str() || wanted == base)
     }
 
-    /// Whether a resource or something above or below it was named.
-    pub fn wants_resource(&self, show: &Show, rsc: RscIx) -> bool {
+    /// Whether the resource filter names this resource, an ancestor or a descendant.
+    pub fn is_resource_selected(&self, show: &Show, rsc: RscIx) -> bool {
         if show.only_resources.is_none() {
             return true;
         }
@@ -230,11 +239,11 @@ impl View {
                 return true;
             }
         }
-        self.is_below_named(show, rsc)
+        self.has_selected_ancestor(show, rsc)
     }
 
-    /// Whether it belongs to something that is asked for.
-    fn is_below_named(&self, show: &Show, rsc: RscIx) -> bool {
+    /// Whether the resource filter names an ancestor of this resource.
+    fn has_selected_ancestor(&self, show: &Show, rsc: RscIx) -> bool {
         let mut above = self.sched.rscs[rsc].parent;
         while let Some(parent) = above {
             if self.names_resource(show, parent) {
@@ -251,7 +260,7 @@ impl View {
         self.sched.current_node(launcher)
     }
 
-    /// A node's name as lists show it: with its host if it is a guest, with its id if asked for.
+    /// A node's display name. `detail` adds its id and, for a guest node, its host.
     pub fn node_name(&self, node: NodeIx, detail: bool) -> String {
         let n = &self.sched.nodes[node];
         let mut text = n.name.to_string();
@@ -269,18 +278,18 @@ impl View {
         text
     }
 
-    /// Whether a node takes part in the cluster. The CIB's manager answers long before.
+    /// Whether a node has fully joined the cluster. Its CIB manager responds well before that.
     pub fn takes_part(&self, node: &str) -> bool {
         let found = self.sched.node_by_name(node).map(|node| &self.sched.nodes[node]);
         found.is_some_and(|node| node.online && !node.pending)
     }
 
-    /// Whether a node was lost, and nobody knows that it is off.
+    /// Whether a node was lost and is not confirmed to be down.
     pub fn is_unclean(&self, node: &str) -> bool {
         self.sched.node_by_name(node).is_some_and(|node| self.sched.nodes[node].unclean)
     }
 
-    /// How many nodes take part.
+    /// The number of nodes that have fully joined.
     pub fn count_online(&self) -> usize {
         self.sched.nodes.iter().filter(|node| node.online && !node.pending).count()
     }
@@ -295,7 +304,7 @@ impl View {
     }
 }
 
-/// The resources a replica of a bundle is made of, in the order they are shown.
+/// The resources of a bundle replica, in display order.
 pub fn replica_members(replica: &scheduler::model::Replica) -> impl Iterator<Item = RscIx> {
     [replica.ip, replica.child, Some(replica.container), replica.remote].into_iter().flatten()
 }
@@ -305,7 +314,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_takes_part_once_it_is_online() {
+    fn a_node_has_joined_once_it_is_online() {
         let status = |is_there: bool, join: &str| {
             let crmd = if is_there { "online" } else { "offline" };
             let text = format!(
@@ -325,5 +334,32 @@ mod tests {
         assert_eq!(status(true, "member").count_online(), 2);
         assert_eq!(status(false, "down").count_online(), 1);
         assert!(status(false, "member").is_unclean("b") && !status(false, "down").is_unclean("a"));
+    }
+
+    #[test]
+    fn a_delayed_retry_shows_the_exit_reason_or_where_to_find_it() {
+        let cib = xml::parse(
+            "<cib validate-with='pacemaker-3.9' have-quorum='1'><configuration><crm_config/>\
+             <nodes><node id='1' uname='n1'/></nodes><resources><primitive id='db' class='ocf' \
+             provider='heartbeat' type='pgsql'/></resources><constraints/></configuration><status>\
+             <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' \
+             expected='member'><lrm id='1'><lrm_resources><lrm_resource id='db' class='ocf' \
+             provider='heartbeat' type='pgsql'><lrm_rsc_op id='db_last_failure_0' \
+             operation_key='db_start_0' operation='start' transition-key='1:1:0:x' call-id='1' \
+             rc-code='1' op-status='0' interval='0' exit-reason='no pgdata'/></lrm_resource>\
+             </lrm_resources></lrm></node_state></status></cib>",
+        )
+        .unwrap();
+        for (notice, end) in [
+            ("108 8 5 1 n1 db_start_0", "; last exit reason: no pgdata"),
+            ("108 8 5 1 n1 db:0_pre_notify_demote_0", "; last exit reason: no pgdata"),
+            ("108 8 5 1 n2 db_start_0", "`crm history log n2`"),
+            ("108 8 5 0 n1 db_start_0", "; next try in 8s"),
+        ] {
+            let repeated = Notice::parse(notice);
+            let live = Live { pacemakerd: None, node: None, fencing: Ok(Vec::new()), repeated };
+            let text = View::new(cib.clone(), 100, Some(live)).retry_delay_text().unwrap();
+            assert!(text.ends_with(end), "{text}");
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! What the scheduler has to say of a document, in the words of a version.
+//! Converts scheduler messages to the wording of newer Pacemaker releases.
 
 use scheduler::model::{Matter, Message};
 
@@ -6,14 +6,14 @@ const NO_FENCING: &str = "Resource start-up disabled since no fencing resources 
      some or disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need fencing to ensure \
      data integrity.";
 
-/// What the scheduler found, in the words of newer versions: three messages of old are one.
-pub fn in_new_words(messages: &[Message]) -> Vec<Message> {
+/// Newer releases merge the three messages about missing fence devices into one.
+pub fn in_newest_wording(messages: &[Message]) -> Vec<Message> {
     let mut new = Vec::with_capacity(messages.len());
-    let mut is_said = false;
+    let mut is_emitted = false;
     for message in messages {
         let mut message = message.clone();
         if message.matter == Matter::NoFencing {
-            if std::mem::replace(&mut is_said, true) {
+            if std::mem::replace(&mut is_emitted, true) {
                 continue;
             }
             NO_FENCING.clone_into(&mut message.text);

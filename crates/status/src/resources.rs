@@ -1,4 +1,4 @@
-//! Resources as lines: the whole list, filtered lists, counts by agent, what runs on a node.
+//! Renders resources as text: full or filtered lists, counts per agent, and lists per node.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use scheduler::present::Line;
 use super::{Show, View, replica_members};
 
 impl View {
-    /// Whether a resource belongs into the list of running ones, nodes considered.
+    /// Whether a resource is active on a selected node.
     fn is_shown_active(&self, show: &Show, rsc: RscIx) -> bool {
         if !self.sched.is_active(rsc, false) {
             return false;
@@ -18,15 +18,14 @@ impl View {
             return true;
         }
         self.parts_of(rsc).into_iter().any(|leaf| {
-            self.sched.rscs[leaf].active.iter().any(|node| self.wants_node(show, *node))
+            self.sched.rscs[leaf].active.iter().any(|node| self.is_node_selected(show, *node))
         })
     }
 
-    /// The items of the resource list.
     pub fn resource_items(&self, show: &Show, level: usize) -> Vec<Line> {
         let mut lines = Vec::new();
         if show.brief && !show.by_node {
-            lines.extend(self.brief_items(&self.plain_top(show), level, show.inactive));
+            lines.extend(self.brief_items(&self.top_level_primitives(show), level, show.inactive));
         }
         for rsc in self.sched.top.iter().copied() {
             let r = &self.sched.rscs[rsc];
@@ -34,7 +33,7 @@ impl View {
             if r.removed && !self.sched.is_active(rsc, false) {
                 continue;
             }
-            // Below the nodes everything that runs was shown already.
+            // When grouping by node, active resources have already been listed.
             let complete = self.sched.is_active(rsc, true);
             if show.by_node {
                 let partially = self.sched.is_active(rsc, false) && !complete;
@@ -50,27 +49,28 @@ impl View {
             {
                 continue;
             }
-            if self.wants_resource(show, rsc) {
+            if self.is_resource_selected(show, rsc) {
                 lines.extend(self.resource_lines(rsc, level, show));
             }
         }
         lines
     }
 
-    /// Primitives that are part of nothing.
-    fn plain_top(&self, show: &Show) -> Vec<RscIx> {
+    /// The selected top-level primitives.
+    fn top_level_primitives(&self, show: &Show) -> Vec<RscIx> {
         let top = self.sched.top.iter().copied();
         top.filter(|rsc| {
-            self.sched.rscs[*rsc].variant == Variant::Primitive && self.wants_resource(show, *rsc)
+            self.sched.rscs[*rsc].variant == Variant::Primitive
+                && self.is_resource_selected(show, *rsc)
         })
         .collect()
     }
 
-    /// The lines of one resource, restricted to what was named.
+    /// The lines of one resource, after applying the resource filter.
     pub fn resource_lines(&self, rsc: RscIx, level: usize, show: &Show) -> Vec<Line> {
         let style = self.style(show);
         let r = &self.sched.rscs[rsc];
-        let whole = self.names_resource(show, rsc) || self.above_is_named(show, rsc);
+        let whole = self.names_resource(show, rsc) || self.has_selected_ancestor(show, rsc);
         match r.variant {
             Variant::Group if show.brief && whole => {
                 let mut lines = self.sched.lines_of(rsc, level, style);
@@ -87,12 +87,12 @@ impl View {
                         .any(|below| self.names_resource(show, below))
                 };
                 let children: Vec<RscIx> = r.children.iter().copied().filter(named).collect();
-                // An inner resource named by its base id means every instance: the usual lists.
+                // An id without instance number selects all instances, so use the normal layout.
                 let by_base = children.len() == r.children.len();
                 if by_base && !show.detail {
                     return self.sched.lines_of(rsc, level, style);
                 }
-                self.header_and(rsc, level, children, show)
+                self.header_and_children(rsc, level, children, show)
             }
             Variant::Group if !whole => {
                 let children: Vec<RscIx> = r
@@ -101,7 +101,7 @@ impl View {
                     .copied()
                     .filter(|child| self.names_resource(show, *child))
                     .collect();
-                self.header_and(rsc, level, children, show)
+                self.header_and_children(rsc, level, children, show)
             }
             Variant::Primitive | Variant::Group | Variant::Clone | Variant::Bundle => {
                 self.on_wanted_nodes(rsc, self.sched.lines_of(rsc, level, style), show)
@@ -109,19 +109,19 @@ impl View {
         }
     }
 
-    /// The lines of a resource without what they say of nodes nobody asked for.
+    /// Applies the node filter to a resource's lines.
     fn on_wanted_nodes(&self, rsc: RscIx, lines: Vec<Line>, show: &Show) -> Vec<Line> {
         let Some(only) = &show.only_nodes else { return lines };
         let r = &self.sched.rscs[rsc];
         if r.variant == Variant::Bundle {
-            // One line a replica follows the heading.
+            // The heading is followed by one line per replica.
             let here = |at: usize| {
                 let Some(replica) = at.checked_sub(1).and_then(|at| r.bundle.replicas.get(at))
                 else {
                     return true;
                 };
                 let active = &self.sched.rscs[replica.container].active;
-                active.is_empty() || active.iter().any(|node| self.wants_node(show, *node))
+                active.is_empty() || active.iter().any(|node| self.is_node_selected(show, *node))
             };
             return lines
                 .into_iter()
@@ -136,18 +136,13 @@ impl View {
             .collect()
     }
 
-    fn above_is_named(&self, show: &Show, rsc: RscIx) -> bool {
-        let mut above = self.sched.rscs[rsc].parent;
-        while let Some(parent) = above {
-            if self.names_resource(show, parent) {
-                return true;
-            }
-            above = self.sched.rscs[parent].parent;
-        }
-        show.only_resources.is_none()
-    }
-
-    fn header_and(&self, rsc: RscIx, level: usize, children: Vec<RscIx>, show: &Show) -> Vec<Line> {
+    fn header_and_children(
+        &self,
+        rsc: RscIx,
+        level: usize,
+        children: Vec<RscIx>,
+        show: &Show,
+    ) -> Vec<Line> {
         let style = self.style(show);
         let mut lines = self.sched.lines_of(rsc, level, style);
         lines.truncate(1);
@@ -174,7 +169,7 @@ impl View {
             if members.is_empty() {
                 continue;
             }
-            // A single replica needs no heading, but its members stay one level deeper.
+            // A single replica has no heading, but its members keep their indentation.
             if replicas.len() > 1 {
                 lines.push(Line::plain(level + 1, format!("Replica[{}]", replica.index)));
             }
@@ -227,10 +222,11 @@ impl View {
         }
     }
 
-    /// What runs on a node, for the display by node.
+    /// The resources active on a node, for grouping by node.
     pub fn running_items(&self, node: NodeIx, show: &Show, level: usize) -> Vec<Line> {
         let running = self.sched.nodes[node].running.iter().copied();
-        let running: Vec<RscIx> = running.filter(|rsc| self.wants_resource(show, *rsc)).collect();
+        let running: Vec<RscIx> =
+            running.filter(|rsc| self.is_resource_selected(show, *rsc)).collect();
         if show.brief {
             let mut counts: BTreeMap<String, usize> = BTreeMap::new();
             for rsc in running {

@@ -1,10 +1,9 @@
-//! The sections of the status display and the language that selects them (`--include`).
+//! The sections of the status display, and their selection with `--include` and `--exclude`.
 
-/// A set of sections.
+/// A bit set of sections.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Sections(u32);
 
-#[allow(missing_docs, reason = "named as the words of --include")]
 impl Sections {
     pub const STACK: Sections = Sections(1);
     pub const DC: Sections = Sections(1 << 1);
@@ -20,7 +19,7 @@ impl Sections {
     pub const FAILURES: Sections = Sections(1 << 11);
     pub const FENCE_FAILED: Sections = Sections(1 << 12);
     pub const FENCE_PENDING: Sections = Sections(1 << 13);
-    pub const FENCE_WORKED: Sections = Sections(1 << 14);
+    pub const FENCE_SUCCEEDED: Sections = Sections(1 << 14);
     pub const TICKETS: Sections = Sections(1 << 15);
     pub const BANS: Sections = Sections(1 << 16);
 
@@ -29,7 +28,7 @@ impl Sections {
     pub const SUMMARY: Sections =
         Sections(Self::STACK.0 | Self::DC.0 | Self::TIMES.0 | Self::COUNTS.0 | Self::MAINT_MODE.0);
     pub const FENCING: Sections =
-        Sections(Self::FENCE_FAILED.0 | Self::FENCE_PENDING.0 | Self::FENCE_WORKED.0);
+        Sections(Self::FENCE_FAILED.0 | Self::FENCE_PENDING.0 | Self::FENCE_SUCCEEDED.0);
     pub const DEFAULT: Sections = Sections(
         Self::SUMMARY.0
             | Self::NODES.0
@@ -40,7 +39,7 @@ impl Sections {
     );
 }
 
-/// All words, in the order `--include=list` shows them.
+/// Section names, in the order of `--include=list`.
 const WORDS: &[(&str, Sections)] = &[
     ("attributes", Sections::ATTRIBUTES),
     ("bans", Sections::BANS),
@@ -51,7 +50,7 @@ const WORDS: &[(&str, Sections)] = &[
     ("fencing", Sections::FENCING),
     ("fencing-failed", Sections::FENCE_FAILED),
     ("fencing-pending", Sections::FENCE_PENDING),
-    ("fencing-succeeded", Sections::FENCE_WORKED),
+    ("fencing-succeeded", Sections::FENCE_SUCCEEDED),
     ("maint-mode", Sections::MAINT_MODE),
     ("nodes", Sections::NODES),
     ("operations", Sections::OPERATIONS),
@@ -64,31 +63,27 @@ const WORDS: &[(&str, Sections)] = &[
 ];
 
 impl Sections {
-    /// Whether any of these is in the set.
+    /// Whether any section of `other` is in the set.
     pub fn has(self, other: Sections) -> bool {
         self.0 & other.0 != 0
     }
 
-    /// With these as well.
     pub fn with(self, other: Sections) -> Sections {
         Sections(self.0 | other.0)
     }
 
-    /// Without these.
     pub fn without(self, other: Sections) -> Sections {
         Sections(self.0 & !other.0)
     }
 
-    /// With these if they were not in it, without them if they were.
     pub fn toggled(self, other: Sections) -> Sections {
         if self.has(other) { self.without(other) } else { self.with(other) }
     }
 
-    /// Applies the words of an `--include` (or `--exclude`) to the set; `bans:PREFIX` also says
-    /// which bans.
+    /// Applies the argument of `--include` or `--exclude`. `bans:PREFIX` also sets the ban prefix.
     ///
     /// # Errors
-    /// The message for an unknown word, which is also the answer to `list`.
+    /// For an unknown section or `list`, a message that lists the valid sections.
     pub fn apply(
         self,
         option: &str,
@@ -153,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_change_the_set_from_left_to_right() {
+    fn section_names_apply_from_left_to_right() {
         let mut prefix = String::new();
         let mut apply =
             |set: Sections, option, words| set.apply(option, words, Sections::DEFAULT, &mut prefix);

@@ -1,4 +1,4 @@
-//! The sections as lists of lines. Source: `spec/cli-pacemaker.md` §6.3–6.6.
+//! Renders the status as text. Source: `spec/cli-pacemaker.md` §6.3–6.6.
 
 use base::text::shown_lines;
 use scheduler::present::{About, Line};
@@ -7,11 +7,10 @@ use super::facts::Failure;
 use super::{FenceEvent, FenceState, Sections, Show, View, Words};
 use crate::clock::{ctime, iso_local};
 
-/// A part of the display.
 pub enum Block {
     /// A title and its items; the items start at level 1.
     List(String, Vec<Line>),
-    /// Text as it is.
+    /// Text that is printed verbatim.
     Plain(String),
 }
 
@@ -19,7 +18,7 @@ fn item(level: usize, text: impl Into<String>) -> Line {
     Line::plain(level, text)
 }
 
-/// All blocks as text, a blank line between them.
+/// Joins the blocks with blank lines.
 pub fn render(blocks: &[Block]) -> String {
     let mut out = String::new();
     for (at, block) in blocks.iter().enumerate() {
@@ -39,7 +38,7 @@ pub fn render(blocks: &[Block]) -> String {
 }
 
 impl View {
-    /// The display in the order people know.
+    /// The selected sections, in upstream's order.
     pub fn blocks(&mut self, show: &Show) -> Vec<Block> {
         let mut blocks = Vec::new();
         self.summary(show, &mut blocks);
@@ -70,7 +69,7 @@ impl View {
             let operations = show.sections.has(Sections::OPERATIONS);
             let title = if operations { "Operations" } else { "Migration Summary" };
             let items = self.history_items(show, operations);
-            // Who has heard of no node has nothing to sum up.
+            // Omit an empty summary if the status section has no nodes.
             let has_status = self.cib.child("status").is_some_and(|status| !status.is_leaf());
             if !items.is_empty() || !operations && has_status {
                 blocks.push(Block::List(title.into(), items));
@@ -95,7 +94,7 @@ impl View {
         blocks
     }
 
-    /// The designated controller's version, as the cluster recorded it.
+    /// The DC's version, as recorded in the CIB.
     pub fn dc_version(&self) -> String {
         let version = self.sched.options.dc_version.as_ref();
         version.map_or_else(|| "unknown".to_owned(), ToString::to_string)
@@ -170,7 +169,7 @@ impl View {
             items.push(item(1, text));
         }
         if show.sections.has(Sections::SUMMARY) {
-            let words = self.live.as_ref().and_then(|live| live.repeated_words(self.now));
+            let words = self.retry_delay_text();
             items.extend(words.map(|words| item(1, format!("Slowed down: {words}"))));
         }
         push_list(blocks, "Cluster Summary", items);
@@ -227,7 +226,7 @@ impl View {
         if show.only_nodes.is_none() {
             return self.sched.node_lines(1);
         }
-        // The lists hold only wanted names; lists that become empty go.
+        // Keep only the selected nodes, and drop lists that become empty.
         let is_wanted = |name: &str| {
             show.only_nodes.as_ref().is_some_and(|only| only.iter().any(|wanted| wanted == name))
         };
@@ -237,7 +236,7 @@ impl View {
     fn nodes_in_full(&self, show: &Show) -> Vec<Line> {
         let mut lines = Vec::new();
         for node in
-            self.sched.node_order.iter().copied().filter(|node| self.wants_node(show, *node))
+            self.sched.node_order.iter().copied().filter(|node| self.is_node_selected(show, *node))
         {
             let mut text = format!(
                 "{} {}: {}",
@@ -257,7 +256,7 @@ impl View {
                 continue;
             }
             let below = self.running_items(node, show, 3);
-            // A guest is there when its host is.
+            // Omit offline guest nodes that have no resources to show.
             if self.sched.is_guest(node) && !self.sched.nodes[node].online && below.is_empty() {
                 continue;
             }
@@ -274,7 +273,7 @@ impl View {
     fn attribute_items(&self, show: &Show) -> Vec<Line> {
         let mut lines = Vec::new();
         for node in self.sched.node_order.iter().copied() {
-            if !self.sched.nodes[node].online || !self.wants_node(show, node) {
+            if !self.sched.nodes[node].online || !self.is_node_selected(show, node) {
                 continue;
             }
             let attributes = self.attributes(node);
@@ -416,7 +415,7 @@ impl View {
                 }
             }
             Ok(events) => {
-                if show.fence_level >= 2 && show.sections.has(Sections::FENCE_WORKED) {
+                if show.fence_level >= 2 && show.sections.has(Sections::FENCE_SUCCEEDED) {
                     let worked = wanted(events, show, |state| state == FenceState::Success);
                     push_list(blocks, "Fencing History", fence_items(&worked, show));
                 }
@@ -446,7 +445,7 @@ fn wanted<'a>(
     let mut kept: Vec<&FenceEvent> =
         events.iter().filter(|event| state(event.state)).filter(of_node).collect();
     if show.fence_level < 2 {
-        // Of each flavour (what, whom, how it ended) only the newest: the history is newest first.
+        // Keep only the newest of equivalent events. The history is sorted newest first.
         let mut seen = Vec::new();
         kept.retain(|event| {
             let flavour = (&event.action, &event.target, &event.client, &event.origin, event.state);
@@ -462,7 +461,6 @@ fn fence_items(events: &[&FenceEvent], show: &Show) -> Vec<Line> {
     events.iter().map(|event| item(1, fence_text(event, show.fence_level >= 2))).collect()
 }
 
-/// An act of fencing in a sentence.
 pub fn fence_text(event: &FenceEvent, full: bool) -> String {
     let action = match event.action.as_str() {
         "off" => "turning off",
@@ -484,7 +482,7 @@ pub fn fence_text(event: &FenceEvent, full: bool) -> String {
     )
 }
 
-/// A failed action in a sentence, or with `technical` as a record.
+/// Describes a failed action as a sentence or, with `technical`, as `key=value` fields.
 pub fn failure_text(failure: &Failure, technical: bool, words: Words) -> String {
     let result = words.exit(failure.rc);
     if technical {
@@ -507,7 +505,7 @@ pub fn failure_text(failure: &Failure, technical: bool, words: Words) -> String 
     }
     let mut text = failure.rsc.clone();
     if failure.interval_ms > 0 {
-        text.push_str(&format!(" {}-interval", readable(failure.interval_ms)));
+        text.push_str(&format!(" {}-interval", format_duration(failure.interval_ms)));
     }
     text.push_str(&format!(" {} on {} ", failure.task, failure.node));
     if failure.status == 0 {
@@ -525,14 +523,14 @@ pub fn failure_text(failure: &Failure, technical: bool, words: Words) -> String 
     if let Some(at) = failure.last_rc_change {
         text.push_str(&format!(" at {}", ctime(at)));
         if failure.exec_ms > 0 {
-            text.push_str(&format!(" after {}", readable(failure.exec_ms)));
+            text.push_str(&format!(" after {}", format_duration(failure.exec_ms)));
         }
     }
     text
 }
 
-/// Milliseconds for people: `76ms`, `20.003s`, `1m30s`.
-pub fn readable(ms: i64) -> String {
+/// Formats a duration: `76ms`, `20.003s`, `1m30s`.
+pub fn format_duration(ms: i64) -> String {
     let (days, hours, minutes) = (ms / 86_400_000, ms / 3_600_000 % 24, ms / 60_000 % 60);
     let (seconds, rest) = (ms / 1000 % 60, ms % 1000);
     let mut text = String::new();

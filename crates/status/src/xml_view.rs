@@ -1,4 +1,4 @@
-//! The sections as XML. Source: `spec/cli-pacemaker.md` §6.7.
+//! Renders the status as XML. Source: `spec/cli-pacemaker.md` §6.7.
 
 use scheduler::ids::NodeIx;
 use scheduler::model::NodeKind;
@@ -10,7 +10,7 @@ use super::{FenceEvent, FenceState, Sections, Show, View};
 use crate::clock::{ctime, iso_local};
 
 impl View {
-    /// The sections that were asked for, in the order of the schema.
+    /// The selected sections, in schema order.
     pub fn elements(&mut self, show: &Show) -> Vec<Element> {
         let mut list = Vec::new();
         let summary = self.summary_xml(show);
@@ -19,8 +19,12 @@ impl View {
         }
         if show.sections.has(Sections::NODES) {
             let mut nodes = Element::new("nodes");
-            for node in
-                self.sched.node_order.iter().copied().filter(|node| self.wants_node(show, *node))
+            for node in self
+                .sched
+                .node_order
+                .iter()
+                .copied()
+                .filter(|node| self.is_node_selected(show, *node))
             {
                 nodes.push(self.node_xml(node, show));
             }
@@ -178,7 +182,8 @@ impl View {
             element.set("id_as_resource", self.sched.rscs[launcher].id.as_str());
         }
         if show.by_node {
-            for rsc in n.running.iter().copied().filter(|rsc| self.wants_resource(show, *rsc)) {
+            for rsc in n.running.iter().copied().filter(|rsc| self.is_resource_selected(show, *rsc))
+            {
                 element.push(self.primitive_xml(rsc, Some(node), show));
             }
         }
@@ -190,7 +195,7 @@ impl View {
         for node in self.sched.node_order.iter().copied() {
             let n = &self.sched.nodes[node];
             let attributes = self.attributes(node);
-            if !n.online || !self.wants_node(show, node) || attributes.is_empty() {
+            if !n.online || !self.is_node_selected(show, node) || attributes.is_empty() {
                 continue;
             }
             let mut element = Element::new("node").with("name", n.name.as_str());
@@ -269,7 +274,7 @@ impl View {
                 .with("call", failure.call)
                 .with("status", self.words().status(failure.status));
             if let Some(at) = failure.last_rc_change {
-                // Without its time nothing is known of its course.
+                // These attributes are written only if the record has a time stamp.
                 element = element
                     .with("last-rc-change", iso_local(at))
                     .with("queued", failure.queue_ms.to_string())
@@ -293,7 +298,7 @@ impl View {
             Ok(events) => {
                 for event in events {
                     let section = match event.state {
-                        FenceState::Success => Sections::FENCE_WORKED,
+                        FenceState::Success => Sections::FENCE_SUCCEEDED,
                         FenceState::Failed => Sections::FENCE_FAILED,
                         FenceState::Pending => Sections::FENCE_PENDING,
                     };
@@ -338,7 +343,6 @@ impl View {
     }
 }
 
-/// One act of fencing as XML.
 pub fn fence_event_xml(event: &FenceEvent) -> Element {
     let state = match event.state {
         FenceState::Success => "success",

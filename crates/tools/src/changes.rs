@@ -1,4 +1,4 @@
-//! `quorate changes` and `quorate undo`: what was changed in the configuration, and taking it back.
+//! `quorate changes` and `quorate undo`: list and undo configuration changes.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::change::CommitError;
 use admin::plan;
 use admin::source::{CibLocation, OpenMode, Source};
-use admin::undo::{UndoError, describe, last_by_hand, number, summarize, undo, version_of};
+use admin::undo::{UndoError, describe, last_manual_change, number, summarize, undo, version_of};
 use base::options::{Parsed, Table, flag, value};
 use base::{CrmExit, Json};
 use cib::journal::{Journal, Walk};
@@ -21,11 +21,11 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 const CHANGES: Table = Table {
     tool: "quorate changes",
-    summary: "list the last changes of the configuration: when, who, with which command, what",
+    summary: "list recent configuration changes with their time, user and command",
     usage: "",
     groups: &[],
     options: &[
-        value("number", 'n', "N", "", "So many at most (default 20)"),
+        value("number", 'n', "N", "", "Show at most N changes (default 20)"),
         flag("json", 'j', "", "Print JSON"),
     ],
     formats: &[],
@@ -34,24 +34,26 @@ const CHANGES: Table = Table {
 
 const UNDO: Table = Table {
     tool: "quorate undo",
-    summary: "take a change of the configuration back; what was changed after it stays",
-    usage: "[CHANGE]",
+    summary: "undo a configuration change, keeping later changes",
+    usage: "[--plan] [CHANGE]",
     groups: &[],
-    options: &[],
+    options: &[flag(
+        "plan",
+        ' ',
+        "",
+        "Show what would change, but change nothing (must come first)",
+    )],
     formats: &[],
-    notes: "CHANGE is the number that `quorate changes` gives it, without one the last that an\n\
-            administrator made.\n\
-            Taking back what was taken back does it again.\n",
+    notes: "CHANGE is a number from `quorate changes`. The default is the last change made by\n\
+            an administrator. To redo a change, undo its undo.\n",
 };
 
-/// The applet `changes`.
 pub fn changes(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&CHANGES, args, |parsed, out| list(location, parsed, out))
 }
 
-/// The applet `undo`.
 pub fn undo_one(location: &CibLocation, args: &[String]) -> i32 {
-    output::run(&UNDO, args, |parsed, out| take_back(location, parsed, out))
+    output::run(&UNDO, args, |parsed, out| undo_change(location, parsed, out))
 }
 
 fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
@@ -59,14 +61,14 @@ fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
         |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
     let source = location.open("quorate", mode).map_err(unreadable)?;
     if !source.is_local() && !plan::is_dry_run(location) {
-        let message = "changes are kept by the nodes of a cluster: run this on one of them, \
-                       without CIB_file, CIB_shadow and CIB_server";
+        let message = "the change journal is stored on the cluster nodes: run this command on a \
+                       node, without CIB_file, CIB_shadow and CIB_server";
         return Err(Fail::new(CrmExit::Usage, message));
     }
     Ok(source)
 }
 
-/// The journal up to the present document, and that.
+/// Waits for the journal to catch up with the CIB, and returns both.
 fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
     let store = Store::new(DIRECTORY.path(), None);
     for left in (0..TRIES).rev() {
@@ -74,46 +76,47 @@ fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
             |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
         let now = source.document().map_err(unreadable)?;
         match store.journal() {
-            // Not all that changes is kept: in the end the right epoch has to do.
+            // Not every update is journaled, so on the last attempt a matching epoch is enough.
             Some(journal) if journal.has_all_of(&now) || left == 0 && journal.is_up_to(&now) => {
                 return Ok((journal, now));
             }
             Some(_) => sleep(PAUSE),
             None if std::fs::read(format!("{DIRECTORY}/changes.xml")).is_ok() => {
                 let message = format!(
-                    "{DIRECTORY}/changes.xml is damaged: the next change of the configuration begins \
-                     a new one"
+                    "{DIRECTORY}/changes.xml is damaged: the next configuration change starts a \
+                     new journal"
                 );
                 return Err(Fail::new(CrmExit::Noinput, message));
             }
             None => {
                 let message = format!(
-                    "There is no journal of changes in {DIRECTORY} that this user can read: root \
-                     and hacluster can, once something was changed"
+                    "Cannot read the change journal in {DIRECTORY}. It is created by the first \
+                     configuration change, and only root and hacluster can read it"
                 );
                 return Err(Fail::new(CrmExit::Noinput, message));
             }
         }
     }
-    let message = "The configuration changes all the time: its journal is always behind";
+    let message = "The change journal has not caught up with ongoing changes: try again later";
     Err(Fail::new(CrmExit::Tempfail, message))
 }
 
 fn steps<'a>(journal: &'a Journal, now: &Element) -> Result<Walk<'a>, Fail> {
-    let behind = |_| Fail::new(CrmExit::Tempfail, "The journal of changes is behind: try again");
+    let behind =
+        |_| Fail::new(CrmExit::Tempfail, "The change journal is not up to date yet: try again");
     journal.walk(now).map_err(behind)
 }
 
 fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    let most = match parsed.value("number") {
+    let limit = match parsed.value("number") {
         None => 20,
-        Some(word) => word
-            .parse()
-            .map_err(|_| Fail::usage(format!("`{word}` is no number of changes (--number)")))?,
+        Some(word) => word.parse().map_err(|_| {
+            Fail::usage(format!("invalid value `{word}` for --number: expected a number"))
+        })?,
     };
     let (journal, now) = journal(&mut open(location, OpenMode::ReadOnly)?)?;
     let mut all = Vec::new();
-    for step in steps(&journal, &now)?.take(most) {
+    for step in steps(&journal, &now)?.take(limit) {
         let change = step.change;
         if parsed.has("json") {
             let what = describe(&step.before, &step.after);
@@ -144,28 +147,39 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(CrmExit::Ok)
 }
 
-fn take_back(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+    // A leading `--plan` has already been removed by the caller.
+    if parsed.has("plan") {
+        return Err(Fail::usage("--plan must come first: quorate undo --plan [CHANGE]"));
+    }
     let mut source = open(location, OpenMode::ReadWrite)?;
     let (journal, now) = journal(&mut source)?;
     let version = match parsed.rest.as_slice() {
-        [] => last_by_hand(&journal).ok_or_else(|| {
-            Fail::new(CrmExit::Nosuch, "This node keeps no change that somebody made".to_owned())
+        [] => last_manual_change(&journal).ok_or_else(|| {
+            Fail::new(CrmExit::Nosuch, "No user changes are recorded on this node".to_owned())
         })?,
         [word] => version_of(word).ok_or_else(|| {
-            Fail::usage(format!("`{word}` is no change: `quorate changes` gives their numbers"))
+            Fail::usage(format!("invalid change number `{word}`: see `quorate changes`"))
         })?,
-        [_, more, ..] => return Err(Fail::usage(format!("what about `{more}`? One at a time"))),
+        [_, more, ..] => {
+            return Err(Fail::usage(format!(
+                "unexpected argument `{more}`: undo one change at a time"
+            )));
+        }
     };
     let step = steps(&journal, &now)?.find(|step| step.change.version == version);
     let left = undo(&mut source, &journal, version).map_err(|error| {
         let exit = match &error {
-            UndoError::Unknown(_) | UndoError::Broken(_) => CrmExit::Nosuch,
-            UndoError::Behind => CrmExit::Tempfail,
+            UndoError::Unknown(_) | UndoError::JournalGap(_) => CrmExit::Nosuch,
+            UndoError::JournalBehind => CrmExit::Tempfail,
             UndoError::Commit(_) => CrmExit::Error,
         };
         let mut message = error.to_string();
         if let UndoError::Commit(CommitError::Conflicts(all)) = &error {
-            message = format!("Change {} was built upon; nothing was undone:", number(version));
+            message = format!(
+                "Change {} conflicts with later changes; nothing was undone:",
+                number(version)
+            );
             for conflict in all {
                 message.push_str(&format!("\n  {conflict}"));
             }
@@ -176,4 +190,17 @@ fn take_back(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<C
     let lines = step.map(|step| summarize(&step.after, &step.before)).unwrap_or_default();
     lines.iter().chain(&left).for_each(|line| out.line(&format!("    {line}")));
     Ok(CrmExit::Ok)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn undo_lists_plan_in_its_help_and_rejects_it_after_the_change_number() {
+        assert!(UNDO.help(false, None).contains("quorate undo [--plan] [CHANGE]"));
+        let location = CibLocation { file: Some("missing.xml".into()), ..CibLocation::default() };
+        let args = ["undo", "7", "--plan"].map(str::to_owned);
+        assert_eq!(undo_one(&location, &args), CrmExit::Usage.code());
+    }
 }

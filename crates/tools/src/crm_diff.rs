@@ -1,4 +1,4 @@
-//! `crm_diff`: patches between documents. Source: `spec/cli-pacemaker.md` §7.4.
+//! `crm_diff`: creates and applies XML patches. Source: `spec/cli-pacemaker.md` §7.4.
 
 use admin::source;
 use base::CrmExit;
@@ -8,7 +8,6 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_diff",
     summary: "compare two Pacemaker configurations (in XML format) to produce a custom diff-like output, or apply such an output as a patch",
@@ -49,7 +48,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "Exit status 0: no difference, or the patch was applied. 1: differences were found.",
 };
 
-/// Runs the tool.
 pub fn main(args: &[String]) -> i32 {
     output::run(&TABLE, args, work)
 }
@@ -113,7 +111,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     };
     let Some(mut patch) = patch else { return Ok(CrmExit::Ok) };
     if parsed.has("cib")
-        && let Some(digest) = cib::digest::common(&new, writer_of(&new))
+        && let Some(digest) = cib::digest::common(&new, feature_set_of(&new))
     {
         patch.set("digest", digest);
     }
@@ -122,12 +120,12 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Error)
 }
 
-/// The feature set that decides about the kind of digest; the oldest without one.
-fn writer_of(document: &Element) -> FeatureSet {
+/// The feature set, which selects the digest algorithm. Defaults to the oldest.
+fn feature_set_of(document: &Element) -> FeatureSet {
     FeatureSet::of(document).unwrap_or(FeatureSet::new(0, 0, 0))
 }
 
-/// The patch between the documents with the original's versions, and none in the patch.
+/// A patch that ignores differences in the version and has no version information.
 fn without_versions(old: &Element, new: &Element) -> Option<Element> {
     let mut new = new.clone();
     for name in ["admin_epoch", "epoch", "num_updates"] {
@@ -145,7 +143,7 @@ fn apply(old: &Element, patch: &Element, out: &mut Out) -> Result<CrmExit, Fail>
     let failed = |text: String| Fail::new(CrmExit::Error, format!("Could not apply patch: {text}"));
     let new = cib::patch::apply(old, patch).map_err(|rc| failed(rc.description()))?;
     if let Some(digest) = patch.get("digest")
-        && !cib::digest::is_for_feature_set(&new, writer_of(&new), digest)
+        && !cib::digest::is_for_feature_set(&new, feature_set_of(&new), digest)
     {
         return Err(failed("Application of update diff failed".to_owned()));
     }

@@ -16,7 +16,6 @@ use status::{Sections, Show, View, document, text};
 
 use crate::output::{self, Fail, Format, Out};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_mon",
     summary: "Provides a summary of cluster's current state.",
@@ -164,7 +163,6 @@ pub(crate) const TABLE: Table = Table {
             TIMESPEC is a number of seconds, a number with a unit (ms, us, s, sec, m, min, h, hr), or an ISO 8601 duration.",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     let mut args = args.to_vec();
     if args.first().is_some_and(|name| name.ends_with(".cgi")) {
@@ -173,7 +171,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     let Outcome::Run(parsed) = TABLE.parse(&args) else {
         return output::run(&TABLE, &args, |_, _| Ok(CrmExit::Ok));
     };
-    // The old spellings become the new ones.
+    // Translate deprecated options to their replacements.
     for (old, new) in [
         ("as-xml", "--output-as=xml"),
         ("web-cgi", "--output-as=html"),
@@ -193,8 +191,8 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, &args, |parsed, out| work(location, &args, parsed, out))
 }
 
-/// What the options ask to be shown.
-fn wanted(parsed: &Parsed, format: Format) -> Result<Show, Fail> {
+/// The display options selected on the command line.
+fn display_options(parsed: &Parsed, format: Format) -> Result<Show, Fail> {
     let default = if format == Format::Xml { Sections::ALL } else { Sections::DEFAULT };
     let mut show = if format == Format::Xml { Show::everything() } else { Show::default() };
     for item in &parsed.items {
@@ -244,7 +242,7 @@ fn wanted(parsed: &Parsed, format: Format) -> Result<Show, Fail> {
     }
     if parsed.items.iter().any(|item| item.name == "include")
         && parsed.value("fence-history").is_none()
-        && show.sections.has(Sections::FENCE_WORKED)
+        && show.sections.has(Sections::FENCE_SUCCEEDED)
     {
         show.fence_level = show.fence_level.max(2);
     }
@@ -263,7 +261,7 @@ fn work(
     parsed: &Parsed,
     out: &mut Out,
 ) -> Result<CrmExit, Fail> {
-    let show = wanted(parsed, out.format)?;
+    let show = display_options(parsed, out.format)?;
     let interval = match parsed.value("interval") {
         None => Duration::from_secs(5),
         Some(text) => base::interval::parse(text)
@@ -315,9 +313,9 @@ fn one_shot(
     admin::log::scheduler_messages(&view);
     restrict(parsed, &view, &mut show);
     if out.format == Format::Xml
-        && let Some(words) = view.live.as_ref().and_then(|live| live.repeated_words(view.now))
+        && let Some(words) = view.retry_delay_text()
     {
-        // Where every version of the schema has room for it.
+        // Put it among the errors, where every version of the schema allows free text.
         out.err(&words);
     }
     match out.format {

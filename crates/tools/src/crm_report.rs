@@ -1,8 +1,8 @@
-//! `crm_report`: everything one needs to look into a cluster's problem, in one archive.
+//! `crm_report`: collects logs, configuration and state into an archive for troubleshooting.
 //!
-//! What is collected of a node lies in `DEST/NODE/` ([`collect`], [`logs`]); each text goes through
-//! [`mask`] first, so that secrets stay at home. Other nodes are asked to do the same by running
-//! this tool there through `ssh` ([`peers`]). Source: `spec/cli-pacemaker.md` §10.4.
+//! Each node's data goes to `DEST/NODE/` ([`collect`], [`logs`]), with secrets removed by [`mask`].
+//! Data from other nodes is collected by running this tool there over `ssh` ([`peers`]). Source:
+//! `spec/cli-pacemaker.md` §10.4.
 
 mod analysis;
 mod collect;
@@ -22,7 +22,6 @@ use jiff::tz::TimeZone;
 
 use crate::output::{print_best_effort, print_error};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crm_report",
     summary: "Create archive of everything needed when reporting cluster problems",
@@ -44,14 +43,14 @@ pub(crate) const TABLE: Table = Table {
             'l',
             "FILE",
             "",
-            "Log file to collect also (may be specified multiple times)",
+            "Additional log file to collect (may be specified multiple times)",
         ),
         value(
             "mask",
             'p',
             "PATT",
             "",
-            "Regular expression of further variables to mask (always: passw.*)",
+            "Regular expression for additional variables to mask (always: passw.*)",
         ),
         value(
             "log-pattern",
@@ -68,10 +67,10 @@ pub(crate) const TABLE: Table = Table {
             "quick",
             ' ',
             "",
-            "Only logs, configuration and inputs of the scheduler: no program is asked",
+            "Collect only logs, configuration and scheduler inputs; run no programs",
         ),
         flag("sos-mode", ' ', "", "Use defaults suitable for sosreport: this node, no log search"),
-        value("user", 'u', "USER", "", "Whom to be on other nodes (default: root)"),
+        value("user", 'u', "USER", "", "User name for ssh to other nodes (default: root)"),
         value(
             "rsh",
             'e',
@@ -79,7 +78,7 @@ pub(crate) const TABLE: Table = Table {
             "",
             "Command to use to run commands on other nodes (default: ssh -T)",
         ),
-        value("ssh-options", 'X', "OPTIONS", "", "Further options of that command"),
+        value("ssh-options", 'X', "OPTIONS", "", "Additional options for the remote shell"),
         value(
             "cts",
             'T',
@@ -87,8 +86,8 @@ pub(crate) const TABLE: Table = Table {
             "",
             "CTS test to extract (a number, or FIRST-LAST), instead of -f",
         ),
-        value("cts-log", ' ', "FILE", "", "Log that tells when CTS tests ran"),
-        value("max-depth", 'D', "DEPTH", "", "Accepted; no effect: no directories are searched"),
+        value("cts-log", ' ', "FILE", "", "CTS log file, used to find when the tests ran"),
+        value("max-depth", 'D', "DEPTH", "", "Ignored (accepted for compatibility)"),
         flag("features", ' ', "", "Display software features"),
         flag("version", 'v', "", "Display software version"),
         value("dest", ' ', "DEST", "", "Destination directory or file name"),
@@ -96,15 +95,15 @@ pub(crate) const TABLE: Table = Table {
         COLLECT,
     ],
     formats: &[],
-    notes: "Collects all nodes of the cluster (those of -n, of the CIB, or of corosync.conf) by running\n\
-            itself there, which -e must be able to do as the user of -u; a node that cannot be\n\
-            reached is named and left out. Variables that match are masked in every file, on the\n\
-            node they are on. Examples:\n\
+    notes: "Collects data from all nodes (from -n, the CIB or corosync.conf) by running\n\
+            crm_report on each, using the remote shell (-e) and user (-u). Unreachable nodes\n\
+            are listed and skipped. Secrets are masked in every file before it leaves its\n\
+            node. Examples:\n\
             crm_report -f \"2011-12-14 13:05:00\" unexplained-apache-failure\n\
             crm_report -f 13:05:00 -t 13:12:00 brief-outage",
 };
 
-/// How one node asks another for its part, under this name, on standard output.
+/// Internal option: collect this host's data under the name `NODE` and write the archive to stdout.
 const COLLECT: Opt = Opt {
     long: "collect",
     short: None,
@@ -114,7 +113,7 @@ const COLLECT: Opt = Opt {
     alias_of: None,
 };
 
-/// A form for whoever sends the report.
+/// A template for describing the problem.
 const DESCRIPTION: &str = "\
 Please describe your issue in this file. Two questions help most:
 
@@ -122,7 +121,7 @@ Please describe your issue in this file. Two questions help most:
 2. When? What was changed shortly before?
 ";
 
-/// What is wanted.
+/// The time range and destination of a report.
 struct Plan {
     from: i64,
     to: i64,
@@ -130,7 +129,6 @@ struct Plan {
     top: String,
 }
 
-/// Runs the tool.
 pub fn main(args: &[String]) -> i32 {
     let parsed = match TABLE.parse(args) {
         Outcome::Run(parsed) => parsed,
@@ -152,7 +150,7 @@ pub fn main(args: &[String]) -> i32 {
     let done = if parsed.has("features") {
         features()
     } else if let Some(node) = parsed.value("collect") {
-        part(&parsed, node)
+        collect_to_stdout(&parsed, node)
     } else {
         work(&parsed)
     };
@@ -162,7 +160,7 @@ pub fn main(args: &[String]) -> i32 {
     }
 }
 
-/// What this build can do: as the launcher says it, in one line.
+/// Prints the output of `pacemakerd --features` on one line.
 fn features() -> Result<(), Failure> {
     let failed = |error: &dyn std::fmt::Display| (CrmExit::Oserr, format!("pacemakerd: {error}"));
     let exe = std::env::current_exe().map_err(|error| failed(&error))?;
@@ -183,35 +181,35 @@ fn fail(exit: CrmExit, message: &str) -> i32 {
 
 type Failure = (CrmExit, String);
 
-/// From when to when.
+/// The report's start and end, in seconds since 1970.
 fn range(parsed: &Parsed, now: i64) -> Result<(i64, i64), Failure> {
     let zone = TimeZone::system();
     let usage = |message: String| (CrmExit::Usage, message);
     let time = |text: &str| {
         times::parse_argument(text, now, &zone)
-            .ok_or_else(|| usage(format!("\"{text}\" is no time; write it as \"YYYY-M-D H:M:S\"")))
+            .ok_or_else(|| usage(format!("\"{text}\" is not a valid time; use \"YYYY-M-D H:M:S\"")))
     };
     if parsed.has("cts") {
-        let log = parsed.value("cts-log").ok_or_else(|| {
-            usage("where are the tests? Name the log of CTS with --cts-log".to_owned())
-        })?;
+        let log = parsed
+            .value("cts-log")
+            .ok_or_else(|| usage("no CTS log given; specify it with --cts-log".to_owned()))?;
         let text = logs::read(Path::new(log))
             .map_err(|error| (CrmExit::Noinput, format!("{log}: {error}")))?;
         let tests = cts::numbers(parsed.values("cts")).map_err(usage)?;
         return cts::range(&text, &tests, now, &zone)
-            .ok_or_else(|| (CrmExit::Nosuch, format!("{log} does not tell of these tests")));
+            .ok_or_else(|| (CrmExit::Nosuch, format!("{log} does not contain these tests")));
     }
     let from = match parsed.value("from") {
         Some(text) => time(text)?,
         None if parsed.has("sos-mode") => now - 86_400,
         None => {
-            let text = "from when on? Give the time with -f (or tests with -T), see --help";
+            let text = "no start time given; use -f TIME, or -T for CTS tests (see --help)";
             return Err((CrmExit::Error, text.into()));
         }
     };
     let to = parsed.value("to").map_or(Ok(now), time)?;
     if to < from {
-        return Err(usage("the time of -t is before that of -f".into()));
+        return Err(usage("the end time (-t) is before the start time (-f)".into()));
     }
     Ok((from, to))
 }
@@ -231,25 +229,25 @@ fn plan(parsed: &Parsed) -> Result<Plan, Failure> {
     let named = named.strip_suffix(".tar.bz2").unwrap_or(named);
     let dest = std::path::absolute(named).map_err(|error| usage(format!("{named}: {error}")))?;
     let top = dest.file_name().map(|name| name.to_string_lossy().into_owned());
-    let top = top.ok_or_else(|| usage(format!("{named} is no name for a report")))?;
+    let top = top.ok_or_else(|| usage(format!("{named} is not a valid report name")))?;
     Ok(Plan { from, to, dest, top })
 }
 
-fn cannot(path: &Path, error: &std::io::Error) -> Failure {
+fn io_failure(path: &Path, error: &std::io::Error) -> Failure {
     (CrmExit::Cantcreat, format!("cannot write {}: {error}", path.display()))
 }
 
-/// Never into a directory that exists: it would be mixed with other things, and removed.
+/// Rejects an existing directory, whose content would be mixed into the report and then deleted.
 fn new_directory(path: &Path) -> Result<(), Failure> {
     let mut builder = fs::DirBuilder::new();
     builder.mode(0o700).create(path).map_err(|error| match error.kind() {
-        std::io::ErrorKind::AlreadyExists => already(path),
-        _ => cannot(path, &error),
+        std::io::ErrorKind::AlreadyExists => already_exists(path),
+        _ => io_failure(path, &error),
     })
 }
 
-fn already(path: &Path) -> Failure {
-    let text = format!("{} already exists, name another with --dest", path.display());
+fn already_exists(path: &Path) -> Failure {
+    let text = format!("{} already exists, choose another name with --dest", path.display());
     (CrmExit::Error, text)
 }
 
@@ -273,21 +271,21 @@ fn collector(parsed: &Parsed, plan: &Plan, node: String) -> Result<collect::Coll
     })
 }
 
-/// The words of all values of an option.
+/// All values of an option, split at spaces and commas.
 fn words(parsed: &Parsed, option: &str) -> Vec<String> {
     let words = parsed.values(option).flat_map(|names| names.split([' ', ',']));
     words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 
-/// Says what happens, under the name of the host.
-fn tell(text: &str) {
+/// Prints a progress message to stderr, prefixed with the host name.
+fn print_progress(text: &str) {
     print_error(&format!("{}:  {text}", collect::host_name()));
 }
 
-/// Collects this node for another one: the archive goes to standard output.
-fn part(parsed: &Parsed, node: &str) -> Result<(), Failure> {
+/// Implements `--collect`: writes this node's archive to stdout.
+fn collect_to_stdout(parsed: &Parsed, node: &str) -> Result<(), Failure> {
     if node.contains('/') || node.starts_with('.') {
-        return Err((CrmExit::Usage, format!("{node} is no name of a node")));
+        return Err((CrmExit::Usage, format!("{node} is not a valid node name")));
     }
     let (from, to) = range(parsed, status::clock::now())?;
     let dest = std::env::temp_dir().join(format!("crm_report-{}", std::process::id()));
@@ -298,10 +296,10 @@ fn part(parsed: &Parsed, node: &str) -> Result<(), Failure> {
         archive::pack_to(&dest.join(node), node, std::io::stdout().lock())
             .and_then(|mut out| std::io::Write::flush(&mut out))
     });
-    // What went wrong before matters more than what is left behind.
+    // An earlier error takes precedence over a failed cleanup.
     let removed = fs::remove_dir_all(&dest);
-    collector.notes.iter().for_each(|note| tell(note));
-    sent.and(removed).map_err(|error| cannot(&dest, &error))
+    collector.notes.iter().for_each(|note| print_progress(note));
+    sent.and(removed).map_err(|error| io_failure(&dest, &error))
 }
 
 fn work(parsed: &Parsed) -> Result<(), Failure> {
@@ -309,19 +307,19 @@ fn work(parsed: &Parsed) -> Result<(), Failure> {
     let archive = plan.dest.with_file_name(format!("{}.tar.bz2", plan.top));
     let as_directory = parsed.has("as-directory");
     if !as_directory && archive.exists() {
-        return Err(already(&archive));
+        return Err(already_exists(&archive));
     }
     let host = collect::host_name();
     let mut collector = collector(parsed, &plan, host.clone())?;
     new_directory(&plan.dest)?;
     let (from, to) = (status::clock::iso_local(plan.from), status::clock::iso_local(plan.to));
-    tell(&format!("Collecting data from {host} ({from} to {to})"));
-    let members = collector.run().map_err(|error| cannot(&plan.dest, &error))?;
-    collector.notes.iter().for_each(|note| tell(note));
+    print_progress(&format!("Collecting data from {host} ({from} to {to})"));
+    let members = collector.run().map_err(|error| io_failure(&plan.dest, &error))?;
+    collector.notes.iter().for_each(|note| print_progress(note));
     let mut nodes = vec![host.clone()];
     if !parsed.has("single-node") && !parsed.has("sos-mode") {
         let others: Vec<String> = members.iter().filter(|name| **name != host).cloned().collect();
-        nodes.extend(from_others(parsed, &plan, others));
+        nodes.extend(collect_from_peers(parsed, &plan, others));
     }
     let finish = || {
         analysis::write(&plan.dest, &nodes)?;
@@ -336,30 +334,31 @@ fn work(parsed: &Parsed) -> Result<(), Failure> {
         );
         fs::write(plan.dest.join("report.out"), summary)
     };
-    finish().map_err(|error| cannot(&plan.dest, &error))?;
+    finish().map_err(|error| io_failure(&plan.dest, &error))?;
     let result = if as_directory {
         &plan.dest
     } else {
-        archive::pack(&plan.dest, &plan.top, &archive).map_err(|error| cannot(&archive, &error))?;
-        fs::remove_dir_all(&plan.dest).map_err(|error| cannot(&plan.dest, &error))?;
+        archive::pack(&plan.dest, &plan.top, &archive)
+            .map_err(|error| io_failure(&archive, &error))?;
+        fs::remove_dir_all(&plan.dest).map_err(|error| io_failure(&plan.dest, &error))?;
         &archive
     };
-    tell(&format!("Collected results are available in {}", result.display()));
+    print_progress(&format!("Collected results are available in {}", result.display()));
     Ok(())
 }
 
-/// Fetches the other nodes' parts; returns those that came. One that does not come is no failure:
-/// a report is asked for because something is broken.
-fn from_others(parsed: &Parsed, plan: &Plan, others: Vec<String>) -> Vec<String> {
+/// Fetches the other nodes' data and returns the nodes that delivered it. Unreachable nodes are
+/// skipped, since reports are usually made when something is broken.
+fn collect_from_peers(parsed: &Parsed, plan: &Plan, others: Vec<String>) -> Vec<String> {
     let options: Vec<String> = parsed.values("ssh-options").map(str::to_owned).collect();
-    let way = peers::Way {
+    let remote = peers::RemoteShell {
         shell: parsed.value("rsh").unwrap_or("ssh -T"),
         options: &options,
         user: parsed.value("user").unwrap_or("root"),
     };
-    let mut came = Vec::new();
+    let mut collected = Vec::new();
     for node in others {
-        tell(&format!("Collecting data from {node}"));
+        print_progress(&format!("Collecting data from {node}"));
         let mut words = vec![
             format!("--collect={node}"),
             format!("--from=@{}", plan.from),
@@ -371,13 +370,13 @@ fn from_others(parsed: &Parsed, plan: &Plan, others: Vec<String>) -> Vec<String>
         if parsed.has("no-search") {
             words.push("--no-search".into());
         }
-        match peers::fetch(&way, &node, &words, &plan.dest) {
-            Ok(()) => came.push(node),
-            Err(error) => tell(&format!(
-                "WARN: {node} is not part of this report: {error}; \"crm_report -S\" collects it \
-                 there"
+        match peers::fetch(&remote, &node, &words, &plan.dest) {
+            Ok(()) => collected.push(node),
+            Err(error) => print_progress(&format!(
+                "WARN: {node} is not part of this report: {error}; run \"crm_report -S\" on that \
+                 node"
             )),
         }
     }
-    came
+    collected
 }

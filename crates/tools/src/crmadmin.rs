@@ -1,9 +1,10 @@
-//! `crmadmin`: the controllers' state, and lists of nodes. Source: `spec/cli-pacemaker.md` §8.5.
+//! `crmadmin`: queries the state of controllers and lists nodes. Source:
+//! `spec/cli-pacemaker.md` §8.5.
 
 use std::time::{Duration, Instant};
 
 use admin::nodes::{self, Kind};
-use admin::source::{Call, CibLocation, OpenMode, PATIENCE, result_code};
+use admin::source::{Call, CibLocation, OpenMode, STARTUP_TIMEOUT, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use cib::Rc;
@@ -13,7 +14,6 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "crmadmin",
     summary: "query and manage the Pacemaker controller",
@@ -68,7 +68,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "TIMESPEC is a number of seconds, a number with a unit (ms, us, s, sec, m, min, h, hr), or an ISO 8601 duration.",
 };
 
-/// Runs the tool.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
@@ -77,8 +76,8 @@ fn failed(rc: Rc) -> Fail {
     Fail::new(rc.exit(), format!("error: Command failed: {rc}"))
 }
 
-/// The end of a question that the controller did not answer.
-fn unanswered(rc: Rc, out: &mut Out, timeout: Duration) -> Fail {
+/// Reports a failed request to the controller.
+fn request_failure(rc: Rc, out: &mut Out, timeout: Duration) -> Fail {
     if rc == Rc::ETIMEDOUT {
         let ms = timeout.as_millis();
         out.err(&format!("error: No reply received from controller before timeout ({ms}ms)"));
@@ -87,7 +86,7 @@ fn unanswered(rc: Rc, out: &mut Out, timeout: Duration) -> Fail {
 }
 
 fn open(out: &mut Out) -> Result<Controld, Fail> {
-    Controld::connect_patiently("crmadmin", PATIENCE).map_err(|error| {
+    Controld::connect_patiently("crmadmin", STARTUP_TIMEOUT).map_err(|error| {
         let rc = result_code(error);
         out.err(&format!("error: Could not connect to controller: {rc}"));
         failed(rc)
@@ -111,24 +110,23 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     };
     match command.name {
         "nodes" => list(location, parsed, command.value.as_deref(), out),
-        "dc_lookup" => designated(out, timeout),
+        "dc_lookup" => show_dc(out, timeout),
         "status" => state(command.value.as_deref().unwrap_or(""), out, timeout),
         "shutdown" => Err(Fail::usage("error: -K is not supported by any current cluster")),
         _ => pacemakerd(parsed.value("ipc-name").unwrap_or("crmadmin"), out, timeout),
     }
 }
 
-fn designated(out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> {
+fn show_dc(out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> {
     let mut controller = open(out)?;
-    // Without a DC nobody answers a message to "dc", nor later when there is one: asked again, at
-    // longer and longer intervals.
+    // A request sent while the cluster has no DC is never answered, so retry with growing timeouts.
     let deadline = Instant::now() + timeout;
-    let mut patience = Duration::from_millis(500);
+    let mut attempt_timeout = Duration::from_millis(500);
     let answer = loop {
         let left = deadline.saturating_duration_since(Instant::now());
-        match controller.ping(None, patience.min(left)).map_err(result_code) {
-            Err(Rc::ETIMEDOUT) if left > patience => patience *= 2,
-            Err(rc) => return Err(unanswered(rc, out, timeout)),
+        match controller.ping(None, attempt_timeout.min(left)).map_err(result_code) {
+            Err(Rc::ETIMEDOUT) if left > attempt_timeout => attempt_timeout *= 2,
+            Err(rc) => return Err(request_failure(rc, out, timeout)),
             Ok(answer) => break answer,
         }
     };
@@ -146,13 +144,13 @@ fn state(node: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> 
     let mut controller = open(out)?;
     let ping = controller
         .ping(Some(node), timeout)
-        .map_err(|error| unanswered(result_code(error), out, timeout))?;
+        .map_err(|error| request_failure(result_code(error), out, timeout))?;
     let (system, state, result) = (ping.subsystem, ping.state, ping.result);
     let from = if ping.node.is_empty() { node.to_owned() } else { ping.node };
     if out.quiet {
         out.line(&state);
     } else {
-        // The subsystem's old name is `crmd`; people are shown what it does.
+        // `crmd` is the controller's legacy name.
         let shown = if system == "crmd" { "Controller" } else { system.as_str() };
         out.line(&format!("{shown} on {from} in state {state}: {result}"));
     }
@@ -169,7 +167,7 @@ fn pacemakerd(name: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, F
     let status = Pacemakerd::connect(name).and_then(|mut daemon| daemon.ping(timeout));
     let status = status.map_err(|error| {
         let rc = result_code(error);
-        // A remote node has none; that it is one is what was asked.
+        // A remote node has no pacemakerd; that is not a connection error.
         if rc != Rc::EREMOTEIO {
             out.err(&format!("error: Could not connect to launcher: {rc}"));
         }

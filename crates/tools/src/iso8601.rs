@@ -1,4 +1,4 @@
-//! `iso8601`: shows how dates and durations are read. Source: `spec/cli-pacemaker.md` §8.7.
+//! `iso8601`: parses and displays dates and durations. Source: `spec/cli-pacemaker.md` §8.7.
 
 use base::CrmExit;
 use base::dates::{DateError, DateTime, Duration, Period, days_from_civil};
@@ -7,7 +7,6 @@ use xml::Element;
 use crate::output::{self, Fail, Out, text_element};
 use base::options::{Parsed, Table, flag, value};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "iso8601",
     summary: "display and parse ISO 8601 dates and times",
@@ -61,7 +60,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
-/// Runs the tool.
 pub fn main(args: &[String]) -> i32 {
     output::run(&TABLE, args, work)
 }
@@ -83,7 +81,7 @@ fn offset_text(offset: i32) -> String {
 }
 
 impl Style {
-    /// A date as asked for; in its own offset when `own` (or asked to), else in UTC.
+    /// Formats a date: with its own UTC offset if `own` or `--local` is set, otherwise in UTC.
     fn show(&self, date: DateTime, own: bool) -> String {
         if self.epoch {
             return date.epoch.to_string();
@@ -108,7 +106,8 @@ fn plural(count: i64) -> &'static str {
     if count == 1 || count == -1 { "" } else { "s" }
 }
 
-/// A duration as the library logs it: each part padded, seconds also in words.
+/// Formats a duration as upstream does: padded fields, with the seconds also broken down into hours
+/// and minutes.
 fn duration_text(span: Duration) -> String {
     let mut text = String::new();
     let many = |count: i64| if count == 1 { "" } else { "s" };
@@ -139,7 +138,7 @@ fn duration_text(span: Duration) -> String {
     text
 }
 
-fn say(out: &mut Out, label: &str, tag: &str, text: &str) {
+fn print_result(out: &mut Out, label: &str, tag: &str, text: &str) {
     out.line(&format!("{label}: {text}"));
     out.xml(|| text_element(tag, text));
 }
@@ -162,22 +161,22 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let mut date = None;
     if has("now") {
         let current = DateTime { epoch: now, offset: zone };
-        say(out, "Current date/time", "now", &style.show(current, false));
+        print_result(out, "Current date/time", "now", &style.show(current, false));
         date = Some(current);
     }
     if let Some(text) = parsed.value("date") {
         let parsed =
             DateTime::read(text, now, zone).map_err(|error| invalid(error, "date/time", text))?;
-        say(out, "Date", "date", &style.show(parsed, false));
+        print_result(out, "Date", "date", &style.show(parsed, false));
         date = Some(parsed);
     }
     let mut result = date;
     if let Some(text) = parsed.value("duration") {
         let span = Duration::read(text).map_err(|error| invalid(error, "duration", text))?;
-        say(out, "Duration", "duration", &duration_text(span));
+        print_result(out, "Duration", "duration", &duration_text(span));
         if let Some(start) = date {
             let end = span.after(start);
-            say(out, "Duration ends at", "duration_ends", &style.show(end, true));
+            print_result(out, "Duration ends at", "duration_ends", &style.show(end, true));
             result = Some(end);
         }
     }
@@ -214,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_are_worded_as_the_library_does() {
+    fn durations_use_the_upstream_format() {
         for (text, words) in [
             ("P2Y5MT6M", "   2 years  5 months 360 seconds (6 minutes)"),
             ("P-1M", "-1 months "),

@@ -7,10 +7,10 @@ use base::CrmExit;
 
 use crate::insight::whatif;
 
-/// The option, which comes before all others.
+/// Must be the first option.
 pub const OPTION: &str = "--plan";
 
-/// Commands whose changes are those of the configuration.
+/// The commands that support `--plan`.
 const COMMANDS: [&str; 8] = [
     "cibadmin",
     "crm",
@@ -22,7 +22,8 @@ const COMMANDS: [&str; 8] = [
     "undo",
 ];
 
-/// What the shell does to the configuration; all else it does to nodes and files.
+/// The crm shell commands that change only the CIB, by level. An empty list means all commands of
+/// that level.
 const SHELL: [(&str, &[&str]); 3] = [
     ("configure", &[]),
     (
@@ -51,8 +52,8 @@ const SHELL: [(&str, &[&str]); 3] = [
     ("node", &["attribute", "maintenance", "online", "ready", "standby", "utilization"]),
 ];
 
-/// Why a command cannot be tried.
-fn refusal(name: &str, args: &[String]) -> Option<String> {
+/// An error message if the command does not support `--plan`.
+fn unsupported_reason(name: &str, args: &[String]) -> Option<String> {
     if !COMMANDS.contains(&name) {
         return Some(format!("{name} has no {OPTION}: it does not change the configuration"));
     }
@@ -67,21 +68,21 @@ fn refusal(name: &str, args: &[String]) -> Option<String> {
     });
     (!is_known).then(|| {
         format!(
-            "`crm {level} {command}` cannot be tried: {OPTION} is for commands that change the \
-             configuration, like `crm {OPTION} resource move web node2`"
+            "`crm {level} {command}` does not support {OPTION}, which is for commands that change \
+             the configuration, like `crm {OPTION} resource move web node2`"
         )
     })
 }
 
-/// Runs the command `name` on a copy of the CIB. `args` exclude `--plan`; `shell` is the entry point
-/// of `crm`.
+/// Runs the command `name` on a copy of the CIB. `args` exclude `--plan`; `shell` is the entry
+/// point of `crm`.
 pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
-    if let Some(refusal) = refusal(name, args) {
-        eprintln!("{name}: {refusal}");
+    if let Some(unsupported_reason) = unsupported_reason(name, args) {
+        eprintln!("{name}: {unsupported_reason}");
         return CrmExit::Usage.code();
     }
-    let trial = match DryRun::begin(&CibLocation::from_environment()) {
-        Ok(trial) => trial,
+    let dry_run = match DryRun::begin(&CibLocation::from_environment()) {
+        Ok(dry_run) => dry_run,
         Err(rc) => {
             eprintln!("{name}: cannot make a copy of the configuration: {rc}");
             return rc.exit().code();
@@ -89,13 +90,13 @@ pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
     };
     // `crm` is the only one of `COMMANDS` that is not in this crate.
     let command = crate::cib_command(name).unwrap_or(shell);
-    let status = command(trial.location(), args);
+    let status = command(dry_run.location(), args);
     if status != 0 {
         return status;
     }
-    match trial.end() {
+    match dry_run.end() {
         Ok(outcome) => {
-            crate::output::print_shown(&report(outcome));
+            crate::output::print_escaped(&report(outcome));
             0
         }
         Err(rc) => {
@@ -121,10 +122,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_changes_of_the_configuration_can_be_tried() {
+    fn only_configuration_changes_support_plan() {
         let refused = |line: &str| {
             let args: Vec<String> = line.split(' ').map(str::to_owned).collect();
-            refusal(&args[0], &args).is_some()
+            unsupported_reason(&args[0], &args).is_some()
         };
         for line in [
             "crm resource move web n2",

@@ -1,6 +1,5 @@
-//! `quorate schemas DIR`: writes the grammar of the configuration and of the tools' XML output as
-//! RELAX NG files, for the programs of others that look for them in `/usr/share/pacemaker`.
-//! `quorate install` writes the same.
+//! `quorate schemas DIR`: writes the RELAX NG schemas of the CIB and of the tools' XML output,
+//! which third-party programs expect in `/usr/share/pacemaker`. `quorate install` writes them too.
 //!
 //! Source: `spec/cib.md` §11.1.
 
@@ -8,42 +7,42 @@ use std::fs;
 use std::path::Path;
 
 use base::CrmExit;
+use base::options::{self, Opt, UsageError, value};
 use cib::schema::{Version, relaxng};
 
 const USAGE: &str = "Usage: quorate schemas DIRECTORY [--newest VERSION]
 
-Writes pacemaker-X.Y.rng for every version of the configuration grammar, pacemaker.rng,
-versions.rng, and in the directory api what the tools answer in XML.
+Writes pacemaker-X.Y.rng for every version of the CIB schema, pacemaker.rng,
+versions.rng, and the schemas of the tools' XML output in the subdirectory api.
 
-  --newest VERSION  end with this version, such as 3.9, which is then pacemaker.rng.
-                    Without it there are files for all versions, and pacemaker.rng is 3.9.";
+  --newest VERSION  Stop at this version, such as 3.9, and use it for pacemaker.rng.
+                    By default, all versions are written and pacemaker.rng is 3.9.";
 
-/// The applet.
+const OPTIONS: &[Opt] = &[value("newest", ' ', "VERSION", "", "")];
+
 pub fn main(args: &[String]) -> i32 {
-    let mut directory = None;
+    let parsed = match options::parse(OPTIONS, args.get(1..).unwrap_or_default()) {
+        Ok(parsed) => parsed,
+        // Help is not a row of `OPTIONS`, so that whatever follows it is ignored.
+        Err(UsageError::Unknown(option)) if option == "--help" || option == "-h" => {
+            println!("{USAGE}");
+            return CrmExit::Ok.code();
+        }
+        Err(error) => return usage(&error.to_string()),
+    };
     let mut newest = None;
-    let mut args = args.iter().skip(1);
-    while let Some(arg) = args.next() {
-        match arg.as_str() {
-            "--help" | "-h" => {
-                println!("{USAGE}");
-                return CrmExit::Ok.code();
-            }
-            "--newest" => {
-                let name = args.next().map(|version| format!("pacemaker-{version}"));
-                match name.as_deref().and_then(cib::schema::version_of) {
-                    Some(version) => newest = Some(version),
-                    None => return usage("--newest wants a version, such as 3.9 or 4.0"),
-                }
-            }
-            other if other.starts_with('-') || directory.is_some() => {
-                return usage(&format!("unexpected argument `{other}`"));
-            }
-            other => directory = Some(other.to_owned()),
+    for version in parsed.values("newest") {
+        newest = cib::schema::version_of(&format!("pacemaker-{version}"));
+        if newest.is_none() {
+            return usage("--newest requires a schema version, such as 3.9 or 4.0");
         }
     }
-    let Some(directory) = directory else { return usage("no directory given") };
-    match write(Path::new(&directory), newest) {
+    let directory = match parsed.rest.as_slice() {
+        [] => return usage("no directory given"),
+        [directory] if directory != "-" => directory,
+        [extra] | [_, extra, ..] => return usage(&format!("unexpected argument `{extra}`")),
+    };
+    match write(Path::new(directory), newest) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
             eprintln!("quorate schemas: {directory}: {error}");
@@ -57,7 +56,7 @@ fn usage(problem: &str) -> i32 {
     CrmExit::Usage.code()
 }
 
-/// The files, by their path below the directory.
+/// The relative path and content of each file.
 fn files(newest: Option<Version>) -> impl Iterator<Item = (String, String)> {
     let grammar = newest.map_or_else(relaxng::files_for_all, relaxng::files).into_iter();
     let answers = crate::api::files().into_iter();
@@ -66,7 +65,7 @@ fn files(newest: Option<Version>) -> impl Iterator<Item = (String, String)> {
         .chain(answers.map(|file| (format!("api/{}", file.name), file.text)))
 }
 
-/// What is installed, by its path below `/usr/share`.
+/// The files to install, with paths relative to `/usr/share`.
 pub fn installed() -> Vec<(String, String)> {
     files(None).map(|(name, text)| (format!("pacemaker/{name}"), text)).collect()
 }

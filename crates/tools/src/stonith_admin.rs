@@ -1,8 +1,9 @@
-//! `stonith_admin`: the fencer's devices, history and orders. Source: `spec/cli-pacemaker.md` §10.1.
+//! `stonith_admin`: manages fence devices, shows the fencing history and requests fencing. Source:
+//! `spec/cli-pacemaker.md` §10.1.
 
+mod fence;
 mod history;
-mod order;
-mod setup;
+mod register;
 
 use agents::class::{AgentName, Class};
 use agents::fence::FenceCall;
@@ -18,7 +19,6 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
 
-/// The command line.
 pub(crate) const TABLE: Table = Table {
     tool: "stonith_admin",
     summary: "Access the Pacemaker fencing API",
@@ -155,7 +155,6 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
-/// Runs the tool.
 pub fn main(args: &[String]) -> i32 {
     output::run(&TABLE, args, work)
 }
@@ -180,7 +179,7 @@ const COMMANDS: &[&str] = &[
     "confirm",
 ];
 
-fn went(error: &ClientError) -> Fail {
+fn client_failure(error: &ClientError) -> Fail {
     let rc = error.rc();
     Fail::new(rc.exit(), rc.description())
 }
@@ -188,7 +187,7 @@ fn went(error: &ClientError) -> Fail {
 fn open(parsed: &Parsed) -> Result<Fenced, Fail> {
     let name = match parsed.value("tag") {
         Some(tag) => format!("stonith_admin.{tag}"),
-        // The fencer adds the process id.
+        // The fencer appends the process id.
         None => "stonith_admin".to_owned(),
     };
     Fenced::connect(&name).map_err(|error| {
@@ -197,13 +196,13 @@ fn open(parsed: &Parsed) -> Result<Fenced, Fail> {
     })
 }
 
-/// Where an operation failed, the code and the words for it.
-fn refused(outcome: &Outcome) -> (CrmExit, String) {
+/// The exit status and message for a failed operation.
+fn describe_failure(outcome: &Outcome) -> (CrmExit, String) {
     let rc = outcome.legacy;
     if rc != Rc::OK {
         return (rc.exit(), rc.description());
     }
-    // Execution status 10: no device can do it.
+    // Execution status 10 means that no fence device is available.
     if outcome.status == 10 {
         return (CrmExit::Nosuch, Rc::ENODEV.description());
     }
@@ -219,13 +218,13 @@ fn seconds(parsed: &Parsed, name: &str, default: i32) -> Result<i32, Fail> {
     }
 }
 
-/// Something is missing on the command line: says what, and what there is.
-fn misused(what: &str) -> Fail {
+/// Prints a usage error, followed by the help.
+fn usage_error(what: &str) -> Fail {
     eprint!("{what}\n{}", TABLE.help(false, None));
     Fail::silent(CrmExit::Usage)
 }
 
-/// The devices that can fence a node, from anywhere, or all of them.
+/// The devices that can fence `target`, or all devices.
 fn known_devices(
     fencer: &mut Fenced,
     target: Option<&str>,
@@ -238,19 +237,19 @@ fn known_devices(
     data.set("st_device_action", "off");
     let outcome = fencer
         .command("st_query", Some(data), options::ALLOW_SELF, timeout)
-        .map_err(|error| went(&error))?;
+        .map_err(|error| client_failure(&error))?;
     let devices = outcome.data.iter().flat_map(Element::descendants);
     let devices = devices.filter(|element| element.has("agent"));
     Ok(devices.filter_map(|device| device.id().map(str::to_owned)).collect())
 }
 
-/// Runs an action of a device without a target.
+/// Runs a device action that has no target node.
 fn execute(fencer: &mut Fenced, device: &str, action: &str, timeout: u32) -> Result<Outcome, Fail> {
     let data = Element::new("st_device_id")
         .with("st_origin", "stonith_admin")
         .with("st_device_id", device)
         .with("st_device_action", action);
-    fencer.command("st_execute", Some(data), 0, timeout).map_err(|error| went(&error))
+    fencer.command("st_execute", Some(data), 0, timeout).map_err(|error| client_failure(&error))
 }
 
 fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
@@ -281,38 +280,42 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         "history" => history::history(parsed, out, &mut fencer, subject, timeout),
         "last" => history::last(parsed, out, &mut fencer, subject, timeout),
         "fence" | "reboot" | "unfence" | "confirm" => {
-            order::fence(parsed, &mut fencer, command.name, subject, timeout)
+            fence::fence(parsed, &mut fencer, command.name, subject, timeout)
         }
         "query" => {
-            // Where the resource does not run there is nothing to monitor; the device may answer.
+            // `monitor` fails where the fencing resource is not running, but `list` may still work.
             let mut outcome = execute(&mut fencer, subject, "monitor", timeout)?;
             if !outcome.is_ok() {
                 outcome = execute(&mut fencer, subject, "list", timeout)?;
             }
-            if outcome.is_ok() { Ok(CrmExit::Ok) } else { Err(Fail::silent(refused(&outcome).0)) }
+            if outcome.is_ok() {
+                Ok(CrmExit::Ok)
+            } else {
+                Err(Fail::silent(describe_failure(&outcome).0))
+            }
         }
         "list-targets" => {
             let outcome = execute(&mut fencer, subject, "list", timeout)?;
             if !outcome.is_ok() {
-                let (exit, text) = refused(&outcome);
+                let (exit, text) = describe_failure(&outcome);
                 out.err(&format!("Couldn't list targets: {text}"));
                 return Err(Fail::silent(exit));
             }
             let targets = agents::fence::targets(outcome.output.as_deref().unwrap_or(""));
             Ok(list(out, &targets, Kind::Targets))
         }
-        "register" => setup::register(parsed, &mut fencer, subject),
-        "deregister" => setup::deregister(&mut fencer, subject),
-        _ => setup::level(parsed, out, &mut fencer, command.name, subject, timeout),
+        "register" => register::register(parsed, &mut fencer, subject),
+        "deregister" => register::deregister(&mut fencer, subject),
+        _ => register::level(parsed, out, &mut fencer, command.name, subject, timeout),
     }
 }
 
-/// `--validate`: asks the agent whether parameters make sense, without the fencer.
+/// `--validate`: runs the agent directly to check its parameters.
 fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let Some(agent) = parsed.value("agent") else {
-        return Err(misused("Please specify an agent to query using -a,--agent [value]"));
+        return Err(usage_error("Please specify an agent to query using -a,--agent [value]"));
     };
-    let params = setup::parameters(parsed)?;
+    let params = register::parameters(parsed)?;
     let (code, stderr) = match Places::system().fence_program(agent) {
         Some(FenceProgram::Plugin { .. }) => {
             out.err("Cannot validate Linux-HA fence agents: Operation not supported (95)");
@@ -351,7 +354,6 @@ fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     })
 }
 
-/// What is listed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Installed,
@@ -384,7 +386,7 @@ fn list(out: &mut Out, names: &[String], kind: Kind) -> CrmExit {
 
 fn metadata(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let Some(agent) = parsed.value("agent") else {
-        return Err(misused("Please specify an agent to query using -a,--agent [value]"));
+        return Err(usage_error("Please specify an agent to query using -a,--agent [value]"));
     };
     let name = AgentName::new(Class::Stonith, None, agent);
     match agents::run::metadata_text(&name, &Places::system()) {

@@ -6,9 +6,8 @@ use admin::source::{Call, CibLocation, OpenMode};
 use base::options::{Arg, Outcome, Parsed, Table, flag, old, value};
 use base::{CrmExit, Score};
 
-use crate::output::{print_best_effort, print_error, print_shown};
+use crate::output::{print_best_effort, print_error, print_escaped};
 
-/// The command line of `crm_standby`.
 pub(crate) const STANDBY: Table = Table {
     tool: "crm_standby",
     summary: "query, enable, or disable standby mode for a node",
@@ -33,7 +32,6 @@ pub(crate) const STANDBY: Table = Table {
     notes: "",
 };
 
-/// The command line of `crm_failcount`.
 pub(crate) const FAILCOUNT: Table = Table {
     tool: "crm_failcount",
     summary: "query or delete resource fail counts",
@@ -70,7 +68,6 @@ pub(crate) const FAILCOUNT: Table = Table {
     notes: "",
 };
 
-/// The command line of `crm_master`.
 pub(crate) const MASTER: Table = Table {
     tool: "crm_master",
     summary: "query, update, or delete a resource's promotion score (deprecated: use crm_attribute --promotion)",
@@ -154,7 +151,6 @@ fn common<'a>(parsed: &'a Parsed, words: &mut Vec<&'a str>) {
     }
 }
 
-/// Runs `crm_standby`.
 pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
     let parsed = match parse(&STANDBY, args) {
         Ok(parsed) => parsed,
@@ -175,7 +171,7 @@ pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
             words.extend(["-D", "-l", lifetime]);
             return attribute(location, &words);
         }
-        // Without a lifetime both are meant; the permanent one first, as it was set by default.
+        // Without --lifetime, delete both attributes, starting with the default (permanent) one.
         let mut both = words.clone();
         both.extend(["-D", "-l", "forever"]);
         let exit = attribute(location, &both);
@@ -207,7 +203,6 @@ fn is_set(location: &CibLocation, node: &str, name: &str) -> bool {
     admin::nvpairs::find(&mut source, &section, &selector).is_ok_and(|found| !found.is_empty())
 }
 
-/// Runs `crm_master`.
 pub fn master(location: &CibLocation, args: &[String]) -> i32 {
     let parsed = match parse(&MASTER, args) {
         Ok(parsed) => parsed,
@@ -240,30 +235,29 @@ pub fn master(location: &CibLocation, args: &[String]) -> i32 {
     attribute(location, &words)
 }
 
-/// Runs `crm_failcount`.
 pub fn failcount(location: &CibLocation, args: &[String]) -> i32 {
     let parsed = match parse(&FAILCOUNT, args) {
         Ok(parsed) => parsed,
         Err(exit) => return exit,
     };
-    let wrong = |message: &str| {
+    let usage_error = |message: &str| {
         print_error(message);
         eprint!("{}", FAILCOUNT.help(false, None));
         CrmExit::Usage.code()
     };
     let Some(resource) = parsed.value("resource").filter(|name| !name.is_empty()) else {
-        return wrong("error: resource name required");
+        return usage_error("error: resource name required");
     };
     if let Some(value) = parsed.value("update")
         && value != "0"
     {
-        return wrong("error: a fail count can only be deleted, not set");
+        return usage_error("error: a fail count can only be deleted, not set");
     }
     let node = match parsed.value("node") {
         Some(node) => node.to_owned(),
         None => match nodes::local_name() {
             Ok(node) => node,
-            Err(_) => return wrong("error: node name required"),
+            Err(_) => return usage_error("error: node name required"),
         },
     };
     if parsed.has("delete") || parsed.value("update").is_some() {
@@ -277,14 +271,14 @@ pub fn failcount(location: &CibLocation, args: &[String]) -> i32 {
         return crate::crm_resource::main(location, &args);
     }
     if !parsed.has("query") {
-        return wrong("error: must specify --query or --delete");
+        return usage_error("error: must specify --query or --delete");
     }
     match count(location, resource, &node, parsed.value("operation"), parsed.value("interval")) {
         Ok(count) => {
             if parsed.has("quiet") {
                 print_best_effort(&format!("{count}\n"));
             } else {
-                print_shown(&format!("scope=status  name=fail-count-{resource} value={count}\n"));
+                print_escaped(&format!("scope=status  name=fail-count-{resource} value={count}\n"));
             }
             CrmExit::Ok.code()
         }
@@ -300,13 +294,13 @@ fn count(
     operation: Option<&str>,
     interval: Option<&str>,
 ) -> Result<Score, i32> {
-    let tell = |rc: cib::Rc| {
+    let report_error = |rc: cib::Rc| {
         print_error(&format!("crm_failcount: Could not connect to the CIB: {rc}"));
         rc.exit().code()
     };
-    let mut source = location.open("crm_failcount", OpenMode::ReadOnly).map_err(tell)?;
-    let answer = source.call(&Call { op: "cib_query", ..Call::default() }).map_err(tell)?;
-    let Some(cib) = answer.output else { return Err(tell(answer.rc)) };
+    let mut source = location.open("crm_failcount", OpenMode::ReadOnly).map_err(report_error)?;
+    let answer = source.call(&Call { op: "cib_query", ..Call::default() }).map_err(report_error)?;
+    let Some(cib) = answer.output else { return Err(report_error(answer.rc)) };
     let nodes = nodes::all(&cib);
     let Some(node) = nodes::find(&nodes, node) else {
         print_error(&format!("crm_failcount: Could not map name={node} to a UUID"));

@@ -1,12 +1,12 @@
-//! Logs: which there are, those of before they were rotated too, and the journal.
+//! Finds and reads log files, including rotated and compressed ones.
 
 use std::fs;
 use std::io::{self, Read, Seek};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// Logs of a cluster, where they usually are; those of the cluster itself first.
-const USUAL: [&str; 5] = [
+/// The cluster's own logs come before the system logs.
+const DEFAULT_PATHS: [&str; 5] = [
     "var/log/pacemaker/pacemaker.log",
     "var/log/pacemaker.log",
     "var/log/cluster/corosync.log",
@@ -14,10 +14,11 @@ const USUAL: [&str; 5] = [
     "var/log/syslog",
 ];
 
-/// Of larger logs only the end is read, of packed ones the beginning.
-const MAX: u64 = 256 << 20;
+/// The number of bytes read per log: from the end of a plain file, from the start of a compressed
+/// one.
+const READ_MAX: u64 = if cfg!(test) { 1 << 20 } else { 256 << 20 };
 
-/// The logs of a host: the usual ones and those its configuration names, each once.
+/// A host's existing logs, at configured and default paths, without duplicates.
 pub fn of_host(root: &Path) -> Vec<PathBuf> {
     let mut paths: Vec<PathBuf> = Vec::new();
     let mut add = |path: &str| {
@@ -34,7 +35,7 @@ pub fn of_host(root: &Path) -> Vec<PathBuf> {
     }
     let conf = fs::read_to_string(root.join("etc/corosync/corosync.conf")).unwrap_or_default();
     settings(&conf, ':').filter(|(key, _)| *key == "logfile").for_each(|(_, path)| add(path));
-    USUAL.into_iter().for_each(add);
+    DEFAULT_PATHS.into_iter().for_each(add);
     paths
 }
 
@@ -45,8 +46,8 @@ fn settings(text: &str, mark: char) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// The files a log was rotated into that were written to at `from` or later, oldest first, and the
-/// log itself: `NAME.1`, `NAME-20261121`, each also packed.
+/// A log's rotated files (`NAME.1` or `NAME-20261121`, possibly compressed) modified at or after
+/// `from`, oldest first, followed by the log itself.
 pub fn with_rotated(path: &Path, from: i64) -> Vec<PathBuf> {
     let mut found: Vec<(i64, PathBuf)> = Vec::new();
     if let (Some(dir), Some(name)) = (path.parent(), path.file_name()) {
@@ -69,7 +70,7 @@ pub fn with_rotated(path: &Path, from: i64) -> Vec<PathBuf> {
     paths
 }
 
-/// Whether a name's end is what rotation adds.
+/// Whether log rotation produces this file name suffix.
 fn is_rotation(suffix: &str) -> bool {
     let packed = [".gz", ".bz2", ".xz", ".zst"];
     let plain = packed.iter().find_map(|end| suffix.strip_suffix(end)).unwrap_or(suffix);
@@ -77,7 +78,7 @@ fn is_rotation(suffix: &str) -> bool {
     !digits.is_empty() && digits.chars().all(|c| c.is_ascii_digit() || c == '-')
 }
 
-/// Opens a file, unpacking it when its name says that it is packed.
+/// Opens a file, decompressing it according to its extension.
 pub fn open(path: &Path) -> io::Result<Box<dyn Read>> {
     let file = fs::File::open(path)?;
     Ok(match path.extension().and_then(|end| end.to_str()) {
@@ -89,34 +90,65 @@ pub fn open(path: &Path) -> io::Result<Box<dyn Read>> {
     })
 }
 
-fn is_packed(path: &Path) -> bool {
+fn is_compressed(path: &Path) -> bool {
     path.extension().is_some_and(|end| ["gz", "bz2", "xz", "zst"].iter().any(|e| end == *e))
 }
 
-/// Reads a log, unpacking it when its name says that it is packed.
+/// Reads up to 256 MiB of a log, decompressing it according to its extension.
 pub fn read(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
-    if is_packed(path) {
-        open(path)?.take(MAX).read_to_end(&mut bytes)?;
+    if is_compressed(path) {
+        open(path)?.take(READ_MAX).read_to_end(&mut bytes)?;
     } else {
         let mut file = fs::File::open(path)?;
         let size = file.metadata()?.len();
-        if size > MAX {
-            file.seek(io::SeekFrom::Start(size - MAX))?;
+        if size > READ_MAX {
+            file.seek(io::SeekFrom::Start(size - READ_MAX))?;
         }
-        file.take(MAX).read_to_end(&mut bytes)?;
+        file.take(READ_MAX).read_to_end(&mut bytes)?;
     }
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Whether [`read`] leaves out the beginning of a log.
-pub fn is_cut(path: &Path) -> bool {
-    !is_packed(path) && fs::metadata(path).is_ok_and(|meta| meta.len() > MAX)
+pub fn is_truncated(path: &Path) -> bool {
+    !is_compressed(path) && fs::metadata(path).is_ok_and(|meta| meta.len() > READ_MAX)
 }
 
-/// What tells of the cluster's life among all a log says.
+/// A warning if [`read`] omits a part of the log that may fall between `from` and `to` (Unix time).
+/// `time_of` parses the time stamp of a line.
+pub fn truncation_warning(
+    path: &Path,
+    (from, to): (i64, i64),
+    time_of: impl Fn(&str) -> Option<i64>,
+) -> Option<String> {
+    let (part, omitted, time) = if is_compressed(path) {
+        let size = io::copy(&mut open(path).ok()?.take(READ_MAX + 1), &mut io::sink()).ok()?;
+        if size <= READ_MAX {
+            return None;
+        }
+        let last = read(path).ok()?.lines().rev().find_map(time_of);
+        ("first", "after", last.filter(|last| *last <= to)?)
+    } else if is_truncated(path) {
+        // The first line is probably incomplete.
+        let first = read(path).ok()?.lines().skip(1).find_map(time_of);
+        ("last", "before", first.filter(|first| *first >= from)?)
+    } else {
+        return None;
+    };
+    Some(format!(
+        "{} is too large: only its {part} {} MiB were read. For lines {omitted} {}, read the file \
+         directly",
+        path.display(),
+        READ_MAX >> 20,
+        status::clock::iso_local(time)
+    ))
+}
+
+/// Whether a line reports a major cluster event.
 pub fn is_event(line: &str) -> bool {
-    // Words of Pacemaker's and Corosync's messages for members, roles, fencing and decisions.
+    // Fragments of Pacemaker and Corosync messages about membership, state, fencing and
+    // transitions.
     const WORDS: [&str; 12] = [
         "State transition",
         "A new membership",
@@ -140,7 +172,7 @@ mod tests {
     use std::io::Write;
 
     #[test]
-    fn what_rotation_makes_of_a_name() {
+    fn rotation_suffixes_are_recognized() {
         for (suffix, want) in [
             (".1", true),
             (".12.gz", true),
@@ -187,6 +219,27 @@ mod tests {
         let texts: Vec<String> =
             with_rotated(&log, 1_500).iter().map(|path| read(path).unwrap()).collect();
         assert_eq!(texts, ["oldest\n", "older\n", "new\n"]);
+        fs::remove_dir_all(dir).unwrap();
+    }
+
+    #[test]
+    fn truncation_is_reported_if_it_affects_the_time_span() {
+        let dir = std::env::temp_dir().join(format!("truncated-logs-{}", std::process::id()));
+        fs::create_dir_all(&dir).unwrap();
+        // One line of 1 KiB per second, twice as many as are read.
+        let log = (0..2048).map(|time| format!("{time:<1023}\n")).collect::<Vec<_>>().concat();
+        fs::write(dir.join("small"), &log[..4096]).unwrap();
+        fs::write(dir.join("log"), &log).unwrap();
+        fs::write(dir.join("log.zst"), zstd::encode_all(log.as_bytes(), 1).unwrap()).unwrap();
+        let warning =
+            |name, span| truncation_warning(&dir.join(name), span, |line| line.trim().parse().ok());
+        for (name, side, time) in [("log", "before", 1025), ("log.zst", "after", 1023)] {
+            let text = warning(name, (0, 2048)).unwrap();
+            assert!(text.contains(&format!("{side} {}", status::clock::iso_local(time))), "{text}");
+        }
+        assert_eq!(warning("small", (0, 2048)), None);
+        assert_eq!(warning("log", (1500, 2048)), None);
+        assert_eq!(warning("log.zst", (0, 500)), None);
         fs::remove_dir_all(dir).unwrap();
     }
 }

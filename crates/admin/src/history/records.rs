@@ -1,5 +1,5 @@
-//! What nodes kept of their past: the scheduler's inputs, logs, the document. On this host, or in the
-//! folder of a report, whichever program made it.
+//! Finds a node's scheduler inputs, logs and CIB, on this host or in an extracted report. Reports
+//! made by upstream's tools work too.
 
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
@@ -8,85 +8,77 @@ use jiff::tz::TimeZone;
 
 use super::{logs, times};
 
-/// Where a host has the scheduler's inputs.
 const INPUTS: &str = "var/lib/pacemaker/pengine";
 
-/// What the names of logs begin with, those that tell the most first. One of them is read: they say
-/// the same.
+/// Prefixes of log file names, most detailed first. Only the first match is read, because the logs
+/// overlap.
 const LOGS: &[&str] =
     &["pacemaker.log", "ha-log.txt", "cluster-log.txt", "journal.log", "messages", "syslog"];
-/// The engine has a log of its own.
-const ENGINE: &[&str] = &["corosync.log"];
+/// Corosync logs to a separate file.
+const COROSYNC_LOGS: &[&str] = &["corosync.log"];
 
 /// A time span, in seconds since 1970.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
-    /// From when.
     pub from: i64,
-    /// Until when.
     pub to: i64,
 }
 
-/// What times in logs are read with: most say neither year nor zone.
+/// The context for parsing log time stamps, most of which lack the year and time zone.
 #[derive(Clone, Debug)]
 pub struct Clock {
-    /// The time now, or of the report.
+    /// The current time or the time of the report, in seconds since 1970.
     pub now: i64,
-    /// The zone of the hosts.
     pub zone: TimeZone,
 }
 
-/// A saved input of the scheduler.
+/// A saved scheduler input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Input {
     /// `pe-input-5`.
     pub name: String,
-    /// The file.
     pub path: PathBuf,
-    /// When it was written, in seconds since 1970.
+    /// In seconds since 1970.
     pub written: i64,
 }
 
-/// One node's part.
+/// The files of one node.
 #[derive(Clone, Debug, Default)]
 pub struct Node {
-    /// Its name.
     pub name: String,
     /// The scheduler's inputs, oldest first.
     pub inputs: Vec<Input>,
-    /// Its logs.
     pub logs: Vec<PathBuf>,
-    /// The cluster's document, where it lies in a file.
+    /// The CIB file, in a report.
     pub document: Option<PathBuf>,
 }
 
-/// A line of a log.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Line {
-    /// When it was written, in milliseconds since 1970.
+    /// In milliseconds since 1970.
     pub at: i64,
-    /// The node whose log has it.
+    /// The node that logged it.
     pub node: String,
-    /// All of it, with the lines that continue it.
+    /// The whole line, including continuation lines.
     pub text: String,
 }
 
 impl Node {
-    /// What a host keeps whose files are below `root`.
+    /// The files of a host whose file system is at `root`.
     pub fn of_host(root: &Path, name: &str) -> Node {
         Node {
             name: name.to_owned(),
             inputs: inputs(&root.join(INPUTS)),
-            logs: chosen(&logs::of_host(root)),
+            logs: preferred_logs(&logs::of_host(root)),
             document: None,
         }
     }
 
-    /// What a report has of a node; `None` for other folders.
+    /// The files in a node's directory of a report; `None` for any other directory.
     pub fn of_report(dir: &Path) -> Option<Node> {
         let mut files: Vec<PathBuf> =
             std::fs::read_dir(dir).ok()?.flatten().map(|entry| entry.path()).collect();
-        // A log stands before those that it was rotated into.
+        // This puts each log before its rotated files.
         files.sort();
         let has = |name: &str| dir.join(name).exists();
         if !has("pengine") && !has("cib.xml") && !has("corosync.conf") {
@@ -95,12 +87,22 @@ impl Node {
         Some(Node {
             name: dir.file_name()?.to_string_lossy().into_owned(),
             inputs: inputs(&dir.join("pengine")),
-            logs: chosen(&files),
+            logs: preferred_logs(&files),
             document: Some(dir.join("cib.xml")).filter(|path| path.is_file()),
         })
     }
 
-    /// The lines of its logs, by time. What cannot be read is no line.
+    /// One warning for each log that is too large for [`lines`](Self::lines) to cover all of
+    /// `span`.
+    pub fn truncation_warnings(&self, span: Span, clock: &Clock) -> Vec<String> {
+        let time_of = |line: &str| times::of_line(line, clock.now, &clock.zone);
+        let files = self.logs.iter().flat_map(|log| logs::with_rotated(log, span.from));
+        files
+            .filter_map(|file| logs::truncation_warning(&file, (span.from, span.to), time_of))
+            .collect()
+    }
+
+    /// The log lines within `span`, sorted by time. Unreadable files are skipped.
     pub fn lines(&self, span: Span, clock: &Clock) -> Vec<Line> {
         let mut lines: Vec<Line> = Vec::new();
         for log in &self.logs {
@@ -108,7 +110,7 @@ impl Node {
                 let Ok(text) = logs::read(&file) else { continue };
                 let mut is_inside = false;
                 for text in text.lines() {
-                    match times::moment(text, clock.now, &clock.zone) {
+                    match times::timestamp_ms(text, clock.now, &clock.zone) {
                         Some(at) => {
                             is_inside = (span.from..=span.to).contains(&at.div_euclid(1000));
                             if is_inside {
@@ -132,10 +134,7 @@ impl Node {
     }
 }
 
-/// The nodes of a report, which may lie in a folder of its own name.
-///
-/// # Errors
-/// The folder cannot be read, or is no report.
+/// The nodes of the report in `dir` or in its only subdirectory.
 pub fn nodes_of_report(dir: &Path) -> Result<Vec<Node>, String> {
     let folders = |dir: &Path| -> Result<Vec<PathBuf>, String> {
         let entries =
@@ -150,7 +149,7 @@ pub fn nodes_of_report(dir: &Path) -> Result<Vec<Node>, String> {
     match &below[..] {
         _ if !nodes.is_empty() => Ok(nodes),
         [only] => nodes_of_report(only),
-        _ => Err(format!("{} is no report: there is no node in it", dir.display())),
+        _ => Err(format!("{} is not a report: it contains no node directories", dir.display())),
     }
 }
 
@@ -175,14 +174,14 @@ pub fn number_of(name: &str) -> Option<u64> {
     name.rsplit_once('-')?.1.parse().ok()
 }
 
-fn chosen(files: &[PathBuf]) -> Vec<PathBuf> {
+fn preferred_logs(files: &[PathBuf]) -> Vec<PathBuf> {
     let is_named = |path: &Path, name: &str| {
         path.file_name().is_some_and(|file| file.to_string_lossy().starts_with(name))
     };
     let find = |names: &[&str]| {
         names.iter().find_map(|name| files.iter().find(|path| is_named(path, name)).cloned())
     };
-    [find(LOGS), find(ENGINE)].into_iter().flatten().collect()
+    [find(LOGS), find(COROSYNC_LOGS)].into_iter().flatten().collect()
 }
 
 #[cfg(test)]
@@ -190,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_is_read_whoever_made_it() {
+    fn reports_of_other_tools_are_read() {
         let dir = std::env::temp_dir().join(format!("history-kept-{}", std::process::id()));
         let node = dir.join("report/n1");
         std::fs::create_dir_all(node.join("pengine")).unwrap();
@@ -211,8 +210,8 @@ mod tests {
         let now = 1_795_248_000;
         let clock = Clock { now, zone: TimeZone::UTC };
         let lines = nodes[0].lines(Span { from: now, to: now + 5 }, &clock);
-        let said: Vec<&str> = lines.iter().map(|line| &line.text[22..]).collect();
-        assert_eq!(said, ["a\n more", "ring", "b"]);
+        let messages: Vec<&str> = lines.iter().map(|line| &line.text[22..]).collect();
+        assert_eq!(messages, ["a\n more", "ring", "b"]);
         assert!(nodes_of_report(&node.join("pengine")).is_err());
         std::fs::remove_dir_all(dir).unwrap();
     }

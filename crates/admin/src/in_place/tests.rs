@@ -1,23 +1,23 @@
-//! The steps on a medium that fails, stops or loses power at every call in turn; then on real files.
+//! Injects an error, a kill or a power loss at each step of a replacement, then tests real files.
 
 use std::os::unix::fs::{PermissionsExt, symlink};
 
 use super::*;
 
-/// What happens at the chosen call.
+/// The fault to inject at the chosen call.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Fault {
-    /// There is no room from this call on until the next restart; what was there can be written over.
+    /// The disk is full from this call until the restart. Overwriting still works.
     Full,
     /// This call fails.
     Once,
-    /// The process is killed before it.
+    /// The process is killed before the call.
     Kill,
-    /// The process is killed in the middle of it.
+    /// The process is killed during the call.
     Torn,
-    /// The power goes; what was not synchronised is lost.
+    /// Power is lost, along with all unsynced writes.
     Power,
-    /// The power goes; of what was not synchronised, only the last write is there.
+    /// Power is lost, along with all unsynced writes except the last.
     PowerButLast,
 }
 
@@ -40,7 +40,7 @@ fn put(file: &mut Vec<u8>, at: usize, bytes: &[u8]) {
 }
 
 impl Fake {
-    /// Counts a call; how much of it is done, in halves.
+    /// Counts a call and returns how much of it takes effect, in halves.
     fn step(&mut self, grows: bool) -> io::Result<usize> {
         let at = self.calls;
         self.calls += 1;
@@ -71,7 +71,7 @@ impl Fake {
     }
 }
 
-impl Medium for Fake {
+impl Storage for Fake {
     fn write_copy(&mut self, content: &[u8]) -> io::Result<()> {
         let halves = self.step(true)?;
         self.copy = Some(content[..content.len() * halves / 2].to_vec());
@@ -105,7 +105,7 @@ impl Medium for Fake {
         if halves == 2 { Ok(()) } else { Err(io::Error::other("killed")) }
     }
 
-    fn cut(&mut self, length: u64) -> io::Result<()> {
+    fn truncate(&mut self, length: u64) -> io::Result<()> {
         self.step(false)?;
         self.file.truncate(length as usize);
         Ok(())
@@ -119,9 +119,9 @@ impl Medium for Fake {
     }
 }
 
-fn change(medium: &mut Fake, content: &[u8]) -> io::Result<()> {
-    medium.write_copy(content)?;
-    replace(medium, content)
+fn change(storage: &mut Fake, content: &[u8]) -> io::Result<()> {
+    storage.write_copy(content)?;
+    replace(storage, content)
 }
 
 #[test]
@@ -138,20 +138,20 @@ fn no_interruption_leaves_half_a_document() {
         for at in 0..whole.calls {
             for fault in faults {
                 let what = format!("{fault:?} at call {at} from {} to {}", old.len(), new.len());
-                let mut medium = fresh.clone();
-                medium.fault = Some((at, fault));
-                let done = change(&mut medium, new);
+                let mut storage = fresh.clone();
+                storage.fault = Some((at, fault));
+                let done = change(&mut storage, new);
                 if fault == Fault::Full && done.is_err() {
-                    // Nothing needs to be finished, and other programs read it.
-                    assert_eq!(medium.file, old, "{what}");
+                    // Other programs must be able to read the file without recovery.
+                    assert_eq!(storage.file, old, "{what}");
                 }
-                medium.restart();
-                settle(&mut medium).unwrap();
-                assert!(medium.file == old || medium.file == new, "{what}: {:?}", medium.file);
-                assert!(done.is_err() || medium.file == new, "{what}: lost");
-                // And life goes on.
-                change(&mut medium, b"<next/>").unwrap();
-                assert_eq!(medium.file, b"<next/>", "{what}");
+                storage.restart();
+                recover(&mut storage).unwrap();
+                assert!(storage.file == old || storage.file == new, "{what}: {:?}", storage.file);
+                assert!(done.is_err() || storage.file == new, "{what}: lost");
+                // Later changes still work.
+                change(&mut storage, b"<next/>").unwrap();
+                assert_eq!(storage.file, b"<next/>", "{what}");
                 tried += 1;
             }
         }
@@ -177,7 +177,7 @@ impl Drop for Dir {
 }
 
 #[test]
-fn the_file_stays_the_same_one() {
+fn replacing_keeps_the_inode() {
     let dir = Dir::new("same");
     let (path, link) = (dir.0.join("f.xml"), dir.0.join("link"));
     std::fs::write(&path, "<old/>").unwrap();
@@ -186,7 +186,7 @@ fn the_file_stays_the_same_one() {
     let mut held = File::open(&path).unwrap();
     let before = held.metadata().unwrap();
 
-    Open::new(&link).unwrap().replace(b"<much-newer/>").unwrap();
+    LockedFile::new(&link).unwrap().replace(b"<much-newer/>").unwrap();
     let mut text = String::new();
     held.read_to_string(&mut text).unwrap();
     let after = std::fs::metadata(&path).unwrap();
@@ -197,7 +197,7 @@ fn the_file_stays_the_same_one() {
 }
 
 #[test]
-fn a_torn_file_is_finished_by_whoever_opens_it_next() {
+fn a_torn_file_is_repaired_on_open() {
     let dir = Dir::new("torn");
     let path = dir.0.join("f.xml");
     let copy = dir.0.join(".f.xml.new");
@@ -208,10 +208,10 @@ fn a_torn_file_is_finished_by_whoever_opens_it_next() {
         (std::fs::read(&path).unwrap().as_slice(), copy.exists()),
         (&b"<whole/>"[..], false)
     );
-    // A copy beside a whole file is of no account.
+    // A copy next to an intact file is ignored.
     std::fs::write(&copy, "<stale/>").unwrap();
     assert_eq!(read(&path).unwrap().0, b"<whole/>");
-    // Without a copy it is what it is.
+    // Without a copy, a torn file is returned unchanged.
     std::fs::remove_file(&copy).unwrap();
     std::fs::write(&path, "\0half").unwrap();
     assert_eq!(read(&path).unwrap().0, b"\0half");
@@ -222,12 +222,12 @@ fn a_change_by_others_is_noticed() {
     let dir = Dir::new("seen");
     let path = dir.0.join("f.xml");
     std::fs::write(&path, "<a/>").unwrap();
-    // Written just now: it may be written again without its times telling.
-    let (_, seen) = read(&path).unwrap();
-    assert!(!Open::new(&path).unwrap().is_as_seen(seen));
-    std::thread::sleep(2 * SETTLED);
-    let (_, seen) = read(&path).unwrap();
-    assert!(Open::new(&path).unwrap().is_as_seen(seen));
+    // A file that was just written could change again without getting a new ctime.
+    let (_, version) = read(&path).unwrap();
+    assert!(!LockedFile::new(&path).unwrap().is_unchanged(version));
+    std::thread::sleep(2 * CTIME_MIN_AGE);
+    let (_, version) = read(&path).unwrap();
+    assert!(LockedFile::new(&path).unwrap().is_unchanged(version));
     std::fs::write(&path, "<b/>").unwrap();
-    assert!(!Open::new(&path).unwrap().is_as_seen(seen));
+    assert!(!LockedFile::new(&path).unwrap().is_unchanged(version));
 }

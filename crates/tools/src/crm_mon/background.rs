@@ -1,8 +1,8 @@
-//! The display without a terminal: a file that is kept up to date, and a program that is told what
-//! happens. `--daemonize` does the same in the background.
+//! `crm_mon` without a terminal: keeps an output file up to date and runs an external agent for
+//! each event. `--daemonize` does this in the background.
 //!
-//! A process of this language cannot fork safely, so the one in the background is a second run of
-//! the same program with the same arguments, which knows by its environment what it is.
+//! Rust cannot fork safely, so `--daemonize` runs the program again with the same arguments and
+//! marks the new process with an environment variable.
 //!
 //! Source: `spec/cli-pacemaker.md` §6.1, §6.9.
 
@@ -24,13 +24,12 @@ use status::html::{self, Page};
 use status::{Show, View, text};
 use xml::Element;
 
-use super::screen::{self, Known};
+use super::screen::{self, Connection};
 use crate::output::{Fail, Format};
 
-/// Set for the process in the background.
+/// Set in the environment of the background process.
 const BACKGROUND: &str = "QUORATE_CRM_MON_BACKGROUND";
 
-/// Whether this is the process in the background already.
 pub(super) fn is_background() -> bool {
     std::env::var_os(BACKGROUND).is_some()
 }
@@ -39,14 +38,14 @@ fn pid_file(parsed: &Parsed) -> PathBuf {
     parsed.value("pid-file").unwrap_or(&base::paths::CRM_MON_PID).into()
 }
 
-/// The process that a pid file names, if it runs.
+/// The pid in a pid file, if it belongs to another running process.
 fn running(path: &Path) -> Option<i32> {
     let pid: i32 = std::fs::read_to_string(path).ok()?.trim().parse().ok()?;
     let alive = rustix::process::test_kill_process(Pid::from_raw(pid)?).is_ok();
     (alive && u32::try_from(pid).ok() != Some(std::process::id())).then_some(pid)
 }
 
-/// Starts the process in the background and ends.
+/// Starts the background process and returns without waiting.
 pub(super) fn start(parsed: &Parsed, args: &[String]) -> Result<CrmExit, Fail> {
     let path = pid_file(parsed);
     if let Some(pid) = running(&path) {
@@ -71,7 +70,7 @@ pub(super) fn start(parsed: &Parsed, args: &[String]) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
-/// The pid file, for as long as the process runs.
+/// A pid file that is removed when dropped.
 struct PidFile(PathBuf);
 
 impl PidFile {
@@ -91,9 +90,9 @@ impl Drop for PidFile {
     }
 }
 
-/// Something the program of `--external-agent` is told.
+/// An event to pass to the external agent.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Happening {
+struct AgentEvent {
     node: String,
     rsc: String,
     task: String,
@@ -103,8 +102,8 @@ struct Happening {
     status: i64,
 }
 
-/// The operations that a change of the CIB recorded.
-fn operations(patch: &Element, name_of: &dyn Fn(&str) -> String) -> Vec<Happening> {
+/// The resource operations recorded by a CIB patch.
+fn operations(patch: &Element, name_of: &dyn Fn(&str) -> String) -> Vec<AgentEvent> {
     let mut found = Vec::new();
     for change in patch.children_named("change") {
         let path = change.get("path").unwrap_or("");
@@ -126,7 +125,7 @@ fn operations(patch: &Element, name_of: &dyn Fn(&str) -> String) -> Vec<Happenin
     found
 }
 
-fn operation(op: &Element, node: Option<&str>) -> Option<Happening> {
+fn operation(op: &Element, node: Option<&str>) -> Option<AgentEvent> {
     let number = |name: &str| op.get(name).and_then(|text| text.parse::<i64>().ok());
     let status = number("op-status").unwrap_or(0);
     let key = op.get("operation_key").or(op.id())?;
@@ -142,7 +141,7 @@ fn operation(op: &Element, node: Option<&str>) -> Option<Happening> {
             .map_or_else(|| rc.to_string(), |exit| exit.description().to_owned()),
         other => status::Words::Newest.status(i32::try_from(other).unwrap_or(1)).to_owned(),
     };
-    Some(Happening {
+    Some(AgentEvent {
         node: op.get("on_node").or(node).unwrap_or("").to_owned(),
         rsc: rsc.to_owned(),
         task: task.to_owned(),
@@ -153,8 +152,8 @@ fn operation(op: &Element, node: Option<&str>) -> Option<Happening> {
     })
 }
 
-/// What a notification of the fencer says.
-fn fencing(event: &Element) -> Option<Happening> {
+/// Converts a notification from the fencer.
+fn fencing(event: &Element) -> Option<AgentEvent> {
     let notify = event.descendants().find(|element| element.name() == "st_notify_fence")?;
     let get = |name: &str| notify.get(name).unwrap_or("");
     let (action, target, origin) = (get("st_device_action"), get("st_target"), get("st_origin"));
@@ -171,7 +170,7 @@ fn fencing(event: &Element) -> Option<Happening> {
             .map_or(Rc::GENERIC, Rc::from_wire)
             .description(),
     };
-    Some(Happening {
+    Some(AgentEvent {
         node: target.to_owned(),
         rsc: String::new(),
         task: "st_notify_fence".to_owned(),
@@ -185,7 +184,7 @@ fn fencing(event: &Element) -> Option<Happening> {
     })
 }
 
-/// The program of `--external-agent`.
+/// The program given with `--external-agent`.
 struct Agent<'a> {
     program: &'a str,
     recipient: &'a str,
@@ -193,8 +192,8 @@ struct Agent<'a> {
 }
 
 impl Agent<'_> {
-    fn tell(&mut self, what: &Happening) {
-        // Those that have ended are not kept.
+    fn notify(&mut self, what: &AgentEvent) {
+        // Reap the children that have exited.
         self.children.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
         let started = Command::new(self.program)
             .env("CRM_notify_recipient", self.recipient)
@@ -214,7 +213,7 @@ impl Agent<'_> {
     }
 }
 
-/// Puts the state into the file: written beside it and moved, so that readers see all or nothing.
+/// Replaces the output file atomically, so that readers never see partial content.
 fn write_file(
     parsed: &Parsed,
     path: &str,
@@ -244,12 +243,12 @@ fn write_file(
         }
         Format::Text | Format::Console | Format::None => text::render(&view.blocks(show)),
     };
-    let beside = format!("{path}.{}", std::process::id());
-    std::fs::write(&beside, content)?;
-    std::fs::rename(&beside, path)
+    let temporary = format!("{path}.{}", std::process::id());
+    std::fs::write(&temporary, content)?;
+    std::fs::rename(&temporary, path)
 }
 
-/// Keeps the file up to date and tells the agent, until a signal comes.
+/// Updates the file and notifies the agent until a signal arrives.
 pub(super) fn run(
     location: &CibLocation,
     parsed: &Parsed,
@@ -259,9 +258,9 @@ pub(super) fn run(
 ) -> Result<CrmExit, Fail> {
     let _pid_file = match is_background() {
         true => {
-            // Nobody's terminal is to end this process.
+            // Detach from the controlling terminal.
             if let Err(error) = rustix::process::setsid() {
-                base::info!("Cannot begin a session: {error}");
+                base::info!("Cannot detach from the terminal: {error}");
             }
             Some(PidFile::take(pid_file(parsed))?)
         }
@@ -276,10 +275,10 @@ pub(super) fn run(
         recipient: parsed.value("external-recipient").unwrap_or(""),
         children: Vec::new(),
     });
-    let mut known = screen::connect(location);
+    let mut connection = screen::connect(location);
     let mut fencer = watch_fencing(parsed);
     loop {
-        if let (Known::State(watch), Some(path)) = (&mut known, file) {
+        if let (Connection::Connected(watch), Some(path)) = (&mut connection, file) {
             let view = &mut watch.view;
             let mut show = show.clone();
             super::restrict(parsed, view, &mut show);
@@ -288,12 +287,12 @@ pub(super) fn run(
             }
         }
         let until = Instant::now()
-            + match known {
-                Known::Nothing(_) => screen::RETRY,
-                Known::State(..) => interval,
+            + match connection {
+                Connection::Disconnected(_) => screen::RECONNECT_DELAY,
+                Connection::Connected(..) => interval,
             };
         let mut fds = vec![signals.as_fd()];
-        if let Known::State(watch) = &mut known {
+        if let Connection::Connected(watch) = &mut connection {
             fds.extend(watch.fds());
         }
         fds.extend(fencer.as_ref().map(Fenced::fd));
@@ -302,12 +301,12 @@ pub(super) fn run(
             return Ok(CrmExit::Ok);
         }
         let mut lost = false;
-        if let Some(connection) = &mut fencer {
+        if let Some(client) = &mut fencer {
             loop {
-                match connection.try_event() {
+                match client.try_event() {
                     Ok(Some(event)) => {
                         if let (Some(agent), Some(what)) = (&mut agent, fencing(&event)) {
-                            agent.tell(&what);
+                            agent.notify(&what);
                         }
                     }
                     Ok(None) => break,
@@ -321,11 +320,13 @@ pub(super) fn run(
         if lost || fencer.is_none() {
             fencer = watch_fencing(parsed);
         }
-        known = match known {
-            Known::Nothing(_) => screen::connect(location),
-            Known::State(mut watch) => {
-                match watch.hear(|view, event| tell_operations(view, event, &mut agent)) {
-                    Ok(()) => screen::again(location, Known::State(watch), true),
+        connection = match connection {
+            Connection::Disconnected(_) => screen::connect(location),
+            Connection::Connected(mut watch) => {
+                match watch.drain_events(|view, event| notify_operations(view, event, &mut agent)) {
+                    Ok(()) => {
+                        screen::refresh_or_reconnect(location, Connection::Connected(watch), true)
+                    }
                     Err(_) => screen::connect(location),
                 }
             }
@@ -342,8 +343,8 @@ fn watch_fencing(parsed: &Parsed) -> Option<Fenced> {
     Some(fencer)
 }
 
-/// Tells the agent of the operations that a notification of the CIB manager has.
-fn tell_operations(view: &View, event: &Event, agent: &mut Option<Agent<'_>>) {
+/// Runs the agent for each operation in a CIB change notification.
+fn notify_operations(view: &View, event: &Event, agent: &mut Option<Agent<'_>>) {
     let name_of = |id: &str| {
         let states = view.cib.child("status").into_iter().flat_map(Element::children);
         let found = states.into_iter().find(|state| state.id() == Some(id));
@@ -352,7 +353,7 @@ fn tell_operations(view: &View, event: &Event, agent: &mut Option<Agent<'_>>) {
     if let (Event::Diff { rc, patch: Some(patch), .. }, Some(agent)) = (event, agent.as_mut())
         && rc.is_ok()
     {
-        operations(patch, &name_of).iter().for_each(|what| agent.tell(what));
+        operations(patch, &name_of).iter().for_each(|what| agent.notify(what));
     }
 }
 
@@ -377,7 +378,7 @@ mod tests {
         assert_eq!(
             found,
             [
-                Happening {
+                AgentEvent {
                     node: "n1".to_owned(),
                     rsc: "a".to_owned(),
                     task: "start".to_owned(),
@@ -386,7 +387,7 @@ mod tests {
                     target_rc: 0,
                     status: 0,
                 },
-                Happening {
+                AgentEvent {
                     node: "n1".to_owned(),
                     rsc: "b".to_owned(),
                     task: "monitor".to_owned(),
@@ -400,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn fencing_is_told() {
+    fn fencing_notifications_are_converted() {
         let event = xml::parse(
             "<notify><st_calldata><st_notify_fence state='2' st_target='n2' \
              st_device_action='reboot' st_origin='n1' st_clientname='x' rc-code='0'/>\

@@ -1,8 +1,7 @@
-//! The continuous display: redrawn when the CIB changes, when the interval is over, on a key.
+//! The continuous display, redrawn after a CIB change, a key press or the refresh interval.
 //!
-//! A [`Terminal`] takes the screen over and gives it back whatever ends the program; the loop
-//! waits for keys, signals, the CIB's notifications and the clock. Source:
-//! `spec/cli-pacemaker.md` §6.10.
+//! [`Terminal`] takes over the screen and restores it on exit. The main loop waits for keys,
+//! signals, notifications and timeouts. Source: `spec/cli-pacemaker.md` §6.10.
 
 use std::io::Write;
 use std::os::fd::{AsFd, BorrowedFd};
@@ -22,12 +21,12 @@ use super::keys;
 use super::watch::Watch;
 use crate::output::{Fail, print_best_effort};
 
-/// Changes come in bursts: the screen is drawn at most this often.
-const QUIET: Duration = Duration::from_millis(250);
-/// How long to wait before a lost cluster is sought again.
-pub(super) const RETRY: Duration = Duration::from_secs(2);
+/// Changes arrive in bursts, so wait this long before redrawing.
+const REDRAW_DELAY: Duration = Duration::from_millis(250);
+/// The delay between attempts to reconnect.
+pub(super) const RECONNECT_DELAY: Duration = Duration::from_secs(2);
 
-/// The terminal while the display has it: its own screen, keys without Enter, no echo.
+/// Switches to the alternate screen with unbuffered input and no echo, until dropped.
 struct Terminal {
     before: Termios,
 }
@@ -45,7 +44,7 @@ impl Terminal {
         Ok(Terminal { before })
     }
 
-    /// Draws lines, those that are too long folded, as many as the window has.
+    /// Draws as much of the text as fits, wrapping long lines.
     fn draw(&self, text: &str) {
         let (columns, rows) = match termios::tcgetwinsize(rustix::stdio::stdout()) {
             Ok(size) if size.ws_row > 0 && size.ws_col > 0 => {
@@ -54,12 +53,12 @@ impl Terminal {
             _ => (80, 24),
         };
         let mut out = String::from("\x1b[H");
-        for (at, line) in folded(text, columns).take(rows).enumerate() {
+        for (at, line) in wrap_lines(text, columns).take(rows).enumerate() {
             if at > 0 {
                 out.push_str("\r\n");
             }
             out.push_str(&line);
-            // Behind a full line this would take its last character away.
+            // On a full line, erasing to the end would remove the last character.
             if line.chars().count() < columns {
                 out.push_str("\x1b[K");
             }
@@ -72,22 +71,22 @@ impl Terminal {
 impl Drop for Terminal {
     fn drop(&mut self) {
         print_best_effort("\x1b[?25h\x1b[?1049l");
-        // Nothing is left to be done when the terminal is gone.
+        // If the terminal has been closed, nothing needs restoring.
         let _ = termios::tcsetattr(rustix::stdio::stdin(), OptionalActions::Now, &self.before);
     }
 }
 
-/// The lines of a text, none longer than the window is wide.
-fn folded(text: &str, columns: usize) -> impl Iterator<Item = String> {
+/// Wraps a text at the window width.
+fn wrap_lines(text: &str, columns: usize) -> impl Iterator<Item = String> {
     text.lines().flat_map(move |line| {
-        let line: Vec<char> = expanded(line).chars().collect();
+        let line: Vec<char> = expand_tabs(line).chars().collect();
         let parts: Vec<String> = line.chunks(columns.max(1)).map(String::from_iter).collect();
         if parts.is_empty() { vec![String::new()] } else { parts }
     })
 }
 
-/// A line with its tabs as blanks: the terminal's own would not be counted.
-fn expanded(line: &str) -> String {
+/// Expands tabs to spaces, so that the line's width can be counted.
+fn expand_tabs(line: &str) -> String {
     let mut out = String::new();
     let mut column = 0;
     for c in line.chars() {
@@ -103,19 +102,19 @@ fn expanded(line: &str) -> String {
     out
 }
 
-/// What is known at the moment.
-pub(super) enum Known {
-    Nothing(String),
-    State(Box<Watch>),
+/// The connection to the cluster, or a message to display while disconnected.
+pub(super) enum Connection {
+    Disconnected(String),
+    Connected(Box<Watch>),
 }
 
-pub(super) fn connect(location: &CibLocation) -> Known {
+pub(super) fn connect(location: &CibLocation) -> Connection {
     match Watch::open(location) {
-        Ok(watch) => Known::State(Box::new(watch)),
-        Err(Rc::ENOTCONN | Rc::ECONNREFUSED) => {
-            Known::Nothing("Waiting until cluster is available on this node ...".to_owned())
-        }
-        Err(rc) => Known::Nothing(format!("Reconnecting... ({rc})")),
+        Ok(watch) => Connection::Connected(Box::new(watch)),
+        Err(Rc::ENOTCONN | Rc::ECONNREFUSED) => Connection::Disconnected(
+            "Waiting until cluster is available on this node ...".to_owned(),
+        ),
+        Err(rc) => Connection::Disconnected(format!("Reconnecting... ({rc})")),
     }
 }
 
@@ -125,13 +124,13 @@ pub(super) fn wait(fds: &[BorrowedFd<'_>], timeout: Duration) -> Vec<bool> {
         tv_sec: i64::try_from(timeout.as_secs()).unwrap_or(i64::MAX),
         tv_nsec: i64::from(timeout.subsec_nanos()),
     };
-    // An interrupted wait is like one that ended early.
+    // Treat an interrupted poll like an early timeout.
     let count = poll(&mut polled, Some(&timeout)).unwrap_or(0);
     polled.iter().map(|fd| count > 0 && !fd.revents().is_empty()).collect()
 }
 
-/// Shows the status until a signal or `q`. With `console` on a terminal it is redrawn in place
-/// and keys change what is shown; otherwise one display follows the other.
+/// Shows the status until a signal arrives or `q` is pressed. In console mode, it redraws in place
+/// and handles keys; otherwise it prints each update after the previous one.
 pub(super) fn run(
     location: &CibLocation,
     parsed: &Parsed,
@@ -150,23 +149,22 @@ pub(super) fn run(
         ),
         false => None,
     };
-    let mut known = connect(location);
+    let mut connection = connect(location);
     let mut help = false;
     let mut next_poll = Instant::now() + interval;
     loop {
-        draw(parsed, &mut known, &mut show, terminal.as_ref(), help);
+        draw(parsed, &mut connection, &mut show, terminal.as_ref(), help);
         let drawn = Instant::now();
-        // Wait for something to happen.
         let mut stale = false;
         loop {
-            let until = match known {
-                Known::Nothing(_) => drawn + RETRY,
-                Known::State(..) => next_poll,
+            let until = match connection {
+                Connection::Disconnected(_) => drawn + RECONNECT_DELAY,
+                Connection::Connected(..) => next_poll,
             };
             let left = until.saturating_duration_since(Instant::now());
-            let cluster = match &mut known {
-                Known::State(watch) => watch.fds(),
-                Known::Nothing(_) => Vec::new(),
+            let cluster = match &mut connection {
+                Connection::Connected(watch) => watch.fds(),
+                Connection::Disconnected(_) => Vec::new(),
             };
             let stdin = rustix::stdio::stdin();
             let mut fds = vec![signals.as_fd()];
@@ -186,20 +184,20 @@ pub(super) fn run(
                 let mut byte = [0u8; 1];
                 match rustix::io::read(stdin, &mut byte) {
                     Ok(1) => {}
-                    // The terminal went away.
+                    // The terminal was closed.
                     _ => return Ok(CrmExit::Ok),
                 }
                 match keys::press(char::from(byte[0]), &mut show, &mut help) {
-                    keys::Press::Quit => return Ok(CrmExit::Ok),
-                    keys::Press::Redraw => {
+                    keys::KeyAction::Quit => return Ok(CrmExit::Ok),
+                    keys::KeyAction::Redraw => {
                         stale = !help;
                         break;
                     }
                 }
             }
             if ready.iter().rev().take(n_cluster).any(|ready| *ready) {
-                // Let the burst pass, then take it all at once.
-                std::thread::sleep(QUIET);
+                // Wait for the rest of the burst, then redraw once.
+                std::thread::sleep(REDRAW_DELAY);
                 stale = true;
                 break;
             }
@@ -213,31 +211,35 @@ pub(super) fn run(
             next_poll = Instant::now() + interval;
         }
         if stale {
-            known = again(location, known, due);
+            connection = refresh_or_reconnect(location, connection, due);
         }
     }
 }
 
-/// The state anew; a cluster that is lost is sought again.
-pub(super) fn again(location: &CibLocation, known: Known, due: bool) -> Known {
-    let Known::State(mut watch) = known else { return connect(location) };
-    match watch.hear(|_, _| {}).and_then(|()| watch.renew(due)) {
-        Ok(()) => Known::State(watch),
-        Err(_) => Known::Nothing("Reconnecting...".to_owned()),
+/// Refreshes the state, or tries to reconnect if disconnected.
+pub(super) fn refresh_or_reconnect(
+    location: &CibLocation,
+    connection: Connection,
+    due: bool,
+) -> Connection {
+    let Connection::Connected(mut watch) = connection else { return connect(location) };
+    match watch.drain_events(|_, _| {}).and_then(|()| watch.refresh(due)) {
+        Ok(()) => Connection::Connected(watch),
+        Err(_) => Connection::Disconnected("Reconnecting...".to_owned()),
     }
 }
 
 fn draw(
     parsed: &Parsed,
-    known: &mut Known,
+    connection: &mut Connection,
     show: &mut Show,
     terminal: Option<&Terminal>,
     help: bool,
 ) {
-    let page = match known {
+    let page = match connection {
         _ if help => keys::help(show),
-        Known::Nothing(why) => format!("{why}\n"),
-        Known::State(watch) => {
+        Connection::Disconnected(why) => format!("{why}\n"),
+        Connection::Connected(watch) => {
             super::restrict(parsed, &watch.view, show);
             text::render(&watch.view.blocks(show))
         }
@@ -247,7 +249,7 @@ fn draw(
         None => {
             print_best_effort(&page);
             let mut stdout = std::io::stdout();
-            // A reader that went away ends the program by the signal of its next write.
+            // If the pipe was closed, SIGPIPE ends the program at the next write.
             let flushed = stdout.flush();
             drop(flushed);
         }
@@ -258,14 +260,14 @@ fn draw(
 mod tests {
     #[test]
     fn tabs_reach_the_next_eighth_column() {
-        assert_eq!(super::expanded("a\tb"), "a       b");
-        assert_eq!(super::expanded("12345678\tx"), "12345678        x");
+        assert_eq!(super::expand_tabs("a\tb"), "a       b");
+        assert_eq!(super::expand_tabs("12345678\tx"), "12345678        x");
     }
 
     #[test]
     fn long_lines_are_folded() {
-        let lines: Vec<String> = super::folded("abcdefg\n\nxyz\n1234\n", 3).collect();
+        let lines: Vec<String> = super::wrap_lines("abcdefg\n\nxyz\n1234\n", 3).collect();
         assert_eq!(lines, ["abc", "def", "g", "", "xyz", "123", "4"]);
-        assert_eq!(super::folded("ab", 0).count(), 2);
+        assert_eq!(super::wrap_lines("ab", 0).count(), 2);
     }
 }

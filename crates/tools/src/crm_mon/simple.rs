@@ -1,17 +1,17 @@
-//! One line for Nagios. Source: `spec/cli-pacemaker.md` §6.8.
+//! `crm_mon --simple-status`: one line for Nagios. Source: `spec/cli-pacemaker.md` §6.8.
 
 use admin::source::CibLocation;
 use base::CrmExit;
 
-use crate::output::{Fail, print_shown};
+use crate::output::{Fail, print_escaped};
 
-/// Prints the line; the exit status is one of the plugin's states 0, 1, 2.
+/// Exits with the Nagios plug-in status: 0 OK, 1 warning, 2 critical.
 pub(super) fn run(location: &CibLocation) -> Result<CrmExit, Fail> {
     let line = match admin::query::cluster_state(location, "crm_mon") {
         Ok(view) => view.one_line(),
         Err(rc) => status::OneLine::unreachable(&rc),
     };
-    print_shown(&format!("{line}\n"));
+    print_escaped(&format!("{line}\n"));
     Ok(match line {
         status::OneLine::Ok(_) => CrmExit::Ok,
         status::OneLine::Warning(_) => CrmExit::Error,

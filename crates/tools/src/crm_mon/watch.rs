@@ -1,7 +1,7 @@
-//! The cluster's state as a continuous display has it.
+//! Keeps the cluster state up to date for a continuous display.
 //!
-//! Nobody is asked while nothing happens: the CIB manager and the fencer tell of changes, and only
-//! then the daemons are asked again. A room full of displays costs an idle cluster nothing.
+//! The daemons are queried only after a notification from the CIB manager or the fencer, so
+//! displays put no load on an idle cluster.
 
 use std::os::fd::BorrowedFd;
 
@@ -12,16 +12,16 @@ use pacemaker_client::fenced::Fenced;
 use status::View;
 use xml::Element;
 
-/// The state, and the connections that tell when it is old.
+/// The state, and the connections that signal changes to it.
 pub(super) struct Watch {
     pub(super) view: View,
     source: Source,
-    /// Tells of fencing that begins and ends; for the cluster of this host only.
+    /// Subscribed to fencing events. Used only for the local cluster.
     fencer: Option<Fenced>,
-    /// The document is another one than the view's.
+    /// The CIB has changed since `view` was built.
     has_new_document: bool,
-    /// What the daemons said may be out of date.
-    has_old_answers: bool,
+    /// `view.live` may be out of date.
+    has_stale_daemon_state: bool,
 }
 
 impl Watch {
@@ -29,7 +29,7 @@ impl Watch {
         let mut source = location.open("crm_mon", OpenMode::ReadOnly)?;
         let fencer = if source.is_local() { listen() } else { None };
         let live = if source.is_local() {
-            Some(admin::query::ask_daemons("crm_mon", None)?)
+            Some(admin::query::query_daemons("crm_mon", None)?)
         } else {
             None
         };
@@ -40,28 +40,28 @@ impl Watch {
         }
         let document = document(&mut source)?;
         let view = View::new(document, status::clock::now(), live);
-        Ok(Watch { view, source, fencer, has_new_document: false, has_old_answers: false })
+        Ok(Watch { view, source, fencer, has_new_document: false, has_stale_daemon_state: false })
     }
 
-    /// Readable when something happened.
+    /// The descriptors to poll for notifications.
     pub(super) fn fds(&mut self) -> Vec<BorrowedFd<'_>> {
         let cib = self.source.connection().map(|connection| connection.fd());
         cib.into_iter().chain(self.fencer.as_ref().map(Fenced::fd)).collect()
     }
 
-    /// Takes all notifications that are there, and shows those of the CIB manager to `tell`. An error
-    /// is a lost cluster.
-    pub(super) fn hear(&mut self, mut tell: impl FnMut(&View, &Event)) -> Result<(), Rc> {
+    /// Drains pending notifications and passes those of the CIB manager to the callback. An error
+    /// means that the connection was lost.
+    pub(super) fn drain_events(&mut self, mut notify: impl FnMut(&View, &Event)) -> Result<(), Rc> {
         if let Some(connection) = self.source.connection() {
             while let Some(event) = connection.try_event().map_err(result_code)? {
                 self.has_new_document = true;
-                self.has_old_answers = true;
-                tell(&self.view, &event);
+                self.has_stale_daemon_state = true;
+                notify(&self.view, &event);
             }
         }
         while let Some(fencer) = &mut self.fencer {
             match fencer.try_event() {
-                Ok(Some(_)) => self.has_old_answers = true,
+                Ok(Some(_)) => self.has_stale_daemon_state = true,
                 Ok(None) => break,
                 Err(_) => self.fencer = None,
             }
@@ -69,10 +69,10 @@ impl Watch {
         Ok(())
     }
 
-    /// Brings the view up to date; the daemons are asked if it is `due`.
-    pub(super) fn renew(&mut self, due: bool) -> Result<(), Rc> {
-        let is_told = self.source.is_live();
-        let document = if self.has_new_document || !is_told {
+    /// Rebuilds the view. The other daemons are queried only if `due` is set.
+    pub(super) fn refresh(&mut self, due: bool) -> Result<(), Rc> {
+        let has_notifications = self.source.is_live();
+        let document = if self.has_new_document || !has_notifications {
             document(&mut self.source)?
         } else {
             Element::clone(&self.view.cib)
@@ -81,11 +81,12 @@ impl Watch {
         if due && self.source.is_local() {
             if self.fencer.is_none() {
                 self.fencer = listen();
-                self.has_old_answers = true;
+                self.has_stale_daemon_state = true;
             }
-            if self.has_old_answers {
-                live = Some(admin::query::ask_daemons("crm_mon", live.and_then(|live| live.node))?);
-                self.has_old_answers = false;
+            if self.has_stale_daemon_state {
+                live =
+                    Some(admin::query::query_daemons("crm_mon", live.and_then(|live| live.node))?);
+                self.has_stale_daemon_state = false;
             }
         }
         self.has_new_document = false;
@@ -94,7 +95,7 @@ impl Watch {
     }
 }
 
-/// A connection that tells of fencing; none while the fencer is away.
+/// Subscribes to fencing events. Returns `None` if the fencer is unavailable.
 fn listen() -> Option<Fenced> {
     let mut fencer = Fenced::connect("crm_mon").ok()?;
     fencer.subscribe("st_notify_history").ok()?;

@@ -1,5 +1,5 @@
-//! The other nodes' parts: the same tool over there collects and masks, and sends its part as an
-//! archive on standard output, so nothing secret leaves a node.
+//! Collects data from other nodes by running `crm_report` there. Each node masks its own data
+//! before sending the archive, so secrets never leave it.
 
 use std::io;
 use std::path::Path;
@@ -7,17 +7,17 @@ use std::process::{Command, Stdio};
 
 use admin::history::archive;
 
-/// How a node is reached.
-pub(super) struct Way<'a> {
-    /// The command, with its options; `ssh -T` by default.
+/// How to run commands on other nodes.
+pub(super) struct RemoteShell<'a> {
+    /// The command with its options; `ssh -T` by default.
     pub(super) shell: &'a str,
-    /// Further options of it.
+    /// Additional options from `--ssh-options`.
     pub(super) options: &'a [String],
-    /// Whom to be there.
+    /// The remote user name.
     pub(super) user: &'a str,
 }
 
-/// A word for the shell over there.
+/// Quotes a word for the remote shell.
 fn quoted(word: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-./:=@%+,".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {
@@ -27,38 +27,35 @@ fn quoted(word: &str) -> String {
     }
 }
 
-/// The command line that collects a node there.
+/// The command line for the remote shell.
 fn line(words: &[String]) -> String {
     let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
-    // A shell that nobody logged in to may not look where administrators' commands are.
+    // A non-login shell may not have the sbin directories in its PATH.
     format!("PATH=$PATH:/usr/sbin:/sbin crm_report {}", words.join(" "))
 }
 
-/// The words of the command that does it from here.
-fn command(way: &Way<'_>, node: &str, words: &[String]) -> Vec<String> {
-    let mut all: Vec<String> = way.shell.split_whitespace().map(str::to_owned).collect();
-    all.extend(way.options.iter().flat_map(|text| text.split_whitespace()).map(str::to_owned));
-    all.extend(["-l", way.user, node, "--"].map(str::to_owned));
+/// The local command that starts the remote shell.
+fn command(remote: &RemoteShell<'_>, node: &str, words: &[String]) -> Vec<String> {
+    let mut all: Vec<String> = remote.shell.split_whitespace().map(str::to_owned).collect();
+    all.extend(remote.options.iter().flat_map(|text| text.split_whitespace()).map(str::to_owned));
+    all.extend(["-l", remote.user, node, "--"].map(str::to_owned));
     all.push(line(words));
     all
 }
 
-/// Fetches a node's part into `dest`.
-///
-/// # Errors
-/// Why it is not there, for the user.
+/// Fetches a node's data into `dest`. The error is a message for the user.
 pub(super) fn fetch(
-    way: &Way<'_>,
+    remote: &RemoteShell<'_>,
     node: &str,
     words: &[String],
     dest: &Path,
 ) -> Result<(), String> {
     if node.starts_with('-') || node.contains('/') || matches!(node, "." | "..") {
-        return Err("this is no name of a node".into());
+        return Err("invalid node name".into());
     }
-    let all = command(way, node, words);
+    let all = command(remote, node, words);
     let Some((program, rest)) = all.split_first() else {
-        return Err("the command of -e is empty".into());
+        return Err("the remote shell command (-e) is empty".into());
     };
     let child = Command::new(program)
         .args(rest)
@@ -78,9 +75,9 @@ fn unpack(mut child: std::process::Child, node: &str, dest: &Path) -> Result<(),
     match (unpacked, status.success()) {
         (Ok(_), true) => Ok(()),
         (Ok(0), false) => Err(format!("the command ended with {status}")),
-        // A part that came whole is kept; what else went wrong over there was said by it.
+        // Keep a complete archive. The remote command has already printed its error.
         (Ok(_), false) => Ok(()),
-        (Err(error), _) => Err(format!("no report came from there ({error}); {status}")),
+        (Err(error), _) => Err(format!("no valid report was received ({error}); {status}")),
     }
 }
 
@@ -90,22 +87,22 @@ mod tests {
 
     #[test]
     fn command_lines() {
-        let way = Way { shell: "ssh -T", options: &["-p 22".to_owned()], user: "root" };
+        let remote = RemoteShell { shell: "ssh -T", options: &["-p 22".to_owned()], user: "root" };
         let words = ["-p".to_owned(), "a'b c".to_owned()];
-        let all = command(&way, "n2", &words);
+        let all = command(&remote, "n2", &words);
         assert_eq!(all[..8], ["ssh", "-T", "-p", "22", "-l", "root", "n2", "--"]);
         assert_eq!(all[8], r"PATH=$PATH:/usr/sbin:/sbin crm_report -p 'a'\''b c'");
         assert_eq!(quoted(""), "''");
-        assert!(fetch(&way, "-oProxyCommand=x", &words, Path::new("/nonexistent")).is_err());
+        assert!(fetch(&remote, "-oProxyCommand=x", &words, Path::new("/nonexistent")).is_err());
     }
 
     #[test]
-    fn a_node_that_fails_is_told() {
+    fn remote_failures_are_reported() {
         let dir = std::env::temp_dir().join(format!("report-peers-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         for shell in ["false", "true", "echo text", "/nonexistent/ssh", ""] {
-            let way = Way { shell, options: &[], user: "root" };
-            assert!(fetch(&way, "n2", &[], &dir).is_err(), "{shell}");
+            let remote = RemoteShell { shell, options: &[], user: "root" };
+            assert!(fetch(&remote, "n2", &[], &dir).is_err(), "{shell}");
         }
         assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 0);
         std::fs::remove_dir_all(dir).unwrap();

@@ -1,4 +1,4 @@
-//! `crm_simulate --profile`: how long planning takes.
+//! `crm_simulate --profile`: measures the scheduler's run time.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -16,7 +16,7 @@ pub(super) fn profile(dir: &str, repeat: Option<&str>, out: &mut Out) -> Result<
         None => 1,
         Some(text) => match text.parse::<u32>() {
             Ok(n) if n > 0 => n,
-            _ => return Err(Fail::usage(format!("`{text}` is no number of repetitions"))),
+            _ => return Err(Fail::usage(format!("`{text}` is not a valid number of repetitions"))),
         },
     };
     let unreadable = |error: std::io::Error| Fail::new(CrmExit::Noinput, format!("{dir}: {error}"));

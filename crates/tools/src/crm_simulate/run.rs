@@ -1,4 +1,4 @@
-//! One simulation, step by step, as people read it.
+//! Runs a simulation and prints each step.
 //! Source: `spec/scheduler.md` §4, `spec/cli-pacemaker.md` §9.
 
 use std::sync::Arc;
@@ -15,28 +15,27 @@ use status::text::Block;
 use status::{Sections, Show, View};
 use xml::Element;
 
-use super::document;
-use super::input::{self, Store, effective_time, write_file};
+use super::input::{self, Destination, effective_time, write_file};
+use super::xml_output;
 use crate::output::{Fail, Out};
 
-/// One simulation.
 pub(super) struct Run {
     cib: Arc<Element>,
-    /// The document in the schema in which results are stored, kept in step if there is need.
-    kept: Option<Arc<Element>>,
+    /// The CIB in the schema used for saving. Updated along with `cib` if it will be saved.
+    to_save: Option<Arc<Element>>,
     live: bool,
     quiet: bool,
-    /// Scores alone, without any titles.
+    /// Print only scores, without headings.
     bare: bool,
-    stores: Vec<Store>,
+    destinations: Vec<Destination>,
     show: Show,
     injections: Injections,
     op_fail: Vec<OpSpec>,
-    /// The effective time, and the line that says so.
+    /// The result of [`effective_time`].
     time: (i64, Option<String>),
-    /// Something was printed, so a blank line is due before the next block.
+    /// Whether the next block needs a blank line before it.
     printed: bool,
-    /// The transition could not be executed to its end.
+    /// The transition could not be completed.
     invalid: bool,
 }
 
@@ -56,7 +55,7 @@ impl Run {
             ticket_activate: list("ticket-activate"),
             op_inject: list("op-inject"),
         };
-        // An operation that cannot be never comes.
+        // Ignore invalid specifications: they could never match an operation.
         let op_fail =
             parsed.values("op-fail").filter_map(|text| OpSpec::parse(text).ok()).collect();
         let time = effective_time(&start.cib, parsed.value("set-datetime"))?;
@@ -68,14 +67,14 @@ impl Run {
         if parsed.has("show-failcounts") {
             sections = sections.with(Sections::FAILCOUNTS).with(Sections::FAILURES);
         }
-        let stores_it = !start.stores.is_empty() || parsed.has("save-input");
+        let saves_result = !start.destinations.is_empty() || parsed.has("save-input");
         Ok(Run {
             cib: Arc::new(start.cib),
-            kept: stores_it.then(|| Arc::new(start.kept)),
+            to_save: saves_result.then(|| Arc::new(start.to_save)),
             live: start.live,
             quiet,
             bare: quiet && scores,
-            stores: start.stores,
+            destinations: start.destinations,
             show: Show { sections, inactive: true, ..Show::default() },
             injections,
             op_fail,
@@ -96,7 +95,7 @@ impl Run {
         if self.live { input.in_cluster(&self.cib) } else { input }
     }
 
-    /// The state that the document describes now; what was found in it goes to the log.
+    /// Computes the current state and logs the scheduler's messages.
     fn view(&self) -> View {
         let sched = scheduler::status(&self.cib, self.input());
         let view = View { sched, cib: self.cib.clone(), now: self.time.0, live: None };
@@ -104,7 +103,7 @@ impl Run {
         view
     }
 
-    fn say(&mut self, out: &mut Out, text: &str) {
+    fn print(&mut self, out: &mut Out, text: &str) {
         if !self.quiet && !text.is_empty() {
             out.text(text);
             self.printed = true;
@@ -113,73 +112,75 @@ impl Run {
 
     fn block(&mut self, out: &mut Out, text: &str) {
         if self.printed {
-            self.say(out, "\n");
+            self.print(out, "\n");
         }
-        self.say(out, text);
+        self.print(out, text);
     }
 
-    fn say_time(&mut self, out: &mut Out) {
-        // It stands directly above what follows it.
+    fn print_time(&mut self, out: &mut Out) {
+        // No blank line follows this line.
         let printed = self.printed;
         if let Some(line) = self.time.1.clone() {
-            self.say(out, &format!("{line}\n"));
+            self.print(out, &format!("{line}\n"));
         }
         self.printed = printed;
     }
 
-    pub(super) fn go(&mut self, parsed: &Parsed, out: &mut Out) -> Result<(), Fail> {
-        let execute_it = parsed.has("simulate") || parsed.has("in-place") || parsed.has("op-fail");
-        let run_it = execute_it
+    pub(super) fn simulate(&mut self, parsed: &Parsed, out: &mut Out) -> Result<(), Fail> {
+        let should_execute =
+            parsed.has("simulate") || parsed.has("in-place") || parsed.has("op-fail");
+        let should_schedule = should_execute
             || ["run", "show-scores", "show-utilization", "save-graph", "save-dotfile"]
                 .iter()
                 .any(|name| parsed.has(name));
-        self.say_time(out);
+        self.print_time(out);
         let mut view = self.view();
         let banner = header(&view.sched);
         if !banner.is_empty() {
-            // The banner of maintenance mode stands apart from what follows it.
-            self.say(out, &banner);
+            // A blank line follows the maintenance mode banner.
+            self.print(out, &banner);
         }
         self.status(out, &mut view, "Current cluster status", true);
         if !self.injections.is_empty() {
             let now = clock::now();
             let steps = inject(&mut self.cib, &self.injections, &view.sched, now);
-            if let Some(kept) = &mut self.kept {
-                inject(kept, &self.injections, &view.sched, now);
+            if let Some(to_save) = &mut self.to_save {
+                inject(to_save, &self.injections, &view.sched, now);
             }
             self.steps(out, "Performing Requested Modifications", &steps);
-            out.xml(|| document::modifications(&steps));
-            if self.injections.quorum.is_some() || run_it {
-                self.say_time(out);
+            out.xml(|| xml_output::modifications(&steps));
+            if self.injections.quorum.is_some() || should_schedule {
+                self.print_time(out);
             }
             view = self.view();
         }
-        // The input of the scheduler, events included.
+        // The saved input includes the injected events.
         if let Some(file) = parsed.value("save-input") {
-            write_file(file, &self.kept.as_ref().unwrap_or(&self.cib).to_pretty())?;
+            write_file(file, &self.to_save.as_ref().unwrap_or(&self.cib).to_pretty())?;
         }
-        if run_it {
-            self.plan(parsed, out, view.sched, execute_it)?;
+        if should_schedule {
+            self.plan(parsed, out, view.sched, should_execute)?;
         }
-        for store in &self.stores {
-            store.save(self.kept.as_ref().unwrap_or(&self.cib))?;
+        for store in &self.destinations {
+            store.save(self.to_save.as_ref().unwrap_or(&self.cib))?;
         }
-        if execute_it {
-            self.say_time(out);
+        if should_execute {
+            self.print_time(out);
             let mut revised = self.view();
             self.status(out, &mut revised, "Revised Cluster Status", false);
         }
-        // What could be executed was, and is stored; the caller learns that it was not all.
+        // The partial result has been saved; the exit status shows that it is incomplete.
         if self.invalid { Err(Fail::silent(CrmExit::Error)) } else { Ok(()) }
     }
 
-    /// Plans, shows the plan, and executes it. What was found in the state was logged before.
+    /// Calculates, prints and optionally simulates the transition. Messages about the state have
+    /// already been logged.
     fn plan(
         &mut self,
         parsed: &Parsed,
         out: &mut Out,
         state: scheduler::Sched,
-        execute_it: bool,
+        should_execute: bool,
     ) -> Result<(), Fail> {
         let mut input = self.input();
         input.show_scores = parsed.has("show-scores");
@@ -192,7 +193,7 @@ impl Run {
         }
         self.show_scores(out, &plan.sched.score_lines, input);
         self.list(out, "Transition Summary", &plan.summary);
-        out.xml(|| document::actions(&plan.changes));
+        out.xml(|| xml_output::actions(&plan.changes));
         if let Some(file) = parsed.value("save-graph") {
             write_file(file, &plan.sched.graph_text())?;
         }
@@ -200,21 +201,21 @@ impl Run {
             let dot = plan.sched.to_dot(parsed.has("all-actions"), parsed.has("verbose"));
             write_file(file, &dot)?;
         }
-        if execute_it {
+        if should_execute {
             let now = clock::now();
             let done = execute(&mut self.cib, &plan.sched, &self.op_fail, now);
-            if let Some(kept) = &mut self.kept {
-                execute(kept, &plan.sched, &self.op_fail, now);
+            if let Some(to_save) = &mut self.to_save {
+                execute(to_save, &plan.sched, &self.op_fail, now);
             }
             self.steps(out, "Executing Cluster Transition", &done.steps);
-            out.xml(|| document::transition(&done.steps));
+            out.xml(|| xml_output::transition(&done.steps));
             if done.invalid {
                 out.err("Transition failed: terminated");
                 out.err("An invalid transition was produced");
                 self.invalid = true;
             }
         }
-        // The program ends soon; to take a big plan apart would only cost time.
+        // Skip freeing a large plan just before the process exits.
         std::mem::forget(plan);
         Ok(())
     }
@@ -223,26 +224,25 @@ impl Run {
         self.block(out, &format!("{title}:\n{}", render(lines)));
     }
 
-    /// Shows what a simulation did, as it did it.
     fn steps(&mut self, out: &mut Out, title: &str, steps: &[Step]) {
         self.list(out, title, &[]);
         for step in steps {
             match step {
                 Step::Wrong(message) => out.err(message),
-                Step::Pretended { .. } => self.say(out, &format!("{}\n", step.text())),
-                _ => self.say(out, &render(&[Line::plain(1, step.text())])),
+                Step::Pretended { .. } => self.print(out, &format!("{}\n", step.text())),
+                _ => self.print(out, &render(&[Line::plain(1, step.text())])),
             }
         }
     }
 
-    /// Shows a state. `before` the transition, what is in progress counts.
+    /// Prints the cluster status. Pending operations are shown only `before` the transition.
     fn status(&mut self, out: &mut Out, view: &mut View, title: &str, before: bool) {
         let style = Style { v3: true, pending: before, description: true, ..Style::default() };
         let text = view.sched.status_block(title, style);
         self.block(out, &text);
         let mut show = self.show.clone();
         let name = if before { "cluster_status" } else { "revised_cluster_status" };
-        out.xml(|| document::status(name, view, &show));
+        out.xml(|| xml_output::status(name, view, &show));
         if !out.is_text() {
             return;
         }
@@ -251,7 +251,7 @@ impl Run {
             .without(Sections::NODES.with(Sections::RESOURCES).with(Sections::FAILURES));
         let mut blocks = view.blocks(&show);
         if self.show.sections.has(Sections::FAILURES) {
-            // Failed actions are shown as records.
+            // Failed actions use the detailed format.
             let records = Show { sections: Sections::FAILURES, detail: true, ..self.show.clone() };
             blocks.extend(view.blocks(&records));
         }
@@ -260,7 +260,7 @@ impl Run {
             let nested: Vec<Line> = std::iter::once(Line::plain(1, format!("{title}:")))
                 .chain(items.into_iter().map(|line| Line { level: line.level + 1, ..line }))
                 .collect();
-            self.say(out, &format!("\n{}", render(&nested)));
+            self.print(out, &format!("\n{}", render(&nested)));
         }
     }
 
@@ -272,7 +272,7 @@ impl Run {
             (false, true) => "Utilization Information",
             (false, false) => return,
         };
-        out.xml(|| document::scores(lines, scores, utilization));
+        out.xml(|| xml_output::scores(lines, scores, utilization));
         if self.bare {
             for line in lines.iter().filter(|line| !matches!(line, ScoreLine::Info(_))) {
                 out.line(&line.to_string());
@@ -282,14 +282,14 @@ impl Run {
         self.list(out, title, &[]);
         for line in lines {
             match line {
-                ScoreLine::Info(text) => self.say(out, &format!("{text}\n")),
-                line => self.say(out, &render(&[Line::plain(1, line.to_string())])),
+                ScoreLine::Info(text) => self.print(out, &format!("{text}\n")),
+                line => self.print(out, &render(&[Line::plain(1, line.to_string())])),
             }
         }
     }
 }
 
-/// Banner of maintenance mode, and how many resources are out of action.
+/// The maintenance mode banner, and the numbers of disabled and blocked resources.
 fn header(sched: &scheduler::Sched) -> String {
     let mut text = String::new();
     if sched.options.maintenance {

@@ -1,4 +1,4 @@
-//! `quorate explain`: why a resource is where it is, why an action is done, what ails a node.
+//! `quorate explain`: explains a resource's placement, the reason for an action, or a node's state.
 
 use admin::source::CibLocation;
 use base::options::{Parsed, Table, value};
@@ -11,7 +11,7 @@ use crate::output::{self, Fail, Out};
 
 const TABLE: Table = Table {
     tool: "quorate explain",
-    summary: "say why a resource, an action or a node is as it is",
+    summary: "explain a resource's placement, an action or a node's state",
     usage: "[OPTION…] RESOURCE|NODE|ACTION…",
     groups: &[],
     options: &[
@@ -20,7 +20,8 @@ const TABLE: Table = Table {
             'n',
             "NODE",
             "",
-            "Look at this node only: why is the resource (not) there, which of several actions",
+            "Explain why the resource does or does not run on this node, or select the action on \
+             it",
         ),
         FILE,
         JSON,
@@ -29,7 +30,6 @@ const TABLE: Table = Table {
     notes: "",
 };
 
-/// The applet.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }

@@ -1,4 +1,4 @@
-//! `quorate whatif`: what would happen, and where everything would run in the end.
+//! `quorate whatif`: simulates events and shows the resulting actions and placement.
 
 use admin::plan::Outcome;
 use admin::source::CibLocation;
@@ -17,14 +17,14 @@ use crate::output::{self, Fail, Out};
 
 const TABLE: Table = Table {
     tool: "quorate whatif",
-    summary: "say what the cluster would do if something happened",
+    summary: "show how the cluster would react to events",
     usage: "EVENT…",
     groups: &[],
     options: &[
         events::NODE_DOWN,
         events::NODE_FAIL,
         value("standby", 's', "NODE", "", "The node is put into standby"),
-        value("online", 'u', "NODE", "", "The node comes back, and out of standby"),
+        value("online", 'u', "NODE", "", "The node comes online and leaves standby"),
         value(
             "resource-fail",
             'r',
@@ -33,13 +33,7 @@ const TABLE: Table = Table {
             "The resource fails: its monitor finds it not running (where it runs, or on NODE)",
         ),
         events::OP_FAIL,
-        value(
-            "cib",
-            'c',
-            "FILE",
-            "",
-            "The configuration becomes that of this file; what runs now stays known",
-        ),
+        value("cib", 'c', "FILE", "", "Use the configuration in this file with the current status"),
         value("quorum", 'q', "yes|no", "", "The partition gains or loses quorum"),
         events::TICKET_GRANT,
         value("ticket-revoke", ' ', "TICKET", "", "The ticket is revoked"),
@@ -52,12 +46,11 @@ const TABLE: Table = Table {
     notes: "",
 };
 
-/// The applet.
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn typed_events(parsed: &Parsed) -> Result<Events, Fail> {
+fn parse_events(parsed: &Parsed) -> Result<Events, Fail> {
     let list = |name: &'static str| parsed.values(name).map(str::to_owned).collect();
     let quorum = match parsed.value("quorum") {
         None => None,
@@ -100,7 +93,7 @@ fn typed_events(parsed: &Parsed) -> Result<Events, Fail> {
     })
 }
 
-fn impossible(error: EventError) -> Fail {
+fn event_failure(error: EventError) -> Fail {
     let exit = match error {
         EventError::NoNode(_) | EventError::NoResource(_) => CrmExit::Nosuch,
         EventError::NotRunning(_) | EventError::Collective(_) => CrmExit::Usage,
@@ -108,7 +101,7 @@ fn impossible(error: EventError) -> Fail {
     Fail::new(exit, error.to_string())
 }
 
-/// What the cluster would do if the document became another one, for people.
+/// Describes how the cluster would react to the changes of a dry run.
 pub fn of_configuration(outcome: Outcome) -> String {
     let mut state = State::new(outcome.before, outcome.is_live);
     let before = scheduler::status(&state.cib, state.input());
@@ -121,9 +114,11 @@ pub fn of_configuration(outcome: Outcome) -> String {
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if let Some(word) = parsed.rest.first() {
-        return Err(Fail::usage(format!("what about `{word}`? Events are options: --node-fail …")));
+        return Err(Fail::usage(format!(
+            "unexpected argument `{word}`; give events as options, such as --node-fail"
+        )));
     }
-    let events = typed_events(parsed)?;
+    let events = parse_events(parsed)?;
     let op_fail = parsed
         .values("op-fail")
         .map(OpSpec::parse)
@@ -131,7 +126,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         .map_err(Fail::usage)?;
     let mut state = State::read(location, "whatif", parsed)?;
     let before = scheduler::status(&state.cib, state.input());
-    let happens = apply(&mut state.cib, &events, &before, state.now).map_err(impossible)?;
+    let happens = apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
     let report = Report::new(happens, &before, &state, &op_fail);
     if parsed.has("json") {
         out.line(&report.json().to_string());
@@ -142,7 +137,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(if all_well { CrmExit::Ok } else { CrmExit::Error })
 }
 
-/// What ran before, should still run, and does not.
+/// Whether a resource was running and should still run, but does not.
 fn is_missing(
     before: &scheduler::Sched,
     was: &Placement,

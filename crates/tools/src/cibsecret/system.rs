@@ -1,4 +1,5 @@
-//! What the tool does outside of itself: other programs, and what it says. Tests have another.
+//! Access to the cluster, external programs and the terminal, behind a trait so that tests can
+//! replace it.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -8,78 +9,73 @@ use admin::cluster::Cluster;
 use admin::nodes;
 use admin::params::{self, Parameter};
 use admin::progress::Progress;
-use admin::source::{CibLocation, OpenMode, PATIENCE};
+use admin::source::{CibLocation, OpenMode, STARTUP_TIMEOUT};
 use base::CrmExit;
 use pacemaker_client::client::ClientError;
 use pacemaker_client::controld::Controld;
 
 const TOOL: &str = "cibsecret";
 
-/// Everything outside.
-pub(super) trait World {
-    /// Whether a program of this name can be run.
+pub(super) trait System {
+    /// Whether the program is installed.
     fn has(&self, program: &str) -> bool;
-    /// Whether this node's controller runs.
     fn is_controller_running(&self) -> bool;
-    /// This node's name.
     fn local_name(&mut self) -> Result<String, String>;
-    /// The names of all nodes; `None` when the cluster does not tell.
+    /// The names of all nodes, or `None` if the CIB cannot be read.
     fn nodes(&mut self) -> Option<Vec<String>>;
-    /// A parameter's value in the CIB, if it has one; the reason, if there is no such resource.
+    /// A parameter's value in the CIB, if set. Fails if the resource does not exist.
     fn value(&mut self, resource: &str, parameter: &str) -> Result<Option<String>, String>;
-    /// Sets a parameter in the CIB, or removes it, and says so.
+    /// Sets or deletes a parameter in the CIB, and prints the result.
     fn change(
         &mut self,
         resource: &str,
         parameter: &str,
         value: Option<&str>,
     ) -> Result<(), CrmExit>;
-    /// Runs another program and returns its standard output.
-    fn probe(&mut self, words: &[&str]) -> String;
+    /// Runs a program and returns its stdout.
+    fn capture_output(&mut self, words: &[&str]) -> String;
     /// Which of these hosts answer `ping`.
-    fn pinged(&mut self, hosts: &[String]) -> Vec<String>;
-    /// Runs another program that talks to the user itself; its exit status.
+    fn reachable(&mut self, hosts: &[String]) -> Vec<String>;
+    /// Runs a program on the user's terminal and returns its exit status.
     fn command(&mut self, words: &[&str]) -> i32;
-    /// Says a line.
-    fn say(&mut self, text: &str);
-    /// Says a line that is no answer.
-    fn remark(&mut self, text: &str);
-    /// Says a line to the administrator's standard error.
+    /// Prints a line to stdout.
+    fn print(&mut self, text: &str);
+    /// Prints a line unless `--quiet` was given.
+    fn print_info(&mut self, text: &str);
+    /// Prints a line to stderr.
     fn print_error(&mut self, text: &str);
-    /// No remarks from now on.
     fn set_quiet(&mut self);
-    /// Show what is run on other nodes.
+    /// Enables printing of the commands run on other nodes.
     fn set_verbose(&mut self);
 }
 
-impl dyn World + '_ {
+impl dyn System + '_ {
     pub(super) fn error(&mut self, text: &str) {
-        self.say(&format!("ERROR: {text}"));
+        self.print(&format!("ERROR: {text}"));
     }
 
     pub(super) fn warn(&mut self, text: &str) {
-        self.say(&format!("WARNING: {text}"));
+        self.print(&format!("WARNING: {text}"));
     }
 
     pub(super) fn info(&mut self, text: &str) {
-        self.remark(&format!("INFO: {text}"));
+        self.print_info(&format!("INFO: {text}"));
     }
 }
 
-/// The machine.
-pub(super) struct Real {
+pub(super) struct RealSystem {
     location: CibLocation,
     quiet: bool,
     verbose: bool,
 }
 
-impl Real {
-    pub(super) fn new(location: CibLocation) -> Real {
-        Real { location, quiet: false, verbose: false }
+impl RealSystem {
+    pub(super) fn new(location: CibLocation) -> RealSystem {
+        RealSystem { location, quiet: false, verbose: false }
     }
 }
 
-/// A program of `PATH`.
+/// Searches `PATH` for a program.
 fn find(program: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     let is_program = |path: &Path| {
@@ -95,15 +91,15 @@ fn other(words: &[&str]) -> Command {
     command
 }
 
-impl World for Real {
+impl System for RealSystem {
     fn has(&self, program: &str) -> bool {
         find(program).is_some()
     }
 
     fn is_controller_running(&self) -> bool {
-        // One that refuses this user runs.
+        // A controller that rejects this user is still running.
         use std::io::ErrorKind::{ConnectionRefused, NotFound};
-        match Controld::connect_patiently(TOOL, PATIENCE) {
+        match Controld::connect_patiently(TOOL, STARTUP_TIMEOUT) {
             Err(ClientError::Io(error)) => !matches!(error.kind(), NotFound | ConnectionRefused),
             _ => true,
         }
@@ -124,8 +120,8 @@ impl World for Real {
 
     fn value(&mut self, resource: &str, parameter: &str) -> Result<Option<String>, String> {
         let wanted = Parameter { resource, name: parameter, ..Parameter::default() };
-        let cluster = Cluster::open(&self.location, TOOL).map_err(|trouble| trouble.to_string())?;
-        params::get(&cluster, &wanted).map_err(|trouble| trouble.to_string())
+        let cluster = Cluster::open(&self.location, TOOL).map_err(|error| error.to_string())?;
+        params::get(&cluster, &wanted).map_err(|error| error.to_string())
     }
 
     fn change(
@@ -136,24 +132,25 @@ impl World for Real {
     ) -> Result<(), CrmExit> {
         let cluster = Cluster::open(&self.location, TOOL);
         let wanted = Parameter { resource, name: parameter, ..Parameter::default() };
-        let mut say = |told: Progress| self.remark(&told.to_string());
+        let mut print = |progress: Progress| self.print_info(&progress.to_string());
         let done = cluster.and_then(|mut cluster| match value {
-            Some(value) => params::set(&mut cluster, &wanted, value, &mut say),
-            None => params::delete(&mut cluster, &wanted, &mut say),
+            Some(value) => params::set(&mut cluster, &wanted, value, &mut print),
+            None => params::delete(&mut cluster, &wanted, &mut print),
         });
-        done.map_err(|trouble| {
-            self.print_error(&trouble.to_string());
-            trouble.exit()
+        done.map_err(|error| {
+            self.print_error(&error.to_string());
+            error.exit()
         })
     }
 
-    fn probe(&mut self, words: &[&str]) -> String {
+    fn capture_output(&mut self, words: &[&str]) -> String {
         let output = other(words).stdin(Stdio::null()).output();
-        output.map_or_else(|_| String::new(), |said| String::from_utf8_lossy(&said.stdout).into())
+        output
+            .map_or_else(|_| String::new(), |output| String::from_utf8_lossy(&output.stdout).into())
     }
 
-    fn pinged(&mut self, hosts: &[String]) -> Vec<String> {
-        // All at once: a host that is off costs its time but once.
+    fn reachable(&mut self, hosts: &[String]) -> Vec<String> {
+        // Ping in parallel, so that the timeouts of unreachable hosts do not add up.
         let ping = |host: &String| {
             let mut command = Command::new("ping");
             command.args(["-c", "2", "-q", host]).stdin(Stdio::null());
@@ -176,13 +173,13 @@ impl World for Real {
         run(other(words).stdin(Stdio::null()))
     }
 
-    fn say(&mut self, text: &str) {
+    fn print(&mut self, text: &str) {
         crate::output::print_best_effort(&format!("{text}\n"));
     }
 
-    fn remark(&mut self, text: &str) {
+    fn print_info(&mut self, text: &str) {
         if !self.quiet {
-            self.say(text);
+            self.print(text);
         }
     }
 
@@ -199,9 +196,10 @@ impl World for Real {
     }
 }
 
-/// Runs a program to its end; its exit status, that of shells where it has none.
+/// Runs a program and returns its exit status, or a shell-style status if it was killed or could
+/// not start.
 fn run(command: &mut Command) -> i32 {
-    // What was said before must come before what the program says.
+    // Our output must appear before the program's.
     drop(std::io::stdout().flush());
     match command.status() {
         Ok(status) => status.code().unwrap_or(255),
