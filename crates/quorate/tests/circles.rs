@@ -27,7 +27,7 @@ const KNOWN: &[(&str, &[&str])] = &[
             "services/wd",
         ],
     ),
-    ("corosync", &["daemon/knet", "daemon/turns"]),
+    ("corosync", &["daemon/event_loop", "daemon/knet"]),
     ("corosync-conf", &["knet", "totem"]),
     ("crm", &["configure", "edit", "node", "ra_commands", "resource", "shell"]),
     ("crm", &["same", "show"]),

@@ -72,7 +72,7 @@ fn exit_statuses_and_messages() {
         ("whatif --resource-fail nope", 105, "there is no resource `nope`"),
         ("whatif --resource-fail report", 64, "does not run"),
         ("whatif --quorum maybe", 64, "neither yes nor no"),
-        ("whatif alpha", 64, "Events are options"),
+        ("whatif alpha", 64, "give events as options"),
         ("whatif --op-fail x", 64, "Invalid operation spec"),
         ("whatif --cib /does/not/exist", 66, "/does/not/exist"),
         ("survive --failures 3", 64, "no number from 1 to 2"),

@@ -22,7 +22,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("corosync-client", &["base", "qb"]),
     ("pacemaker-client", &["base", "xml", "qb", "cib"]),
     // the daemons
-    ("corosync-conf", &["base", "knet"]),
+    ("corosync-conf", &["base", "totem", "knet"]),
     (
         "corosync",
         &["base", "xml", "qb", "dbus", "totem", "knet", "corosync-client", "corosync-conf"],

@@ -45,8 +45,8 @@ fn different_nodes(walk: &mut Walk) -> io::Result<()> {
     walk.step("another configuration is named, a silent node too", 1, ASK)
         .fails()
         .has(&[
-            "pacemaker02 has another configuration: totem.token differ",
-            "nothing comes back from pacemaker03",
+            "pacemaker02 has a different configuration: totem.token differ",
+            "no reply from pacemaker03",
             "UDP port 5405",
         ])
         .check();
@@ -58,7 +58,7 @@ fn different_nodes(walk: &mut Walk) -> io::Result<()> {
         "pkill -INT -f '[d]octor --answer'; sleep 0.2; quorate doctor --peers --seconds 3",
     )
     .fails()
-    .has(&["nothing comes back from pacemaker01"])
+    .has(&["no reply from pacemaker01"])
     .check();
     walk.step("a narrow interface", 2, "ip link set eth0 mtu 1300").check();
     walk.step("the largest packet that passes is found", 1, ASK)

@@ -53,7 +53,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     let words = ["-d", "3", "-w", "0", "-s", "60000"];
     load_with(walk, "a flood of them disconnects nobody", &words, |_| Ok(()))?;
     walk.step("and no reader was given up", 1, "cat /var/log/corosync.out")
-        .lacks(&["does not read"])
+        .lacks(&["is not reading"])
         .check();
     everybody_has_a_turn(walk)?;
     lose_a_link(walk)?;

@@ -97,7 +97,7 @@ fn services(walk: &mut Walk) {
         .fails()
         .check();
     walk.step("a node is in one cluster", 1, &crm("cluster init -y"))
-        .has(&["this machine is taken", "ERROR: cluster.init: nothing was changed"])
+        .has(&["this host is already in use", "ERROR: cluster.init: nothing was changed"])
         .fails()
         .check();
 }

@@ -40,7 +40,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
         .check();
     walk.lab.start(1, &["python3", "-c", LISTEN], "/var/log/listen.out")?;
     walk.step("and sees who has the port", 1, "quorate doctor")
-        .has(&["another program has UDP port 5405 of 192.168.100.10"])
+        .has(&["another program uses UDP port 5405 on 192.168.100.10"])
         .fails()
         .within(10)
         .check();

@@ -107,7 +107,7 @@ fn in_section(section: &str, line: &str) -> String {
 /// What is compared of a complaint: no time, no place in a source, no debug output, and not what
 /// ours adds.
 fn plain(text: &str) -> Vec<String> {
-    let advice = ["has no effect", "starts nothing any more", "debug   ["];
+    let advice = ["has no effect", "is obsolete and ignored", "debug   ["];
     let lines = text.lines().filter(|line| !advice.iter().any(|words| line.contains(words)));
     lines
         .map(|line| {
