@@ -32,7 +32,7 @@ pub(crate) fn run(
     }
 }
 
-/// The first number that makes these names free.
+/// The lowest N for which no object has the id `NAME-N`, for any of `names`.
 fn number(session: &Session, names: &[&str]) -> usize {
     let is_free =
         |n: &usize| names.iter().all(|name| session.object(&format!("{name}-{n}")).is_none());
@@ -50,7 +50,8 @@ fn are_primitives(session: &Session, ids: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-/// Resources that are kept together, and of which none needs the others: each needs a dummy.
+/// Keeps resources on one node without making them depend on each other, by colocating each with a
+/// dummy resource.
 fn weak_bond(session: &mut Session, agents: &Installed, ids: &[String]) -> Result<String, String> {
     are_primitives(session, ids)?;
     let n = number(session, &["place-dummy", "place-constraint"]);
@@ -64,7 +65,7 @@ fn weak_bond(session: &mut Session, agents: &Installed, ids: &[String]) -> Resul
     Ok(format!("Created: {constraint} keeps {} where {dummy} runs", ids.join(", ")))
 }
 
-/// Primitives of one agent get it from a template.
+/// Creates a resource template for primitives that use the same agent.
 fn template(session: &mut Session, ids: &[String]) -> Result<String, String> {
     const AGENT: [&str; 3] = ["class", "provider", "type"];
     are_primitives(session, ids)?;

@@ -1,5 +1,5 @@
-//! Agents run by hand, outside of the cluster: `maintenance action`, `validate-all`, `rsctest`,
-//! `ra validate`.
+//! Runs resource agents directly, bypassing the cluster, for `maintenance action`, `validate-all`,
+//! `rsctest` and `ra validate`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,20 +15,14 @@ use crate::say;
 /// How long one action may take.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A primitive that an agent is run for.
+/// The parts of a primitive that are needed to run its agent.
 pub(crate) struct Primitive {
-    /// Its id.
     pub(crate) id: String,
-    /// Its agent.
     pub(crate) agent: AgentName,
-    /// The parameters that it gets.
     pub(crate) parameters: BTreeMap<String, String>,
 }
 
-/// The primitive of that id in a document; what it has from a template included.
-///
-/// # Errors
-/// There is none.
+/// Looks up a primitive, including the agent and parameters that it inherits from a template.
 pub(crate) fn primitive(cib: &Element, id: &str) -> Result<Primitive, String> {
     let view = View::new(cib.clone(), clock::now(), None);
     let rsc = view.sched.find_resource(id).ok_or_else(|| format!("Not found: {id}"))?;
@@ -40,7 +34,7 @@ pub(crate) fn primitive(cib: &Element, id: &str) -> Result<Primitive, String> {
     Ok(Primitive {
         id: id.to_owned(),
         agent: AgentName::new(class, element.get("provider"), kind),
-        // It is run here.
+        // The agent runs locally, so rules are evaluated for the local node.
         parameters: view
             .parameters_on(rsc, admin::nodes::on_this_host(&view))
             .into_iter()
@@ -48,7 +42,7 @@ pub(crate) fn primitive(cib: &Element, id: &str) -> Result<Primitive, String> {
     })
 }
 
-/// Runs an action here. What the agent says is told; its exit status is returned.
+/// Runs an action locally, prints the agent's output and returns its exit status.
 pub(crate) fn run(primitive: &Primitive, action: &str, places: &Places) -> i32 {
     let mut params = primitive.parameters.clone();
     params.insert("crm_feature_set".into(), admin::source::FEATURE_SET.into());

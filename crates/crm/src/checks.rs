@@ -1,5 +1,4 @@
-//! Semantic checks: what the schema allows and is a mistake all the same (`spec/crmsh.md` §7,
-//! `verify`).
+//! Semantic checks for mistakes that the schema does not catch (`spec/crmsh.md` §7, `verify`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,10 +14,10 @@ use crate::session::{REFERENCES, Session, dangling};
 use crate::show;
 use crate::spelling;
 
-/// What pacemaker takes when nothing is configured.
+/// Pacemaker's default operation timeout.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// `class:provider:type` of a primitive that does not take them from a template.
+/// `class:provider:type` of a primitive, or `None` if it uses a template.
 pub(crate) fn agent_of(primitive: &Element) -> Option<String> {
     let (class, kind) = (primitive.get("class")?, primitive.get("type")?);
     Some(match primitive.get("provider") {
@@ -31,7 +30,7 @@ fn is_installed(agent: &str, agents: &Installed) -> bool {
     agents.name(agent).is_some_and(|name| agents.places().exists(&name))
 }
 
-/// Warnings at the moment a definition is typed.
+/// Prints the warnings that are due as soon as a definition is entered.
 pub(crate) fn warn_about(element: &Element, members: &[String], session: &Session) {
     if element.name() == "master" {
         let sets = element.children_named("meta_attributes");
@@ -54,7 +53,7 @@ pub(crate) fn warn_about(element: &Element, members: &[String], session: &Sessio
     }
 }
 
-/// Checks the whole edited configuration. `false` when something is an error.
+/// Checks the whole edited configuration. Returns `false` if it has errors.
 pub(crate) fn semantic(session: &Session, agents: &Installed) -> bool {
     let Some(configuration) = session.configuration() else { return true };
     let mut sound = true;
@@ -76,16 +75,16 @@ pub(crate) fn semantic(session: &Session, agents: &Installed) -> bool {
     for warning in spelling::unknown_names(before_all, configuration) {
         say::warning(&warning);
     }
-    // What runs in a container has its agent there.
+    // The agent of a bundled primitive is installed in the container, not on this host.
     let in_bundles: BTreeSet<&str> = (configuration.child("resources").into_iter())
         .flat_map(|all| all.children_named("bundle"))
         .flat_map(Element::children)
         .filter_map(Element::id)
         .collect();
-    // Agents are programs: each is asked once.
+    // Reading metadata runs the agent, so cache the result.
     let mut known = BTreeMap::new();
     for primitive in resources.filter(|element| element.name() == "primitive") {
-        // What was there before was checked when it came in.
+        // Unchanged primitives were checked when they were added.
         if primitive.id().is_some_and(|id| before.get(id) == Some(&primitive)) {
             continue;
         }
@@ -103,10 +102,10 @@ pub(crate) fn semantic(session: &Session, agents: &Installed) -> bool {
     sound & uniqueness(session, agents, &mut known)
 }
 
-/// What an agent says of itself, as far as it was asked.
+/// Metadata by agent name; `None` if it could not be read.
 type Known = BTreeMap<String, Option<Metadata>>;
 
-/// Asks an agent about itself, once.
+/// Returns an agent's metadata, running the agent only on the first call.
 fn metadata_of<'a>(text: &str, agents: &Installed, known: &'a mut Known) -> Option<&'a Metadata> {
     let ask = || {
         let name = agents.name(text).filter(|name| agents.places().exists(name))?;
@@ -115,7 +114,7 @@ fn metadata_of<'a>(text: &str, agents: &Installed, known: &'a mut Known) -> Opti
     known.entry(text.to_owned()).or_insert_with(ask).as_ref()
 }
 
-/// Warns of levels for nodes that are not there, and with devices that are not there.
+/// Warns about fencing levels that refer to unknown nodes or devices.
 fn fencing_levels(session: &Session, targets: &Targets<'_>) {
     let levels = |cib: &Element| -> Vec<Element> {
         let all = cib.at(&["configuration", "fencing-topology"]);
@@ -136,7 +135,7 @@ fn fencing_levels(session: &Session, targets: &Targets<'_>) {
     }
 }
 
-/// Parts that objects take from others must be there.
+/// Reports new `id-ref` references whose target does not exist.
 fn shared_parts(session: &Session, configuration: &Element) -> bool {
     let before = session.original().child("configuration");
     let old = before.map(|before| dangling(before, before)).unwrap_or_default();
@@ -159,7 +158,8 @@ fn shared_parts(session: &Session, configuration: &Element) -> bool {
     sound
 }
 
-/// Values that an agent wants to be the only ones of their kind: an address is one resource's.
+/// Checks that no two primitives share a value that their agent declares unique, such as an IP
+/// address.
 fn uniqueness(session: &Session, agents: &Installed, known: &mut Known) -> bool {
     let (before, now) = (primitives(session.original()), primitives(session.cib()));
     let mut by_agent: BTreeMap<String, Vec<&Element>> = BTreeMap::new();
@@ -178,7 +178,7 @@ fn uniqueness(session: &Session, agents: &Installed, known: &mut Known) -> bool 
             continue;
         }
         let Some(metadata) = metadata_of(&agent, agents, known) else { continue };
-        // Parameters of a group are unique together.
+        // For a `unique-group`, only the combination of values must be unique.
         let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for parameter in &metadata.parameters {
             let own = parameter.unique.then_some(parameter.name.as_str());
@@ -223,19 +223,19 @@ pub(crate) fn primitives(cib: &Element) -> BTreeMap<&str, &Element> {
     all.filter(|one| one.name() == "primitive").filter_map(|one| Some((one.id()?, one))).collect()
 }
 
-/// The template that a primitive is made after.
+/// The template that a primitive uses.
 pub(crate) fn template_of<'a>(primitive: &Element, cib: &'a Element) -> Option<&'a Element> {
     let template = primitive.get("template")?;
     cib.at(&["configuration", "resources"])?.child_with_id("template", template)
 }
 
-/// The parameters that a primitive is configured with, its template's and shared ones included.
+/// A primitive's parameters, including those from its template and from referenced sets.
 pub(crate) fn parameters_of<'a>(
     primitive: &'a Element,
     cib: &'a Element,
 ) -> BTreeSet<(&'a str, &'a str)> {
     let mut found: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    // What is the primitive's own goes before what the template says.
+    // The primitive's own values override the template's.
     for one in [Some(primitive), template_of(primitive, cib)].into_iter().flatten() {
         let mut of_one: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for set in one.children_named("instance_attributes") {
@@ -253,11 +253,11 @@ pub(crate) fn parameters_of<'a>(
     found.into_iter().flat_map(|(name, all)| all.into_iter().map(move |v| (name, v))).collect()
 }
 
-/// What constraints may refer to.
+/// The ids that constraints may refer to.
 struct Targets<'a> {
     all: BTreeSet<&'a str>,
     grouped: BTreeSet<&'a str>,
-    /// The constraints as they were.
+    /// The constraints before the edit.
     before: BTreeMap<&'a str, &'a Element>,
 }
 
@@ -285,7 +285,7 @@ impl<'a> Targets<'a> {
     }
 }
 
-/// Warns of references to nothing, and of those to a member where the group is meant.
+/// Warns about references to unknown resources, and to a group member instead of its group.
 fn references(constraint: &Element, targets: &Targets<'_>) {
     let id = constraint.id().unwrap_or("");
     let named: Vec<&str> = REFERENCES.iter().filter_map(|name| constraint.get(name)).collect();
@@ -297,7 +297,7 @@ fn references(constraint: &Element, targets: &Targets<'_>) {
     for rsc in all.iter().filter(|rsc| !targets.all.contains(*rsc)) {
         say::warning(&format!("{id}: resource {rsc} does not exist"));
     }
-    // What was there before was said when it came in.
+    // Do not repeat the warning for unchanged constraints.
     let is_new = targets.before.get(id) != Some(&constraint);
     if is_new && constraint.name() != "rsc_ticket" {
         for rsc in all.iter().filter(|rsc| targets.grouped.contains(*rsc)) {
@@ -308,7 +308,8 @@ fn references(constraint: &Element, targets: &Targets<'_>) {
     }
 }
 
-/// The cluster tells recurring operations apart by their interval alone, and repeats none without.
+/// Warns about duplicate or zero monitor intervals. The cluster identifies a monitor by its
+/// interval, and does not repeat one whose interval is 0.
 fn monitors(primitive: &Element) {
     let id = primitive.id().unwrap_or("");
     let mut seen = BTreeSet::new();
@@ -329,7 +330,7 @@ fn monitors(primitive: &Element) {
     }
 }
 
-/// Required and unknown parameters, and timeouts below the agent's advice.
+/// Checks for missing and unknown parameters, and for timeouts below the advised ones.
 fn parameters(
     primitive: &Element,
     configuration: &Element,
@@ -374,8 +375,8 @@ fn parameters(
     sound
 }
 
-/// Required parameters that were not given under any of their names. A fence device's target is
-/// named by the fencer.
+/// Required parameters that are not set under any of their names. A fence device's target is
+/// exempt, because the fencer supplies it.
 fn missing<'a>(metadata: &'a Metadata, given: &[&str], is_fencing: bool) -> Vec<&'a str> {
     let is_missing = |parameter: &&Parameter| {
         let names = metadata.names_of(&parameter.name);

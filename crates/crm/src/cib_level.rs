@@ -1,4 +1,4 @@
-//! The level `cib`: shadow copies of the configuration, to try things on.
+//! The `cib` level: manages shadow CIBs, which are copies for testing changes.
 //! Source: `spec/crmsh-more.md` §4.1.
 
 use std::path::{Path, PathBuf};
@@ -12,10 +12,10 @@ use crate::ra;
 use crate::say;
 use crate::verdict::Verdict;
 
-/// What the names of copies begin with that nobody named. They go once they are committed.
+/// Name prefix of shadow CIBs created without a name. They are deleted on commit.
 const TEMPORARY: &str = "crmsh_";
 
-/// What the prompt says of the CIB in use.
+/// The name of the CIB in use, as shown in the prompt.
 pub(crate) fn in_use() -> String {
     match source::shadow() {
         Some(name) if name.starts_with(TEMPORARY) => "@tmp@".to_owned(),
@@ -44,7 +44,7 @@ pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
         }
         ("commit", [] | [_]) => commit(words.first().copied()),
         ("diff", []) => {
-            // A difference is no failure.
+            // Status 1 only means that there are differences.
             return Verdict::of(matches!(programs::page(&["crm_shadow", "--diff"]), 0 | 1));
         }
         ("reset", [name]) => {
@@ -80,7 +80,7 @@ type Told = Result<Option<String>, String>;
 
 fn new(words: &[&str]) -> Told {
     const OPTIONS: [&str; 3] = ["withstatus", "force", "empty"];
-    // Some write them as the options of a command.
+    // Some scripts write `--force` instead of `force`.
     let words: Vec<&str> =
         words.iter().map(|word| word.strip_prefix("--").unwrap_or(word)).collect();
     let has = |option: &str| words.contains(&option);
@@ -110,12 +110,12 @@ fn new(words: &[&str]) -> Told {
     Ok(Some(format!("{name} shadow CIB created")))
 }
 
-/// A file of its own, and in no other folder.
+/// Whether `name` is a plain file name that stays inside the shadow directory.
 fn is_name(name: &str) -> bool {
     !name.is_empty() && !name.starts_with(['-', '.']) && !name.contains(['/', '\0'])
 }
 
-/// Makes a shadow copy of what is behind all of them.
+/// Copies the live CIB (or `CIB_file`) to a shadow CIB, even if another shadow is in use.
 fn copy(name: &str) -> Result<(), String> {
     let wish = source::Wish { tool: "crm", user: None, writes: false };
     let document = source::Source::open_real(&wish).and_then(|mut real| real.document());
@@ -139,7 +139,7 @@ fn commit(name: Option<&str>) -> Told {
     Ok(Some(format!("committed '{name}' shadow CIB to the cluster")))
 }
 
-/// A scheduler's input becomes a shadow copy, and is used with its status.
+/// Creates a shadow CIB from a scheduler input, including its status, and switches to it.
 fn import(input: &str, name: Option<&str>) -> Told {
     let path = match input.parse::<u64>() {
         Ok(number) => numbered(number)?,
@@ -154,7 +154,7 @@ fn import(input: &str, name: Option<&str>) -> Told {
     Ok(Some(format!("{name} shadow CIB created from {}", path.display())))
 }
 
-/// Reads a scheduler's input.
+/// Reads a scheduler input file.
 pub(crate) fn read_input(path: &Path) -> Result<Element, String> {
     let named = |why: String| format!("{}: {why}", path.display());
     let text = source::read_file(&path.to_string_lossy()).map_err(|e| named(e.to_string()))?;
@@ -165,7 +165,7 @@ pub(crate) fn read_input(path: &Path) -> Result<Element, String> {
     Ok(document)
 }
 
-/// Makes a shadow copy of a document.
+/// Saves a document as a shadow CIB.
 pub(crate) fn keep(name: &str, document: &Element) -> Result<(), String> {
     if !is_name(name) || name == "live" {
         return Err(format!("`{name}` cannot be the name of a shadow CIB"));
@@ -173,7 +173,7 @@ pub(crate) fn keep(name: &str, document: &Element) -> Result<(), String> {
     shadow::save(name, document).map_err(|error| error.to_string())
 }
 
-/// The scheduler's input of that number on this host.
+/// Finds the local scheduler input file with this sequence number.
 fn numbered(number: u64) -> Result<PathBuf, String> {
     let all = Node::of_host(base::paths::root(), "").inputs;
     let fits = |name: &str| admin::history::kept::number_of(name) == Some(number);

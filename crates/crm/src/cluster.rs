@@ -1,4 +1,4 @@
-//! The level `cluster`: services, commands and files on all nodes.
+//! The `cluster` level: cluster setup, and services, commands and files across nodes.
 
 mod crash;
 mod geo;
@@ -23,7 +23,7 @@ use crate::services;
 use crate::verdict::Verdict;
 use corosync_conf::text::Conf;
 
-/// How long a node may take to start, unless the user says something else.
+/// Default timeout of `wait_for_startup`.
 const STARTUP: Duration = Duration::from_secs(120);
 
 pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
@@ -61,7 +61,7 @@ pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
     }
 }
 
-/// Runs a command that makes or changes clusters. A wrong command line is status 2, as with crmsh.
+/// Parses a command's options and runs it. A usage error gives exit status 2, as in crmsh.
 fn founding(
     name: &str,
     of: Of,
@@ -104,7 +104,7 @@ fn status() {
     programs::page(&["corosync-cfgtool", "-s"]);
 }
 
-/// `enabled/active/running`.
+/// The state of a systemd unit, such as `enabled/active/running`.
 fn state_of(unit: &str) -> String {
     const PROPERTIES: [&str; 3] = ["UnitFileState", "ActiveState", "SubState"];
     let mut command = Command::new("systemctl");
@@ -119,7 +119,7 @@ fn state_of(unit: &str) -> String {
     if states.is_empty() { "unknown".into() } else { states.join("/") }
 }
 
-/// Asks this node's cluster until the node is online.
+/// Polls the cluster until the local node is online.
 fn wait_for_startup(timeout: Option<&String>) -> Result<bool, String> {
     let wrong = |text: &String| format!("expected a number of seconds, found `{text}`");
     let timeout = match timeout {
@@ -150,8 +150,8 @@ fn wait_for_startup(timeout: Option<&String>) -> Result<bool, String> {
     }
 }
 
-/// As with crmsh, a command that fails is reported and no failure of ours; a node that cannot be
-/// reached is one.
+/// Runs a shell command on nodes. As in crmsh, a failing command is only reported; the result is
+/// `false` only if a node is unreachable.
 fn run_line(line: &str, named: &[String]) -> Result<bool, String> {
     let cluster = Nodes::new();
     let nodes = cluster.named_or_all(named)?;
@@ -168,7 +168,7 @@ fn run_line(line: &str, named: &[String]) -> Result<bool, String> {
     Ok(well)
 }
 
-/// Every node's doctor looks at its node.
+/// Runs `quorate doctor` on every node.
 fn health() -> Result<bool, String> {
     let cluster = Nodes::new();
     let nodes = cluster.all()?;
@@ -193,7 +193,7 @@ fn health() -> Result<bool, String> {
     Ok(well)
 }
 
-/// To the same place on other nodes.
+/// Copies a file or directory to the same path on other nodes.
 fn copy(file: &str, named: &[String]) -> Result<bool, String> {
     let path = std::path::absolute(file).map_err(|error| format!("{file}: {error}"))?;
     std::fs::metadata(&path).map_err(|error| format!("{}: {error}", path.display()))?;
@@ -203,7 +203,7 @@ fn copy(file: &str, named: &[String]) -> Result<bool, String> {
     let mut well = true;
     let answers = nodes::on_each(&nodes, |node| {
         let mut command = Command::new("scp");
-        // Into the directory: a directory that is there already would get a copy within itself.
+        // Target the parent, or scp would nest the copy inside an existing directory.
         command.arg("-qr").args(nodes::SSH_OPTIONS).arg(&path);
         command.arg(format!("{node}:{}/", dir.display().to_string().trim_end_matches('/')));
         programs::said("scp", programs::gather(command, None))

@@ -1,4 +1,4 @@
-//! One file on several nodes: where it differs. For `crm cluster diff` and `crm corosync diff`.
+//! Compares a file across nodes, for `crm cluster diff` and `crm corosync diff`.
 
 use std::process::Command;
 
@@ -7,8 +7,8 @@ use crate::programs;
 use crate::say;
 use corosync_conf::scratch::Scratch;
 
-/// `FILE [--checksum] [NODE...]`: without nodes all of them. `Ok` also when there are differences,
-/// as with crmsh.
+/// `FILE [--checksum] [NODE...]`, on all nodes by default. As in crmsh, differences are not a
+/// failure.
 pub(crate) fn run(args: &[String]) -> Result<bool, String> {
     let is_option = |arg: &&String| *arg == "--checksum";
     let with_sums = args.iter().any(|arg| is_option(&arg));
@@ -23,8 +23,8 @@ pub(crate) fn run(args: &[String]) -> Result<bool, String> {
     if with_sums {
         return sums(&cluster, path, &all);
     }
-    // One node is compared with this one; of several the last is what the others are held against,
-    // and that is this one when it is among them.
+    // The last node is the reference. Put the local node last if it is listed, or if only one other
+    // node is.
     let before = all.len();
     all.retain(|node| *node != cluster.here);
     if all.len() < before || all.len() == 1 {
@@ -61,7 +61,7 @@ fn sums(cluster: &Nodes, path: &str, nodes: &[String]) -> Result<bool, String> {
     Ok(well)
 }
 
-/// What `diff` says about the files of two nodes; nothing when they are the same.
+/// The `diff` output for the files of two nodes; empty if they are equal.
 fn difference(a: &(&str, Vec<u8>), b: &(&str, Vec<u8>)) -> std::io::Result<String> {
     if a.1 == b.1 {
         return Ok(String::new());

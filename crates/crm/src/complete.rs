@@ -1,5 +1,4 @@
-//! Completion: what the word at the end of a line may become. Pure, for the interactive shell and
-//! for `--compgen`.
+//! Tab completion, for the interactive shell and for `--compgen`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,12 +13,11 @@ use crate::session::Session;
 use crate::show::is_resource;
 use crate::words;
 
-/// What a word may become, and what it is about.
+/// A possible completion.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Candidate {
-    /// The word.
     pub word: String,
-    /// A few words about it, or none.
+    /// A short description; may be empty.
     pub about: String,
 }
 
@@ -29,16 +27,14 @@ impl From<&str> for Candidate {
     }
 }
 
-/// `NAME=`, and once that is typed `NAME=VALUE` for the values that are known.
+/// A setting. It completes to `NAME=` first, and then to `NAME=VALUE` for each known value.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(crate) struct Key {
-    /// The name.
     pub name: String,
-    /// What it is for, in a line.
+    /// A one-line description.
     pub about: String,
-    /// What holds without it.
     pub default: Option<String>,
-    /// What it may be, if that is known.
+    /// The allowed values, if known.
     pub values: Vec<String>,
 }
 
@@ -88,17 +84,16 @@ impl Key {
     }
 }
 
-/// What an agent takes, by its meta-data.
+/// An agent's parameters and operations, from its metadata.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Takes {
-    /// Its parameters.
     pub parameters: Vec<Key>,
-    /// Its operations, each with the times that it advises.
+    /// Each operation with its advised interval and timeout.
     pub operations: Vec<(String, Vec<(&'static str, String)>)>,
 }
 
 impl Takes {
-    /// Asks an agent, which is a program.
+    /// Runs the agent to read its metadata.
     pub(crate) fn of(agent: &str, installed: &Installed) -> Takes {
         let metadata = installed
             .name(agent)
@@ -130,20 +125,18 @@ impl Takes {
 pub(crate) struct Names {
     /// Ids of resources.
     pub resources: Vec<String>,
-    /// Names of nodes.
     pub nodes: Vec<String>,
-    /// Ids of all objects.
     pub objects: Vec<String>,
     /// Agents: class, provider and type.
     pub agents: Vec<String>,
-    /// Attributes that nodes have.
+    /// Names of node attributes.
     pub attributes: BTreeSet<String>,
-    /// For each resource, the names of what is set for it.
+    /// The names of each resource's configured attributes and parameters.
     pub pairs: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Names {
-    /// What there is, in a document if there is one.
+    /// Collects the installed agents and, if a CIB is given, the names in it.
     pub(crate) fn of(installed: &Installed, cib: Option<Element>) -> Names {
         let mut names = Names { agents: agents_of(installed), ..Names::default() };
         if let Some(cib) = cib {
@@ -168,7 +161,7 @@ impl Names {
     }
 }
 
-/// The names of what is set in an object, but not in a resource inside of it.
+/// The nvpair names of an object, excluding those of nested resources.
 fn names_in(object: &Element) -> BTreeSet<String> {
     let sets = object.children().filter(|child| !is_resource(child.name()));
     let pairs = sets.flat_map(|set| set.children_named("nvpair"));
@@ -193,8 +186,8 @@ fn agents_of(installed: &Installed) -> Vec<String> {
     names
 }
 
-/// The words that the last word of `line` (up to the cursor) may become.
-/// `takes` asks the agent that a definition names.
+/// Completions for the last word of `line`, which ends at the cursor. `agent_info` looks up the
+/// agent named in a definition.
 pub(crate) fn candidates(
     level: &'static Level,
     line: &str,
@@ -241,12 +234,12 @@ pub(crate) fn candidates(
     found
 }
 
-/// Definitions that go on with `params …`, `meta …`, `op …`.
+/// Whether the command accepts lists such as `params …`, `meta …` or `op …`.
 fn has_lists(command: &str) -> bool {
     matches!(command, "primitive" | "rsc_template" | "clone" | "group" | "ms")
 }
 
-/// What may come next in a definition of which `words` are there: its id, an agent (or members), lists.
+/// Completions inside a definition. `words` are its id, its agent or members, and the lists so far.
 fn in_definition(
     command: &Command,
     words: &[&str],
@@ -299,7 +292,7 @@ fn in_definition(
         }
         _ => Vec::new(),
     };
-    // A list has one pair at least.
+    // Offer the next list only once the current one has a pair.
     if at.is_none() || behind > 0 {
         found.extend(lists.iter().map(|word| Candidate::from(*word)));
     }

@@ -1,18 +1,15 @@
-//! The file `corosync.conf` of this node, which only changes into one that the engine would start with.
+//! Reads and replaces the local `corosync.conf`. New contents are validated first.
 
 use std::path::Path;
 
 pub(crate) use corosync_conf::file::{PATH, read};
 
-/// Puts `text` in the file's place if the engine would start with it.
-///
-/// # Errors
-/// The old file is still there then.
+/// Validates `text` and replaces the file with it. On error, the file is unchanged.
 pub(crate) fn replace(text: &[u8]) -> Result<(), String> {
     corosync_conf::file::replace(text, check)
 }
 
-/// Whether the engine would start with this file. `Err` has its complaints.
+/// Checks that corosync would start with this file.
 pub(crate) fn check(file: &Path) -> Result<(), String> {
     let parsed = corosync::daemon::read_config(file);
     let checked = parsed.and_then(|read| corosync_conf::check(read, &corosync::daemon::Machine));

@@ -1,4 +1,4 @@
-//! The level `configure`: definitions, and the commands that work on the edited configuration.
+//! The `configure` level: object definitions, and commands that work on the edited configuration.
 
 use cib::settings::Values;
 use scheduler::rules::{self, RuleInput};
@@ -22,7 +22,7 @@ use crate::simulate::{self, Depth};
 use crate::text;
 use crate::verdict::Verdict;
 
-/// Runs one command of the level. `words[0]` is the command as typed, `name` its full name.
+/// Runs a command of this level.
 pub(crate) fn run(shell: &mut Shell, name: &str, words: &[String]) -> Verdict {
     if shell.session().is_none() {
         return Verdict::Failed;
@@ -45,7 +45,7 @@ pub(crate) fn run(shell: &mut Shell, name: &str, words: &[String]) -> Verdict {
         "refresh" => refresh(shell),
         "rename" => match args {
             [old, new] => with_session(shell, name, |session, _| {
-                // A stop under the old name would end what runs under the new one.
+                // The cluster would stop the old id, and with it the service behind the new id.
                 let runs_itself = |one: &xml::Element| matches!(one.name(), "primitive" | "bundle");
                 if session.resource(old).is_some_and(runs_itself)
                     && running::state().is_some_and(|state| running::care(&state, old).is_some())
@@ -130,7 +130,7 @@ fn with_session(
     match result {
         Ok(()) => Verdict::Done,
         Err(error) => {
-            // Syntax errors name their command themselves.
+            // Syntax errors already include the command name.
             if error.starts_with("syntax in") || name.is_empty() {
                 say::error(&error);
             } else {
@@ -152,7 +152,7 @@ fn define(shell: &mut Shell, words: &[String]) -> Verdict {
             return Verdict::Failed;
         }
     };
-    // An empty variable of a script would switch an option back to its default.
+    // An unset variable in a script must not silently reset an option to its default.
     if let Definition::Defaults { kind, set } = &definition
         && let Some(pair) = set.children_named("nvpair").find(|pair| pair.get("value") == Some(""))
     {
@@ -186,7 +186,7 @@ fn take(session: &mut Session, definition: Definition) -> Verdict {
     }
 }
 
-/// Takes the definitions of a file or a pipe that came before what they refer to.
+/// Applies the definitions from a file or pipe that were deferred because of forward references.
 pub(crate) fn catch_up(shell: &mut Shell) -> Verdict {
     let mut waiting = std::mem::take(&mut shell.waiting);
     let mut verdict = Verdict::Done;
@@ -194,7 +194,7 @@ pub(crate) fn catch_up(shell: &mut Shell) -> Verdict {
         let Some(session) = shell.session() else { return Verdict::Failed };
         let (still, ready): (Vec<_>, Vec<_>) =
             waiting.into_iter().partition(|definition| session.lacks(definition));
-        // What nothing is left to wait for is refused with its reason.
+        // If none is ready, apply the rest anyway so that each reports its error.
         let (now, later) = if ready.is_empty() { (still, Vec::new()) } else { (ready, still) };
         for definition in now {
             if take(session, definition) != Verdict::Done {
@@ -240,7 +240,7 @@ fn show(shell: &mut Shell, args: &[String]) -> Verdict {
     })
 }
 
-/// What `type:…` stands for; other words stand for themselves.
+/// Expands a `type:…` filter to ids. Other words are returned unchanged.
 fn of_type(session: &Session, word: &str) -> Vec<String> {
     let Some(kind) = word.strip_prefix("type:") else { return vec![word.to_owned()] };
     let kind = kind.replace('-', "_");
@@ -253,7 +253,7 @@ fn of_type(session: &Session, word: &str) -> Vec<String> {
     session.object_ids().into_iter().filter(is_of_kind).collect()
 }
 
-/// Words that stand for all of a section.
+/// Whether `word` selects a whole section.
 fn is_section(word: &str) -> bool {
     matches!(word, "property" | "rsc_defaults" | "op_defaults" | "fencing_topology")
 }
@@ -307,11 +307,11 @@ fn delete(shell: &mut Shell, args: &[String]) -> Verdict {
         return crate::usage("configure", "delete");
     }
     let Some(session) = shell.session() else { return Verdict::Failed };
-    // Those that are there go all the same: scripts delete what may be left.
+    // Delete the existing objects even if others are missing: cleanup scripts rely on this.
     let (ids, missing): (Vec<String>, Vec<String>) =
         ids.into_iter().partition(|id| session.has(id) && !is_set_of_options(id));
     missing.iter().for_each(|id| say::error(&format!("object {id} does not exist")));
-    // Primitives go with their template.
+    // Deleting a template also deletes the primitives that use it.
     let users = ids.iter().flat_map(|id| session.users_of(id));
     let resources: Vec<String> =
         ids.iter().cloned().chain(users).filter(|id| session.resource(id).is_some()).collect();
@@ -341,7 +341,7 @@ fn delete(shell: &mut Shell, args: &[String]) -> Verdict {
                 ));
                 return Verdict::Failed;
             }
-            // What else is pending is not committed by this.
+            // Pick up the new target-role without committing the other pending changes.
             let now = live::read();
             let Some(session) = shell.session() else { return Verdict::Failed };
             if let Err(why) = now.and_then(|now| live::go_on(session, now)) {
@@ -385,7 +385,7 @@ fn erase(shell: &mut Shell, args: &[String]) -> Verdict {
     })
 }
 
-/// Words that stand for sets of options, which are deleted by their ids.
+/// Whether `word` is a keyword for option sets, which can only be deleted by id.
 fn is_set_of_options(word: &str) -> bool {
     is_section(word) && !session::is_topology(word)
 }
@@ -398,7 +398,7 @@ fn verify(shell: &mut Shell) -> Verdict {
     Verdict::of(valid && sound)
 }
 
-/// Commits what is pending: verified first, forced past semantic errors only on request.
+/// Verifies and commits the pending changes. `force` overrides semantic errors.
 pub(crate) fn commit(shell: &mut Shell, force: bool) -> Verdict {
     let interactive = shell.interactive && !shell.options.never;
     let Some((session, agents)) = shell.session_and_agents() else { return Verdict::Failed };
@@ -570,7 +570,7 @@ fn modgroup(shell: &mut Shell, args: &[String]) -> Verdict {
     })
 }
 
-/// `[-t] [NAME…]`: what is set, or what holds without that; with `-t` as true or false.
+/// `[-t] [NAME…]`: prints each property's value or default; with `-t`, as `true` or `false`.
 fn get_property(shell: &mut Shell, args: &[String]) -> Verdict {
     let (options, names): (Vec<&String>, Vec<&String>) =
         args.iter().partition(|arg| arg.starts_with('-'));
@@ -614,7 +614,7 @@ fn ptest(shell: &mut Shell, args: &[String]) -> Verdict {
     if shell.session().is_none() {
         return Verdict::Failed;
     }
-    // A state that was made up in `cibstatus` counts.
+    // Use the simulated status from `cibstatus`, if any.
     let cib = shell.session().map(|session| session.cib().clone()).unwrap_or_default();
     match simulate::document(&shell.stage.with(&cib), Depth::Execution, args) {
         Ok(well) => Verdict::of(well),

@@ -1,4 +1,4 @@
-//! The level `corosync`: the engine's state and its configuration file.
+//! The `corosync` level: shows corosync's status and manages its configuration file.
 
 use std::io::{IsTerminal, Write};
 use std::process::Command;
@@ -14,7 +14,7 @@ use crate::say;
 use crate::verdict::Verdict;
 use corosync_conf::text::{Conf, EditError};
 
-/// `corosync-quorumtool -s` ends with it when there is no quorum.
+/// Exit status of `corosync-quorumtool -s` without quorum.
 const NO_QUORUM: i32 = 2;
 
 pub(crate) fn run(name: &str, args: &[String], interactive: bool) -> Verdict {
@@ -61,7 +61,7 @@ fn set(path: &str, value: &str) -> Result<bool, String> {
 
 fn print(text: &[u8]) -> Result<bool, String> {
     let mut stdout = std::io::stdout().lock();
-    // Nobody reads any more, as for `crm corosync show | head`.
+    // The pipe may be closed, as in `crm corosync show | head`.
     let _ = stdout.write_all(text).and_then(|()| stdout.flush());
     Ok(true)
 }
@@ -80,14 +80,14 @@ fn status(kind: &str) -> Result<bool, String> {
         "quorum" => {
             programs::page(&["crm_node", "-l"]);
             say::out("\n");
-            // A partition without quorum is an answer, no failure of the question.
+            // The query succeeded even if the partition has no quorum.
             Ok(matches!(programs::page(&["corosync-quorumtool", "-s"]), 0 | NO_QUORUM))
         }
         _ => device_status(kind),
     }
 }
 
-/// The quorum device's side, or that of the server it asks.
+/// Prints the status of the quorum device (`qdevice`) or of its server (`qnetd`).
 fn device_status(kind: &str) -> Result<bool, String> {
     let conf = conf()?;
     let value = |path| in_file(conf.get(path)).map(|mut values| values.pop());
@@ -110,7 +110,7 @@ fn device_status(kind: &str) -> Result<bool, String> {
 }
 
 fn get(path: &str) -> Result<bool, String> {
-    // The name of a section has no value; crmsh says nothing, too.
+    // A section has no value. Print nothing, as crmsh does.
     if !path.contains('.') {
         return Ok(true);
     }
@@ -140,7 +140,7 @@ fn edit_file(interactive: bool) -> Result<bool, String> {
     }
 }
 
-/// A node that is there already is no failure, as with crmsh: automation says it again and again.
+/// As in crmsh, adding an existing node succeeds, so that automation can repeat the command.
 fn add_node(address: &str, name: Option<&str>) -> Result<bool, String> {
     let mut conf = conf()?;
     let id = match conf.add_node(address, name) {
@@ -159,7 +159,7 @@ fn add_node(address: &str, name: Option<&str>) -> Result<bool, String> {
     Ok(true)
 }
 
-/// A node that is not there is no failure either.
+/// Deleting an unknown node only prints a warning.
 fn delete_node(node: &str) -> Result<bool, String> {
     let mut conf = conf()?;
     match conf.delete_node(node) {
@@ -190,7 +190,7 @@ fn log() -> Result<bool, String> {
     }
     let mut file =
         std::fs::File::open(&path).map_err(|error| format!("cannot read {path}: {error}"))?;
-    // Nobody may read any more, as for `crm corosync log | head`.
+    // The pipe may be closed, as in `crm corosync log | head`.
     let _ = std::io::copy(&mut file, &mut std::io::stdout().lock());
     Ok(true)
 }
@@ -210,7 +210,7 @@ fn pull(node: &str) -> Result<bool, String> {
     Ok(true)
 }
 
-/// As [`pull`], to other nodes.
+/// Copies the local file to other nodes.
 fn push(named: &[String]) -> Result<bool, String> {
     let text = conf_file::read()?;
     conf_file::check(conf_file::PATH.path())

@@ -1,4 +1,4 @@
-//! `configure edit`: the configuration as text in the user's editor, and back.
+//! `configure edit` and `filter`: pass the configuration as text through an external program.
 
 use xml::Element;
 
@@ -13,13 +13,13 @@ use crate::show;
 use crate::text;
 use crate::verdict::Verdict;
 
-/// Opens an editor on the objects named (or all) and takes what it leaves. The session changes
-/// only when the whole text was understood.
+/// Opens the given objects (default: all) in an editor and loads the result. The session changes
+/// only if the whole text is valid.
 pub(crate) fn edit(shell: &mut Shell, args: &[String]) -> Verdict {
     change(shell, "edit", args, &editor::change)
 }
 
-/// Has the text of the objects named (or all) changed by something, and takes what comes of it.
+/// Passes the text of the given objects (default: all) through `transform` and loads the result.
 pub(crate) fn change(
     shell: &mut Shell,
     name: &str,
@@ -80,8 +80,7 @@ pub(crate) fn change(
     }
 }
 
-/// Takes a document: its configuration becomes the session's, or with `update` its objects come to
-/// those that are there.
+/// Replaces the session's configuration with the document's or, with `update`, merges the two.
 pub(crate) fn take_xml(
     session: &mut Session,
     document: Element,
@@ -101,7 +100,7 @@ pub(crate) fn take_xml(
     session.set_configuration(configuration.clone()).map_err(|error| error.to_string())
 }
 
-/// Everything in a configuration as if it had been typed.
+/// Converts each object of a configuration to a definition.
 fn objects_of(configuration: &Element) -> Vec<Definition> {
     let kinds = [DefaultsKind::Property, DefaultsKind::Resources, DefaultsKind::Operations];
     let mut definitions = Vec::new();

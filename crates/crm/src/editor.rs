@@ -1,11 +1,11 @@
-//! The user's editor.
+//! Runs the user's editor.
 
 use std::process::Command;
 
 use crate::preferences;
 use corosync_conf::scratch::Scratch;
 
-/// Runs `$EDITOR` on a temporary file with `text`; gives what is in it afterwards.
+/// Opens `text` in the editor as a temporary file and returns the edited contents.
 pub(crate) fn change(text: &str) -> Result<String, String> {
     let named = ["VISUAL", "EDITOR"].iter().map(|name| std::env::var(name).ok());
     let editor = [preferences::value("core.editor")]

@@ -258,7 +258,7 @@ mod tests {
 
     #[test]
     fn definitions_in_examples_are_understood() {
-        // Commands of `configure` that are no definitions.
+        // Skip the `configure` commands that do not define an object.
         let is_definition = |word: &str| grammar::KEYWORDS.contains(&word);
         let mut tried = 0;
         for line in EXAMPLES.iter().filter_map(|line| line.strip_prefix("configure ")) {

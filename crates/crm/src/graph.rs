@@ -1,4 +1,4 @@
-//! `configure graph`: resources, nodes and what ties them together, as a drawing for Graphviz.
+//! `configure graph`: draws resources, nodes and constraints as a Graphviz graph.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -12,10 +12,7 @@ use crate::say;
 use crate::session::Session;
 use crate::show::is_resource;
 
-/// `[dot [FILE [FORMAT]]]`: to standard output, into a file, or drawn by `dot`.
-///
-/// # Errors
-/// What went wrong, for the user.
+/// `[dot [FILE [FORMAT]]]`: writes the graph to stdout or FILE. With FORMAT, `dot` renders it.
 pub(crate) fn show(session: &Session, words: &[&str]) -> Result<bool, String> {
     let (file, format) = match words {
         [] | ["dot"] => (None, None),
@@ -41,7 +38,7 @@ pub(crate) fn show(session: &Session, words: &[&str]) -> Result<bool, String> {
     Ok(true)
 }
 
-/// A word as Graphviz reads it back, without the quotes around it.
+/// Escapes text for use inside a quoted Graphviz string.
 fn escaped(text: &str) -> String {
     text.replace('\\', "\\\\").replace('"', "\\\"")
 }
@@ -52,7 +49,7 @@ fn quoted(text: &str) -> String {
 
 struct Drawing<'a> {
     text: String,
-    /// The first and the last primitive of each resource: arrows lead from and to these.
+    /// The first and last primitive of each resource, where its edges attach.
     ends: BTreeMap<&'a str, (&'a str, &'a str)>,
 }
 
@@ -138,7 +135,7 @@ impl<'a> Drawing<'a> {
         self.line(1, &line);
     }
 
-    /// Each member of a set before each of the next one; within one as it says.
+    /// Draws edges from each set to the next, and between the members of a sequential set.
     fn order(&mut self, constraint: &Element) {
         let kind = constraint.get("kind").unwrap_or("Mandatory");
         let look =

@@ -1,4 +1,4 @@
-//! What `help` and `ls` print.
+//! Generates the output of `help` and `ls`.
 
 use crate::examples;
 use crate::levels::{self, COMMON, Command, Found, Level};
@@ -7,7 +7,7 @@ fn row(name: &str, help: &str) -> String {
     format!("\t{name:<16} {help}\n")
 }
 
-/// `help` without an argument: the level, or at the root everything.
+/// `help` without arguments: lists the commands of a level and its sublevels.
 pub fn overview(level: &'static Level) -> String {
     let mut text = format!("{}\n\n", level.help);
     if level.levels.is_empty() {
@@ -32,7 +32,7 @@ pub fn overview(level: &'static Level) -> String {
     text
 }
 
-/// `help TOPIC…`: a command, or a level, by the way it is typed; or a topic beside these.
+/// `help TOPIC…`: the help for a command, a level or a general topic.
 pub fn topic(level: &'static Level, words: &[String]) -> Option<String> {
     if let [word] = words {
         if word.eq_ignore_ascii_case("overview") {
@@ -76,7 +76,7 @@ fn command_help(command: &Command, path: &str) -> String {
     text
 }
 
-/// `ls`: the names here, levels with a slash.
+/// `ls`: the level's commands, and its sublevels with a trailing slash.
 pub fn listing(level: &'static Level) -> String {
     let mut names: Vec<String> = level.levels.iter().map(|name| format!("{name}/")).collect();
     names.extend(level.commands.iter().map(|command| command.name.to_owned()));

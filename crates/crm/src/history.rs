@@ -1,4 +1,5 @@
-//! The level `history`: what happened, from what the nodes kept, or from a report.
+//! The `history` level: examines past events, using the nodes' logs and scheduler inputs, or a
+//! report.
 //! Source: `spec/crmsh-more.md` §4.4.
 
 mod lines;
@@ -24,44 +25,44 @@ use crate::live;
 use crate::say;
 use crate::verdict::Verdict;
 
-/// A running cluster is looked at for so long back, in seconds, unless told otherwise.
+/// The default period to examine on a live cluster, in seconds.
 const USUAL: i64 = 86_400;
 
-/// So many failures are listed where there is no story.
+/// Maximum number of failures to list when no incident is found.
 const WRONG_MAX: usize = 6;
 
-/// Where it is read from.
+/// Where the history is read from.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 enum Source {
     /// The nodes of this cluster.
     #[default]
     Live,
-    /// A report: what was named, and the folder that it lies in.
+    /// A report: the path as given, and the directory with its unpacked contents.
     Report(String, PathBuf),
 }
 
-/// What is looked at, and how.
+/// The level's state: the source, the filters and the cached data.
 #[derive(Debug, Default)]
 pub struct History {
     source: Source,
-    /// From when and until when, if it was said.
+    /// The period set with `limit`.
     from: Option<i64>,
     to: Option<i64>,
-    /// Lines that match are left out.
+    /// Patterns of log lines to hide.
     excludes: Vec<String>,
-    /// Only these nodes.
+    /// The nodes set with `setnodes`; empty for all.
     nodes: Vec<String>,
     /// Whether less important lines are shown, too.
     detail: bool,
     session: Option<String>,
-    /// What was read, for as long as nobody asks for it anew.
+    /// Cached until `refresh`, or until the source, period or nodes change.
     record: Option<Record>,
 }
 
-/// Everything that is kept.
+/// The data read from a source.
 #[derive(Debug)]
 struct Record {
-    /// They are the nodes of this cluster.
+    /// Whether the source is this cluster rather than a report.
     is_live: bool,
     nodes: Vec<Node>,
     span: Span,
@@ -77,7 +78,7 @@ impl Record {
         Record { is_live, nodes, span, clock, transitions, silent: Vec::new() }
     }
 
-    /// The lines of all nodes, by time.
+    /// The log lines of all nodes, sorted by time.
     fn lines(&self, span: Span) -> Vec<Line> {
         let mut lines: Vec<Line> =
             self.nodes.iter().flat_map(|node| node.lines(span, &self.clock)).collect();
@@ -85,7 +86,7 @@ impl Record {
         lines
     }
 
-    /// The document that the cluster has, or had when the report was made.
+    /// The current CIB, or the one stored in the report.
     fn document(&self) -> Option<Element> {
         if self.is_live {
             return live::read().ok();
@@ -113,7 +114,7 @@ impl Record {
 
 impl Past for Record {
     fn last_change(&self, cib: &Element) -> Option<Edit> {
-        // A report has no journal, and a file is no cluster's.
+        // The local journal applies neither to a report nor to a CIB file.
         let store = Store::new(DIRECTORY.path(), None);
         let journal = store.journal().filter(|_| self.is_live && live::is_live())?;
         let number = |version: CibVersion| (version.admin_epoch, version.epoch);
@@ -146,10 +147,7 @@ impl Past for Record {
 }
 
 impl History {
-    /// Looks at a report from now on, or at the cluster (`live`).
-    ///
-    /// # Errors
-    /// It is no report.
+    /// Selects the source: the path of a report, or `live`.
     pub fn look_at(&mut self, source: &str) -> Result<(), String> {
         self.source = match source {
             "live" => Source::Live,
@@ -159,12 +157,11 @@ impl History {
         Ok(())
     }
 
-    /// Tells the last incident.
+    /// Prints the last incident.
     pub fn incident(&mut self) -> Verdict {
         self.run("incident", &[])
     }
 
-    /// Runs a command.
     pub fn run(&mut self, name: &str, args: &[String]) -> Verdict {
         match self.command(name, args) {
             Ok(Some(well)) => Verdict::of(well),
@@ -266,7 +263,7 @@ impl History {
         let record = self.record()?;
         let mut found = incident::last(&record.transitions, record);
         if found.is_none() && !is_limited {
-            // Inputs are kept for longer than anybody wants to read logs.
+            // Scheduler inputs go back beyond the default period. Search all of them, without logs.
             let all = Span { from: 0, to: record.span.to };
             let inputs = record.nodes.iter().map(|node| Node { logs: Vec::new(), ..node.clone() });
             let inputs: Vec<Node> = inputs.collect();
@@ -281,7 +278,7 @@ impl History {
         Ok(())
     }
 
-    /// Everything that is kept; read when it is first wanted.
+    /// The source's data, read on first use.
     fn record(&mut self) -> Result<&Record, String> {
         if self.record.is_none() {
             let record = self.read()?;
@@ -310,7 +307,8 @@ impl History {
             Source::Report(_, folder) => {
                 let mut nodes = kept::nodes_of_report(folder)?;
                 nodes.retain(is_wanted);
-                // Logs do not say of which year they are: of the last one before the report.
+                // Log timestamps have no year. Infer it from the time when the logs were last
+                // written.
                 let written = nodes.iter().flat_map(|node| &node.logs).filter_map(|log| {
                     let time = std::fs::metadata(log).ok()?.modified().ok()?;
                     let since = time.duration_since(std::time::UNIX_EPOCH).ok()?;
@@ -324,8 +322,8 @@ impl History {
     }
 }
 
-/// What to say where no transition tells of a failure. That nothing failed is only said when the state
-/// says so, too, and all nodes were asked.
+/// The text to print when no transition shows a failure. It claims that nothing failed only if the
+/// CIB agrees and all nodes responded.
 fn nothing_told(record: &Record) -> Vec<String> {
     let wrong = record.document().map(incident::wrong_now).unwrap_or_default();
     let silent = record.silent.join(", ");
@@ -353,7 +351,7 @@ fn nothing_told(record: &Record) -> Vec<String> {
     told
 }
 
-/// The folder that a report lies in; an archive is unpacked first.
+/// Returns a report's directory, unpacking it first if it is an archive.
 fn opened(path: &Path) -> Result<PathBuf, String> {
     let path = std::path::absolute(path).map_err(|error| format!("{}: {error}", path.display()))?;
     if path.is_dir() {
@@ -365,7 +363,7 @@ fn opened(path: &Path) -> Result<PathBuf, String> {
         return Err(format!("{}: there is no such report", path.display()));
     }
     let folder = others::cache()?.join("reports").join(&name);
-    // It may be another one of the same name.
+    // The cache may hold a different report with the same name.
     match std::fs::remove_dir_all(&folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             return Err(format!("{}: {error}", folder.display()));

@@ -1,5 +1,5 @@
-//! Ids that nobody typed (`spec/crmsh.md` §5.2): every element below an object gets one that says
-//! where it belongs.
+//! Generates the ids that the user omitted (`spec/crmsh.md` §5.2). Each is derived from the id of
+//! the parent element.
 
 use std::collections::BTreeSet;
 
@@ -20,9 +20,9 @@ pub fn is_reference(name: &str) -> bool {
 
 /// Gives ids to everything in `object` that lacks one, avoiding `taken` and adding to it.
 pub fn fill(object: &mut Element, taken: &mut BTreeSet<String>) {
-    // Parts that kept their ids stand beside those that get new ones.
+    // New ids must not collide with those already in the object.
     taken.extend(self::taken(object));
-    // A node's sets carry its name: its id is a number that means nothing to a reader.
+    // Derive ids from a node's name, which is more readable than its numeric id.
     let owner = match object.name() {
         "node" => object.get("uname").or(object.id()),
         _ => object.id(),
@@ -35,7 +35,7 @@ pub fn fill(object: &mut Element, taken: &mut BTreeSet<String>) {
     fill_children(object, &owner, taken);
 }
 
-/// Elements below an object that the schema wants an id for.
+/// Whether the schema requires an id on this child element.
 pub(crate) fn takes_id(name: &str) -> bool {
     matches!(
         name,
@@ -98,7 +98,7 @@ fn id_for(name: &str, element: &Element, owner: &str, parent: &str) -> String {
         other => format!("{owner}-{other}"),
     };
     let mut id = raw.replace('#', ".");
-    // A blank in an interval, for instance.
+    // Drop characters that are invalid in an id, such as the space in `10 s`.
     id.retain(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | '.'));
     if id.starts_with(|c: char| c.is_ascii_digit()) {
         id.insert_str(0, "num-");
@@ -106,7 +106,7 @@ fn id_for(name: &str, element: &Element, owner: &str, parent: &str) -> String {
     id
 }
 
-/// That id, or one like it that is free.
+/// Returns `wanted`, with a numeric suffix if it is taken.
 pub(crate) fn unique(wanted: &str, taken: &BTreeSet<String>) -> String {
     if !taken.contains(wanted) {
         return wanted.to_owned();

@@ -1,10 +1,10 @@
-//! Lines as they come from a pipe, in whatever encoding somebody saved them.
+//! Reads lines from a pipe, in UTF-8 or UTF-16 and with any style of line ending.
 
 use std::io::BufRead;
 
-/// The lines; `Err` is a sentence about one that is no text.
+/// Yields each line, or an error message if it cannot be read or decoded.
 pub(crate) fn lines(mut reader: impl BufRead) -> impl Iterator<Item = Result<String, String>> {
-    // What begins like UTF-16 has no lines that could be read one by one.
+    // UTF-16 cannot be split at newline bytes, so decode all of it at once.
     let is_wide = reader
         .fill_buf()
         .is_ok_and(|bytes| bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff"));
@@ -23,7 +23,7 @@ pub(crate) fn lines(mut reader: impl BufRead) -> impl Iterator<Item = Result<Str
             Err(error) => Some(Err(format!("line {number}: {error}"))),
         }
     });
-    // Old Macs end lines with a carriage return alone.
+    // Classic Mac OS ends lines with a bare carriage return.
     whole.into_iter().chain(one_by_one).flat_map(|line| match line {
         Ok(line) if line.contains('\r') => line.split('\r').map(|one| Ok(one.to_owned())).collect(),
         line => vec![line],

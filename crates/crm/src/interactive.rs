@@ -22,8 +22,8 @@ use crate::verdict::Verdict;
 /// At most this many lines are kept.
 const HISTORY_MAX: usize = 100;
 
-/// What rustyline asks: completions for the level, from the configuration under edit, or else from the
-/// cluster's as it is when the first tab is typed.
+/// Provides completions to rustyline. Names come from the edited configuration or, without one,
+/// from the CIB, which is read when Tab is first pressed.
 struct Assistant {
     level: &'static Level,
     edited: Option<Element>,
@@ -70,7 +70,7 @@ impl Hinter for Assistant {
 impl Highlighter for Assistant {}
 
 impl Validator for Assistant {
-    /// A line that ends in a backslash goes on.
+    /// A trailing backslash continues the line.
     fn validate(&self, context: &mut ValidationContext<'_>) -> rustyline::Result<ValidationResult> {
         let goes_on = context.input().trim_end_matches(' ').ends_with('\\');
         Ok(if goes_on { ValidationResult::Incomplete } else { ValidationResult::Valid(None) })
@@ -104,7 +104,7 @@ pub(crate) fn run(shell: &mut Shell) -> bool {
     };
     let history = history_file();
     if let Some(file) = &history {
-        // The first time there is none.
+        // The file does not exist on first use.
         let _ = editor.load_history(file);
     }
     let mut well = true;
@@ -120,7 +120,7 @@ pub(crate) fn run(shell: &mut Shell) -> bool {
             Ok(line) => {
                 let line = line.replace("\\\n", " ");
                 if !line.trim().is_empty() {
-                    // A full or unwritable history is no reason to refuse work.
+                    // Run the command even if it cannot be added to the history.
                     let _ = editor.add_history_entry(line.as_str());
                 }
                 match shell.line(&line) {

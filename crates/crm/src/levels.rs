@@ -1,5 +1,8 @@
-//! The tree of levels and commands: names, aliases, arguments, one line of help each. Look-up,
-//! completion, `ls` and `help` all read this one table (`spec/crmsh.md` §3).
+//! The command table: each level's commands with their aliases, arguments and help. Dispatch,
+//! completion, `ls` and `help` all use it (`spec/crmsh.md` §3).
+//!
+//! Each row holds a variant of its level's enum, which the level's handler matches exhaustively. A
+//! command without an implementation therefore does not compile.
 
 mod cluster;
 mod corosync;
@@ -16,24 +19,23 @@ use trial::{CIB, CIBSTATUS};
 /// One command of a level.
 #[derive(Debug, Clone, Copy)]
 pub struct Command {
-    /// Its name.
     pub name: &'static str,
     /// Other accepted names.
     pub aliases: &'static [&'static str],
-    /// Accepted names that people should stop using.
+    /// Old names that are accepted with a warning.
     pub deprecated: &'static [&'static str],
-    /// Its arguments.
+    /// The argument synopsis.
     pub usage: &'static str,
-    /// What it does, in a line.
+    /// A one-line description.
     pub help: &'static str,
-    /// What its arguments are, for completion: one kind per position, the last one repeats.
+    /// How to complete each argument. The last entry applies to all further arguments.
     pub completes: &'static [Completes],
 }
 
 /// What a word can be completed to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Completes {
-    /// Nothing known.
+    /// No completion.
     Nothing,
     /// A resource's id.
     Resource,
@@ -51,24 +53,23 @@ pub enum Completes {
     ResourceDefault,
     /// A default for operations.
     OperationDefault,
-    /// An attribute that a node has.
+    /// The name of a node attribute.
     Attribute,
-    /// The name of something that is set for the resource named first.
+    /// The name of an attribute or parameter of the resource in the first argument.
     Pair,
     /// One of these words.
     Words(&'static [&'static str]),
 }
 
-/// A level: a place in the tree with commands of its own.
+/// A group of commands, such as `configure`. Levels form a tree.
 #[derive(Debug, Clone, Copy)]
 pub struct Level {
     /// Its name; empty for the root.
     pub name: &'static str,
-    /// What it is for.
     pub help: &'static str,
     /// Its commands, sorted by name.
     pub commands: &'static [Command],
-    /// Names of the levels below.
+    /// Names of the sublevels.
     pub levels: &'static [&'static str],
 }
 
@@ -555,10 +556,9 @@ const RESOURCE: Level = Level {
     levels: &[],
 };
 
-/// The level that has something to tell to whoever enters it.
+/// The level that prints the last incident when it is entered.
 pub const HISTORY_NAME: &str = HISTORY.name;
 
-/// All levels.
 pub const ALL: [&Level; 16] = [
     &ASSIST,
     &CIB,
@@ -578,22 +578,21 @@ pub const ALL: [&Level; 16] = [
     &ROOT,
 ];
 
-/// The level of that name.
 pub fn level(name: &str) -> Option<&'static Level> {
     ALL.into_iter().find(|level| level.name == name)
 }
 
-/// What to do in place of a command of crmsh's that we do not have.
+/// The alternative to suggest for an unsupported crmsh command.
 pub fn instead(level: &Level, word: &str) -> Option<&'static str> {
     if level.name == CLUSTER.name { cluster::instead(word) } else { None }
 }
 
-/// What a word means in a level.
+/// The result of looking up a word in a level.
 #[derive(Debug, Clone, Copy)]
 pub enum Found {
-    /// A command; the deprecated alias it was called by, if it was.
+    /// A command, and the deprecated alias if one was used.
     Command(&'static Command, Option<&'static str>),
-    /// A level below.
+    /// A sublevel.
     Level(&'static Level),
 }
 
@@ -621,7 +620,7 @@ pub fn find(level: &'static Level, word: &str) -> Option<Found> {
         .collect();
     match names[..] {
         [name] => find(level, name),
-        // Scripts have hyphens where the names have underscores.
+        // Some scripts write hyphens instead of underscores.
         _ if word.contains('-') => find(level, &word.replace('-', "_")),
         _ => None,
     }

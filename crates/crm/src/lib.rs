@@ -1,9 +1,9 @@
-//! The crm shell: one command line for the whole cluster (`crm status`, `crm configure …`).
+//! The crm shell (`crm status`, `crm configure …`).
 //!
-//! A line goes through these rooms: [`words`] splits it, [`levels`] finds the command, [`shell`]
-//! keeps the level and the pending configuration, [`grammar`] turns definitions into CIB elements,
-//! [`session`] edits the document, [`show`] turns it back into text, and `admin` does the talking to
-//! the cluster.
+//! [`words`] splits a line and [`levels`] finds the command. [`shell`] holds the current level, the
+//! CIB in use and the pending changes. [`grammar`] parses definitions into CIB elements,
+//! [`session`] edits the document, and [`show`] turns it back into text. The `admin` crate
+//! communicates with the cluster.
 //!
 //! Source: `spec/crmsh.md`.
 
@@ -74,7 +74,7 @@ pub fn applets() -> Vec<Applet> {
     vec![Applet { name: "crm", dir: "sbin", run: main }]
 }
 
-/// This host's name, as the cluster knows it.
+/// The local node's name, or the host name if the cluster is not running.
 pub(crate) fn local_node() -> String {
     if let Ok(name) = admin::nodes::local_name() {
         return name;
@@ -82,12 +82,12 @@ pub(crate) fn local_node() -> String {
     base::paths::host_name()
 }
 
-/// Columns of the terminal, 80 when there is none.
+/// The terminal width from `COLUMNS`; 80 by default.
 pub(crate) fn terminal_width() -> usize {
     std::env::var("COLUMNS").ok().and_then(|text| text.parse().ok()).unwrap_or(80)
 }
 
-/// Tells how a command is used; a failure.
+/// Reports invalid arguments and prints the command's usage.
 pub(crate) fn usage(level: &str, name: &str) -> Verdict {
     let command = levels::level(level)
         .and_then(|level| level.commands.iter().find(|command| command.name == name));
@@ -98,7 +98,7 @@ pub(crate) fn usage(level: &str, name: &str) -> Verdict {
     Verdict::Failed
 }
 
-/// With `-w`: waits until the cluster has done what the change asks for.
+/// With `-w`, waits after a successful change until the cluster is idle.
 pub(crate) fn wait_if_wanted(shell: &Shell, verdict: Verdict) -> Verdict {
     if verdict == Verdict::Done && shell.options.wait && live::is_live() {
         return Verdict::of(resource::wait());
@@ -106,7 +106,7 @@ pub(crate) fn wait_if_wanted(shell: &Shell, verdict: Verdict) -> Verdict {
     verdict
 }
 
-/// The options of the command line, each with what it does.
+/// The command-line options and their descriptions.
 pub const OPTIONS: &[(&str, &str)] = &[
     ("-f, --file=FILE", "read commands from FILE (- is standard input)"),
     ("-c, --cib=CIB", "work on this shadow CIB"),
@@ -199,12 +199,12 @@ fn main(args: &[String]) -> i32 {
         if verdict == Verdict::Misused {
             return 2;
         }
-        // A line that only names a level opens the shell there, for whoever types or for a pipe.
+        // If the arguments only name a level, read commands for that level from stdin.
         let is_open = verdict == Verdict::Done && !shell.level().name.is_empty();
         let tells = is_open && shell.level().name == levels::HISTORY_NAME;
         if is_open && on_terminal {
             let told = !tells || shell.history.incident() == Verdict::Done;
-            // Who sends the story somewhere else has no use for a prompt.
+            // Do not open a prompt if the output is redirected.
             if tells && !std::io::stdout().is_terminal() {
                 return i32::from(!told);
             }
@@ -238,7 +238,7 @@ fn main(args: &[String]) -> i32 {
     i32::from(!well)
 }
 
-/// `--compgen POINT LINE`: candidates for the shell's own completion, one a line.
+/// `--compgen POINT LINE`: prints candidates for bash completion, one per line.
 fn compgen(args: &[String]) -> i32 {
     let Some(line) = args.get(1) else { return 1 };
     let point = args[0].parse().unwrap_or(line.len()).min(line.len());

@@ -1,4 +1,4 @@
-//! The CIB the shell works on: read it, check an edited one, write the difference.
+//! Access to the CIB in use: reads it, verifies an edited copy, and commits the difference.
 
 use admin::change::{self, CommitError, Keeper};
 use admin::source::{self, Source, Wish};
@@ -21,7 +21,7 @@ fn open(writes: bool) -> Result<Source, String> {
     })
 }
 
-/// Reads the CIB in use (live, shadow or file). `Err` is a sentence for the user.
+/// Reads the CIB in use (live, shadow or file).
 pub fn read() -> Result<Element, String> {
     open(false)?.read()
 }
@@ -31,7 +31,7 @@ pub fn is_live() -> bool {
     std::env::var_os("CIB_file").is_none() && source::shadow().is_none()
 }
 
-/// Prints what the session has to tell.
+/// Prints and clears the session's pending messages.
 pub fn tell(session: &mut Session) {
     for note in session.take_notes() {
         match note {
@@ -41,7 +41,7 @@ pub fn tell(session: &mut Session) {
     }
 }
 
-/// Checks an edited configuration and prints what is found. `true` when nothing speaks against it.
+/// Verifies an edited configuration and prints the findings. Returns whether it is valid.
 pub fn verify(cib: &Element) -> bool {
     if cannot_be_checked(cib) {
         return false;
@@ -50,8 +50,8 @@ pub fn verify(cib: &Element) -> bool {
     tell_findings(&found, words)
 }
 
-/// As [`verify`], before a commit: speaks only when there is something that speaks against it.
-/// Without resources nothing can go wrong yet, so fencing may be set up later.
+/// Like [`verify`], but silent if the configuration is valid. Missing fencing is accepted as long
+/// as there are no resources.
 pub fn acceptable(cib: &Element) -> bool {
     if cannot_be_checked(cib) {
         return false;
@@ -66,7 +66,7 @@ pub fn acceptable(cib: &Element) -> bool {
     found.is_sound() || tell_findings(&found, words)
 }
 
-/// Says so when the user's role hides what a check needs.
+/// Prints an error and returns `true` if ACLs hide attributes that verification needs.
 fn cannot_be_checked(cib: &Element) -> bool {
     let is_hidden = source::hides_root(cib);
     if is_hidden {
@@ -85,12 +85,13 @@ fn findings(cib: &Element) -> (Findings, Words) {
     if found.problems.is_empty() {
         return (found, words);
     }
-    // Lines are those of the text that `show xml` prints.
+    // Reparse, so that line numbers refer to the output of `show xml`.
     let read = xml::parse(&cib.to_pretty());
     (read.map_or(found, |cib| admin::verify::verify(cib, words)), words)
 }
 
-/// Prints what was found, in the cluster's words. `true` when nothing speaks against it.
+/// Prints the findings in the wording of the cluster's Pacemaker version. Returns whether the
+/// configuration is valid.
 fn tell_findings(found: &Findings, words: Words) -> bool {
     found.problems.iter().for_each(|problem| say::error(&problem.to_string()));
     for message in &found.messages {
@@ -121,10 +122,7 @@ fn tell_findings(found: &Findings, words: Words) -> bool {
     false
 }
 
-/// Goes on with another document; what is pending is pending there.
-///
-/// # Errors
-/// It cannot be changed so there. The session is as it was.
+/// Reapplies the pending changes to another document. On conflict, the session is unchanged.
 pub fn go_on(session: &mut Session, now: Element) -> Result<(), String> {
     session.go_on_with(now).map_err(|conflicts| {
         conflicts.iter().for_each(|conflict| say::error(&conflict.to_string()));
@@ -132,10 +130,8 @@ pub fn go_on(session: &mut Session, now: Element) -> Result<(), String> {
     })
 }
 
-/// Writes what the session changed since it read; what others changed meanwhile stays.
-///
-/// # Errors
-/// A sentence for the user. Nothing was written and the session is unchanged then.
+/// Writes the session's changes, preserving concurrent changes by others. On error, nothing is
+/// written and the session is unchanged.
 pub fn commit(session: &mut Session) -> Result<(), String> {
     let mut keeper = open(true)?;
     if let Err(error) = change::commit(&mut keeper, session.original(), session.cib()) {
@@ -153,7 +149,7 @@ pub fn commit(session: &mut Session) -> Result<(), String> {
     }
     match keeper.read() {
         Ok(cib) => session.settle(cib),
-        // The change itself was accepted; the next command reads again and says what is wrong.
+        // The commit succeeded. If reading keeps failing, the next command reports it.
         Err(_) => session.settle(session.cib().clone()),
     }
     Ok(())

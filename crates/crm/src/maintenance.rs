@@ -1,4 +1,4 @@
-//! The level `maintenance`: the cluster, or a resource, is left alone for a while.
+//! The `maintenance` level: maintenance mode for the cluster or for one resource.
 //! Source: `spec/crmsh-more.md` §3.2.
 
 use status::{View, clock};
@@ -35,7 +35,7 @@ pub(crate) fn run(name: &str, args: &[String], agents: &Installed, force: bool) 
     Verdict::of(programs::page(&line) == 0)
 }
 
-/// What `crm_resource` calls the actions that it can do by hand on another node.
+/// The `crm_resource` option that runs this action directly.
 fn forced(action: &str) -> Option<&'static str> {
     Some(match action {
         "monitor" => "--force-check",
@@ -47,7 +47,7 @@ fn forced(action: &str) -> Option<&'static str> {
     })
 }
 
-/// Runs an action of a resource that the cluster leaves alone.
+/// Runs an agent action for a resource in maintenance mode.
 fn act(
     id: &str,
     action: &str,

@@ -1,4 +1,4 @@
-//! The level `node`.
+//! The `node` level: node states and attributes.
 
 use admin::attributes::{self, Attributes, Excuse, Until};
 use admin::log;
@@ -11,12 +11,12 @@ use crate::session::Session;
 use crate::shell::Shell;
 use crate::verdict::Verdict;
 
-/// Who changes the attributes, as it is recorded.
+/// The client name that is recorded with changes.
 const TOOL: &str = "crm_attribute";
 
 pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
     let is_lifetime = |word: &String| matches!(word.as_str(), "reboot" | "forever");
-    // The node may be left out, and it stands before how long.
+    // `standby [NODE] [LIFETIME]`: a lifetime may be given without a node.
     let (named, lifetime) = match args {
         [lifetime] if name == "standby" && is_lifetime(lifetime) => (None, Some(lifetime)),
         _ => (args.first(), args.get(1)),
@@ -67,7 +67,7 @@ pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
     }
 }
 
-/// Tells how a command that excuses a node, or takes it back, has ended.
+/// Reports the result of `standby`, `online`, `maintenance` or `ready`.
 fn finish(shell: &mut Shell, node: &str, verb: &str, done: Result<(), Trouble>) -> Verdict {
     if let Err(Trouble::NoNode(_)) = done {
         let names = shell.session().map(|session| session.node_names().join(" "));
@@ -83,18 +83,18 @@ fn finish(shell: &mut Shell, node: &str, verb: &str, done: Result<(), Trouble>) 
     crate::wait_if_wanted(shell, verdict)
 }
 
-/// What the ring knows of a node.
+/// A node's membership state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Presence {
-    /// In the ring, and its controller is there.
+    /// A ring member whose controller is running.
     Online,
-    /// In the ring alone.
+    /// A ring member without a controller.
     InRing,
     /// Not in the ring.
     Away,
 }
 
-/// The CIB as it is now, whatever is being edited.
+/// Reads a node's state from the current CIB. Returns `None` for an unknown node.
 fn presence(shell: &mut Shell, node: &str) -> Option<Presence> {
     shell.forget_session();
     let session = shell.session()?;
@@ -111,7 +111,7 @@ fn presence(shell: &mut Shell, node: &str) -> Option<Presence> {
     known.then_some(presence)
 }
 
-/// The names that nodes are reached by.
+/// Prints the nodes' host names.
 fn server(shell: &mut Shell, wanted: &[String]) -> Verdict {
     let Some(session) = shell.session() else { return Verdict::Failed };
     let names: Vec<String> = session
@@ -125,7 +125,7 @@ fn server(shell: &mut Shell, wanted: &[String]) -> Verdict {
     Verdict::of(wanted.is_empty() || names.len() == wanted.len())
 }
 
-/// Makes the cluster forget a node that left it for good. `corosync.conf` stays as it is.
+/// Removes a node that has left the cluster permanently. Does not change `corosync.conf`.
 fn delete(shell: &mut Shell, node: &str) -> Verdict {
     match presence(shell, node) {
         None => {
@@ -147,7 +147,7 @@ fn delete(shell: &mut Shell, node: &str) -> Verdict {
     Verdict::Done
 }
 
-/// Has the cluster look at a node anew; of one that is away, believe that it is off.
+/// Cleans up the resources of an online node, or confirms that an offline node is powered off.
 fn clear_state(shell: &mut Shell, node: &str) -> Verdict {
     let words = match presence(shell, node) {
         None => {
@@ -171,7 +171,7 @@ fn clear_state(shell: &mut Shell, node: &str) -> Verdict {
     Verdict::of(programs::page(&words) == 0)
 }
 
-/// Switches a node off and on.
+/// Fences a node by rebooting it.
 fn fence(shell: &mut Shell, node: &str) -> Verdict {
     let question = format!("Fencing {node} moves its resources. Do you really want to do that");
     if !shell.options.force && !say::ask(&question, false) {
@@ -197,7 +197,7 @@ fn show(shell: &mut Shell, wanted: Option<&str>) -> Verdict {
     }
 }
 
-/// `uname(id): type`, and its attributes below.
+/// Formats each node as `uname(id): type`, followed by its attributes.
 fn describe(session: &Session, wanted: Option<&str>) -> Option<String> {
     let nodes = session.cib().at(&["configuration", "nodes"])?;
     let mut text = String::new();
@@ -242,7 +242,7 @@ fn manage(command: &str, args: &[String], until: Until, utilization: bool) -> Ve
     with_attributes(node, until, utilization, deed)
 }
 
-/// Does something with a node's attributes; tells what goes wrong.
+/// Runs `action` on a node's attributes and reports any error.
 pub(crate) fn with_attributes(
     node: &str,
     until: Until,
@@ -252,7 +252,7 @@ pub(crate) fn with_attributes(
     told(Attributes::open(TOOL, node, until, utilization).and_then(|mut all| deed(&mut all)))
 }
 
-/// Tells what went wrong, if something did.
+/// Prints the error, if any, as `crm_attribute` does.
 fn told(result: Result<(), Trouble>) -> Verdict {
     let Err(trouble) = result else { return Verdict::Done };
     log::complain(&format!("{TOOL}: {trouble}"));

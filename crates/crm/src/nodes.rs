@@ -1,4 +1,4 @@
-//! The nodes of the cluster and commands on them: here at once, elsewhere over `ssh`.
+//! Lists the cluster's nodes and runs commands on them, locally or over `ssh`.
 
 use std::process::Command;
 
@@ -10,15 +10,15 @@ use crate::live;
 use crate::programs::{self, Output};
 use corosync_conf::text::Conf;
 
-/// Nobody is asked anything: several nodes are spoken to at once. A node whose key changed is
-/// refused, a new one is welcome.
+/// Never prompt, because several nodes are contacted in parallel. New host keys are accepted;
+/// changed ones are rejected.
 pub(crate) const SSH_OPTIONS: [&str; 6] =
     ["-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=accept-new", "-o", "ConnectTimeout=10"];
 
-/// What `ssh` ends with when it did not get there.
+/// Exit status of `ssh` when the connection fails.
 pub(crate) const UNREACHABLE: i32 = 255;
 
-/// The nodes, seen from this one.
+/// Runs commands on cluster nodes.
 #[derive(Debug)]
 pub(crate) struct Nodes {
     /// This node's name.
@@ -26,13 +26,12 @@ pub(crate) struct Nodes {
 }
 
 impl Nodes {
-    /// Seen from this host.
     pub(crate) fn new() -> Nodes {
         Nodes { here: crate::local_node() }
     }
 
-    /// All cluster nodes: from the CIB, or the copy on disk when the cluster is down, and what
-    /// `corosync.conf` has beyond that.
+    /// All cluster nodes: those in the CIB (read from disk if the cluster is down), plus any others
+    /// in `corosync.conf`.
     pub(crate) fn all(&self) -> Result<Vec<String>, String> {
         let stored = || {
             let file = cib::store::DIRECTORY.path().join("cib.xml");
@@ -62,22 +61,22 @@ impl Nodes {
         Ok(self.all()?.into_iter().filter(|name| *name != self.here).collect())
     }
 
-    /// Runs a shell's command line on a node.
+    /// Runs a shell command on a node.
     pub(crate) fn run(&self, node: &str, line: &str) -> Output {
         programs::said("ssh", programs::gather(self.command(node, line), None))
     }
 
-    /// As [`Nodes::run`], with something to read for the command.
+    /// Like [`Nodes::run`], with `input` on the command's stdin.
     pub(crate) fn feed(&self, node: &str, line: &str, input: &[u8]) -> Output {
         programs::said("ssh", programs::gather(self.command(node, line), Some(input)))
     }
 
-    /// A file of a node. `Err` says what went wrong, without the node's name.
+    /// Reads a file from a node. Errors do not include the node's name.
     pub(crate) fn fetch(&self, node: &str, path: &str) -> Result<Vec<u8>, String> {
         self.read(node, &format!("cat -- {}", quoted(path)))
     }
 
-    /// What a shell's command line says on a node. `Err` as for [`Nodes::fetch`].
+    /// Returns the stdout of a shell command on a node. Errors do not include the node's name.
     pub(crate) fn read(&self, node: &str, line: &str) -> Result<Vec<u8>, String> {
         let result = programs::gather(self.command(node, line), None);
         match result {
@@ -86,13 +85,13 @@ impl Nodes {
         }
     }
 
-    /// Replaces a file of a node at once, and only by a whole one: the shell there counts the bytes.
-    /// The old one's owner and mode stay. `Err` as for [`Nodes::fetch`].
+    /// Atomically replaces a file on a node, keeping its owner and mode. An incomplete transfer
+    /// leaves the old file in place. Errors do not include the node's name.
     pub(crate) fn put(&self, node: &str, path: &str, bytes: &[u8]) -> Result<(), String> {
         self.send(node, &receiver(path, bytes.len(), false), bytes)
     }
 
-    /// As [`Nodes::put`]; only root can read it there, whoever could read the old one.
+    /// Like [`Nodes::put`], but the new file always has mode 0600.
     pub(crate) fn put_secret(&self, node: &str, path: &str, bytes: &[u8]) -> Result<(), String> {
         self.send(node, &receiver(path, bytes.len(), true), bytes)
     }
@@ -114,7 +113,7 @@ impl Nodes {
     }
 }
 
-/// Does something on several nodes at once; the results are in the order of the nodes.
+/// Runs `work` for all nodes in parallel. The results are in the order of `nodes`.
 pub(crate) fn on_each<T: Send>(
     nodes: &[String],
     work: impl Fn(&str) -> T + Sync,
@@ -132,7 +131,7 @@ pub(crate) fn on_each<T: Send>(
     })
 }
 
-/// How a command failed, in crmsh's words.
+/// Describes a failed command in crmsh's wording.
 pub(crate) fn failure(output: &Output) -> String {
     let said = output.stderr.trim();
     match (output.status, said) {
@@ -145,7 +144,7 @@ pub(crate) fn failure(output: &Output) -> String {
     }
 }
 
-/// A shell's line that takes `size` bytes for a file.
+/// A shell command that replaces `path` with its stdin, provided that exactly `size` bytes arrive.
 fn receiver(path: &str, size: usize, is_secret: bool) -> String {
     let (umask, like_the_old) = if is_secret {
         ("077", "")
@@ -165,12 +164,12 @@ fn receiver(path: &str, size: usize, is_secret: bool) -> String {
     )
 }
 
-/// A word for a shell that leaves it as it is.
+/// Quotes a word for a POSIX shell.
 pub(crate) fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', "'\\''"))
 }
 
-/// `ssh` would take a name that begins with a dash for an option.
+/// Rejects empty names, and names that `ssh` would parse as options.
 pub(crate) fn checked(named: &[String]) -> Result<Vec<String>, String> {
     match named.iter().find(|name| name.starts_with('-') || name.is_empty()) {
         Some(wrong) => Err(format!("expected the name of a node, found `{wrong}`")),
@@ -178,8 +177,8 @@ pub(crate) fn checked(named: &[String]) -> Result<Vec<String>, String> {
     }
 }
 
-/// Cluster nodes of the CIB (remote nodes run no cluster services), then those of the node list
-/// that are new: with another id and another name.
+/// The cluster nodes in the CIB, followed by those in `corosync.conf` whose id and name are both
+/// new. Remote nodes are skipped, because they run no cluster services.
 fn united(cib: Option<&Element>, conf: Option<&Conf>) -> Vec<String> {
     let nodes = cib.and_then(|cib| cib.at(&["configuration", "nodes"]));
     let known: Vec<&Element> =

@@ -1,4 +1,4 @@
-//! The level `options`: what a user wants of the shell, kept in `crm.conf`, which crmsh reads, too.
+//! The `options` level: user preferences. They are stored in `crm.conf`, which crmsh also reads.
 //! Source: `spec/crmsh-more.md` §4.8, `spec/crmsh.md` §11.
 
 use std::path::{Path, PathBuf};
@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use crate::say;
 use crate::verdict::Verdict;
 
-/// What a value may be.
 #[derive(Debug, Clone, Copy)]
 enum Kind {
     Text,
@@ -14,15 +13,14 @@ enum Kind {
     One(&'static [&'static str]),
 }
 
-/// An option.
 struct Preference {
-    /// `core.editor`
+    /// Section and key, such as `core.editor`.
     name: &'static str,
     /// The command that sets it.
     command: &'static str,
     kind: Kind,
     default: &'static str,
-    /// Whether this shell goes by it. The others are kept for crmsh.
+    /// Whether this shell uses the preference. The others are only stored for crmsh.
     counts: bool,
 }
 
@@ -80,7 +78,7 @@ const ALL: &[Preference] = &[
     preference("color.scheme", "colorscheme", Text, "", false),
 ];
 
-/// Where a user's own files for the shell are.
+/// The user's configuration directory for the shell.
 pub(crate) fn folder() -> Option<PathBuf> {
     let home = std::env::var_os("XDG_CONFIG_HOME")
         .map(PathBuf::from)
@@ -88,12 +86,11 @@ pub(crate) fn folder() -> Option<PathBuf> {
     home.map(|home| home.join("crm"))
 }
 
-/// The user's own file.
 fn own_file() -> Option<PathBuf> {
     folder().map(|folder| folder.join("crm.conf"))
 }
 
-/// What a user set, or the host's administrator; `None`: nobody did.
+/// The value from the user's `crm.conf`, or else from the system-wide one.
 pub(crate) fn value(name: &str) -> Option<String> {
     let files = own_file().into_iter().chain([base::paths::CRM_CONF.path().to_owned()]);
     files
@@ -101,12 +98,12 @@ pub(crate) fn value(name: &str) -> Option<String> {
         .find_map(|text| read(&text, name))
 }
 
-/// Whether an option that is yes or no was set to yes.
+/// Whether a boolean preference is set to true.
 pub(crate) fn is_on(name: &str) -> bool {
     value(name).is_some_and(|value| scheduler::text::parse_bool(&value) == Some(true))
 }
 
-/// The lines of a file, each with its section, its key and its value if it has these.
+/// Yields `(section, key and value if any, raw line)` for each line.
 fn entries(text: &str) -> impl Iterator<Item = (&str, Option<(&str, &str)>, &str)> {
     let mut section = "";
     text.lines().map(move |line| {
@@ -129,7 +126,7 @@ fn read(text: &str, name: &str) -> Option<String> {
         .map(|(_, value)| value.to_owned())
 }
 
-/// The text with another value, or without one. Everything else stays.
+/// Returns `text` with one preference set or removed. All other lines are preserved.
 fn with(text: &str, name: &str, value: Option<&str>) -> String {
     let Some((section, key)) = name.split_once('.') else { return text.to_owned() };
     let new = value.map(|value| format!("{key} = {value}"));

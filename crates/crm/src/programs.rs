@@ -1,5 +1,5 @@
-//! Other programs: those that the shell runs (`ssh`, `scp`, `systemctl`, an editor), and the commands
-//! of this executable whose pages it shows as they are, in this process.
+//! Runs external programs (`ssh`, `scp`, `systemctl`), and other commands of this executable within
+//! this process.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -7,19 +7,16 @@ use std::sync::OnceLock;
 
 use base::Applet;
 
-/// What a program said and how it ended.
+/// A program's exit status and captured output.
 #[derive(Debug, Clone, Default)]
 pub struct Output {
     /// Exit status; 128 + N for signal N.
     pub status: i32,
-    /// Its standard output.
     pub stdout: String,
-    /// Its standard error.
     pub stderr: String,
 }
 
 impl Output {
-    /// Whether it succeeded.
     pub fn is_ok(&self) -> bool {
         self.status == 0
     }
@@ -27,14 +24,14 @@ impl Output {
 
 static PAGES: OnceLock<Vec<Applet>> = OnceLock::new();
 
-/// Makes the executable's other commands known. The shell does not depend on them: it only shows what
-/// they print.
+/// Registers the executable's other commands, so that the shell can run them without depending on
+/// their crates.
 pub fn know(commands: &[Applet]) {
-    // They are the same each time.
+    // A repeated call passes the same list.
     let _ = PAGES.set(commands.to_vec());
 }
 
-/// Shows the page of a command; gives its exit status.
+/// Runs another command of this executable and returns its exit status.
 pub(crate) fn page(words: &[&str]) -> i32 {
     let name = words.first().copied().unwrap_or("");
     let known = PAGES.get().and_then(|all| all.iter().find(|applet| applet.name == name));
@@ -51,7 +48,7 @@ fn status_of(status: std::process::ExitStatus) -> i32 {
     status.code().or(status.signal().map(|signal| 128 + signal)).unwrap_or(1)
 }
 
-/// What a program said, or that it could not be run, as an [`Output`].
+/// Converts the result of [`capture`] to text. A failure to run the program becomes status 1.
 pub fn said(name: &str, result: std::io::Result<std::process::Output>) -> Output {
     match result {
         Ok(output) => Output {
@@ -65,24 +62,21 @@ pub fn said(name: &str, result: std::io::Result<std::process::Output>) -> Output
     }
 }
 
-/// Runs any program to its end and keeps what it says. `input` goes to its standard input.
-///
-/// # Errors
-/// When it cannot be started or its output cannot be read.
+/// Runs a program with `input` on its stdin and captures its output.
 pub fn gather(mut command: Command, input: Option<&[u8]>) -> std::io::Result<std::process::Output> {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     command.stdin(if input.is_some() { Stdio::piped() } else { Stdio::null() });
     let mut child = command.spawn()?;
-    // A thread feeds the input: a program that prints before it has read all must not block us.
+    // Write from a thread, to avoid a deadlock if the program prints before it has read all input.
     let feeder = input.map(<[u8]>::to_vec).zip(child.stdin.take()).map(|(bytes, mut stdin)| {
         std::thread::spawn(move || {
-            // A program that does not read its input to the end is no error of ours.
+            // The program may exit without reading all input.
             let _ = stdin.write_all(&bytes);
         })
     });
     let output = child.wait_with_output()?;
     if let Some(feeder) = feeder {
-        // It cannot panic; a broken pipe was expected above.
+        // The thread cannot panic.
         let _ = feeder.join();
     }
     Ok(output)

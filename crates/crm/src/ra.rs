@@ -1,4 +1,4 @@
-//! The level `ra`: which agents there are and what they say about themselves.
+//! Finds installed resource agents and formats their metadata.
 
 use agents::class::{AgentName, Class};
 use agents::find::Places;
@@ -15,17 +15,17 @@ pub struct Installed {
 }
 
 impl Installed {
-    /// The host's usual places.
+    /// Uses the system's default agent directories.
     pub fn system() -> Installed {
         Installed { places: Places::system() }
     }
 
-    /// The places, for listing.
+    /// The directories that are searched.
     pub fn places(&self) -> &Places {
         &self.places
     }
 
-    /// Reads `[class:[provider:]]type` as a full name; missing parts are looked up.
+    /// Resolves `[class:[provider:]]type` to a full name, looking up the omitted parts.
     pub fn name(&self, agent: &str) -> Option<AgentName> {
         let parts: Vec<&str> = agent.split(':').collect();
         match parts[..] {
@@ -40,7 +40,7 @@ impl Installed {
         }
     }
 
-    /// OCF agents go first, `heartbeat` before other providers, then the other classes.
+    /// Searches `ocf:heartbeat` first, then other OCF providers, then other classes.
     fn find(&self, kind: &str, any_class: bool) -> Option<AgentName> {
         let providers = self.places.providers_of(kind);
         let provider = providers.iter().find(|p| *p == "heartbeat").or(providers.first());
@@ -55,18 +55,18 @@ impl Installed {
             .find(|name| self.places.exists(name))
     }
 
-    /// Whether an agent is there.
+    /// Whether an agent is installed.
     pub fn has(&self, agent: &str) -> bool {
         self.name(agent).is_some_and(|name| self.places.exists(&name))
     }
 
-    /// The agent that gives addresses to machines.
+    /// The agent to use for virtual IP addresses.
     pub fn for_addresses(&self) -> &'static str {
         const USUAL: &str = "ocf:heartbeat:IPaddr2";
         if self.has(USUAL) { USUAL } else { "ocf:quorate:IPaddr" }
     }
 
-    /// What an agent says about itself; `None` after telling the user that there is nothing.
+    /// Reads an agent's metadata, or prints an error and returns `None`.
     pub fn metadata(&self, name: &AgentName) -> Option<Metadata> {
         match agents::run::metadata(name, &self.places) {
             Ok(metadata) => Some(metadata),
@@ -86,7 +86,7 @@ impl World for Installed {
     }
 }
 
-/// `ra classes`: one class a line, OCF with its providers.
+/// `ra classes`: one class per line, OCF with its providers.
 pub fn classes(installed: &Installed) -> String {
     let mut classes = installed.places.classes();
     classes.sort_by_key(|class| class.as_str());
@@ -102,7 +102,7 @@ pub fn classes(installed: &Installed) -> String {
     text
 }
 
-/// Words in as many columns as fit, row by row.
+/// Lays out words row by row, in as many columns as fit.
 pub fn columns(words: &[String], width: usize) -> String {
     let longest = words.iter().map(|word| word.chars().count()).max().unwrap_or(0);
     let count = (width / (longest + 2)).max(1);
@@ -116,13 +116,13 @@ pub fn columns(words: &[String], width: usize) -> String {
     text
 }
 
-/// Actions whose times are advice to the administrator.
+/// Whether `ra info` lists the advised timeout and interval of this action.
 fn is_advised(action: &str) -> bool {
     !matches!(action, "meta-data" | "metadata" | "validate-all" | "usage" | "help" | "methods")
 }
 
-/// `ra info` of a daemon, by its name of today or of Pacemaker 1: the options of the cluster that it
-/// reads. `None` for other names.
+/// `ra info` for a daemon: the cluster options that it reads. Pacemaker 1 daemon names are
+/// accepted. Returns `None` if `name` is not a daemon.
 pub fn daemon(name: &str) -> Option<String> {
     let (what, options): (&str, Vec<&Setting>) = match name {
         "pacemaker-fenced" | "stonithd" | "stonith-ng" => {
@@ -158,7 +158,7 @@ fn parameter_of(setting: &Setting) -> Parameter {
     }
 }
 
-/// `ra info`: an agent's own words, laid out for reading.
+/// `ra info`: formats an agent's metadata.
 pub fn info(metadata: &Metadata, name: &AgentName) -> String {
     let common: &[Setting] = if name.class == Class::Stonith { FENCING } else { &[] };
     page(metadata, &name.to_string(), common)
@@ -181,7 +181,7 @@ fn page(metadata: &Metadata, name: &str, common: &[Setting]) -> String {
             text.push('\n');
             text.push_str(&parameter_text(parameter));
         }
-        // What every fence device takes besides: it is for the cluster, not for the agent.
+        // Parameters of all fence devices, which the fencer reads rather than the agent.
         for setting in common {
             text.push('\n');
             text.push_str(&parameter_text(&parameter_of(setting)));

@@ -1,4 +1,4 @@
-//! The commands of the level `ra`.
+//! The `ra` level: lists, describes and validates resource agents.
 
 use agents::class::Class;
 

@@ -1,5 +1,5 @@
-//! `crm report`: everything that one needs to look into a problem. `crm_report` makes it; here are the
-//! options that people know from crmsh. Source: `spec/crmsh-more.md` §4.3.
+//! `crm report`: translates crmsh's options and runs `crm_report` to collect diagnostic data.
+//! Source: `spec/crmsh-more.md` §4.3.
 
 use std::path::{Path, PathBuf};
 
@@ -10,10 +10,11 @@ use crate::programs;
 use crate::say;
 use crate::verdict::Verdict;
 
-/// From when on, unless somebody says it.
+/// The default start of the report period.
 const USUAL: &str = "-12H";
 
-/// An option that takes a value: its letter, and what `crm_report` calls it. Nothing: it is not needed.
+/// Options with a value: crmsh's letter and `crm_report`'s name. An empty name means that the
+/// option is ignored.
 const VALUES: &[(char, &str)] = &[
     ('f', "from"),
     ('t', "to"),
@@ -24,7 +25,7 @@ const VALUES: &[(char, &str)] = &[
     ('E', "logfile"),
     ('p', "mask"),
     ('L', "log-pattern"),
-    // An editor for the description: it can be edited afterwards.
+    // Editor for the description, which can be edited in the finished report instead.
     ('e', ""),
 ];
 
@@ -33,14 +34,14 @@ const FLAGS: &[(char, &str)] = &[
     ('M', "no-search"),
     ('d', "as-directory"),
     ('Q', "quick"),
-    // Secrets are always masked, nobody is asked, and there is one kind of cluster.
+    // Ignored: secrets are always masked, there are no prompts, and there is only one cluster
+    // stack.
     ('s', ""),
     ('D', ""),
     ('A', ""),
     ('v', ""),
 ];
 
-/// What was typed.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Wish {
     /// Options of `crm_report`.
@@ -136,7 +137,7 @@ fn make(wish: Wish) -> Result<bool, String> {
     Ok(true)
 }
 
-/// Removes an older report, but nothing else that has its name.
+/// Removes an earlier report. Refuses to remove a directory that is not a report.
 fn remove(path: &Path) -> Result<(), String> {
     let gone = if path.is_dir() {
         if !path.join("report.out").is_file() {

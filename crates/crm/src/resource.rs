@@ -1,4 +1,5 @@
-//! The level `resource`.
+//! The `resource` level: starts, stops, moves and cleans up resources, and changes their
+//! attributes.
 
 use admin::attributes::{Attributes, Until};
 use admin::cluster::Cluster;
@@ -18,10 +19,10 @@ use crate::shell::Shell;
 use crate::trace;
 use crate::verdict::Verdict;
 
-/// Who changes the cluster, as it is recorded.
+/// The client name that is recorded with changes.
 const TOOL: &str = "crm_resource";
 
-/// Does something to the cluster. What is told goes to `tell`, what goes wrong to the user.
+/// Opens the CIB, runs `action` and prints any error.
 fn act(
     tell: Tell<'_>,
     deed: impl FnOnce(&mut Cluster, Tell<'_>) -> Result<(), Trouble>,
@@ -36,12 +37,12 @@ fn act(
     }
 }
 
-/// Prints what is told as the cluster's commands do.
+/// Prints progress as `crm_resource` does.
 fn aloud(told: Told) {
     say::page(&format!("{told}\n"));
 }
 
-/// For those who have words of their own for it.
+/// For commands that print their own messages.
 fn silently(_: Told) {}
 
 pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
@@ -170,7 +171,7 @@ fn locate(id: &str) -> Verdict {
     })
 }
 
-/// Has failures or histories forgotten.
+/// Clears failures or operation history.
 fn forget(what: &History<'_>) -> Verdict {
     act(&mut aloud, |cluster, tell| forget::forget(cluster, what, tell))
 }
@@ -206,12 +207,12 @@ fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &
     }
 }
 
-/// Whether a resource can be promoted: only a clone that says so.
+/// Whether the resource is itself a promotable clone.
 fn is_promotable(session: &Session, id: &str) -> bool {
     session.promotable(id).is_some_and(|clone| clone.id() == Some(id))
 }
 
-/// Has an agent write down what it does, or no longer.
+/// Enables or disables agent tracing.
 fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Verdict {
     let Some(session) = shell.session() else { return Verdict::Failed };
     let change = if name == "trace" { trace::trace } else { trace::untrace };
@@ -236,7 +237,7 @@ fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Verdict {
     }
 }
 
-/// Waits until the cluster has nothing left to do; says why when it does not get there.
+/// Waits until the cluster is idle. On timeout, prints the pending actions.
 pub(crate) fn wait() -> bool {
     let Err(trouble) = settle::settle(TOOL, settle::USUAL) else { return true };
     if let Trouble::Unsettled(pending) = &trouble
@@ -265,12 +266,12 @@ fn restart(shell: &mut Shell, ids: &[&str]) -> Verdict {
     worse(started, Verdict::of(stopped))
 }
 
-/// Moves a resource, or keeps it off a node.
+/// Moves a resource, or bans it from a node.
 fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Verdict {
     let force = rest.contains(&"force") || shell.options.force && moves && rest.is_empty();
     let rest: Vec<&str> = rest.iter().copied().filter(|word| *word != "force").collect();
     let is_lifetime = |word: &str| word.starts_with('P') && Duration::parse(word).is_some();
-    // The node may be left out in the middle.
+    // A lifetime may be given without a node.
     let (node, lifetime) = match rest[..] {
         [] => (None, None),
         [lifetime] if is_lifetime(lifetime) => (None, Some(lifetime)),

@@ -1,5 +1,5 @@
-//! Commands of the level `configure` that change what is there without its being typed again: `set`,
-//! `filter`, `schema`, `erase`, `default-timeouts`; and the selectors of `show`.
+//! `configure` commands that modify existing objects (`set`, `filter`, `schema`, `erase`,
+//! `default-timeouts`), and the selectors of `show`.
 //!
 //! Source: `spec/crmsh-more.md` §2.3, §2.4.
 
@@ -16,7 +16,7 @@ use crate::secrets;
 use crate::session::{Session, section_of};
 use crate::show;
 
-/// The ways from an element to those in it that are wanted, itself included.
+/// The paths to all matching elements, including `root` itself.
 fn ways(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodePath> {
     fn walk(
         element: &Element,
@@ -40,7 +40,8 @@ fn ways(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodePath> {
     found
 }
 
-/// `set ID.NAME VALUE`, `set ID.OPERATION[.INTERVAL].NAME VALUE`: only what has a value already.
+/// `set ID.NAME VALUE` or `set ID.OPERATION[.INTERVAL].NAME VALUE`. The attribute must already
+/// exist.
 pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), String> {
     let parts: Vec<&str> = path.split('.').collect();
     let (id, operation, interval, name) = match parts[..] {
@@ -106,7 +107,7 @@ pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), 
     }
 }
 
-/// What a program makes of a text.
+/// Pipes `text` through a shell command.
 pub(crate) fn filtered(program: &str, text: &str) -> Result<String, String> {
     let mut command = Command::new("/bin/sh");
     command.args(["-c", program]);
@@ -117,7 +118,7 @@ pub(crate) fn filtered(program: &str, text: &str) -> Result<String, String> {
     Err(format!("`{program}` ended with {}: {}", said.status, said.stderr.trim_end()))
 }
 
-/// `schema NAME`: the document is to be one of that schema.
+/// `schema NAME`: switches to that schema if the document validates against it.
 pub(crate) fn set_schema(session: &mut Session, name: &str) -> Result<(), String> {
     if session.cib().get("validate-with") == Some(name) {
         return Err(format!("already using schema {name}"));
@@ -132,7 +133,7 @@ pub(crate) fn set_schema(session: &mut Session, name: &str) -> Result<(), String
     Ok(())
 }
 
-/// `erase`: everything but the nodes, or the nodes alone.
+/// `erase`: deletes everything except the nodes, or only the nodes.
 pub(crate) fn erase(session: &mut Session, only_nodes: bool) {
     if let Some(configuration) = session.cib_mut().child_mut("configuration") {
         const KEPT: [&str; 4] = ["crm_config", "nodes", "resources", "constraints"];
@@ -185,8 +186,8 @@ pub(crate) fn default_timeouts(
     Ok(())
 }
 
-/// What the words behind `show` stand for: ids as they are, and the objects that a selector finds.
-/// `None`: there were selectors, and nothing fits.
+/// Expands the selectors of `show` to ids; plain ids are passed through. Returns `None` if there
+/// are only selectors and none matches.
 pub(crate) fn selected(session: &Session, words: &[String]) -> Option<Vec<String>> {
     let mut ids = Vec::new();
     for word in words {

@@ -1,4 +1,4 @@
-//! `configure rsctest`: resources are started and stopped by hand, node after node.
+//! `configure rsctest`: starts and stops resources on each node in turn, bypassing the cluster.
 //! Source: `spec/crmsh-more.md` §2.3.
 
 use status::{View, clock};
@@ -10,11 +10,11 @@ use crate::ra::Installed;
 use crate::say;
 use crate::session::Session;
 
-/// What is done with each resource, and what `crm_resource` calls it.
+/// The `crm_resource` options that start and then check a resource.
 const UP: [&str; 2] = ["--force-start", "--force-check"];
 const DOWN: &str = "--force-stop";
 
-/// Tries resources in the given order, and stops them in the other one.
+/// Starts the resources in the given order and stops them in reverse.
 pub(crate) fn run(session: &Session, agents: &Installed, words: &[String]) -> Result<(), String> {
     let (ids, named): (Vec<String>, Vec<String>) =
         words.iter().cloned().partition(|word| session.node(word).is_none());
@@ -50,7 +50,7 @@ pub(crate) fn run(session: &Session, agents: &Installed, words: &[String]) -> Re
             }
             output.is_ok()
         };
-        // What did not start is stopped all the same: it may have come half the way.
+        // Also stop a resource that failed to start, since it may be partly running.
         let tried = ids.iter().position(|id| !UP.iter().all(|option| act(id, option)));
         let until = tried.map_or(ids.len(), |at| at + 1);
         for id in ids[..until].iter().rev() {

@@ -1,8 +1,9 @@
-//! Services that run while the configuration is edited: what a change would take away from them.
+//! Detects configuration changes that would unintentionally stop a running service.
 //!
-//! The cluster stops a resource that is no longer configured. Where the same service stays under
-//! another id, that stop also ends its successor, which the cluster has found running already. And a
-//! resource in maintenance is stopped at once when it loses its entry, and with it its protection.
+//! The cluster stops a resource that is removed from the configuration. If the same service is
+//! added under another id, the cluster finds it running and then stops it under the old id. A
+//! resource in maintenance mode is also stopped when it is removed, because its maintenance flag is
+//! removed with it.
 
 use std::collections::BTreeSet;
 
@@ -19,26 +20,26 @@ use crate::live;
 use crate::ra::Installed;
 use crate::session::Session;
 
-/// Agents that keep their state under the resource's own id: a successor has a state of its own.
+/// Agents that store their state by resource id, so that a renamed resource is independent of the
+/// old one.
 const BY_ID: [&str; 3] = ["Delay", "Dummy", "Stateful"];
 
-/// How the cluster looks after a resource that runs.
+/// Whether the cluster can stop a running resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Care {
-    /// It can be stopped.
     Managed,
-    /// It is in maintenance, or not managed: the cluster does not stop it.
+    /// The resource is unmanaged or in maintenance mode.
     LeftAlone,
-    /// The cluster, or the node, is in maintenance: nothing is stopped there.
+    /// The whole cluster, or the resource's node, is in maintenance mode.
     Paused,
 }
 
-/// The cluster's state, for questions about resources. `None`: files and shadow copies run nothing.
+/// The live cluster's state. `None` for CIB files and shadow CIBs, where nothing runs.
 pub(crate) fn state() -> Option<Cluster> {
     if live::is_live() { Cluster::open("crm").ok() } else { None }
 }
 
-/// How the cluster looks after a resource; `None` if it runs nowhere.
+/// How a resource is managed, or `None` if it is not running.
 pub(crate) fn care(cluster: &Cluster, id: &str) -> Option<Care> {
     let rsc = cluster.find(id)?;
     if cluster.whereabouts(id).ok()?.is_empty() {
@@ -61,10 +62,7 @@ pub(crate) fn care(cluster: &Cluster, id: &str) -> Option<Care> {
     Some(if is_paused { Care::Paused } else { Care::LeftAlone })
 }
 
-/// Stops a resource, and waits until it runs nowhere.
-///
-/// # Errors
-/// A sentence; its target-role may be `Stopped` then.
+/// Stops a resource and waits for it. On error, its target-role may remain `Stopped`.
 pub(crate) fn stop(cluster: &mut Cluster, id: &str) -> Result<(), String> {
     let role =
         Parameter { resource: id, kind: Kind::Meta, name: "target-role", ..Parameter::default() };
@@ -78,7 +76,7 @@ pub(crate) fn stop(cluster: &mut Cluster, id: &str) -> Result<(), String> {
     }
 }
 
-/// Why a commit would take services away that run, in sentences.
+/// One error message for each running service that a commit would unintentionally stop.
 pub(crate) fn taken_away(session: &Session, agents: &Installed) -> Vec<String> {
     let (before, after) = (primitives(session.original()), primitives(session.cib()));
     let gone: Vec<&str> = before.keys().filter(|id| !after.contains_key(*id)).copied().collect();
@@ -108,7 +106,7 @@ pub(crate) fn taken_away(session: &Session, agents: &Installed) -> Vec<String> {
     reasons
 }
 
-/// Why a resource that runs in maintenance keeps its entry.
+/// The error for an attempt to delete a running resource that the cluster does not manage.
 pub(crate) fn left_alone(id: &str, what: &str) -> String {
     format!(
         "resource {id} runs and is in maintenance or not managed: it {what}; have the cluster look \
@@ -116,10 +114,10 @@ pub(crate) fn left_alone(id: &str, what: &str) -> String {
     )
 }
 
-/// What a primitive runs.
+/// The agent and parameters that identify the service behind a primitive.
 struct Service<'a> {
     id: &'a str,
-    /// Its own element, or that of its template.
+    /// The element that names the agent: the primitive or its template.
     agent: &'a Element,
     parameters: BTreeSet<(&'a str, &'a str)>,
 }
@@ -132,7 +130,7 @@ impl<'a> Service<'a> {
         Service { id, agent, parameters }
     }
 
-    /// Whether the other one runs the same, so that stopping this one stops it, too.
+    /// Whether both primitives control the same service, so that stopping one stops the other.
     fn is_continued_by(&self, other: &Service<'_>, agents: &Installed) -> bool {
         let same_agent = agent_of(self.agent) == agent_of(other.agent);
         let kind = self.agent.get("type").unwrap_or("");
@@ -149,12 +147,12 @@ impl<'a> Service<'a> {
             Some(Class::Ocf) => {
                 same_agent && self.parameters == other.parameters || self.shares(other, agents)
             }
-            // There is one service of a name.
+            // For systemd and LSB, the name identifies the service.
             Some(_) => same_agent,
         }
     }
 
-    /// Whether both have a value that the agent wants to be the only one of its kind.
+    /// Whether both have the same value for a parameter that the agent declares unique.
     fn shares(&self, other: &Service<'_>, agents: &Installed) -> bool {
         let common: Vec<&str> =
             self.parameters.intersection(&other.parameters).map(|(name, _)| *name).collect();

@@ -1,4 +1,4 @@
-//! When two elements say the same: what is shown and read again must be what was there.
+//! Compares elements by meaning, so that showing and reloading an object leaves it unchanged.
 
 use std::collections::BTreeSet;
 
@@ -8,10 +8,10 @@ use crate::ids;
 use crate::show::is_resource;
 use crate::text;
 
-/// Stands for a resource in its container while both are looked at apart.
+/// Element name of the placeholder that replaces a resource inside its container.
 const MEMBER: &str = "member";
 
-/// An element with a mark in the place of each resource in it.
+/// A copy of `element` with each nested resource replaced by a placeholder.
 pub(crate) fn apart(element: &Element) -> Element {
     let mut own = element.clone();
     for child in own.nodes_mut() {
@@ -24,17 +24,18 @@ pub(crate) fn apart(element: &Element) -> Element {
     own
 }
 
-/// The mark of a resource.
+/// Creates the placeholder for a resource.
 pub(crate) fn mark(id: &str) -> Element {
     Element::new(MEMBER).with("id", id)
 }
 
-/// The resource that an element marks, if it does.
+/// The resource id, if `element` is a placeholder.
 pub(crate) fn marked(element: &Element) -> Option<&str> {
     element.id().filter(|_| element.name() == MEMBER)
 }
 
-/// Whether a definition as it was typed says what an element says already. Both are [`apart`].
+/// Whether a parsed definition is equivalent to an existing element. Both must use
+/// [placeholders](with_placeholders).
 pub(crate) fn says_the_same(old: &Element, typed: &Element) -> bool {
     let mut new = typed.clone();
     keep_ids(old, &mut new);
@@ -42,12 +43,12 @@ pub(crate) fn says_the_same(old: &Element, typed: &Element) -> bool {
     normal(old) == normal(&new)
 }
 
-/// Ids below an object are hardly ever shown, and other tools make up other ones. So what is typed
-/// without an id has the one of the part that it takes the place of.
+/// Gives each child of `new` that has no id the id of its counterpart in `old`. Child ids are
+/// rarely shown and other tools generate different ones, so they cannot be regenerated.
 pub(crate) fn keep_ids(old: &Element, new: &mut Element) {
     let mut left: Vec<&Element> = old.children().collect();
     let mut twins: Vec<Option<&Element>> = vec![None; new.children().count()];
-    // First those that say the same, then those that are about the same.
+    // Match equal children first, then children with the same key.
     for is_twin in [is_equal, is_about_the_same] {
         for (twin, child) in twins.iter_mut().zip(new.children()) {
             if twin.is_none()
@@ -88,22 +89,22 @@ fn is_about_the_same(old: &Element, new: &Element) -> bool {
     let by: &[&str] = match new.name() {
         "nvpair" => &["name"],
         "op" => &["name", "interval", "role"],
-        // A level is known by all that it says.
+        // Fencing levels have no key, so they match only if equal.
         "fencing-level" => return false,
         _ => &[],
     };
     may_be_twins(old, new) && by.iter().all(|name| old.get(name) == new.get(name))
 }
 
-/// Whether it is a set of attributes that has none: what `crm_resource --delete-parameter` leaves.
+/// Whether this is an empty attribute set, as left by `crm_resource --delete-parameter`.
 pub(crate) fn is_hollow(element: &Element) -> bool {
     matches!(element.name(), "instance_attributes" | "meta_attributes" | "utilization")
         && element.is_leaf()
         && element.attrs().all(|(name, _)| name == "id")
 }
 
-/// Neither the order of attributes matters, nor that of unlike parts, nor how comments are laid out;
-/// nor do sets without attributes.
+/// A canonical form that ignores attribute order, the order of children with different names,
+/// comment layout and empty sets.
 fn normal(element: &Element) -> Element {
     let mut copy = Element::new(element.name());
     let mut attrs: Vec<(&str, &str)> = element.attrs().collect();

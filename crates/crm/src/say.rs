@@ -1,4 +1,4 @@
-//! What the shell tells its user. Keywords are coloured only on a terminal.
+//! Messages, output and prompts. Severity labels are coloured only on a terminal.
 
 use std::io::{IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 fn line(keyword: &str, colour: &str, text: &str) {
     let mut stderr = std::io::stderr().lock();
     let text = base::text::shown_lines(text);
-    // There is nobody to tell when standard error is gone.
+    // A failure to write to stderr cannot be reported.
     let _ = if stderr.is_terminal() && std::env::var_os("NO_COLOR").is_none() {
         writeln!(stderr, "\x1b[{colour}m{keyword}\x1b[0m: {text}")
     } else {
@@ -26,25 +26,25 @@ pub fn warning(text: &str) {
 
 static HUSHED: AtomicBool = AtomicBool::new(false);
 
-/// From now on [`info`] says nothing, or does again.
+/// Suppresses or re-enables [`info`] messages.
 pub fn hush(quiet: bool) {
     HUSHED.store(quiet, Ordering::Relaxed);
 }
 
-/// `INFO: …` on standard error. What is only tried was not done, so there is nothing to say of it.
+/// `INFO: …` on standard error. Suppressed with `--plan`, where nothing is really changed.
 pub fn info(text: &str) {
     if !HUSHED.load(Ordering::Relaxed) && !admin::plan::is_on() {
         line("INFO", "32", text);
     }
 }
 
-/// `INFO: …` on standard output: an answer that scripts read, as crmsh gives it there.
+/// `INFO: …` on standard output, for results that crmsh prints there and scripts read.
 pub fn answer(text: &str) {
     out(&format!("INFO: {text}\n"));
 }
 
-/// Text on standard output; a closed pipe ends the program quietly, as for `crm … | head`. Values
-/// may hold what a terminal would obey: there it is shown escaped, a file gets it as it is.
+/// Prints text on standard output, escaping control characters only on a terminal. Exits quietly if
+/// the pipe is closed, as in `crm … | head`.
 pub fn out(text: &str) {
     let mut stdout = std::io::stdout().lock();
     let text = if stdout.is_terminal() { base::text::shown_lines(text) } else { text.into() };
@@ -53,12 +53,12 @@ pub fn out(text: &str) {
     }
 }
 
-/// A page as the cluster's commands print it: what a terminal would obey is escaped, wherever it goes.
+/// Like [`out`], but always escapes control characters, as the Pacemaker tools do.
 pub fn page(text: &str) {
     out(&base::text::shown_lines(text));
 }
 
-/// Asks a question that is answered with y or n. `default` is the answer when nobody can be asked.
+/// Asks a yes/no question. Returns `default` if stdin is not a terminal or is closed.
 pub fn ask(question: &str, default: bool) -> bool {
     if !std::io::stdin().is_terminal() {
         return default;

@@ -1,5 +1,6 @@
-//! The level `script`: wizards that set a service up on all nodes and configure its resources.
-//! Source: `spec/crmsh-more.md` §4.5, and what crmsh makes of scripts written for the purpose.
+//! The `script` level: cluster scripts, which set up a service on all nodes and configure its
+//! resources.
+//! Source: `spec/crmsh-more.md` §4.5, and crmsh's observed behaviour.
 
 mod fill;
 mod model;
@@ -25,13 +26,13 @@ const OWN: &[(&str, &str)] = &[
     ("web-server", include_str!("../scripts/web-server.yml")),
 ];
 
-/// How many characters a line of a description may have.
+/// Maximum line length of descriptions.
 const PAGE: usize = 78;
 
-/// Where scripts are; the first of a name wins.
+/// The search path for scripts. The first match wins.
 #[derive(Debug, Clone, Default)]
 pub struct Places {
-    /// What `--scriptdir` names.
+    /// The directories given with `--scriptdir`.
     pub named: Vec<PathBuf>,
 }
 
@@ -42,7 +43,7 @@ impl Places {
         self.named.iter().cloned().chain(usual).chain([crmsh]).collect()
     }
 
-    /// The text of a script, and the folder that it lies in.
+    /// Returns a script's text and, unless it is built in, its directory.
     fn find(&self, name: &str) -> Option<(String, Option<PathBuf>)> {
         if name.contains('/') || name.starts_with('.') {
             return None;
@@ -71,13 +72,11 @@ impl Places {
     }
 }
 
-/// What scripts are made of and done with.
+/// The context needed to load and run scripts.
 pub(crate) struct Studio<'a> {
-    /// Where they are.
     pub(crate) places: &'a Places,
-    /// What they include.
     pub(crate) agents: &'a Installed,
-    /// Runs commands of the shell.
+    /// Runs a crm command.
     pub(crate) crm: Crm<'a>,
 }
 
@@ -140,7 +139,8 @@ impl Studio<'_> {
         .map(|()| true)
     }
 
-    /// Scripts by their category. Those of category Script are parts of others.
+    /// Lists scripts by category. The category "Script" holds helpers, which are listed only with
+    /// `all`.
     fn list(&self, all: bool) -> bool {
         let mut found: Vec<(String, String, String)> = Vec::new();
         for name in self.places.names() {
@@ -164,21 +164,21 @@ impl Studio<'_> {
         true
     }
 
-    /// Answers a request of a program: JSON objects, one a line.
+    /// Handles `script json`. The reply has one JSON object per line.
     fn answer(&mut self, request: &str) -> Vec<String> {
         let answers = self
             .objects(request)
             .unwrap_or_else(|why| vec![Json::Object(vec![("error", why.as_str().into())])]);
-        // Texts have no line ends in JSON, so a line's beginning is only its place.
+        // JSON strings cannot contain raw newlines, so trimming removes only indentation.
         let line = |json: Json| json.to_string().lines().map(str::trim).collect::<String>();
         answers.into_iter().map(line).collect()
     }
 
     fn objects(&mut self, request: &str) -> Result<Vec<Json>, String> {
-        // JSON is YAML.
+        // JSON is a subset of YAML.
         let read = |text: &str| YamlLoader::load_from_str(text).map_err(|error| error.to_string());
         let mut parsed = read(request)?;
-        // For crmsh it had to be quoted twice.
+        // crmsh requires the request to be quoted twice; accept that too.
         if let Some(inner) = parsed.first().and_then(Yaml::as_str).map(str::to_owned) {
             parsed = read(&inner)?;
         }
@@ -285,7 +285,7 @@ fn action_json(action: &Planned) -> Json {
     ])
 }
 
-/// What a script is for, and what it takes.
+/// Prints a script's description and parameters.
 fn shown(script: &Script, all: bool) -> bool {
     let mut text = format!("{} ({})\n{}\n\n", script.name, script.category, script.short);
     if !script.long.is_empty() {
@@ -298,7 +298,7 @@ fn shown(script: &Script, all: bool) -> bool {
     true
 }
 
-/// Breaks lines that are too long for a page.
+/// Wraps text at [`LINE_WIDTH`].
 fn folded(text: &str) -> String {
     let mut folded = String::new();
     let mut width = 0;
@@ -338,7 +338,7 @@ fn show_step(text: &mut String, number: &str, step: &Step, all: bool) {
     }
 }
 
-/// What would be done.
+/// Prints the actions that a script would run.
 fn verified(filled: &Filled) -> bool {
     for (n, action) in filled.actions.iter().enumerate() {
         let mut page = format!("{}. {}\n\n", n + 1, action.title);
@@ -351,7 +351,7 @@ fn verified(filled: &Filled) -> bool {
     true
 }
 
-/// The folders that `--scriptdir` names.
+/// Parses the argument of `--scriptdir`.
 pub(crate) fn named(list: &str) -> Places {
     Places {
         named: list

@@ -1,5 +1,5 @@
-//! Values that are not shown: `configure show` has `******` in their place, `save` and `edit` have
-//! the values. Taken back, the stars stand for the value that is there (`spec/crmsh.md` §6).
+//! Masks secret values. `configure show` prints `******` for them, while `save` and `edit` use the
+//! real values. Loading a masked value keeps the existing one (`spec/crmsh.md` §6).
 
 use xml::Element;
 
@@ -7,24 +7,23 @@ use crate::preferences;
 use crate::session::{EditError, Session, section_of};
 use crate::show::is_resource;
 
-/// What is shown instead.
 const MASK: &str = "******";
-/// Which names are meant where nothing is configured.
+/// The attribute names to mask by default.
 const USUAL: &str = "passw*";
 
-/// The names whose values are not shown: of the words `obscure:NAME`, and as `crm.conf` has them.
+/// The name patterns to mask: from `obscure:NAME` arguments, or else from `crm.conf`.
 pub(crate) fn patterns(words: &[String]) -> Vec<String> {
     let typed: Vec<String> =
         words.iter().filter_map(|word| word.strip_prefix("obscure:")).map(str::to_owned).collect();
     if !typed.is_empty() {
         return typed;
     }
-    // An empty one: everything is shown.
+    // An empty pattern disables masking.
     let list = preferences::value("core.obscure_pattern").unwrap_or_else(|| USUAL.to_owned());
     list.split('|').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect()
 }
 
-/// Whether a name fits a pattern with `*` and `?`.
+/// Whether a name matches a pattern with the wildcards `*` and `?`.
 pub(crate) fn fits(pattern: &str, name: &str) -> bool {
     let mut rest = pattern.chars();
     match rest.next() {
@@ -42,7 +41,7 @@ pub(crate) fn fits(pattern: &str, name: &str) -> bool {
     }
 }
 
-/// The configuration as it is shown.
+/// A copy of the configuration with secret values masked.
 pub(crate) fn masked(session: &Session, patterns: &[String]) -> Session {
     let is_secret = |pair: &Element| {
         pair.name() == "nvpair"
@@ -62,10 +61,7 @@ pub(crate) fn masked(session: &Session, patterns: &[String]) -> Session {
     Session::new(cib)
 }
 
-/// Puts the values of the objects that `session` has in the place of stars.
-///
-/// # Errors
-/// There is no such value.
+/// Replaces each mask with the existing value from `session`. Fails if there is none.
 pub(crate) fn restore(element: &mut Element, session: &Session) -> Result<(), EditError> {
     let has_mask = |element: &Element| element.get("value") == Some(MASK);
     if !element.descendants().any(has_mask) {
@@ -92,7 +88,7 @@ fn restore_below(element: &mut Element, owner: &str, session: &Session) -> Resul
     Ok(())
 }
 
-/// The value of that name in an object, but not in a resource inside of it.
+/// Finds an attribute's value in an object, ignoring nested resources.
 fn value_in<'a>(element: &'a Element, name: &str) -> Option<&'a str> {
     element.children().filter(|child| !is_resource(child.name())).find_map(|child| {
         let is_it = child.name() == "nvpair" && child.get("name") == Some(name);

@@ -1,4 +1,5 @@
-//! `crm cluster start`, `stop`, `restart`, `enable`, `disable`: systemd's units on some nodes.
+//! `crm cluster start`, `stop`, `restart`, `enable` and `disable`: control the systemd units on the
+//! given nodes.
 
 use crate::conf_file;
 use crate::nodes::{self, Nodes};
@@ -7,7 +8,7 @@ use crate::say;
 use crate::verdict::Verdict;
 use corosync_conf::text::Conf;
 
-/// What a node answers when there was nothing to do.
+/// Printed by the scripts below if the services are already in the requested state.
 const ALREADY: &str = "already";
 
 const START: &str = "\
@@ -19,7 +20,7 @@ if systemctl is-active --quiet corosync.service && systemctl is-active --quiet p
 then echo already; else systemctl start corosync-qdevice.service && \
 systemctl start pacemaker.service; fi";
 
-/// Resources leave the node here, so this may take long.
+/// May take a long time, because resources are moved off the node first.
 const STOP_PACEMAKER: &str = "\
 if systemctl is-active --quiet corosync.service || systemctl is-active --quiet pacemaker.service; \
 then systemctl stop pacemaker.service; else echo already; fi";
@@ -36,7 +37,6 @@ systemctl disable pacemaker.service && \
 if systemctl is-enabled --quiet corosync-qdevice.service 2>/dev/null; \
 then systemctl disable corosync-qdevice.service; fi";
 
-/// Runs the command of that name.
 pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
     let cluster = Nodes::new();
     let wanted = match chosen(&cluster, args) {
@@ -60,7 +60,7 @@ pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
     Verdict::of(well)
 }
 
-/// This node, those named, or with `--all` all.
+/// The nodes to act on: those named, all with `--all`, or the local node by default.
 fn chosen(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String> {
     if args.is_empty() || args == [cluster.here.clone()] {
         return Ok(vec![cluster.here.clone()]);
@@ -80,7 +80,7 @@ fn chosen(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String> {
     }
 }
 
-/// Whether a quorum device belongs to this cluster.
+/// Whether a quorum device is configured.
 fn has_device() -> bool {
     let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
     let model = conf.and_then(|conf| conf.get("quorum.device.model").ok());
@@ -92,8 +92,8 @@ fn start(cluster: &Nodes, nodes: &[String]) -> bool {
     all_did(cluster, nodes, "start", "started", line)
 }
 
-/// Pacemaker everywhere first: a node that lost its engine while another still runs resources
-/// would be fenced, or take the quorum from the other.
+/// Stops Pacemaker on all nodes before corosync on any. Otherwise a node could be fenced, or a node
+/// that still runs resources could lose quorum.
 fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
     say::info(&format!("Stopping pacemaker on {} (resources leave first)", nodes.join(", ")));
     let answers = nodes::on_each(nodes, |node| cluster.run(node, STOP_PACEMAKER));
@@ -123,7 +123,7 @@ fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
     all_did(cluster, &rest, "stop", "stopped", STOP_COROSYNC)
 }
 
-/// Runs the line on all nodes and tells about each.
+/// Runs a shell command on the nodes and reports each result.
 fn all_did(cluster: &Nodes, nodes: &[String], name: &str, done: &str, line: &str) -> bool {
     let mut well = true;
     for (node, output) in nodes::on_each(nodes, |node| cluster.run(node, line)) {
@@ -139,7 +139,7 @@ fn all_did(cluster: &Nodes, nodes: &[String], name: &str, done: &str, line: &str
     well
 }
 
-/// Login scripts may have printed something before.
+/// Checks only the last line, to skip any output of login scripts.
 fn had_nothing_to_do(output: &Output) -> bool {
     output.stdout.lines().next_back() == Some(ALREADY)
 }

@@ -1,5 +1,5 @@
-//! A configuration being edited: the document as it was read, the document as it is to be, and the
-//! rules of changing one object without leaving dangling ends (`spec/crmsh.md` §5.1, §7).
+//! An editing session: holds the original and the edited CIB, and changes objects without leaving
+//! dangling references (`spec/crmsh.md` §5.1, §7).
 
 mod known;
 mod parts;
@@ -24,7 +24,7 @@ pub(crate) use shared::dangling;
 pub use take::Scope;
 pub(crate) use take::outer_comments;
 
-/// Something the user should hear of, in the order it happened.
+/// A message for the user about a side effect of an edit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Note {
     /// Printed as `INFO: …`.
@@ -33,28 +33,21 @@ pub enum Note {
     Warning(String),
 }
 
-/// Why an edit was refused. The session is as it was before.
+/// Why an edit was rejected. The session is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EditError {
-    /// The id is taken.
     #[error("Cannot create {kind} with ID '{id}': Found existing {existing} with same ID.")]
     Exists {
-        /// What was to be created.
         kind: String,
-        /// Its id.
         id: String,
-        /// What has it.
+        /// The kind of the object that already has the id.
         existing: String,
     },
-    /// There is no such object.
     #[error("object {0} does not exist")]
     NoSuchObject(String),
-    /// A container names a resource that is not there.
     #[error("{container} refers to missing object {member}")]
     MissingMember {
-        /// The container.
         container: String,
-        /// The name.
         member: String,
     },
     /// A resource can be in one container only.
@@ -62,37 +55,29 @@ pub enum EditError {
     TakenMember {
         /// Kind of the container.
         kind: String,
-        /// Its id.
         id: String,
-        /// Kind of the member.
         member_kind: String,
-        /// The member.
         member: String,
         /// `kind:id` of the container it is in.
         parent: String,
     },
-    /// A resource can be in a container once.
+    /// A container lists the same member twice.
     #[error("{member} is in {container} twice")]
     Twice {
-        /// The container.
         container: String,
-        /// The name.
         member: String,
     },
-    /// Containers that are in each other.
+    /// Containers contain each other.
     #[error("{0} is in a container that is in {0} itself")]
     Ring(String),
-    /// Stars as they are shown for a value, where there is no value.
+    /// A value is masked, but the object has no existing value to restore.
     #[error(
         "{id}: the value of {name} is `******`, which `show` has for a hidden one; type the value itself"
     )]
     Hidden {
-        /// The object.
         id: String,
-        /// The parameter.
         name: String,
     },
-    /// The document lacks its configuration section.
     #[error("the CIB has no configuration section")]
     NoConfiguration,
 }
@@ -112,7 +97,7 @@ pub fn section_of(name: &str) -> Option<&'static str> {
     })
 }
 
-/// The language's word for an element name.
+/// The crm keyword for an element name.
 pub fn keyword_of(name: &str) -> &str {
     match name {
         "template" => "rsc_template",
@@ -126,7 +111,7 @@ pub fn keyword_of(name: &str) -> &str {
     }
 }
 
-/// The configuration under edit.
+/// The configuration being edited.
 #[derive(Debug, Clone)]
 pub struct Session {
     original: Element,
@@ -136,18 +121,18 @@ pub struct Session {
 }
 
 impl Session {
-    /// Begins with the document as it is now (the `cib` element).
+    /// Starts editing the given `cib` element.
     pub fn new(cib: Element) -> Session {
         let original = cib.clone();
         Session { original, cib: Document::new(cib), refused: None, notes: Vec::new() }
     }
 
-    /// The document as it is to be.
+    /// The edited document.
     pub fn cib(&self) -> &Element {
         &self.cib
     }
 
-    /// The document, to be changed in place: ids and references are the caller's to keep.
+    /// The edited document. The caller must keep ids and references consistent.
     pub(crate) fn cib_mut(&mut self) -> &mut Element {
         &mut self.cib
     }
@@ -157,32 +142,30 @@ impl Session {
         &self.original
     }
 
-    /// Whether anything differs.
+    /// Whether there are uncommitted changes.
     pub fn is_changed(&self) -> bool {
         self.original != *self.cib
     }
 
-    /// Remembers that this was not to be committed as it is.
+    /// Records that a commit of the current document was rejected.
     pub fn refuse(&mut self) {
         self.refused = Some(Element::clone(&self.cib));
     }
 
-    /// Whether it is still what was refused.
+    /// Whether the document is unchanged since a commit was rejected.
     pub fn is_refused(&self) -> bool {
         self.refused.as_ref() == Some(&*self.cib)
     }
 
-    /// What there is to tell since the last call.
+    /// Returns the messages added since the last call.
     pub fn take_notes(&mut self) -> Vec<Note> {
         std::mem::take(&mut self.notes)
     }
 
-    /// The `configuration` element.
     pub fn configuration(&self) -> Option<&Element> {
         self.cib.child("configuration")
     }
 
-    /// Names of the nodes.
     pub fn node_names(&self) -> Vec<&str> {
         self.cib
             .at(&["configuration", "nodes"])
@@ -192,8 +175,8 @@ impl Session {
             .collect()
     }
 
-    /// The object (anything the language defines) with that id; nodes also by name. A remote node
-    /// has the name of the resource that makes it, and then that is meant.
+    /// Finds an object by id, or a node by name. If a remote node and its connection resource share
+    /// the name, returns the resource.
     pub fn object(&self, id: &str) -> Option<&Element> {
         let configuration = self.configuration()?;
         let found = configuration.descendants().find(|element| {
@@ -210,12 +193,12 @@ impl Session {
         found.or_else(defaults).or_else(|| self.node(id))
     }
 
-    /// Whether there is such an object, or anything in what a section's keyword stands for.
+    /// Whether `word` names an object or a non-empty section.
     pub fn has(&self, word: &str) -> bool {
         self.object(word).is_some() || self.has_section(word)
     }
 
-    /// Whether a word is the keyword of a section that holds something.
+    /// Whether `word` is the keyword of a non-empty section.
     pub fn has_section(&self, word: &str) -> bool {
         let Some(configuration) = self.configuration() else { return false };
         let kinds = [DefaultsKind::Property, DefaultsKind::Resources, DefaultsKind::Operations];
@@ -248,7 +231,7 @@ impl Session {
             .collect()
     }
 
-    /// The resource with that id, wherever it is.
+    /// Finds a resource by id, including nested ones.
     pub fn resource(&self, id: &str) -> Option<&Element> {
         self.cib
             .at(&["configuration", "resources"])?
@@ -270,7 +253,7 @@ impl Session {
         Ok(configuration.child_or_new(name))
     }
 
-    /// Whether a definition refers to a resource that is not there yet.
+    /// Whether a definition refers to a resource that is not defined yet.
     pub(crate) fn lacks(&mut self, definition: &Definition) -> bool {
         let known = self.cib.take_known();
         let is_there =
@@ -284,7 +267,7 @@ impl Session {
         lacks
     }
 
-    /// Adds what a line defined.
+    /// Applies one definition.
     pub fn define(&mut self, mut definition: Definition) -> Result<(), EditError> {
         self.unhide(&mut definition)?;
         self.resolve_shared(&mut definition);
@@ -312,7 +295,8 @@ impl Session {
         done
     }
 
-    /// A node keeps what is not typed: its attributes come from many hands.
+    /// Merges a node definition with the existing node, because other tools also set its
+    /// attributes.
     fn with_old_attributes(&self, mut typed: Element) -> Element {
         let Some(old) = typed.get("uname").and_then(|name| self.node(name)) else { return typed };
         let lines = text::comments_in(&typed);
@@ -340,7 +324,7 @@ impl Session {
     ) -> Result<(), EditError> {
         let id = element.id().unwrap_or("").to_owned();
         let kind = keyword_of(element.name()).to_owned();
-        // A node may have the same name: a remote one has that of its resource.
+        // The index excludes nodes, because a remote node shares its name with its resource.
         if let Some(existing) = known.object(&id).map(known::Object::name) {
             let existing = keyword_of(existing).to_owned();
             return Err(EditError::Exists { kind, id, existing });
@@ -384,14 +368,13 @@ impl Session {
         let at = known.place(resources, id)?;
         match resources.nodes_mut().remove(at) {
             xml::Node::Element(taken) => Some(std::sync::Arc::unwrap_or_clone(taken)),
-            // A place is that of an element.
+            // The index only returns positions of elements.
             _ => None,
         }
     }
 
-    /// Constraints on a resource that moved into a container mean the container from now on, and those
-    /// on a container that is dissolved mean its members; but not those that are `defined` anew.
-    /// `true` when there were any.
+    /// Redirects constraints from a resource to its new container, or from a deleted container to
+    /// its members. Skips the constraints in `defined`. Returns whether any changed.
     fn redirect_constraints(
         &mut self,
         from: &str,
@@ -471,7 +454,7 @@ impl Session {
         self.merge_defaults(kind, defaults)
     }
 
-    /// The topology of these levels, without ids. Levels without a target are for all nodes.
+    /// Builds a topology without ids. Levels without a target apply to all nodes.
     fn topology(&self, levels: &[FencingLevel], comments: &[String]) -> Element {
         let mut topology = Element::new("fencing-topology");
         let add = |topology: &mut Element, level: &FencingLevel, target: &[(String, String)]| {
@@ -498,7 +481,7 @@ impl Session {
         topology
     }
 
-    /// The topology that a definition asks for, if it is one of that.
+    /// Builds the topology for a `fencing_topology` definition; `None` for other definitions.
     pub(crate) fn topology_of(&self, definition: Definition) -> Option<Element> {
         match definition {
             Definition::Fencing { levels, comments } => Some(self.topology(&levels, &comments)),
@@ -541,7 +524,8 @@ impl Session {
         find(self.cib.at_mut(&["configuration", "resources"])?, id)
     }
 
-    /// Changes a resource in place; what has no id there gets one. Nothing happens without it.
+    /// Modifies a resource and generates any missing ids. Does nothing if the resource does not
+    /// exist.
     pub(crate) fn change_resource(&mut self, id: &str, change: impl FnOnce(&mut Element)) {
         let mut taken = ids::taken(&self.cib);
         if let Some(resource) = self.resource_mut(id) {
@@ -550,7 +534,7 @@ impl Session {
         }
     }
 
-    /// The promotable clone that a resource is, or is in.
+    /// The promotable clone that has this id or contains this resource.
     pub(crate) fn promotable(&self, id: &str) -> Option<&Element> {
         let is_promotable = |clone: &Element| {
             let mut meta = clone.children_named("meta_attributes").flat_map(Element::children);
@@ -572,7 +556,8 @@ impl Session {
     /// Sets a meta-attribute of a resource.
     pub fn set_meta(&mut self, resource: &str, name: &str, value: &str) -> Result<(), EditError> {
         let mut taken = ids::taken(&self.cib);
-        // What is cloned is started and stopped with its clone, whose word alone counts then.
+        // For a cloned resource, set the attribute on the clone and remove any override from the
+        // child.
         let is_clone = |element: &Element| matches!(element.name(), "clone" | "master");
         let clone = self.parent_of(resource).filter(|parent| is_clone(parent));
         let target = clone.and_then(Element::id).unwrap_or(resource).to_owned();
@@ -588,7 +573,7 @@ impl Session {
             }
         }
         if element.child("meta_attributes").is_none() {
-            // In front of the members, where the schema and readers expect it.
+            // Insert before the members, as the schema requires.
             let at = element
                 .nodes()
                 .iter()
@@ -618,7 +603,7 @@ impl Session {
         Ok(())
     }
 
-    /// The primitives that are made after a template.
+    /// The primitives that use a template.
     pub fn users_of(&self, template: &str) -> Vec<String> {
         let resources = self.cib.at(&["configuration", "resources"]);
         let all = resources.into_iter().flat_map(Element::descendants);
@@ -628,7 +613,7 @@ impl Session {
     }
 
     fn delete_one(&mut self, id: &str) -> Result<(), EditError> {
-        // An earlier deletion of the same command may have taken this one along.
+        // The object may already have been deleted as a dependent of an earlier one.
         let Some(object) = self.object(id).cloned() else {
             if is_topology(id) {
                 self.put_topology(Element::new("fencing-topology"))?;
@@ -652,7 +637,7 @@ impl Session {
             return Ok(());
         }
         let parent = self.parent_of(id).map(|p| p.id().unwrap_or("").to_owned());
-        // A clone of a group is none of its members': it goes first.
+        // The members of a cloned group do not inherit the clone, so delete that first.
         if let Some(clone) = parent.as_ref().filter(|_| object.name() == "group") {
             self.delete_one(clone)?;
             return self.delete_one(id);
@@ -685,7 +670,7 @@ impl Session {
                 } else {
                     self.redirect_constraints(id, &heirs, &BTreeSet::new());
                 }
-                // A group without members, a clone without its resource: gone as well.
+                // Delete the container if it is now empty.
                 if left == 0 {
                     self.delete_one(&parent)?;
                 }
@@ -694,7 +679,7 @@ impl Session {
         Ok(())
     }
 
-    /// Removes what refers to a resource that is gone.
+    /// Removes a deleted resource from constraints and tags.
     fn drop_references(&mut self, id: &str) {
         let mut notes = Vec::new();
         let mut orphans: BTreeSet<String> = BTreeSet::new();
@@ -729,7 +714,7 @@ impl Session {
         self.notes.extend(notes);
     }
 
-    /// Optional sections that became empty are removed again. Those that were read so stay.
+    /// Removes optional sections that became empty. Sections that were already empty are kept.
     fn drop_empty_sections(&mut self) -> Result<(), EditError> {
         let read = self.original.child("configuration").cloned().unwrap_or_default();
         let configuration =
@@ -743,7 +728,7 @@ impl Session {
         Ok(())
     }
 
-    /// Gives an object another id and follows the references to it.
+    /// Changes an object's id and updates the references to it.
     pub fn rename(&mut self, old: &str, new: &str) -> Result<(), EditError> {
         let Some(object) = self.object(old) else {
             return Err(EditError::NoSuchObject(old.to_owned()));
@@ -782,10 +767,8 @@ impl Session {
         Ok(())
     }
 
-    /// Brings the document to the newest schema that Pacemaker 2.1.5 knows, too.
-    ///
-    /// # Errors
-    /// It fits no schema.
+    /// Upgrades the document to the newest schema that Pacemaker 2.1.5 supports. Fails if it
+    /// validates against no schema.
     pub fn upgrade(&mut self) -> Result<(), cib::Rc> {
         let before = self.cib.get("validate-with").unwrap_or("").to_owned();
         *self.cib = cib::upgrade::upgrade(&self.cib, None)?;
@@ -798,17 +781,14 @@ impl Session {
         Ok(())
     }
 
-    /// Takes a whole configuration section instead of the one there is.
-    ///
-    /// # Errors
-    /// Stars in the place of a value that is not there.
+    /// Replaces the whole configuration section. Fails if a masked value cannot be restored.
     pub fn set_configuration(&mut self, mut configuration: Element) -> Result<(), EditError> {
         secrets::restore(&mut configuration, self)?;
         *self.cib.child_or_new("configuration") = configuration;
         Ok(())
     }
 
-    /// Puts the values that are there in the place of the stars that are shown for them.
+    /// Replaces masked values with the existing ones.
     fn unhide(&self, definition: &mut Definition) -> Result<(), EditError> {
         match definition {
             Definition::Object { element, .. } => secrets::restore(element, self),
@@ -817,10 +797,8 @@ impl Session {
         }
     }
 
-    /// Goes on with another document, or a newer one: what was changed here is changed there, too.
-    ///
-    /// # Errors
-    /// What cannot be changed there. The session is as it was.
+    /// Reapplies the pending changes to another or a newer document. On conflict, the session is
+    /// unchanged.
     pub fn go_on_with(&mut self, now: Element) -> Result<(), Vec<Conflict>> {
         let merged = cib::merge::merge(&self.original, &self.cib, &now)?;
         self.original = now;
@@ -828,19 +806,19 @@ impl Session {
         Ok(())
     }
 
-    /// Takes the edited document as the new starting point (after a commit).
+    /// Makes `cib` the new baseline, after a commit.
     pub fn settle(&mut self, cib: Element) {
         self.original = cib.clone();
         *self.cib = cib;
     }
 }
 
-/// The word for all fencing levels.
+/// Whether `word` is the keyword of the fencing topology.
 pub(crate) fn is_topology(word: &str) -> bool {
     matches!(word, "fencing_topology" | "fencing-topology")
 }
 
-/// Sets one pair of a set: the value of the pair with that name, or a new one.
+/// Updates the pair with the same name in `set`, or appends it.
 fn set_pair(set: &mut Element, pair: &Element) {
     let same = |p: &Element| {
         p.name() == "nvpair"

@@ -1,5 +1,5 @@
-//! The shell itself: a stack of levels, one line after the other, interactively, from a file, or a
-//! single command (`spec/crmsh.md` §1, §2).
+//! The shell's state and command dispatch, for interactive use, files and single commands
+//! (`spec/crmsh.md` §1, §2).
 
 use admin::source;
 
@@ -20,12 +20,12 @@ use crate::verdict::Verdict;
 use crate::words;
 use crate::{node, resource, status};
 
-/// What the options of the command line set.
+/// Global command-line options.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Options {
     /// `-F`: no questions, semantic errors are only warnings.
     pub force: bool,
-    /// `-w`: after a change wait until the cluster has settled.
+    /// `-w`: after a change, wait until the cluster is idle.
     pub wait: bool,
     /// `-n`: the answer to every question is no.
     pub never: bool,
@@ -34,29 +34,28 @@ pub struct Options {
 /// The shell's state.
 #[derive(Debug)]
 pub struct Shell {
-    /// What the command line said.
     pub options: Options,
-    /// Whether someone sits at a terminal.
+    /// Whether commands are entered at a terminal.
     pub interactive: bool,
     /// The agents of this host.
     pub agents: Installed,
-    /// Comments typed in `configure` that wait for the definition they belong to.
+    /// Comment lines to attach to the next definition.
     pub comments: Vec<String>,
-    /// Whether lines come from a file or a pipe, where later ones may define what earlier ones name.
+    /// Whether input comes from a file or pipe, where forward references are allowed.
     pub is_batch: bool,
-    /// Definitions that wait for such a line.
+    /// Definitions with unresolved forward references.
     pub waiting: Vec<Definition>,
     /// The form that `configure template` works on.
     pub form: Option<String>,
-    /// What happened: the source that is looked at.
+    /// The state of the `history` level.
     pub history: History,
-    /// The state that simulations begin with, if it was made up.
+    /// The state of the `cibstatus` level.
     pub stage: Stage,
-    /// Where the level `script` looks for scripts.
+    /// The search path of the `script` level.
     pub scripts: Places,
-    /// The levels we are in, from the root down, without that.
+    /// The stack of entered levels, excluding the root.
     path: Vec<&'static Level>,
-    /// The configuration under edit, once the level `configure` has been entered.
+    /// The configuration being edited, once it has been read.
     session: Option<Session>,
 }
 
@@ -90,7 +89,8 @@ impl Shell {
         format!("crm({}/{}){}# ", cib_level::in_use(), crate::local_node(), path.join(" "))
     }
 
-    /// The configuration under edit; read when it is first wanted. `None` after telling why not.
+    /// The editing session, reading the CIB on first use. Prints an error and returns `None` if
+    /// that fails.
     pub fn session(&mut self) -> Option<&mut Session> {
         if self.session.is_none() {
             match live::read() {
@@ -104,7 +104,7 @@ impl Shell {
         self.session.as_mut()
     }
 
-    /// The configuration under edit, if there is one.
+    /// The edited CIB, if a session is open.
     pub fn edited(&self) -> Option<&xml::Element> {
         self.session.as_ref().map(Session::cib)
     }
@@ -114,7 +114,7 @@ impl Shell {
         self.session.as_ref().is_some_and(Session::is_changed)
     }
 
-    /// Forgets the configuration under edit, so that it is read anew when next wanted.
+    /// Discards the session, so that the CIB is read again on next use.
     pub fn forget_session(&mut self) {
         self.comments.clear();
         self.session = None;
@@ -136,7 +136,7 @@ impl Shell {
         if trimmed.is_empty() || trimmed.starts_with('#') {
             return Verdict::Done;
         }
-        // Raw XML keeps its quotes: it is not ours to split.
+        // Do not split raw XML, which would remove its quotes.
         let is_raw = |head: &str| head.eq_ignore_ascii_case("xml") && in_configure;
         let split = match trimmed.split_once(char::is_whitespace) {
             Some((head, rest)) if is_raw(head) => Ok(vec![head.to_owned(), rest.trim().to_owned()]),
@@ -151,8 +151,8 @@ impl Shell {
         }
     }
 
-    /// Runs words as one line: they may go down levels; afterwards we are back where we were,
-    /// unless the line only named a level.
+    /// Runs one command, which may be prefixed with level names. Returns to the current level
+    /// afterwards, unless the words only name a level.
     pub fn words(&mut self, words: &[String]) -> Verdict {
         let here = self.path.len();
         let mut rest = words;
@@ -179,7 +179,7 @@ impl Shell {
                     if self.path.len() != depth || depth <= here {
                         return verdict;
                     }
-                    // The line is the whole change: there is nothing to ask.
+                    // A one-line change is committed without confirmation.
                     let left = self.up_to(here, false);
                     return if verdict == Verdict::Done { left } else { verdict };
                 }
@@ -199,8 +199,8 @@ impl Shell {
         }
     }
 
-    /// Entering `configure` by itself reads the CIB at once: a cluster that is down is noticed
-    /// before anything is typed.
+    /// Runs when a level is entered. `configure` reads the CIB immediately, so that a stopped
+    /// cluster is reported before the user types anything.
     fn enter(&mut self) -> Verdict {
         let edits = self.path.iter().position(|level| level.name == "configure");
         if let Some(at) = edits
@@ -215,8 +215,8 @@ impl Shell {
         Verdict::Done
     }
 
-    /// Leaving `configure` commits what is pending, after asking when somebody can be asked. What was
-    /// refused a moment ago is refused again only when somebody is there to change his mind.
+    /// Leaves all levels, committing pending changes (after confirmation, if interactive). A commit
+    /// that was already rejected is retried only interactively.
     pub fn leave(&mut self) -> Verdict {
         self.up_to(0, self.asks())
     }
@@ -225,7 +225,7 @@ impl Shell {
         self.interactive && !self.options.force
     }
 
-    /// Leaves levels until only so many are left.
+    /// Leaves levels until `depth` remain.
     fn up_to(&mut self, depth: usize, asks: bool) -> Verdict {
         let mut verdict = Verdict::Done;
         while self.path.len() > depth {
@@ -237,7 +237,7 @@ impl Shell {
         verdict
     }
 
-    /// Commits what is pending, unless the user says no, and forgets the configuration under edit.
+    /// Commits pending changes unless the user declines, and discards the session.
     fn finish(&mut self, asks: bool) -> Verdict {
         let mut verdict = configure::catch_up(self);
         if !asks && self.session.as_ref().is_some_and(Session::is_refused) {
@@ -330,9 +330,9 @@ impl Shell {
         }
     }
 
-    /// A command of the level `cib`. What is pending on a shadow copy belongs to it. What is pending on
-    /// the cluster's configuration goes along to the copy that is used next: only `commit`, or the end,
-    /// changes the cluster.
+    /// Runs a `cib` command. Changes pending on a shadow CIB are committed to it first. Changes
+    /// pending on the live CIB move to the newly selected shadow, so that switching never changes
+    /// the cluster.
     fn cib(&mut self, name: &str, args: &[String]) -> Verdict {
         let before = source::shadow();
         let is_ready = match before {
@@ -394,7 +394,7 @@ impl Shell {
         if verdict == Verdict::Done { self.enter() } else { verdict }
     }
 
-    /// Runs lines of a file or a pipe to the end; one failure makes the whole a failure.
+    /// Runs all lines of a file or pipe, continuing after errors. Returns whether all succeeded.
     pub fn script(&mut self, lines: impl Iterator<Item = Result<String, String>>) -> bool {
         self.is_batch = true;
         let mut all_well = true;

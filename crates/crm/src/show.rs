@@ -1,7 +1,7 @@
-//! CIB elements to the crm language (`spec/crmsh.md` §6).
+//! Renders CIB elements in the crm language (`spec/crmsh.md` §6).
 //!
-//! [`object`] renders one element. Whatever the language cannot say (or this renderer cannot) comes
-//! out as `xml <…`, so that nothing is ever lost by showing, editing and reading back.
+//! [`object`] renders one element. Anything that cannot be expressed is printed as `xml <…`, so
+//! that showing, editing and reloading never loses information.
 
 mod constraint;
 mod other;
@@ -21,8 +21,8 @@ pub use render::render;
 /// Line continuation between the parts of an object.
 pub const BREAK: &str = " \\\n\t";
 
-/// Renders one object of the configuration as the language writes it, its comments above it. Of the
-/// ids below it only those are shown that somebody refers to.
+/// Renders one object, preceded by its comments. Ids of child elements are shown only if they are
+/// referenced.
 pub fn object(element: &Element, referenced: &BTreeSet<&str>, world: &dyn World) -> String {
     let typed = |definition| match definition {
         Definition::Object { mut element, members } => {
@@ -40,12 +40,12 @@ pub(crate) fn referenced(configuration: &Element) -> BTreeSet<&str> {
     configuration.descendants().filter_map(|element| element.get("id-ref")).collect()
 }
 
-/// An object without the ids that nobody needs to see, and without sets that hold nothing.
+/// A copy of an object without unreferenced child ids and without empty sets.
 fn without_ids(element: &Element, referenced: &BTreeSet<&str>) -> Element {
     let mut copy = element.clone();
     for child in copy.children_mut() {
         child.for_each_mut(&mut |part| {
-            // Those of mappings are part of their definition.
+            // The ids of bundle mappings are part of the syntax.
             let is_own = part.name().ends_with("-mapping");
             if ids::takes_id(part.name())
                 && !is_own
@@ -60,8 +60,8 @@ fn without_ids(element: &Element, referenced: &BTreeSet<&str>) -> Element {
     copy
 }
 
-/// The text, if it says what the element says when it is read again. So nothing is lost by showing,
-/// editing and reading back: all else is shown as XML.
+/// Returns `text` only if parsing it gives an equivalent element. Otherwise the caller falls back
+/// to XML.
 fn as_text(
     text: Option<String>,
     element: &Element,
@@ -78,7 +78,7 @@ fn as_text(
     text.filter(reads_back)
 }
 
-/// Comments above what they are about.
+/// Prepends comment lines to `text`.
 fn below(comments: &[String], text: &str) -> String {
     let mut lines = comments.join("\n");
     if !lines.is_empty() {
@@ -87,7 +87,7 @@ fn below(comments: &[String], text: &str) -> String {
     lines + text
 }
 
-/// Line ends and their like have no place in a line; XML has words for them.
+/// Whether any value has control characters, which only XML can escape.
 fn has_controls(element: &Element) -> bool {
     element.descendants().any(|e| e.attrs().any(|(_, value)| value.chars().any(char::is_control)))
 }
@@ -123,7 +123,7 @@ pub fn is_resource(name: &str) -> bool {
     matches!(name, "primitive" | "group" | "clone" | "master" | "bundle")
 }
 
-/// An element as XML, its comments above it as everywhere.
+/// Renders an element as `xml …`, preceded by its comments.
 fn as_xml(element: &Element) -> String {
     let comments = text::comments_in(element);
     let mut element = element.clone();
@@ -133,7 +133,7 @@ fn as_xml(element: &Element) -> String {
             if let Node::Comment(text) = node
                 && text.contains('\n')
             {
-                // A line cannot hold it as it is.
+                // A raw newline would end the definition.
                 let words: Vec<&str> = text.split_whitespace().collect();
                 *text = format!(" {} ", words.join(" ")).into();
             }
@@ -144,7 +144,7 @@ fn as_xml(element: &Element) -> String {
     below(&comments, &format!("xml {}", lines.join(" \\\n")))
 }
 
-/// A set of defaults: `property ID: \`, then one pair a line.
+/// Renders a set of defaults: `property ID: \`, then one pair per line.
 pub fn defaults(
     set: &Element,
     kind: DefaultsKind,
@@ -157,7 +157,7 @@ pub fn defaults(
     };
     let mut whole = set.clone();
     if kind != DefaultsKind::Property {
-        // Sets of defaults look alike: as XML, the section says which this is.
+        // In XML, only the enclosing section distinguishes resource and operation defaults.
         whole = Element::new(kind.section()).with_child(whole);
         text::prepend(&mut whole, &text::comments_in(set));
         whole.for_each_mut(&mut |element| {
@@ -241,7 +241,7 @@ fn nvpair(pair: &Element, set_id: &str) -> String {
     }
 }
 
-/// `params a=1 b=2` and its like, with `$id=` and rules when needed.
+/// Renders a list such as `params a=1 b=2`, with `$id=` and rules if needed.
 fn attr_list(set: &Element, keyword: &str, generated_id: &str) -> Option<String> {
     if let Some(reference) = set.get("id-ref") {
         return Some(format!("{keyword} $id-ref={reference}"));
@@ -282,7 +282,7 @@ fn set_id(owner: &str, name: &str, earlier: usize) -> String {
     }
 }
 
-/// The attribute lists of an element in its order.
+/// Renders an element's attribute lists in document order.
 fn attr_lists(element: &Element, parts: &mut Vec<String>) -> Option<()> {
     for (at, child) in element.children().enumerate() {
         if keyword_of(child.name()).is_some() {

@@ -1,4 +1,4 @@
-//! What the cluster would do, told by `crm_simulate`: for `ptest`, `cibstatus` and `history`.
+//! Runs `crm_simulate` for `ptest`, `cibstatus` and `history`.
 
 use corosync_conf::scratch::Scratch;
 use xml::Element;
@@ -8,17 +8,14 @@ use crate::programs;
 /// How far a simulation goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Depth {
-    /// What would be done.
+    /// Show the planned actions.
     Plan,
-    /// And what came of it.
+    /// Also show the resulting status.
     Execution,
 }
 
-/// Shows what a document leads to. `words` are those behind the command: `scores`, `utilization`,
-/// `v…`; `nograph` and `actions` are taken, since there is no window that a graph could open in.
-///
-/// # Errors
-/// A word that is none, or no room for the document.
+/// Runs the scheduler on a document. `words` are the command's options: `scores`, `utilization` and
+/// `v…`. `nograph` and `actions` are accepted and ignored, since no graph is displayed.
 pub(crate) fn document(cib: &Element, depth: Depth, words: &[String]) -> Result<bool, String> {
     let text = cib.to_pretty();
     let file = Scratch::new(&std::env::temp_dir(), "crm-simulate", text.as_bytes())
@@ -26,10 +23,7 @@ pub(crate) fn document(cib: &Element, depth: Depth, words: &[String]) -> Result<
     input(&file.path().to_string_lossy(), depth, words)
 }
 
-/// As [`document`], for one in a file.
-///
-/// # Errors
-/// A word that is none.
+/// Like [`document`], for a CIB in a file.
 pub(crate) fn input(path: &str, depth: Depth, words: &[String]) -> Result<bool, String> {
     let depth = if depth == Depth::Plan { "-R" } else { "-S" };
     let mut line = vec!["crm_simulate", "-x", path, depth];

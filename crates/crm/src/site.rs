@@ -1,10 +1,10 @@
-//! The level `site`: tickets of clusters at several places. Source: `spec/crmsh-more.md` §4.7.
+//! The `site` level: manages the tickets of geo clusters. Source: `spec/crmsh-more.md` §4.7.
 
 use crate::programs;
 use crate::say;
 use crate::verdict::Verdict;
 
-/// `ticket DEED TICKET`. What may start resources at two places at once wants `force`.
+/// `ticket ACTION TICKET`. Actions that could start resources at two sites require `force`.
 pub(crate) fn run(args: &[String], force: bool) -> Verdict {
     let [deed, ticket] = args else { return crate::usage("site", "ticket") };
     let deed: &[&str] = match deed.as_str() {

@@ -1,6 +1,5 @@
-//! Words that the cluster would never read: options, meta-attributes and operations that do not
-//! exist, mostly misspelt ones, and values that mean nothing. They are stored all the same; the user
-//! hears of them.
+//! Warns about unknown (usually misspelt) options, meta-attributes and operations, and about
+//! invalid values. They are stored anyway.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +8,7 @@ use xml::Element;
 
 use crate::grammar::DefaultsKind;
 
-/// Names that are in use without being options of this or any version's tables.
+/// Names in common use that are not in the settings tables.
 const ALSO: &[&str] = &[
     "last-lrm-refresh",
     "master-max",
@@ -19,7 +18,7 @@ const ALSO: &[&str] = &[
     "resource-failure-stickiness",
 ];
 
-/// Operations that the cluster itself asks for.
+/// Operations that the cluster itself runs.
 const OPERATIONS: &[&str] = &[
     "start",
     "stop",
@@ -39,14 +38,14 @@ const OPERATIONS: &[&str] = &[
     "status",
 ];
 
-/// Warnings about what `now` has and `before` had not.
+/// Warnings for the problems in `now` that are not in `before`.
 pub(crate) fn unknown_names(before: Option<&Element>, now: &Element) -> Vec<String> {
     let old: BTreeSet<Finding> = before.into_iter().flat_map(findings).collect();
     let new = findings(now).into_iter().filter(|finding| !old.contains(finding));
     new.map(|finding| finding.to_string()).collect()
 }
 
-/// A word that means nothing, and where it stands.
+/// An unknown name or invalid value, and the object that has it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Finding {
     owner: String,
@@ -59,7 +58,7 @@ struct Finding {
 enum What {
     Attribute,
     Operation,
-    /// The word is known; this value of it is not. `None`: it has none.
+    /// The invalid value (`None` if missing), and a description of the valid ones.
     Value(Option<String>, String),
 }
 
@@ -94,7 +93,7 @@ fn findings(configuration: &Element) -> Vec<Finding> {
             DefaultsKind::Operations => &[OPERATION],
         };
         for set in configuration.child(kind.section()).into_iter().flat_map(Element::children) {
-            // Agents keep options of their own in sets of their own.
+            // Some agents store private properties in separate sets.
             if kind == DefaultsKind::Property && set.id() != Some(kind.default_id()) {
                 continue;
             }
@@ -105,7 +104,7 @@ fn findings(configuration: &Element) -> Vec<Finding> {
         let tables: &[&'static [Setting]] = match element.name() {
             "primitive" | "template" => &[PRIMITIVE],
             "group" => &[PRIMITIVE, GROUP],
-            // Their own, and those of the resource in them.
+            // These also accept the meta-attributes of the resource that they contain.
             "clone" | "master" | "bundle" => &[PRIMITIVE, GROUP, CLONE],
             _ => continue,
         };
@@ -132,7 +131,7 @@ fn attributes(owner: &str, set: &Element, tables: &[&'static [Setting]], found: 
             });
         }
     }
-    // The cluster's own check names the values of its options.
+    // The scheduler's verification already reports invalid values of cluster options.
     if tables.iter().any(|table| std::ptr::eq(*table, CLUSTER)) {
         return;
     }
@@ -143,14 +142,14 @@ fn attributes(owner: &str, set: &Element, tables: &[&'static [Setting]], found: 
     }
 }
 
-/// A value that a setting does not understand.
+/// Returns a finding if the value is missing or invalid for the setting.
 fn value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding> {
     let is_understood = |value: &str| match setting.kind {
-        // `1h30m` would be an hour.
+        // Be strict: the cluster would read `1h30m` as one hour.
         Kind::Duration | Kind::Timeout => {
             base::interval::parse(value).is_ok() || value.starts_with('P') && setting.accepts(value)
         }
-        // The former names of roles.
+        // Also accept the legacy role names.
         Kind::Select(roles) if roles.contains(&"Promoted") => {
             setting.accepts(value) || ["master", "slave"].contains(&&*value.to_ascii_lowercase())
         }
@@ -175,7 +174,7 @@ fn value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding>
 
 fn operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
     let name = op.get("name").unwrap_or("");
-    // Agents have operations of their own: only what looks like one of the cluster's is meant.
+    // Agents may define custom operations, so warn only about near matches of standard ones.
     if !OPERATIONS.contains(&name)
         && let Some(nearest) = nearest(name, OPERATIONS.iter().copied())
     {
@@ -188,7 +187,7 @@ fn operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
             found.extend(value(&format!("{owner}: op {name}"), setting, Some(text)));
         }
     }
-    // What is no attribute of an operation becomes a parameter of the agent.
+    // A misspelt operation attribute ends up as a parameter of the agent.
     let pairs = op.children_named("instance_attributes").flat_map(Element::children);
     for name in pairs.filter_map(|pair| pair.get("name")) {
         if let Some(nearest) = nearest(name, OPERATION.iter().map(|setting| setting.name)) {
@@ -199,12 +198,12 @@ fn operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
     }
 }
 
-/// The known word that somebody who typed `word` most likely meant.
+/// The known word closest to `word`, if any is close enough.
 pub(crate) fn nearest(
     word: &str,
     known: impl Iterator<Item = &'static str>,
 ) -> Option<&'static str> {
-    // A third of the letters may be wrong, but three at most.
+    // Allow one edit per three characters, up to three edits.
     let limit = (word.chars().count() / 3).min(3);
     known
         .map(|known| (strsim::osa_distance(word, known), known))
@@ -258,7 +257,7 @@ mod tests {
                 "a: op monitr: unknown attribute 'timout'; did you mean 'timeout'?",
             ]
         );
-        // What was there before was said when it came in.
+        // Warnings are not repeated for unchanged settings.
         assert_eq!(unknown_names(Some(&bad), &bad), [""; 0]);
     }
 

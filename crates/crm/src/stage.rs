@@ -1,5 +1,5 @@
-//! The level `cibstatus`: what if? A made-up state of nodes, operations, quorum and tickets, which
-//! simulations begin with. Nothing of it reaches the cluster.
+//! The `cibstatus` level: edits a simulated status of nodes, operations, quorum and tickets, as
+//! input for simulations. It never changes the cluster.
 //! Source: `spec/crmsh-more.md` §4.2.
 
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::say;
 use crate::simulate::{self, Depth};
 use crate::verdict::Verdict;
 
-/// The state, once it is looked at.
+/// The simulated status, loaded on first use.
 #[derive(Debug, Default)]
 pub struct Stage {
     scene: Option<Scene>,
@@ -23,15 +23,15 @@ pub struct Stage {
 
 #[derive(Debug)]
 struct Scene {
-    /// A document of which only the state counts.
+    /// The CIB that holds the status.
     cib: Arc<Element>,
     /// Where it came from: `live`, `shadow:NAME` or a file.
     origin: String,
-    /// What was made up, a line each.
+    /// One line of description per change.
     changes: Vec<String>,
 }
 
-/// What an operation may end with, beside numbers.
+/// Names accepted for an agent's exit status.
 const EXITS: &[(&str, i32)] = &[
     ("success", 0),
     ("ok", 0),
@@ -49,7 +49,7 @@ const EXITS: &[(&str, i32)] = &[
     ("failed_promoted", 9),
 ];
 
-/// What became of the attempt, beside numbers.
+/// Names accepted for an operation's execution status.
 const STATES: &[(&str, i32)] = &[
     ("pending", -1),
     ("done", 0),
@@ -72,7 +72,7 @@ impl Scene {
         Scene { cib: Arc::new(cib), origin: origin.to_owned(), changes: Vec::new() }
     }
 
-    /// The state that commands see.
+    /// Loads the status of the CIB in use.
     fn in_use() -> Result<Scene, String> {
         let origin = source::shadow().map_or("live".to_owned(), |name| format!("shadow:{name}"));
         Ok(Scene::new(live::read()?, &origin))
@@ -110,7 +110,7 @@ impl Scene {
         Err(format!("there is no node {name} (nodes: {})", names.join(" ")))
     }
 
-    /// `OP RSC EXIT [STATUS] [NODE]`: an operation that ended so.
+    /// `OP RSC EXIT [STATUS] [NODE]`: injects an operation result.
     fn operation(&mut self, words: &[&str]) -> Result<(), String> {
         let [operation, resource, exit, more @ ..] = words else {
             return Err("expected an operation, a resource and an exit status".into());
@@ -166,7 +166,7 @@ fn only_monitor(resource: &Element) -> Result<u32, String> {
     }
 }
 
-/// Says that the last attempt of an operation did not end as it should.
+/// Sets the execution status of a recorded operation.
 fn set_state(cib: &mut Element, node: &str, key: &str, state: i32) {
     let Some(status) = cib.child_mut("status") else { return };
     for of_node in status.children_mut().filter(|child| child.get("uname") == Some(node)) {
@@ -183,12 +183,12 @@ fn set_state(cib: &mut Element, node: &str, key: &str, state: i32) {
 }
 
 impl Stage {
-    /// Another CIB is in use: its state counts.
+    /// Discards the simulated status, for when the CIB in use changes.
     pub fn forget(&mut self) {
         self.scene = None;
     }
 
-    /// A configuration with the state that was made up, if one was.
+    /// A copy of `configuration` with the simulated status, if there is one.
     pub fn with(&self, configuration: &Element) -> Element {
         let mut cib = configuration.clone();
         if let Some(scene) = &self.scene {
@@ -209,7 +209,7 @@ impl Stage {
         Ok(self.scene.insert(scene))
     }
 
-    /// Runs a command; `configuration` is the one under edit, if there is one.
+    /// Runs a command. `configuration` is the edited CIB, if a session is open.
     pub fn run(&mut self, name: &str, args: &[String], configuration: Option<&Element>) -> Verdict {
         match self.command(name, args, configuration) {
             Ok(Some(well)) => Verdict::of(well),
@@ -221,7 +221,6 @@ impl Stage {
         }
     }
 
-    /// `None`: these are no words for it.
     fn command(
         &mut self,
         name: &str,
@@ -289,7 +288,7 @@ impl Stage {
         Ok(Some(true))
     }
 
-    /// Writes the made-up state; never to the cluster.
+    /// Saves the simulated status to a file or shadow CIB.
     fn save(&mut self, to: Option<&str>) -> Result<(), String> {
         let scene = self.scene()?;
         if scene.changes.is_empty() {

@@ -8,7 +8,7 @@ use crate::programs;
 use crate::say;
 use crate::verdict::Verdict;
 
-/// In which form the status is wanted.
+/// The output format.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Form {
     Text,
@@ -17,12 +17,12 @@ enum Form {
     OneLine,
 }
 
-/// What a word of the command means.
+/// The effect of an argument of `status`.
 #[derive(Clone, Copy)]
 enum Word {
     Form(Form),
     Show(fn(&mut Show)),
-    /// What the scheduler finds is said, too.
+    /// Also print the scheduler's messages.
     Verbose,
 }
 
@@ -33,7 +33,7 @@ const STATUS: &[(&str, Word)] = &[
     ("timing", Word::Show(timing)),
     ("failcounts", Word::Show(|show| add(show, Sections::FAILCOUNTS))),
     ("verbose", Word::Verbose),
-    // There is nothing in a status that the quiet would miss.
+    // Accepted for compatibility; has no effect.
     ("quiet", Word::Show(|_| {})),
     ("html", Word::Form(Form::Html)),
     ("xml", Word::Form(Form::Xml)),
@@ -85,7 +85,7 @@ pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
     };
     let form = words.iter().rev().find_map(form).unwrap_or(Form::Text);
     let mut show = if form == Form::Xml { Show::everything() } else { Show::default() };
-    // Who asks for something in particular gets that, and what is stopped if he asks for it.
+    // Text output with arguments lists inactive resources only on request.
     show.inactive = words.is_empty() || form != Form::Text;
     for word in &words {
         if let Word::Show(change) = word {
@@ -96,7 +96,7 @@ pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
     Verdict::of(print(form, &show))
 }
 
-/// Prints the state as text; `false` when nobody tells it.
+/// Prints the status as text. Returns `false` if the cluster is unreachable.
 pub(crate) fn print_text(show: &Show) -> bool {
     print(Form::Text, show)
 }

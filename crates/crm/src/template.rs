@@ -1,5 +1,6 @@
-//! The level `configure template`: forms with a few values to fill in, from which a configuration is
-//! made. Source: `spec/crmsh-more.md` §4.6, and what crmsh makes of its templates.
+//! The `configure template` level. Templates are combined into a form, in which the user fills in
+//! values to generate a configuration. Source: `spec/crmsh-more.md` §4.6, and crmsh's observed
+//! behaviour.
 
 mod form;
 
@@ -21,7 +22,7 @@ const OWN: &[(&str, &str)] = &[
     ("virtual-ip", include_str!("../templates/virtual-ip")),
 ];
 
-/// Where crmsh has its own.
+/// The directory of crmsh's templates.
 const OTHERS: &str = "/usr/share/crmsh/templates";
 
 /// Where forms are kept.
@@ -62,7 +63,7 @@ fn read(name: &str) -> Result<String, String> {
     })
 }
 
-/// Runs a command; `current` is the form that is worked on.
+/// Runs a command. `current` is the selected form.
 pub(crate) fn run(
     current: &mut Option<String>,
     session: &mut Session,
@@ -132,7 +133,7 @@ fn list(only: Option<&str>) -> Result<(), String> {
 fn new(name: &str, words: &[&str]) -> Result<(), String> {
     let split = words.iter().position(|word| *word == "params").unwrap_or(words.len());
     let (templates, params) = (&words[..split], words.get(split + 1..).unwrap_or(&[]));
-    // One word is a template, and the form has its name.
+    // With a single argument, the form is named after its template.
     let templates = if templates.is_empty() { &[name] } else { templates };
     let file = file(name)?;
     if file.exists() {
@@ -154,7 +155,7 @@ fn new(name: &str, words: &[&str]) -> Result<(), String> {
     std::fs::write(&file, text).map_err(named)
 }
 
-/// A template, behind those that it depends on.
+/// Appends a template to `parts`, after its dependencies.
 fn pull(name: &str, parts: &mut Vec<(String, String)>) -> Result<(), String> {
     if parts.iter().any(|(known, _)| known == name) {
         return Ok(());
@@ -162,7 +163,7 @@ fn pull(name: &str, parts: &mut Vec<(String, String)>) -> Result<(), String> {
     let text = template(name)
         .ok_or_else(|| format!("there is no template {name}; `list templates` has them"))?;
     say::info(&format!("pulling in template {name}"));
-    // Known before it is whole: two that depend on each other are pulled in once.
+    // Add it before recursing, so that circular dependencies terminate.
     parts.push((name.to_owned(), text.clone()));
     for line in text.lines().filter_map(|line| line.strip_prefix("%depends_on")) {
         for other in line.split_whitespace() {

@@ -1,15 +1,12 @@
-//! A text of definitions, as files and editors have it: lines that go on behind `\`, and comments,
-//! which belong to the definition below them.
+//! Parses multi-line configuration text. A trailing `\` continues a line, and comments belong to
+//! the following definition.
 
 use xml::{Element, Node};
 
 use crate::grammar::{self, Definition, World};
 use crate::words;
 
-/// Reads all definitions of a text.
-///
-/// # Errors
-/// All mistakes, each in a line that begins with the number of its own.
+/// Parses all definitions. The error lists every syntax error, each prefixed with its line number.
 pub(crate) fn definitions(text: &str, world: &dyn World) -> Result<Vec<Definition>, String> {
     let mut definitions = Vec::new();
     let mut mistakes: Vec<String> = Vec::new();
@@ -19,7 +16,7 @@ pub(crate) fn definitions(text: &str, world: &dyn World) -> Result<Vec<Definitio
     // Some editors begin a file with a byte-order mark.
     for (n, line) in lines(text.trim_start_matches('\u{feff}')).enumerate() {
         if ends_a_script(line) {
-            // A text of definitions is committed as a whole.
+            // Ignore the command, since the definitions are committed together.
             pending.truncate(pending.trim_end().len());
             if pending.is_empty() {
                 continue;
@@ -54,18 +51,18 @@ pub(crate) fn definitions(text: &str, world: &dyn World) -> Result<Vec<Definitio
     if mistakes.is_empty() { Ok(definitions) } else { Err(mistakes.join("\n")) }
 }
 
-/// The lines of a text, however they end: old Macs have a carriage return alone.
+/// Splits text at LF, CRLF or a bare CR.
 pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
     text.lines().flat_map(|line| line.split('\r'))
 }
 
-/// Whether a line is only there to end a script for the shell. Guides have a `\\` before it now and
-/// then, which would make the command a part of the definition.
+/// Whether the line is a command that ends a crm script. Some guides have a stray `\` before it,
+/// which would otherwise make it part of the last definition.
 pub(crate) fn ends_a_script(line: &str) -> bool {
     matches!(line.trim(), "commit" | "quit" | "exit" | "bye" | "end" | "up")
 }
 
-/// Reads one whole line. Raw XML keeps its quotes: it is not ours to split.
+/// Parses one logical line. Raw XML is not split, which would remove its quotes.
 fn line_of(line: &str, world: &dyn World) -> Result<Definition, String> {
     let words = match line.split_once(char::is_whitespace) {
         Some((head, rest)) if head.eq_ignore_ascii_case("xml") => {
@@ -76,7 +73,7 @@ fn line_of(line: &str, world: &dyn World) -> Result<Definition, String> {
     grammar::parse(&words, world).map_err(|error| error.to_string())
 }
 
-/// Puts comments into what a line defined, where the CIB keeps them: in front of all else.
+/// Attaches comments to a definition, as the first children of its element.
 pub(crate) fn add_comments(definition: &mut Definition, lines: &[String]) {
     let element = match definition {
         Definition::Object { element, .. } => element,
@@ -90,13 +87,13 @@ pub(crate) fn add_comments(definition: &mut Definition, lines: &[String]) {
     prepend(element, lines);
 }
 
-/// Makes comments of lines, in front of what an element has.
+/// Inserts lines as XML comments before an element's children.
 pub(crate) fn prepend(element: &mut Element, lines: &[String]) {
     let comments = lines.iter().map(|line| Node::Comment(storable(line).into()));
     element.nodes_mut().splice(0..0, comments);
 }
 
-/// XML has no comment with `--` in it or `-` at its end.
+/// An XML comment must not contain `--` or end with `-`.
 fn storable(line: &str) -> String {
     let mut text = line.to_owned();
     while text.contains("--") {
@@ -108,12 +105,12 @@ fn storable(line: &str) -> String {
     text
 }
 
-/// The lines of all comments directly in an element, as `show` has them: each begins with `#`.
+/// The lines of an element's direct comments, each starting with `#`.
 pub(crate) fn comments_in(element: &Element) -> Vec<String> {
     lines_of(element.nodes())
 }
 
-/// The lines of the comments among nodes.
+/// The comment lines in a list of XML nodes.
 pub(crate) fn lines_of(nodes: &[Node]) -> Vec<String> {
     let comments = nodes.iter().filter_map(|node| match node {
         Node::Comment(text) => Some(text.trim()),

@@ -1,6 +1,6 @@
-//! What `crm help TOPIC` tells beside commands: how things are written that many commands take.
+//! General topics for `crm help TOPIC`, such as syntax shared by several commands.
 
-/// A topic: its name, one line about it, the text.
+/// Name, title and text.
 type Topic = (&'static str, &'static str, &'static str);
 
 const TOPICS: &[Topic] = &[
@@ -48,7 +48,7 @@ const TOPICS: &[Topic] = &[
     ),
 ];
 
-/// `help topics`: all of them.
+/// The output of `help topics`.
 pub fn list() -> String {
     let rows = TOPICS.iter().map(|(name, title, _)| format!("\t{name:<24} {title}\n"));
     format!(
@@ -58,7 +58,7 @@ pub fn list() -> String {
     )
 }
 
-/// The text of a topic, however its name is written.
+/// Looks up a topic, ignoring case.
 pub fn text(name: &str) -> Option<String> {
     if name.eq_ignore_ascii_case("topics") {
         return Some(list());

@@ -1,4 +1,4 @@
-//! `resource trace` and `untrace`: an agent writes down every step that it takes.
+//! `resource trace` and `untrace`: make an agent log every command that it runs.
 //! Source: `spec/crmsh-more.md` §3.3.
 
 use base::interval::parse_ms;
@@ -7,10 +7,10 @@ use xml::Element;
 
 use crate::session::Session;
 
-/// What has them write, and where.
+/// The operation parameters that enable tracing and set its directory.
 const SWITCHES: [&str; 2] = ["trace_ra", "trace_dir"];
 
-/// What the words behind the resource mean: they are told apart by their form.
+/// The optional arguments after the resource. Each is recognised by its first character.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Which<'a> {
     operation: Option<&'a str>,
@@ -33,7 +33,7 @@ fn which<'a>(words: &[&'a str]) -> Option<Which<'a>> {
     Some(which)
 }
 
-/// `probe` is a monitor that runs once.
+/// The selected operation and interval. `probe` means a monitor with interval 0.
 fn meant<'a>(which: &Which<'a>) -> (Option<&'a str>, Option<&'a str>) {
     match which.operation {
         Some("probe") => (Some("monitor"), Some("0")),
@@ -55,10 +55,7 @@ fn primitive<'a>(session: &'a Session, id: &str) -> Result<&'a Element, String> 
     }
 }
 
-/// Switches tracing on; what there is to tell. `None`: these are no words for it.
-///
-/// # Errors
-/// There is no such resource or operation.
+/// Enables tracing. Returns the messages to print, or `None` for invalid arguments.
 pub(crate) fn trace(
     session: &mut Session,
     id: &str,
@@ -124,10 +121,7 @@ pub(crate) fn trace(
     Ok(Some(told))
 }
 
-/// Switches tracing off; what there is to tell. `None`: these are no words for it.
-///
-/// # Errors
-/// There is no such resource.
+/// Disables tracing. Returns the messages to print, or `None` for invalid arguments.
 pub(crate) fn untrace(
     session: &mut Session,
     id: &str,
@@ -146,7 +140,7 @@ pub(crate) fn untrace(
                 }
                 op.retain_children(|set| !set.is_leaf() || set.has("id-ref"));
             }
-            // An operation that says nothing was only there to be traced.
+            // An operation without any settings was only added for tracing.
             let is_bare = |op: &Element| {
                 op.is_leaf()
                     && parse_ms(op.get("interval").unwrap_or("0")) == Ok(0)

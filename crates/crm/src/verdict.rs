@@ -1,23 +1,21 @@
-//! How commands of the shell end.
+//! The result of a shell command.
 
-/// How a command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// Well.
     Done,
-    /// Badly, and the user was told why.
+    /// The command failed and has printed the reason.
     Failed,
-    /// As `Failed`, by words that the command does not take; a status of its own.
+    /// Like `Failed`, for invalid options. The exit status is 2.
     Misused,
-    /// The shell is to end.
+    /// The user asked to exit.
     Quit {
-        /// Whether what was pending is where the user wants it.
+        /// False if committing the pending changes failed.
         well: bool,
     },
 }
 
 impl Verdict {
-    /// Done if `ok`.
+    /// `Done` if `ok`, otherwise `Failed`.
     pub fn of(ok: bool) -> Verdict {
         if ok { Verdict::Done } else { Verdict::Failed }
     }

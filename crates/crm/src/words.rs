@@ -1,5 +1,4 @@
-//! A line of the crm language to words, split as a POSIX shell splits (`spec/crmsh.md` §4.1), and
-//! back: quoting a word so that it is read as the same word again.
+//! Splits lines into words and quotes words, following POSIX shell rules (`spec/crmsh.md` §4.1).
 
 /// Why a line cannot be split.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -7,7 +6,7 @@ pub enum SplitError {
     /// A quote was opened and never closed.
     #[error("No closing quotation")]
     OpenQuote,
-    /// The line ends behind a backslash.
+    /// The line ends with a backslash.
     #[error("No escaped character")]
     OpenEscape,
 }
@@ -55,8 +54,8 @@ pub fn split(line: &str) -> Result<Vec<String>, SplitError> {
     Ok(words)
 }
 
-/// Takes the quotes off an argument that has its own around all of its value (`ip="10.0.0.1"`):
-/// programs call the shell with what people would type.
+/// Removes literal quotes around an argument or its value (`ip="10.0.0.1"`). Configuration
+/// management tools pass such arguments without a shell to remove the quotes.
 pub fn unquote(word: &mut String) {
     let at = word.find('=').map_or(0, |at| at + 1);
     for at in [at, 0] {

@@ -1,5 +1,5 @@
-//! `crm cluster crash_test`: whether something can be broken, what is to be seen then, and what came of
-//! it. Pure, but for [`run`], which does it.
+//! `crm cluster crash_test`: injects a fault and checks that the cluster recovers. This module has
+//! the preconditions and the evaluation; [`run`] does the I/O.
 //!
 //! Source: `spec/crmsh.md` §10.3.
 
@@ -11,23 +11,22 @@ use std::time::Duration;
 
 use super::options::{Blow, Daemon};
 
-/// What a loss takes beyond the time for fencing: the ring misses the node, and the rest decides.
+/// Time allowed, on top of the fencing timeout, to detect the failure and decide to fence.
 const NOTICE: Duration = Duration::from_secs(30);
 
 /// The cluster before the test.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Cluster {
-    /// This node.
     here: String,
-    /// Its nodes, and whether each is online.
+    /// The name of each node, and whether it is online.
     nodes: Vec<(String, bool)>,
-    /// Nodes that fail are to be fenced.
+    /// The `stonith-enabled` cluster option.
     wants_fencing: bool,
-    /// There is a device for it, or a watchdog.
+    /// Whether a fence device or a watchdog is configured.
     has_device: bool,
     /// `reboot` or `off`.
     action: String,
-    /// What a fencing may take.
+    /// The fencing timeout.
     timeout: Duration,
 }
 
@@ -37,7 +36,7 @@ impl Cluster {
     }
 }
 
-/// Whether the test would say something. `process` is that of the daemon to kill.
+/// Checks the test's preconditions. `process` is the PID of the daemon to kill.
 fn check(blow: &Blow, cluster: &Cluster, process: Option<u32>) -> Result<(), String> {
     let here = &cluster.here;
     if cluster.is_online(here) != Some(true) {
@@ -71,7 +70,6 @@ fn check(blow: &Blow, cluster: &Cluster, process: Option<u32>) -> Result<(), Str
     }
 }
 
-/// What a test is called.
 fn title(blow: &Blow) -> String {
     match blow {
         Blow::Kill(daemon) => format!("Force kill {}", daemon.process()),
@@ -80,7 +78,7 @@ fn title(blow: &Blow) -> String {
     }
 }
 
-/// What a sound cluster does.
+/// Describes how a healthy cluster reacts to the fault.
 fn expected(blow: &Blow, again_and_again: bool) -> String {
     match blow {
         Blow::Kill(_) if again_and_again => "This node fenced".into(),
@@ -94,29 +92,28 @@ fn expected(blow: &Blow, again_and_again: bool) -> String {
     }
 }
 
-/// What is seen after the blow.
+/// The state observed in one poll after the fault.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Sight {
-    /// The daemon's process.
+    /// The daemon's PID.
     process: Option<u32>,
-    /// This node is online.
+    /// Whether the local node is online.
     is_online: bool,
-    /// A node that was fenced since.
+    /// A node that was fenced since the fault.
     fenced: Option<String>,
 }
 
-/// What is to be done next.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Step {
-    /// Look again in a moment.
+    /// Poll again.
     Wait,
-    /// Kill the daemon, which has come back.
+    /// The daemon has restarted; kill it again.
     KillAgain,
-    /// The test is over: how it ended.
+    /// The test has ended with this message.
     End(Result<String, String>),
 }
 
-/// A test under way.
+/// The state of a running test.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Watch {
     blow: Blow,
@@ -124,13 +121,13 @@ struct Watch {
     /// The process that was killed last.
     killed: Option<u32>,
     kills: u32,
-    /// When a new process was first seen.
+    /// The PID of the restarted daemon, and when it was first seen.
     restarted: Option<(u32, Duration)>,
     limit: Duration,
 }
 
 impl Watch {
-    /// `process` is the daemon's that is killed.
+    /// `process` is the PID of the daemon to kill.
     fn new(blow: &Blow, again_and_again: bool, cluster: &Cluster, process: Option<u32>) -> Watch {
         Watch {
             blow: blow.clone(),
@@ -142,7 +139,7 @@ impl Watch {
         }
     }
 
-    /// Judges what is seen so long after the blow.
+    /// Evaluates an observation. `after` is the time since the fault.
     fn see(&mut self, after: Duration, sight: &Sight) -> Step {
         if let Some(node) = &sight.fenced {
             return Step::End(Ok(format!("Node \"{node}\" was fenced after {}", seconds(after))));
@@ -170,7 +167,7 @@ impl Watch {
         if is_over { Step::End(Err(self.disappointment())) } else { Step::Wait }
     }
 
-    /// What a sound cluster would have done.
+    /// The error message for a cluster that did not recover in time.
     fn disappointment(&self) -> String {
         let limit = seconds(self.limit);
         match (&self.blow, self.restarted) {
@@ -200,7 +197,7 @@ impl Watch {
     }
 }
 
-/// Tenths are enough.
+/// Formats a duration in seconds, with one decimal.
 fn seconds(time: Duration) -> String {
     format!("{:.1} s", time.as_secs_f64())
 }
@@ -255,7 +252,7 @@ mod tests {
     #[test]
     fn a_daemon_is_back_when_its_node_is() {
         let mut watch = Watch::new(&CORE, false, &cluster(), Some(7));
-        // The old process is still being taken away.
+        // The killed process has not exited yet.
         assert_eq!(at(&mut watch, 1, &sight(7, true)), Step::Wait);
         assert_eq!(at(&mut watch, 2, &Sight::default()), Step::Wait);
         assert_eq!(at(&mut watch, 13, &sight(8, false)), Step::Wait);

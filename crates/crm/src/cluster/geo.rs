@@ -1,5 +1,5 @@
-//! `crm cluster geo_init`, `geo_join` and `geo_init_arbitrator`: clusters at several places, of which
-//! booth grants each ticket to one.
+//! `crm cluster geo_init`, `geo_join` and `geo_init_arbitrator`: set up geo clusters, in which
+//! booth grants each ticket to one site.
 
 use std::io::IsTerminal as _;
 use std::net::IpAddr;
@@ -23,15 +23,16 @@ use crate::verdict::Verdict;
 
 /// The agent that runs booth in a cluster.
 const AGENT: &str = "ocf:pacemaker:booth-site";
-/// What they are called, as crmsh calls them.
+/// The id of booth's resource group, as in crmsh.
 const GROUP: &str = "g-booth";
-/// Prints both files behind what login scripts may have said: neither the first nor that has a NUL.
+/// Prints `booth.conf` and the key, each preceded by a NUL. This separates them from any output of
+/// login scripts; only the key can itself contain NULs.
 const SEND: &str = "if ! [ -e /etc/booth/booth.conf ]; then \
                     echo 'it has no /etc/booth/booth.conf: crm cluster geo_init makes it' >&2; \
                     exit 1; fi; printf '\\0'; cat /etc/booth/booth.conf && printf '\\0' && \
                     if [ -e /etc/booth/authkey ]; then cat /etc/booth/authkey; fi";
 
-/// `geo_init`. `Err` is about the command line.
+/// `geo_init`. The outer `Err` is a usage error.
 pub(super) fn init(wish: &Wish) -> Result<Result<(), String>, String> {
     no_words(wish)?;
     let sites = sites(wish)?;
@@ -82,7 +83,7 @@ fn starts_with() {
     say::info(&format!("`crm resource start {GROUP}` starts booth in this cluster"));
 }
 
-/// `geo_join`. `Err` is about the command line.
+/// `geo_join`. The outer `Err` is a usage error.
 pub(super) fn join(wish: &Wish) -> Result<Result<(), String>, String> {
     no_words(wish)?;
     let host = host(wish)?;
@@ -102,7 +103,7 @@ fn take_part(wish: &Wish, host: &str, sites: &[Site]) -> Result<(), String> {
     Ok(())
 }
 
-/// `geo_init_arbitrator`. `Err` is about the command line.
+/// `geo_init_arbitrator`. The outer `Err` is a usage error.
 pub(super) fn arbitrate(wish: &Wish) -> Result<Result<(), String>, String> {
     no_words(wish)?;
     let host = host(wish)?;
@@ -136,8 +137,7 @@ fn host(wish: &Wish) -> Result<&str, String> {
     Ok(host)
 }
 
-/// What has to be there before anything is changed: booth, a running cluster, and its own name among
-/// the sites.
+/// Checks that booth is installed, and that the cluster is running and is one of `sites`.
 fn look(sites: &[Site]) -> Result<(Shell, &Site), String> {
     here::check_installed()?;
     let mut shell = Shell::new(Options::default(), false);
@@ -153,7 +153,7 @@ fn look(sites: &[Site]) -> Result<(Shell, &Site), String> {
     Ok((shell, own))
 }
 
-/// The name that rules know.
+/// The name that `#cluster-name` evaluates to in rules.
 fn cluster_name(cib: &Element) -> Option<String> {
     Values::of(cib, |_| true).find(&settings::CLUSTER_NAME)
 }
@@ -169,7 +169,7 @@ fn own_site<'a>(sites: &'a [Site], name: Option<&str>) -> Result<&'a Site, Strin
     })
 }
 
-/// Asks before anything that is there is replaced.
+/// Asks for confirmation before existing files or resources are replaced.
 fn may_overwrite(wish: &Wish, cib: Option<&Element>) -> Result<(), String> {
     let mut there = here::present();
     let resources = cib.and_then(|cib| cib.at(&["configuration", "resources"]));
@@ -188,7 +188,7 @@ fn may_overwrite(wish: &Wish, cib: Option<&Element>) -> Result<(), String> {
     ))
 }
 
-/// Takes the files of a machine that has them.
+/// Fetches booth's configuration and key from `host`.
 fn fetch(host: &str) -> Result<(Files, Members), String> {
     let asks =
         if std::io::stdin().is_terminal() { " - This may prompt for a password" } else { "" };
@@ -204,7 +204,7 @@ fn fetch(host: &str) -> Result<(Files, Members), String> {
     received(&bytes).map_err(|why| format!("{host}: {why}"))
 }
 
-/// Reads what [`SEND`] prints.
+/// Parses the output of [`SEND`].
 fn received(bytes: &[u8]) -> Result<(Files, Members), String> {
     let mut parts = bytes.splitn(3, |byte| *byte == 0).skip(1);
     let (Some(conf), Some(key)) = (parts.next(), parts.next()) else {
@@ -216,7 +216,7 @@ fn received(bytes: &[u8]) -> Result<(Files, Members), String> {
     Ok((Files { conf: conf.to_vec(), key }, members))
 }
 
-/// The resources, in one change.
+/// Creates booth's resources in a single commit.
 fn configure(shell: &mut Shell, sites: &[Site]) -> Result<(), String> {
     say::info("Configure cluster resources for booth");
     let ip = shell.agents.for_addresses();
@@ -228,14 +228,14 @@ fn configure(shell: &mut Shell, sites: &[Site]) -> Result<(), String> {
     let taken = session.take(Scope::Update, definitions);
     live::tell(session);
     taken.map_err(|error| error.to_string())?;
-    // What was there may say the same.
+    // Identical resources may already exist.
     if session.is_changed() && configure::commit(shell, false) != Verdict::Done {
         return Err("the resources were refused, and /etc/booth is as it was".into());
     }
     Ok(())
 }
 
-/// Each cluster has the address of its own name, so that all have the same definitions.
+/// Rules select the address by cluster name, so all sites use the same definitions.
 fn definitions(sites: &[Site], ip: &str) -> String {
     let addresses: String = sites
         .iter()
@@ -249,7 +249,7 @@ fn definitions(sites: &[Site], ip: &str) -> String {
     )
 }
 
-/// Any node of the cluster may have to run booth.
+/// Copies the files to all other nodes, because booth may run on any of them.
 fn spread(files: &Files) {
     let cluster = Nodes::new();
     let others = match cluster.named_or_others(&[]) {

@@ -1,4 +1,4 @@
-//! `crm cluster init`: a cluster of this machine, with the values that crmsh gives to a new one.
+//! `crm cluster init`: creates a one-node cluster on this host, with crmsh's defaults.
 
 use std::process::Command;
 
@@ -14,13 +14,13 @@ use crate::say;
 use crate::shell::{Options, Shell};
 use crate::verdict::Verdict;
 
-/// The name of a cluster that nobody named.
+/// The default cluster name.
 const NAME: &str = "hacluster";
 
-/// A part of the whole that can be asked for alone.
+/// A step of `init` that can be run on its own.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Stage {
-    /// Nothing is left to do: machines join over TLS.
+    /// A crmsh stage that is not needed, because hosts join over TLS.
     Idle,
     Corosync,
     Cluster,
@@ -40,7 +40,7 @@ fn stage(word: &str) -> Result<Stage, String> {
     })
 }
 
-/// Runs it. `Err` is about the command line.
+/// `init`. The outer `Err` is a usage error.
 pub(super) fn run(wish: &Wish) -> Result<Result<(), String>, String> {
     let stage = match &wish.words[..] {
         [] => None,
@@ -82,7 +82,8 @@ fn stopped(stage: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Shows what stands against it; asks whether to go on, where somebody can be asked.
+/// Runs the pre-flight checks and prints the findings. Warnings need confirmation unless `yes` is
+/// set.
 pub(super) fn consider(conf: &str, yes: bool) -> Result<(), String> {
     let troubles = create::troubles(conf)?;
     let worst = troubles.iter().map(|trouble| trouble.level).max();
@@ -109,7 +110,7 @@ fn draft(wish: &Wish) -> Result<Draft, String> {
     if !wish.interfaces.is_empty() || wish.several_links {
         return Ok(draft);
     }
-    // One link, unless somebody asks for more.
+    // Use a single link by default.
     wanted.links = draft.links.iter().take(1).map(|(ip, _)| ip.to_string()).collect();
     create::draft(&wanted).map_err(|error| error.to_string())
 }
@@ -133,7 +134,7 @@ fn all(wish: &Wish) -> Result<(), String> {
     Ok(())
 }
 
-/// Changes of the configuration, each as somebody would type it.
+/// Runs crm command lines, stopping at the first failure.
 fn configure(lines: &[&str], wait: bool) -> Result<(), String> {
     let mut shell = Shell::new(Options { wait, ..Options::default() }, false);
     for line in lines {
@@ -188,7 +189,7 @@ fn defaults(wish: &Wish) -> Result<(), String> {
     configure(&lines, false)
 }
 
-/// The address that was named, or that somebody names now.
+/// The address given with `-A`, or else entered at a prompt.
 fn admin_ip(wish: &Wish) -> Option<String> {
     if wish.admin_ip.is_some() || wish.yes {
         return wish.admin_ip.clone();
@@ -198,7 +199,7 @@ fn admin_ip(wish: &Wish) -> Option<String> {
     }
     say::out("Virtual IP []: ");
     let mut line = String::new();
-    // Who cannot be heard wants none.
+    // Treat a read error as "no address".
     std::io::stdin().read_line(&mut line).ok()?;
     Some(line.trim().to_owned()).filter(|ip| !ip.is_empty())
 }
@@ -218,7 +219,7 @@ fn address(ip: &str) -> Result<(), String> {
     configure(&[&line], true)
 }
 
-/// Has another machine join, over ssh.
+/// Makes another host join, over ssh.
 fn invite(node: &str) -> Result<(), String> {
     nodes::checked(&[node.to_owned()])?;
     let code = create::new_code()?;

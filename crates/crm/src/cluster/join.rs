@@ -15,7 +15,7 @@ use crate::say;
 use crate::shell::{Options, Shell};
 use crate::verdict::Verdict;
 
-/// Runs it. `Err` is about the command line.
+/// `join`. The outer `Err` is a usage error.
 pub(super) fn run(wish: &Wish) -> Result<Result<(), String>, String> {
     match &wish.words[..] {
         [] => {}
@@ -43,7 +43,7 @@ pub(super) fn run(wish: &Wish) -> Result<Result<(), String>, String> {
     Ok(join(&host, wish))
 }
 
-/// A command on another machine; a password can be typed where there is a terminal.
+/// Builds an ssh command. It may prompt for a password if stdin is a terminal.
 pub(super) fn command(host: &str, line: &str) -> Command {
     let mut command = Command::new("ssh");
     let asks = std::io::stdin().is_terminal();
@@ -75,7 +75,7 @@ fn join(host: &str, wish: &Wish) -> Result<(), String> {
             nodes::failure(&output)
         ));
     }
-    // Login scripts may have printed something before.
+    // Skip any output of login scripts.
     let last = output.stdout.lines().next_back().unwrap_or("");
     let (address, code) = last.split_once(' ').unwrap_or((last, ""));
     let code: JoinCode = code.parse().map_err(|error| format!("{host}: {error}"))?;
@@ -84,7 +84,7 @@ fn join(host: &str, wish: &Wish) -> Result<(), String> {
     Ok(())
 }
 
-/// `remove`. `Err` is about the command line.
+/// `remove`. The outer `Err` is a usage error.
 pub(super) fn remove(wish: &Wish) -> Result<Result<(), String>, String> {
     let here = crate::local_node();
     if wish.words.is_empty() {
@@ -120,7 +120,6 @@ fn remove_one(node: &str, here: &str, wish: &Wish) -> Result<(), String> {
     setup::remove::take_out(node, wish.force).map(drop)
 }
 
-/// `rename`.
 pub(super) fn rename(name: &str) -> Result<(), String> {
     setup::rename::rename(name)?;
     let mut shell = Shell::new(Options::default(), false);

@@ -1,4 +1,4 @@
-//! `alert ID PATH …`: a program that hears of events, what it wants to hear, and who is told.
+//! Parses `alert ID PATH …`: an alert agent with its event filter and recipients.
 
 use xml::Element;
 
@@ -44,7 +44,7 @@ fn attributes(cursor: &mut Cursor<'_>) -> Result<Option<Element>, SyntaxError> {
     })
 }
 
-/// What stands behind `select`: kinds of events, and the names of attributes in braces.
+/// Parses the arguments of `select`: event types, and attribute names in braces.
 fn events(cursor: &mut Cursor<'_>, id: &str, select: &mut Element) -> Result<(), SyntaxError> {
     let mut any = false;
     loop {
@@ -72,7 +72,7 @@ fn events(cursor: &mut Cursor<'_>, id: &str, select: &mut Element) -> Result<(),
     }
 }
 
-/// A recipient, in braces or not.
+/// Parses a recipient, optionally enclosed in braces.
 fn recipient(cursor: &mut Cursor<'_>, id: String) -> Result<Element, SyntaxError> {
     let in_braces = cursor.eat("{");
     let value = cursor.expect("a recipient behind `to`")?;

@@ -1,4 +1,4 @@
-//! Attribute lists: `params`, `meta`, `utilization`, `attributes` and their like.
+//! Parses attribute lists such as `params`, `meta`, `utilization` and `attributes`.
 
 use xml::Element;
 
@@ -6,7 +6,7 @@ use super::rule;
 use super::score::{TypedScore, parse_score};
 use super::{Cursor, SyntaxError};
 
-/// Words that end a list of attributes where they stand without a value.
+/// Words that end an attribute list unless they are followed by `=`.
 const KEYWORDS: &[&str] = &[
     "and",
     "attributes",
@@ -29,9 +29,8 @@ const KEYWORDS: &[&str] = &[
     "utilization",
 ];
 
-/// Reads what follows `params` or its like into an element `tag`: an optional `$id=` or
-/// `$id-ref=`, an optional score, rules, pairs, names without a value. Stops at the first word that
-/// is none of these; there may be nothing.
+/// Parses a possibly empty list into an element named `tag`: an optional `$id=` or `$id-ref=`, an
+/// optional score, rules, pairs, and names without a value. Stops at any other word.
 pub fn attr_list(cursor: &mut Cursor<'_>, tag: &str) -> Result<Element, SyntaxError> {
     let mut set = Element::new(tag);
     if let Some(id) = cursor.eat_prefix(&["$id-ref="]) {
@@ -69,7 +68,7 @@ fn is_bare_name(word: &str) -> bool {
         && !KEYWORDS.iter().any(|keyword| word.eq_ignore_ascii_case(keyword))
 }
 
-/// Reads one `name=value`, `$id:name=value` or `@id[:name]`, if the word ahead is one.
+/// Consumes the next word if it is `name=value`, `$id:name=value` or `@id[:name]`.
 pub fn nvpair(cursor: &mut Cursor<'_>) -> Result<Option<Element>, SyntaxError> {
     let Some(word) = cursor.peek() else { return Ok(None) };
     if let Some(reference) = word.strip_prefix('@').filter(|rest| !rest.is_empty()) {
@@ -103,14 +102,14 @@ pub fn nvpair(cursor: &mut Cursor<'_>) -> Result<Option<Element>, SyntaxError> {
     Ok(Some(pair))
 }
 
-/// Whether the word ahead begins an attribute list that has no keyword of its own.
+/// Whether the next word starts an attribute list whose keyword was omitted.
 pub fn starts_implicit_list(cursor: &Cursor<'_>) -> bool {
     cursor.peek().is_some_and(|word| {
         word.starts_with("$id") || (word.contains('=') && !word.starts_with("description="))
     })
 }
 
-/// Takes `description=…`, if it is ahead, into the element.
+/// Consumes an optional `description=…` and stores it in the element.
 pub fn description(cursor: &mut Cursor<'_>, element: &mut Element) {
     if let Some(text) = cursor.eat_prefix(&["description="]) {
         element.set("description", text);

@@ -1,11 +1,11 @@
-//! `bundle ID docker image=… …`: containers, with the resource in them.
+//! Parses `bundle ID docker image=… …`.
 
 use xml::Element;
 
 use super::attrs::{attr_list, description};
 use super::{Cursor, Definition, SyntaxError};
 
-/// The kinds of containers.
+/// The supported container runtimes.
 pub(crate) const CONTAINERS: &[&str] = &["docker", "podman", "rkt"];
 
 pub(super) fn bundle(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
@@ -38,7 +38,7 @@ pub(super) fn bundle(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError>
     if container.is_none() {
         return Err(cursor.fail(format!("Expected one of {}", CONTAINERS.join(", "))));
     }
-    // The schema knows one order of the parts.
+    // The schema requires this order.
     let parts = container.into_iter().chain(network).chain(storage).chain(lists);
     parts.for_each(|part| element.push(part));
     Ok(Definition::Object { element, members })
@@ -53,7 +53,7 @@ fn pairs(cursor: &mut Cursor<'_>, tag: &str) -> Element {
     element
 }
 
-/// `network` or `storage` with its mappings, which are counted through both.
+/// Parses `network` or `storage` with its mappings. Both share `count` to generate ids.
 fn with_mappings(
     cursor: &mut Cursor<'_>,
     bundle: &str,

@@ -1,4 +1,4 @@
-//! `location`, `colocation`, `order`, `rsc_ticket`.
+//! Parses `location`, `colocation`, `order` and `rsc_ticket`.
 
 use xml::Element;
 

@@ -1,4 +1,4 @@
-//! A place in a list of words, and the error that points at it.
+//! The parsers' cursor over the words of a line, and their error type.
 
 /// A line that does not follow the grammar. Nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -10,7 +10,6 @@ pub struct SyntaxError {
     pub message: String,
     /// The word at which the parser stopped.
     pub near: String,
-    /// The whole line.
     pub line: String,
 }
 
@@ -22,7 +21,7 @@ pub struct Cursor<'a> {
 }
 
 impl<'a> Cursor<'a> {
-    /// Stands on the first word, the keyword.
+    /// Starts at the first word, the keyword.
     pub fn new(words: &'a [String]) -> Cursor<'a> {
         Cursor { words, at: 0 }
     }
@@ -32,31 +31,32 @@ impl<'a> Cursor<'a> {
         self.words.first().map_or("", String::as_str)
     }
 
-    /// The word ahead.
+    /// The next word, without consuming it.
     pub fn peek(&self) -> Option<&'a str> {
         self.words.get(self.at).map(String::as_str)
     }
 
-    /// The word `n` behind the one ahead.
+    /// The word `n` positions after the next one.
     pub fn peek_at(&self, n: usize) -> Option<&'a str> {
         self.words.get(self.at + n).map(String::as_str)
     }
 
-    /// Takes the word ahead.
+    /// Consumes the next word.
     pub fn take(&mut self) -> Option<&'a str> {
         let word = self.peek()?;
         self.at += 1;
         Some(word)
     }
 
-    /// Takes the word ahead if it is `keyword` in any letter case.
+    /// Consumes the next word if it is `keyword`, ignoring case.
     pub fn eat(&mut self, keyword: &str) -> bool {
         let is_it = self.peek().is_some_and(|word| word.eq_ignore_ascii_case(keyword));
         self.at += usize::from(is_it);
         is_it
     }
 
-    /// Takes the word ahead if it starts with one of `prefixes` (any letter case); gives the rest.
+    /// Consumes the next word if it starts with one of `prefixes`, ignoring case. Returns the rest
+    /// of it.
     pub fn eat_prefix(&mut self, prefixes: &[&str]) -> Option<&'a str> {
         let word = self.peek()?;
         let prefix = prefixes.iter().find(|prefix| {
@@ -66,12 +66,13 @@ impl<'a> Cursor<'a> {
         Some(&word[prefix.len()..])
     }
 
-    /// Takes the word ahead, which must be there.
+    /// Consumes the next word, or fails with "Expected `what`".
     pub fn expect(&mut self, what: &str) -> Result<&'a str, SyntaxError> {
         self.take().ok_or_else(|| self.fail(format!("Expected {what}")))
     }
 
-    /// Takes an identifier of an object: letters, digits, `_`, `#`, `$`, `-` first, no `=`.
+    /// Consumes an object id. It starts with a letter, digit, `_`, `#`, `$` or `-`, and contains no
+    /// `=`.
     pub fn expect_id(&mut self) -> Result<&'a str, SyntaxError> {
         let ok = self.peek().is_some_and(is_identifier);
         if !ok {
@@ -80,7 +81,7 @@ impl<'a> Cursor<'a> {
         self.expect("identifier")
     }
 
-    /// Fails unless there are at least `n` words behind the keyword.
+    /// Skips the keyword. Fails unless at least `n` words follow it.
     pub fn need(&mut self, n: usize) -> Result<(), SyntaxError> {
         if self.words.len() <= n {
             return Err(self.fail_at(0, format!("Expected at least {n} arguments")));
@@ -98,7 +99,7 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// An error at the word ahead (or the last one, at the end).
+    /// An error that points at the next word, or at the last one if none is left.
     pub fn fail(&self, message: impl Into<String>) -> SyntaxError {
         self.fail_at(self.at.min(self.words.len().saturating_sub(1)), message)
     }

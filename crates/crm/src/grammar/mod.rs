@@ -1,9 +1,8 @@
-//! The configure language: words to CIB elements (`spec/crmsh.md` §4 and §5).
+//! Parses the configuration language into CIB elements (`spec/crmsh.md` §4 and §5).
 //!
-//! A parser here makes one element as the document will hold it, with the ids that the user gave
-//! and none of the others; [`ids`](crate::ids) fills those in once the rest of the document is
-//! known. Members of groups and clones are names, because they are *moved* into the container by
-//! the [`session`](crate::session).
+//! Each parser returns one element that has only the ids given by the user; [`ids`](crate::ids)
+//! generates the others once the rest of the document is known. Members of groups and clones are
+//! returned by id, because the [`session`](crate::session) *moves* them into the container.
 
 mod alert;
 mod attrs;
@@ -22,10 +21,10 @@ use xml::Element;
 pub use cursor::{Cursor, SyntaxError};
 pub use score::{parse_score, show_score};
 
-/// A definition as it was typed.
+/// A parsed definition.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Definition {
-    /// A new object of its own: everything but what follows.
+    /// Any object that the other variants do not cover.
     Object {
         /// The element, without generated ids.
         element: Element,
@@ -34,21 +33,19 @@ pub enum Definition {
     },
     /// `property`, `rsc_defaults`, `op_defaults`: pairs that are merged into a set.
     Defaults {
-        /// Which of them.
         kind: DefaultsKind,
-        /// The attribute set; its id is the user's or the usual one.
+        /// The attribute set, with the given id or the default one.
         set: Element,
     },
     /// `fencing_topology`: replaces the whole topology.
     Fencing {
-        /// For each level in order: the target attributes (none: all nodes) and the devices.
+        /// The levels, in the order given.
         levels: Vec<FencingLevel>,
-        /// Comments of the topology, a line each.
+        /// The topology's comment lines.
         comments: Vec<String>,
     },
-    /// `monitor RSC[:ROLE] INTERVAL[:TIMEOUT]`: one more operation of an existing primitive.
+    /// `monitor RSC[:ROLE] INTERVAL[:TIMEOUT]`: adds an operation to an existing primitive.
     Monitor {
-        /// The primitive.
         resource: String,
         /// The `op` element.
         op: Element,
@@ -78,7 +75,6 @@ pub enum DefaultsKind {
 }
 
 impl DefaultsKind {
-    /// The command.
     pub fn keyword(self) -> &'static str {
         match self {
             DefaultsKind::Property => "property",
@@ -87,7 +83,7 @@ impl DefaultsKind {
         }
     }
 
-    /// What can be set there.
+    /// The settings that are valid in this kind of set.
     pub fn options(self) -> impl Iterator<Item = &'static Setting> {
         let tables: Vec<&'static [Setting]> = match self {
             DefaultsKind::Property => vec![CLUSTER],
@@ -114,7 +110,7 @@ impl DefaultsKind {
         }
     }
 
-    /// The id of the usual set.
+    /// The id of the set that is used if none is given.
     pub fn default_id(self) -> &'static str {
         match self {
             DefaultsKind::Property => "cib-bootstrap-options",
@@ -124,13 +120,13 @@ impl DefaultsKind {
     }
 }
 
-/// What the parsers need to know of the world.
+/// Lets the parsers look up installed agents.
 pub trait World {
     /// Finds class and provider for an agent typed without them (`IPaddr2`, `ocf:IPaddr2`).
     fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)>;
 }
 
-/// The words that begin a definition, each with its parser. `ms` and `master` are one.
+/// The words that begin a definition. `ms` and `master` are synonyms.
 pub const KEYWORDS: &[&str] = &[
     "acl_group",
     "acl_target",
@@ -159,7 +155,7 @@ pub const KEYWORDS: &[&str] = &[
     "xml",
 ];
 
-/// Parses one definition. The first word decides; it is matched in any letter case.
+/// Parses one definition. Its keyword is case-insensitive.
 pub fn parse(words: &[String], world: &dyn World) -> Result<Definition, SyntaxError> {
     let keyword = words.first().map(|word| word.to_ascii_lowercase()).unwrap_or_default();
     let mut cursor = Cursor::new(words);

@@ -1,4 +1,4 @@
-//! What is neither resource nor constraint: nodes, defaults, tags, topology, ACLs, raw XML.
+//! Parses nodes, defaults, tags, fencing topologies, ACLs and raw XML.
 
 use xml::Element;
 
@@ -56,7 +56,7 @@ pub(super) fn defaults(
         set.set("id", id);
         cursor.take();
     } else if let Some(word) = cursor.peek().filter(|word| !word.contains('=')) {
-        // Some guides leave out the colon behind the name of the set.
+        // Some guides omit the colon after the set's id.
         let is_name = !word.eq_ignore_ascii_case("rule") && !word.starts_with(['$', '@']);
         let is_option = is_name && kind.options().any(|setting| setting.name == word);
         if is_option {
@@ -147,7 +147,7 @@ pub(super) fn acl_role(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxErro
             return Err(cursor.fail(format!("Expected read, write or deny, found `{right}`")));
         }
         let mut any = false;
-        // `attribute:…` stands behind the type of element that it belongs to, or before it.
+        // `attribute:…` may precede or follow the element type that it applies to.
         let mut attribute: Option<String> = None;
         while let Some(word) = cursor.peek().filter(|w| !matches!(*w, "read" | "write" | "deny")) {
             let named = word.strip_prefix("attribute:").or_else(|| word.strip_prefix("attr:"));
@@ -232,7 +232,8 @@ fn acl_spec(word: &str, permission: &mut Element) -> Result<(), String> {
     Ok(())
 }
 
-/// `xml <element …>`: the words are joined again; what quoting removed was not part of the XML.
+/// Parses `xml <element …>`. The words are rejoined; quotes removed by splitting were not part of
+/// the XML.
 pub(super) fn raw_xml(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.need(1)?;
     let mut text = String::new();
@@ -245,7 +246,7 @@ pub(super) fn raw_xml(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError
     let element = xml::parse(&text).map_err(|error| cursor.fail(error.to_string()))?;
     let unknown =
         |element: &Element| cursor.fail(format!("Element {} not recognized", element.name()));
-    // Sets of defaults look alike; the section around them tells which they are.
+    // Resource and operation defaults use the same element; only the enclosing section differs.
     let kinds = [DefaultsKind::Resources, DefaultsKind::Operations];
     if let Some(kind) = kinds.into_iter().find(|kind| kind.section() == element.name()) {
         let mut sets = element.children();

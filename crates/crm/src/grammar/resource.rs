@@ -1,4 +1,4 @@
-//! `primitive`, `rsc_template`, `group`, `clone`, `ms`, `monitor`.
+//! Parses `primitive`, `rsc_template`, `group`, `clone`, `ms` and `monitor`.
 
 use cib::settings::{CLONE, GROUP, PRIMITIVE};
 use xml::Element;
@@ -6,7 +6,7 @@ use xml::Element;
 use super::attrs::{attr_list, description, nvpair, starts_implicit_list};
 use super::{Cursor, Definition, SyntaxError, World, object};
 
-/// Attributes of `<op>` itself; others typed behind `op NAME` are the operation's parameters.
+/// XML attributes of `<op>`. Any other pair after `op NAME` is a parameter of the operation.
 const OP_ATTRIBUTES: &[&str] = &[
     "description",
     "enabled",
@@ -42,7 +42,7 @@ pub(super) fn primitive(
         element.set("type", kind);
     }
     description(cursor, &mut element);
-    // The operations, and before which part they stand.
+    // The `operations` element, and the index at which to insert it.
     let mut operations: Option<(usize, Element)> = None;
     if starts_implicit_list(cursor) {
         element.push(attr_list(cursor, "instance_attributes")?);
@@ -174,8 +174,8 @@ fn is_list_keyword(word: &str) -> bool {
     ["params", "meta"].iter().any(|keyword| word.eq_ignore_ascii_case(keyword))
 }
 
-/// The lists of a container. Attributes without a keyword are for the cluster, if it knows them: the
-/// original takes all for parameters, which the cluster does not read there.
+/// Parses the attribute lists of a group or clone. Known meta-attributes given without a keyword
+/// are stored as such. crmsh stores them as parameters, where the cluster ignores them.
 fn container_lists(cursor: &mut Cursor<'_>, element: &mut Element) -> Result<(), SyntaxError> {
     description(cursor, element);
     if starts_implicit_list(cursor) {

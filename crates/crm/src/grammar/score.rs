@@ -2,7 +2,7 @@
 
 use super::{Cursor, SyntaxError};
 
-/// A typed score: the attribute it becomes and that attribute's value.
+/// A score as entered by the user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TypedScore {
     /// `score="…"`.
@@ -31,10 +31,7 @@ pub fn parse_score(word: &str) -> TypedScore {
     }
 }
 
-/// As [`parse_score`], where a number that is not a score is a mistake.
-///
-/// # Errors
-/// It is one.
+/// Like [`parse_score`], but rejects malformed numbers such as `10.5`.
 pub fn typed_score(word: &str, cursor: &Cursor<'_>) -> Result<TypedScore, SyntaxError> {
     let digits = word.strip_prefix(['-', '+']).unwrap_or(word);
     match parse_score(word) {

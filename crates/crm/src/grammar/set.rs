@@ -4,14 +4,14 @@ use xml::Element;
 
 use super::{Cursor, SyntaxError};
 
-/// One resource of a constraint, with the role or action behind its colon.
+/// One resource of a constraint, with its optional `:role` or `:action` suffix.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
     pub resource: String,
     pub qualifier: Option<String>,
 }
 
-/// What stands between a constraint's score and its options.
+/// The resources of a constraint.
 #[derive(Debug)]
 pub enum Resources {
     /// One resource.
@@ -22,7 +22,7 @@ pub enum Resources {
     Sets(Vec<Element>),
 }
 
-/// `sequential` and `require-all` of a set, where they are not as usual.
+/// A set's options: `sequential=false` and `require-all=false`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Kind {
     unordered: bool,
@@ -30,7 +30,7 @@ pub struct Kind {
 }
 
 impl Kind {
-    /// Takes `sequential=…` or `require-all=…`; `false` for any other word.
+    /// Consumes `sequential=…` or `require-all=…`. Returns `false` for any other word.
     fn take(&mut self, cursor: &mut Cursor<'_>) -> Result<bool, SyntaxError> {
         let Some((name, value)) = cursor.peek().and_then(|word| word.split_once('=')) else {
             return Ok(false);
@@ -50,11 +50,11 @@ impl Kind {
     }
 }
 
-/// Reads members and brackets up to the first `name=value` that is not about sets, or the end.
-/// `qualifier` is the set's attribute for what follows a colon: `role` or `action`.
+/// Parses members and brackets up to the first `name=value` that is not a set option. `qualifier`
+/// is the attribute that stores a member's suffix: `role` or `action`.
 pub fn resources(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Resources, SyntaxError> {
     let mut sets: Vec<Element> = Vec::new();
-    // Resources outside of brackets, with what was said of them behind.
+    // Resources outside brackets, and the set options that follow them.
     let mut run: Vec<Member> = Vec::new();
     let mut kind = Kind::default();
     let mut is_simple = true;
@@ -138,7 +138,7 @@ fn member(word: &str) -> Member {
     }
 }
 
-/// The sets of members that stand together: one for each run of the same role or action.
+/// Builds one set for each run of consecutive members with the same role or action.
 pub fn build(members: Vec<Member>, kind: Kind, qualifier: &str) -> Vec<Element> {
     let runs = members.chunk_by(|a, b| a.qualifier == b.qualifier);
     let set = |run: &[Member]| {

@@ -1,4 +1,5 @@
-//! Lines and the XML they become, as crmsh 4.4.1 makes it (observed, and `spec/crmsh.md` §5.5).
+//! Checks that definitions produce the same XML as in crmsh 4.4.1 (observed, and `spec/crmsh.md`
+//! §5.5).
 
 use xml::Element;
 
@@ -242,11 +243,11 @@ fn deleting_follows_the_references() {
     assert!(session.object("o1").is_none());
     let co = session.object("co").unwrap().to_text();
     assert!(co.contains("<resource_ref id=\"g\"/>") && !co.contains("ClusterIP"), "{co}");
-    // The group's member comes back to the top, and takes the group's constraints.
+    // The member returns to the top level and inherits the group's constraints.
     session.delete(&["g".into()]).unwrap();
     assert_eq!(session.object("l1").unwrap().get("rsc"), Some("d1"));
     assert!(session.resource("d1").is_some());
-    // The clone goes with its only resource.
+    // Deleting a cloned resource also deletes the clone.
     session.delete(&["s".into()]).unwrap();
     assert!(session.object("s-ms").is_none());
     assert!(session.delete(&["nosuch".into()]).is_err());

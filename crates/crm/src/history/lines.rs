@@ -1,24 +1,23 @@
-//! Which lines of the logs matter for a question.
+//! Filters log lines for the `history` commands.
 
 use admin::history::kept::Line;
 use admin::history::lines::{self, Event};
 use base::log::Priority;
 use regex_lite::Regex;
 
-/// What is asked for.
 #[derive(Debug)]
 pub(super) enum Wanted {
-    /// Everything, of these nodes or of all.
+    /// All lines of these nodes, or of all nodes if the list is empty.
     All(Vec<String>),
-    /// What went wrong.
+    /// Errors.
     Events,
-    /// What was done to resources.
+    /// Actions on matching resources.
     Resources(Regex),
-    /// What became of nodes.
+    /// State changes of matching nodes.
     Nodes(Regex),
 }
 
-/// Words of messages about nodes as a whole.
+/// Substrings that identify messages about a node's state.
 const OF_NODES: &[&str] = &[
     "state is now",
     "encing",
@@ -33,29 +32,25 @@ const OF_NODES: &[&str] = &[
     "Actions: ",
 ];
 
-/// A regular expression.
-///
-/// # Errors
-/// It is none.
 pub(super) fn pattern(text: &str) -> Result<Regex, String> {
     Regex::new(text).map_err(|error| format!("`{text}` is no regular expression: {error}"))
 }
 
 impl Wanted {
-    /// About resources with these names, which may be regular expressions.
+    /// A filter for these resources. The names may be regular expressions.
     pub(super) fn resources(names: &[&str]) -> Result<Wanted, String> {
-        // A name ends with the number of an instance, or an operation's key goes on behind it.
+        // A name may be followed by a clone instance number or by the rest of an operation key.
         let tail =
             r"(:\d+)?([^\w.:-]|_(start|stop|promote|demote|monitor|notify|migrate_\w+)_\d|$)";
         pattern(&format!(r"(^|[^\w.-])({}){tail}", names.join("|"))).map(Wanted::Resources)
     }
 
-    /// About nodes with these names, which may be regular expressions.
+    /// A filter for these nodes. The names may be regular expressions.
     pub(super) fn nodes(names: &[&str]) -> Result<Wanted, String> {
         pattern(&format!(r"(^|[^\w.-])({})([^\w.-]|$)", names.join("|"))).map(Wanted::Nodes)
     }
 
-    /// Whether a line belongs to it. `detail` adds what is less important.
+    /// Whether a line passes the filter. `detail` admits less important lines.
     pub(super) fn has(&self, line: &Line, detail: bool) -> bool {
         let (priority, message) = lines::split(&line.text);
         let is_loud = |most: Priority| priority.is_some_and(|priority| priority <= most);
@@ -65,7 +60,7 @@ impl Wanted {
             Wanted::Resources(names) => {
                 names.is_match(message)
                     && match lines::event(message) {
-                        // That all is well is no event.
+                        // Successful monitors are routine.
                         Some(Event::Operation { task: "monitor", expected: true, .. }) => detail,
                         Some(_) => message.starts_with("Result of ") || detail,
                         None => {
@@ -88,12 +83,12 @@ impl Wanted {
     }
 }
 
-/// Whether a line is among those that nobody wants to see.
+/// Whether a line matches one of the `exclude` patterns.
 pub(super) fn is_excluded(line: &Line, excludes: &[String]) -> bool {
     excludes.iter().any(|text| pattern(text).is_ok_and(|pattern| pattern.is_match(&line.text)))
 }
 
-/// Whether a line is shown below a transition: what was done, and what went wrong.
+/// Whether a line belongs in a transition's summary, which lists actions, warnings and errors.
 pub(super) fn is_shown(line: &Line, detail: bool, excludes: &[String]) -> bool {
     let (priority, message) = lines::split(&line.text);
     let matters = match lines::event(message) {

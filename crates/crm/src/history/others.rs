@@ -1,5 +1,4 @@
-//! What other nodes kept: fetched through the cluster, and looked at for a minute before they are asked
-//! again.
+//! Fetches the history of other nodes through the cluster, and caches it for a minute.
 
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
@@ -14,15 +13,12 @@ use crate::live;
 use crate::nodes;
 use crate::say;
 
-/// What was fetched is looked at for so long.
+/// How long fetched data stays valid.
 const FRESH: Duration = Duration::from_secs(60);
-/// Beside the nodes' parts: what there is to say of them, a line each.
+/// A file next to the nodes' directories, with one warning per line.
 const NOTES: &str = "notes.txt";
 
-/// Where the shell keeps what it can fetch again.
-///
-/// # Errors
-/// There is no such place.
+/// The cache directory.
 pub(super) fn cache() -> Result<PathBuf, String> {
     let home = std::env::var_os("XDG_CACHE_HOME")
         .map(PathBuf::from)
@@ -30,7 +26,7 @@ pub(super) fn cache() -> Result<PathBuf, String> {
     home.map(|home| home.join("crm/history")).ok_or_else(|| "HOME is not set".into())
 }
 
-/// A folder that nobody else looks into: logs tell much about a cluster.
+/// Creates a directory with mode 0700, because logs contain sensitive information.
 pub(super) fn make_private(folder: &Path) -> Result<(), String> {
     std::fs::DirBuilder::new()
         .recursive(true)
@@ -39,24 +35,24 @@ pub(super) fn make_private(folder: &Path) -> Result<(), String> {
         .map_err(|error| format!("cannot make {}: {error}", folder.display()))
 }
 
-/// Nodes are asked again next time.
+/// Clears the cache of fetched data.
 pub(super) fn forget() {
     if let Ok(cache) = cache() {
-        // There may be none.
+        // The directory may not exist.
         let _ = std::fs::remove_dir_all(cache.join("live"));
     }
 }
 
-/// What the other nodes kept.
+/// The history of the other nodes.
 #[derive(Debug, Default)]
 pub(super) struct Others {
-    /// Those that answered.
+    /// Nodes that responded.
     pub(super) nodes: Vec<Node>,
-    /// Those that did not.
+    /// Nodes that did not respond.
     pub(super) silent: Vec<String>,
 }
 
-/// What the other members kept of a time. Those that do not answer are named, each time.
+/// The other members' history for `span`. Warns about unresponsive nodes, even on a cache hit.
 pub(super) fn nodes(here: &str, wanted: &[String], span: Span, clock: &Clock) -> Others {
     let others: Vec<String> = members()
         .into_iter()
@@ -84,7 +80,7 @@ pub(super) fn nodes(here: &str, wanted: &[String], span: Span, clock: &Clock) ->
     Others { nodes, silent }
 }
 
-/// The members that are there. A file or a shadow copy has no other nodes to ask.
+/// The online cluster nodes. Empty when working on a CIB file or a shadow CIB.
 fn members() -> Vec<String> {
     let Some(cib) = live::read().ok().filter(|_| source::is_here()) else { return Vec::new() };
     let states = cib.child("status").into_iter().flat_map(|all| all.children_named("node_state"));
@@ -92,15 +88,15 @@ fn members() -> Vec<String> {
         state.get("crmd").is_some_and(|word| !matches!(word, "offline" | "0"))
             && state.get("remote_node").is_none()
     };
-    // Each has a folder of its name.
+    // The names are used as directory names.
     let is_plain = |name: &&str| !name.starts_with('.') && !name.contains('/');
     let names = states.filter(is_there).filter_map(|state| state.get("uname"));
     names.filter(is_plain).map(str::to_owned).collect()
 }
 
-/// The folder with the parts of these nodes.
+/// Fetches these nodes' history unless it is cached, and returns its directory.
 fn fetched(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf, String> {
-    // A span that ends now moves on all the time.
+    // Round to the hour, or a span that ends now would never hit the cache.
     let place = format!("{}-{}", others.join("-"), span.from / 3600);
     let folder = cache()?.join("live").join(place.replace('/', "_"));
     let is_fresh = std::fs::metadata(folder.join(NOTES))
@@ -115,7 +111,7 @@ fn fetched(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf, Stri
         let own = folder.join(node);
         let fetched = peers::fetch(node, &own, span, clock);
         if fetched.is_err() {
-            // Half of it would pass for all.
+            // Partial data would be mistaken for complete data.
             let _ = std::fs::remove_dir_all(&own);
         }
         fetched

@@ -1,4 +1,4 @@
-//! The pages of the level `history` that are about transitions and what they began with.
+//! The `history` commands that show transitions and their scheduler inputs.
 
 use admin::history::kept::{Line, Span, number_of};
 use admin::history::lines::Counts;
@@ -21,13 +21,9 @@ use crate::session::Session;
 use crate::show as language;
 use crate::simulate::{self, Depth};
 
-/// Which lines are shown below a transition.
+/// Selects the log lines to print with a transition.
 type Shown<'a> = &'a dyn Fn(&Line) -> bool;
 
-/// Shows a page; `None`: these are no words for it.
-///
-/// # Errors
-/// What went wrong, for the user.
 pub(super) fn show(
     record: &Record,
     name: &str,
@@ -43,7 +39,7 @@ pub(super) fn show(
         }
         ("peinputs", words) => inputs(record, words)?,
         ("latest", []) => {
-            // Whoever asks for the last one means the one that goes on right now, too.
+            // Wait for a transition in progress, since that is the latest one.
             if source == "live" && live::is_live() {
                 admin::settle::settle("crm_resource", admin::settle::USUAL)
                     .map_err(|trouble| trouble.report())?;
@@ -90,7 +86,7 @@ pub(super) fn show(
     Ok(Some(true))
 }
 
-/// A time in milliseconds.
+/// Formats a Unix time given in milliseconds.
 fn time(ms: i64, format: &str) -> String {
     Timestamp::from_millisecond(ms).map_or_else(
         |_| ms.to_string(),
@@ -134,7 +130,7 @@ fn info(record: &Record, source: &str) -> String {
     list("Groups", of(&["group"]));
     list("Clones", of(&["clone", "master", "bundle"]));
     list("Resources", of(&["primitive"]));
-    // The star: something was done.
+    // An asterisk marks transitions that had actions.
     let number = |of: &Transition| {
         let number = number_of(&of.name).map_or_else(|| of.name.clone(), |n| n.to_string());
         if of.tags.is_empty() { number } else { number + "*" }
@@ -231,7 +227,7 @@ fn totals(counts: &Counts) -> String {
     format!("total {total} actions: {}", parts.collect::<Vec<_>>().join(", "))
 }
 
-/// The lines of all nodes while a transition was planned and done.
+/// The log lines of all nodes from the start to the end of a transition.
 fn lines(record: &Record, of: &Transition, shown: Shown<'_>) -> String {
     let until = of.ended.unwrap_or(of.begun);
     let span = Span { from: of.begun / 1000, to: until / 1000 + 1 };
@@ -240,7 +236,7 @@ fn lines(record: &Record, of: &Transition, shown: Shown<'_>) -> String {
     own.map(|line| format!("{}\n", line.text)).collect()
 }
 
-/// The scheduler's input that a word means, or the present state.
+/// The scheduler input that `word` names, or the current CIB for `live`.
 fn document(record: &Record, word: &str) -> Result<Element, String> {
     if word == "live" {
         return live::read();
@@ -248,19 +244,19 @@ fn document(record: &Record, word: &str) -> Result<Element, String> {
     record.input(record.transition(word)?)
 }
 
-/// A configuration as `configure show` has it.
+/// Formats a configuration like `configure show`.
 fn configuration(document: &Element) -> Result<String, String> {
     let session = Session::new(document.clone());
     let session = secrets::masked(&session, &secrets::patterns(&[]));
     language::render(&session, &[], &Installed::system()).map_err(|error| error.to_string())
 }
 
-/// What ran where.
+/// Formats the status of nodes and resources.
 fn state(document: Element) -> String {
     let date = document.get("execution-date").and_then(scheduler::text::scan_int);
     let mut view = View::new(document, date.unwrap_or_else(clock::now), None);
     let mut show = Show { inactive: true, ..Show::default() };
-    // When it was looked at is no part of the state.
+    // The summary has timestamps, which would appear in every diff.
     show.sections = show.sections.without(Sections::SUMMARY);
     text::render(&view.blocks(&show))
 }
@@ -270,7 +266,7 @@ fn both(record: &Record, old: &str, new: &str, status: bool) -> Result<(String, 
         let document = document(record, word)?;
         if status { Ok(state(document)) } else { configuration(&document) }
     };
-    // One object a line: what goes on behind a backslash belongs to it.
+    // Join continuation lines, so that each object is one line.
     let joined = |text: String| text.replace(" \\\n\t", " ");
     Ok((joined(text(old)?), joined(text(new)?)))
 }
@@ -290,7 +286,7 @@ fn difference(texts: &(String, String), names: (&str, &str), html: bool) -> Stri
     format!("<html><body>\n{rows}</body></html>\n")
 }
 
-/// `[-old-] {+new+}` among the words that stayed.
+/// A word diff that marks changes as `[-old-]` and `{+new+}`.
 fn words_changed(texts: &(String, String)) -> String {
     let diff = TextDiff::from_lines(&texts.0, &texts.1);
     let mut text = String::new();

@@ -1,4 +1,4 @@
-//! What is looked at, kept under a name: `session save|load|delete|update|list|pack`.
+//! `history session`: saves and restores the source and filters under a name.
 
 use std::path::{Path, PathBuf};
 
@@ -21,7 +21,7 @@ fn file(name: &str) -> Result<PathBuf, String> {
 }
 
 impl History {
-    /// `None`: these are no words for it.
+    /// Runs `history session`.
     pub(super) fn keep_session(&mut self, words: &[&str]) -> Result<Option<bool>, String> {
         let current = self.session.clone();
         match (words, current) {
@@ -93,7 +93,7 @@ impl History {
         Ok(())
     }
 
-    /// Everything that is looked at, in one file.
+    /// Writes the selected history to `NAME.tar.bz2`.
     fn pack(&self, name: &str) -> Result<(), String> {
         let target = format!("{name}.tar.bz2");
         match &self.source {

@@ -1,11 +1,11 @@
-//! The table of the level `cluster`.
+//! The command table of the `cluster` level.
 
 use super::Completes::{Node, Nothing, Words};
 use super::{Command, Level, command};
 
 const NODES: &str = "[--all | NODE...]";
 
-/// A command for systemd's units on some nodes.
+/// A command that controls the cluster's systemd units on the given nodes.
 const fn services(name: &'static str, help: &'static str) -> Command {
     command(name, NODES, help, &[Node])
 }
@@ -98,7 +98,7 @@ pub(crate) const CLUSTER: Level = Level {
     levels: &[],
 };
 
-/// What to do in place of crmsh's commands that set up clusters.
+/// The alternative to suggest for an unsupported crmsh command.
 pub(super) fn instead(word: &str) -> Option<&'static str> {
     (word == "add").then_some("to add a machine, run `crm cluster join -c HOST` on it")
 }

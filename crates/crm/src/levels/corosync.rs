@@ -1,4 +1,4 @@
-//! The table of the level `corosync`.
+//! The command table of the `corosync` level.
 
 use super::Completes::{Node, Nothing, Words};
 use super::{Command, Level, command};

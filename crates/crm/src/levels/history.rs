@@ -1,4 +1,4 @@
-//! The level `history`.
+//! The command table of the `history` level.
 
 use super::Completes::{Node, Nothing, Resource, Words};
 use super::{Command, Level, command};

@@ -1,4 +1,4 @@
-//! Levels with few commands: `assist`, `options`, `site`, `template`.
+//! The command tables of the `assist`, `options`, `script`, `site` and `template` levels.
 
 use super::Completes::{Nothing, Resource, Words};
 use super::{Level, command};

@@ -1,4 +1,4 @@
-//! The levels in which things are tried: `cib` and `cibstatus`.
+//! The command tables of the `cib` and `cibstatus` levels.
 
 use super::Completes::{Node, Nothing, Resource, Words};
 use super::{Level, command};

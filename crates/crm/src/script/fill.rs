@@ -1,29 +1,29 @@
-//! Values are filled into a script: what is left are actions with nothing open.
+//! Substitutes parameter values into a script, producing the actions to run.
 
 use std::collections::BTreeMap;
 
 use super::model::{Action, Deed, Parameter, Script, Step};
 use super::when;
 
-/// Defaults that refer to defaults: whoever goes further goes in a circle.
+/// Maximum nesting of defaults that refer to other defaults. It breaks cycles.
 const DEPTH: usize = 8;
 
-/// What every script takes, whether it names it or not.
+/// Parameters that every script accepts without declaring them.
 const COMMON: &[&str] =
     &["action", "dry_run", "nodes", "port", "statefile", "sudo", "timeout", "user"];
 
-/// One action with its values.
+/// An action with all values substituted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Planned {
     pub title: String,
     pub long: String,
-    /// The nodes on which it is done: names, or `local`.
+    /// The nodes to run on: a list of names, or `local`.
     pub nodes: Option<String>,
     pub deed: Deed,
 }
 
 impl Planned {
-    /// What would be done.
+    /// Describes the action for `script verify`.
     pub fn text(&self) -> String {
         match &self.deed {
             Deed::Cib(text) | Deed::Crm(text) | Deed::Call(text) | Deed::Install(text) => {
@@ -34,7 +34,7 @@ impl Planned {
                 lines.collect::<Vec<_>>().join("\n")
             }
             Deed::Copy { from, to, .. } => format!("{from} -> {to}"),
-            // An agent became a definition.
+            // `Agent` actions have already been converted to `Cib` actions.
             Deed::Program(_) | Deed::Agent { .. } => String::new(),
         }
     }
@@ -52,29 +52,26 @@ impl Planned {
     }
 }
 
-/// A script with its values.
+/// A script with all values substituted.
 #[derive(Debug, Clone, Default)]
 pub struct Filled {
     pub actions: Vec<Planned>,
-    /// Files of the script are filled in with these.
+    /// The values to substitute into the script's template files.
     pub values: BTreeMap<String, String>,
-    /// Whether everything is only to be shown.
+    /// Whether `dry_run` is set.
     pub is_dry: bool,
 }
 
-/// The values of a script, and where to look for them.
+/// Resolves parameter names to values.
 struct Values<'a> {
     parameters: Vec<&'a Parameter>,
     agents: &'a [(String, Action)],
     given: BTreeMap<String, String>,
-    /// What the names in parts begin with that were left out.
+    /// The name prefixes of optional steps that were omitted.
     absent: Vec<String>,
 }
 
-/// Fills values into a script.
-///
-/// # Errors
-/// One is missing, unknown, or none of its kind.
+/// Substitutes values into a script. Fails if a parameter is missing, unknown or of the wrong type.
 pub fn fill(script: &Script, pairs: &[(String, String)]) -> Result<Filled, String> {
     let mut parameters = Vec::new();
     script.steps.iter().for_each(|step| gather(step, &mut parameters));
@@ -128,7 +125,7 @@ pub fn fill(script: &Script, pairs: &[(String, String)]) -> Result<Filled, Strin
     Ok(Filled { actions: joined(actions), values: all, is_dry: is_dry.unwrap_or(false) })
 }
 
-/// Fills values into a file that comes with a script.
+/// Substitutes values into one of the script's template files.
 pub fn fill_file(text: &str, values: &BTreeMap<String, String>) -> String {
     render(text, &|name| values.get(name).cloned())
 }
@@ -138,7 +135,7 @@ fn gather<'a>(step: &'a Step, all: &mut Vec<&'a Parameter>) {
     step.steps.iter().for_each(|inner| gather(inner, all));
 }
 
-/// The parameter that a user means: its whole name, or parts of it if they fit only one.
+/// Finds a parameter by its full name or an unambiguous abbreviation.
 fn named(parameters: &[&Parameter], name: &str) -> Option<String> {
     let exact = parameters.iter().find(|one| one.path == name);
     let mut others = parameters.iter().filter(|one| is_short_for(name, &one.path));
@@ -146,8 +143,8 @@ fn named(parameters: &[&Parameter], name: &str) -> Option<String> {
     Some(only.path.clone())
 }
 
-/// Whether a name is another one with parts left out, the last one excepted: `vip:ip` for
-/// `vip:address:ip`.
+/// Whether `name` abbreviates `path` by omitting components other than the last, such as `vip:ip`
+/// for `vip:address:ip`.
 fn is_short_for(name: &str, path: &str) -> bool {
     let mut parts = path.split(':');
     let is_last_same = name.rsplit(':').next() == path.rsplit(':').next();
@@ -204,8 +201,8 @@ impl Values<'_> {
         self.look_up(scope, name, 0)
     }
 
-    /// A name is looked for where it stands, then further below, then further out. That of an agent
-    /// stands for its definition.
+    /// Looks up a name in `scope`, then in nested scopes, then in enclosing ones. The name of an
+    /// included agent expands to its primitive definition.
     fn look_up(&self, scope: &str, name: &str, depth: usize) -> Option<String> {
         let mut scope = scope;
         loop {
@@ -232,7 +229,7 @@ impl Values<'_> {
         }
     }
 
-    /// An agent as a primitive, with the parameters that have a value.
+    /// The primitive definition for an included agent, with all parameters that have a value.
     fn definition(&self, action: &Action) -> String {
         let Deed::Agent { agent, ops } = &action.deed else { return String::new() };
         let start =
@@ -279,12 +276,12 @@ impl Values<'_> {
     }
 }
 
-/// With quotes even where none are needed, as scripts have always shown them.
+/// Always quotes the value, to match the established output of `script verify`.
 fn quoted(value: &str) -> String {
     if value.contains(['"', '\\']) { crate::words::quote(value) } else { format!("\"{value}\"") }
 }
 
-/// Definitions with an empty line between them; each goes on in the lines that are indented.
+/// Separates definitions with empty lines and indents their continuation lines with a tab.
 fn tidy(text: &str) -> String {
     let mut tidy = String::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
@@ -297,7 +294,7 @@ fn tidy(text: &str) -> String {
     tidy
 }
 
-/// Definitions that follow each other are one change of the configuration, titled as the last.
+/// Merges consecutive `cib` actions into one, which gets the last non-empty title.
 fn joined(actions: Vec<Planned>) -> Vec<Planned> {
     let mut all: Vec<Planned> = Vec::new();
     for action in actions {
@@ -318,10 +315,10 @@ fn joined(actions: Vec<Planned>) -> Vec<Planned> {
     all
 }
 
-/// Fills in `{{name}}`, and what stands between `{{#name}}` or `{{^name}}` and `{{/name}}` if the
-/// name has a value or has none.
+/// Expands `{{name}}`. Keeps `{{#name}}…{{/name}}` only if the name has a value, and
+/// `{{^name}}…{{/name}}` only if it has none.
 fn render(text: &str, find: &dyn Fn(&str) -> Option<String>) -> String {
-    // A line with nothing but the beginning or the end of a part is none of the text.
+    // A line that holds only a section tag produces no output.
     let mut joined = String::new();
     for line in text.split_inclusive('\n') {
         let bare = line.trim();

@@ -1,4 +1,4 @@
-//! Scripts as they are written: `main.yml`, with everything that it includes.
+//! Loads a script's `main.yml` and everything that it includes.
 
 use std::path::PathBuf;
 
@@ -6,13 +6,13 @@ use yaml_rust2::{Yaml, YamlLoader};
 
 use crate::ra::Installed;
 
-/// Scripts in scripts in scripts: whoever goes further goes in a circle.
+/// Maximum nesting of includes. It breaks cycles.
 const DEPTH: usize = 8;
 
-/// A value that is asked for.
+/// A value that the user can pass to a script.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Parameter {
-    /// Its name, behind those of what it belongs to: `virtual-ip:ip`.
+    /// The full name, including its scope: `virtual-ip:ip`.
     pub path: String,
     pub short: String,
     pub long: String,
@@ -20,63 +20,60 @@ pub struct Parameter {
     pub kind: String,
     pub required: bool,
     pub unique: bool,
-    /// Nobody is asked for it.
+    /// Listed only by `script show NAME all`.
     pub advanced: bool,
-    /// What holds unless somebody says something else; it may refer to others.
+    /// May refer to other parameters.
     pub default: Option<String>,
-    /// What its default refers to is looked up from here.
+    /// The scope in which names in `default` are resolved.
     pub scope: String,
     pub example: Option<String>,
-    /// Whether a primitive gets it.
+    /// Whether the parameter is passed to the resource agent.
     pub is_agents: bool,
 }
 
-/// Values that belong together.
+/// A group of related parameters.
 #[derive(Debug, Clone, Default)]
 pub struct Step {
     pub title: String,
-    /// What the names of its parameters begin with.
+    /// The common prefix of the parameters' names.
     pub prefix: String,
-    /// An optional one is left out if nothing of it is filled in.
+    /// An optional step is skipped if none of its parameters is given.
     pub required: bool,
     pub parameters: Vec<Parameter>,
     pub steps: Vec<Step>,
 }
 
-/// What an action does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Deed {
-    /// Definitions for the configuration.
+    /// Loads definitions into the configuration.
     Cib(String),
-    /// A primitive of an agent: its own parameters are those of the scope.
+    /// Defines a primitive with the parameters in the action's scope.
     Agent { agent: String, ops: String },
-    /// A command of the shell.
+    /// Runs a crm command.
     Crm(String),
-    /// A text for the shell of the nodes.
+    /// Runs a shell command on the nodes.
     Call(String),
-    /// Packages.
+    /// Installs packages.
     Install(String),
-    /// Services, and what is done with each.
+    /// Controls services: pairs of unit and `systemctl` verb.
     Service(Vec<(String, String)>),
-    /// A file of the script, its place on the nodes, and whether it has names in it.
+    /// Copies one of the script's files to the nodes, substituting values if `template` is set.
     Copy { from: String, to: String, template: bool },
-    /// A program of the script that speaks with crmsh.
+    /// Runs a program that needs crmsh's Python library. Not supported.
     Program(String),
 }
 
-/// One action.
 #[derive(Debug, Clone)]
 pub struct Action {
     pub short: String,
     pub long: String,
-    /// Where it stands: names are looked up from here.
+    /// The scope in which names are resolved.
     pub scope: String,
     pub when: Option<String>,
     pub nodes: Option<String>,
     pub deed: Deed,
 }
 
-/// A script.
 #[derive(Debug, Clone, Default)]
 pub struct Script {
     pub name: String,
@@ -85,16 +82,16 @@ pub struct Script {
     pub category: String,
     pub steps: Vec<Step>,
     pub actions: Vec<Action>,
-    /// The agents that it includes, by what they are called: definitions may stand in texts.
+    /// The included agents by name. `{{name}}` expands to an agent's primitive definition.
     pub agents: Vec<(String, Action)>,
-    /// Where its files lie.
+    /// The script's directory; `None` for built-in scripts.
     pub folder: Option<PathBuf>,
 }
 
-/// Finds the text of a script by its name, and its folder.
+/// Looks up a script by name and returns its text and directory.
 type Find<'a> = &'a dyn Fn(&str) -> Option<(String, Option<PathBuf>)>;
 
-/// Text, a number or a truth value as text.
+/// Converts a YAML string, number or boolean to text.
 pub fn scalar(yaml: &Yaml) -> Option<String> {
     match yaml {
         Yaml::String(text) | Yaml::Real(text) => Some(text.clone()),
@@ -121,10 +118,7 @@ fn below(scope: &str, name: &str) -> String {
     if scope.is_empty() { name.to_owned() } else { format!("{scope}:{name}") }
 }
 
-/// Reads a script, and what it includes.
-///
-/// # Errors
-/// There is none, or it makes no sense.
+/// Loads a script with its includes.
 pub fn load(name: &str, find: Find<'_>, agents: &Installed) -> Result<Script, String> {
     part(name, "", find, agents, DEPTH)
 }
@@ -184,7 +178,7 @@ fn part(
             _ => script.steps.push(step),
         }
     }
-    // A script that says nothing of actions is what it includes.
+    // A script without `actions` runs those of its includes.
     if main["actions"].is_badvalue() {
         script.actions.extend(includes.iter().flat_map(|(_, actions)| actions.iter().cloned()));
     }
@@ -219,7 +213,7 @@ fn parameter(yaml: &Yaml, scope: &str) -> Parameter {
         required: is_true(yaml, "required", false),
         unique: is_true(yaml, "unique", false),
         advanced: is_true(yaml, "advanced", false),
-        // That it is not so is what holds without a word.
+        // A false boolean is the same as an unset one.
         default: default.filter(|value| !(kind == "boolean" && value == "false")),
         scope: scope.to_owned(),
         example: scalar(&yaml["example"]),
@@ -228,17 +222,17 @@ fn parameter(yaml: &Yaml, scope: &str) -> Parameter {
     }
 }
 
-/// What an include is called, its values, its actions, and its agents.
+/// A loaded include.
 struct Included {
     key: String,
     step: Step,
     actions: Vec<Action>,
     agents: Vec<(String, Action)>,
-    /// What an agent says about itself.
+    /// The agent's long description.
     long: String,
 }
 
-/// The script's own parameters go before those of the agent that it is about.
+/// Merges the main agent's parameters into the script's own, which take precedence.
 fn united(own: &mut Step, mut agents: Step) {
     for one in &mut own.parameters {
         let same = agents.parameters.iter().position(|agents| agents.path == one.path);
@@ -261,7 +255,7 @@ fn included(
     if let Some(agent) = yaml["agent"].as_str() {
         let kind = agent.rsplit(':').next().unwrap_or(agent).to_owned();
         let key = named.unwrap_or(kind);
-        // The values of an agent that is called as the script are the script's own.
+        // An agent with the same name as the script shares the script's scope.
         let own_scope = if key == script_name { scope.to_owned() } else { below(scope, &key) };
         let (step, long) = of_agent(yaml, agent, &own_scope, scope, agents)?;
         let deed = Deed::Agent { agent: agent.to_owned(), ops: text(yaml, "ops") };
@@ -299,7 +293,8 @@ fn included(
     Ok(Included { key, step, actions: inner.actions, agents: inner.agents, long: String::new() })
 }
 
-/// What the including script says of a parameter: its value is looked up there.
+/// Applies the including script's settings to a parameter. Its value is resolved in that script's
+/// scope.
 fn overridden(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
     for parameter in &mut step.parameters {
         if parameter.path.rsplit(':').next() != Some(name) {
@@ -318,7 +313,8 @@ fn overridden(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
     step.steps.iter_mut().for_each(|inner| overridden(inner, name, change, scope));
 }
 
-/// The parameters that the script names, then all others of the agent for whoever knows them.
+/// Builds the step for an included agent. Optional parameters that the script does not list are
+/// marked as advanced.
 fn of_agent(
     yaml: &Yaml,
     agent: &str,
@@ -412,7 +408,7 @@ fn action(yaml: &Yaml, scope: &str) -> Result<Action, String> {
     })
 }
 
-/// Names of packages, or for each distribution its own.
+/// Reads a package list, which may be given per distribution.
 fn packages(yaml: &Yaml) -> String {
     let names = |list: &Yaml| -> String {
         let names = list.as_vec().into_iter().flatten().filter_map(scalar);

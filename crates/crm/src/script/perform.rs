@@ -1,4 +1,4 @@
-//! Does what a script says: on the nodes, and in the configuration.
+//! Runs a script's actions on the nodes and on the configuration.
 
 use std::path::Path;
 
@@ -9,18 +9,16 @@ use super::model::Deed;
 use crate::live;
 use crate::nodes::{self, Nodes, quoted};
 
-/// Runs a command of the shell, and says whether it went well.
+/// Runs a crm command and returns whether it succeeded.
 pub type Crm<'a> = &'a mut dyn FnMut(&[String]) -> bool;
 
-/// Installs packages with whatever the distribution has.
+/// Installs packages with the distribution's package manager.
 const INSTALL: &str = "if command -v zypper >/dev/null; then zypper -n install $p; \
                        elif command -v dnf >/dev/null; then dnf -y install $p; \
                        else DEBIAN_FRONTEND=noninteractive apt-get install -y $p; fi";
 
-/// Does everything, one after the other; `told` hears of each that went well, with what it said.
-///
-/// # Errors
-/// Something cannot be done here, before anything was done; or it failed, and the rest was left.
+/// Runs the actions in order, stopping at the first failure. Calls `progress` with the title and
+/// output of each successful action. If any action is unsupported, none is run.
 pub fn all(
     filled: &Filled,
     folder: Option<&Path>,
@@ -102,7 +100,7 @@ fn one(
     }
 }
 
-/// A definition goes on in the lines that are indented.
+/// Adds a backslash before each indented line, which continues a definition.
 fn continued(text: &str) -> String {
     let mut whole = String::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
@@ -114,7 +112,7 @@ fn continued(text: &str) -> String {
     whole + "\n"
 }
 
-/// Runs a line on the nodes of an action, or on all; what they said.
+/// Runs a shell command on the action's nodes (default: all) and returns their output.
 fn on_nodes(action: &Planned, line: &str, input: Option<&[u8]>) -> Result<String, String> {
     let cluster = Nodes::new();
     let named = action.nodes.as_deref().unwrap_or("");

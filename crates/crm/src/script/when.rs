@@ -1,9 +1,6 @@
-//! Conditions of actions: `install`, `mode == "fast" and not dry`.
+//! Evaluates the `when` conditions of actions, such as `mode == "fast" and not dry`.
 
-/// Whether a condition holds; names have the values that `find` knows.
-///
-/// # Errors
-/// It makes no sense.
+/// Evaluates a condition, resolving names with `find`. Fails on a syntax error.
 pub fn holds(condition: &str, find: &dyn Fn(&str) -> Option<String>) -> Result<bool, String> {
     let words = words(condition);
     let mut reader = Reader { words: &words, find };
@@ -77,7 +74,7 @@ impl Reader<'_> {
         Some(!value.is_empty() && scheduler::text::parse_bool(&value) != Some(false))
     }
 
-    /// What has no value is empty.
+    /// An unset name evaluates to the empty string.
     fn value(&mut self) -> Option<String> {
         let (first, rest) = self.words.split_first()?;
         self.words = rest;

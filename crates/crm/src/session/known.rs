@@ -1,4 +1,4 @@
-//! What a document has, by id: looked up for each line that is typed or taken from a text.
+//! An index of a document's objects by id, which avoids a full search for every definition.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
@@ -11,7 +11,7 @@ use crate::ids;
 /// Attributes of constraints that name resources.
 pub const REFERENCES: [&str; 4] = ["rsc", "with-rsc", "first", "then"];
 
-/// A document that keeps what is known of it, until it is open to any change.
+/// A document with a cached index. Any mutable access invalidates the index.
 #[derive(Debug, Clone)]
 pub struct Document {
     cib: Element,
@@ -19,17 +19,17 @@ pub struct Document {
 }
 
 impl Document {
-    /// Nothing is known yet.
     pub fn new(cib: Element) -> Document {
         Document { cib, known: None }
     }
 
-    /// What it has. Who changes the document keeps this true, and gives it back.
+    /// Takes the index, building it if necessary. The caller updates it along with the document and
+    /// then restores it.
     pub fn take_known(&mut self) -> Known {
         self.known.take().unwrap_or_else(|| Known::of(&self.cib))
     }
 
-    /// See [`take_known`](Document::take_known).
+    /// Restores the index after [`take_index`](Document::take_index).
     pub fn keep_known(&mut self, known: Known) {
         self.known = Some(known);
     }
@@ -53,18 +53,19 @@ impl DerefMut for Document {
 /// The ids and objects of a document.
 #[derive(Debug, Clone)]
 pub struct Known {
-    /// All that are in use.
+    /// All ids in use.
     pub ids: BTreeSet<String>,
     objects: BTreeMap<String, Object>,
-    /// What constraints refer to, or once did.
+    /// Ids that constraints refer to. May include stale entries.
     constrained: BTreeSet<String>,
 }
 
-/// An object of the language, but for nodes.
+/// An indexed object. Nodes are not indexed.
 #[derive(Debug, Clone)]
 pub struct Object {
     name: String,
-    /// Where it came into its section, if it is in no container. Those before it may have left.
+    /// The position at which a top-level object was added to its section. Removals may have lowered
+    /// the actual position.
     position: Option<usize>,
 }
 
@@ -74,14 +75,13 @@ impl Object {
         &self.name
     }
 
-    /// Whether it stands in its section itself.
+    /// Whether the object is a direct child of its section.
     pub fn is_top(&self) -> bool {
         self.position.is_some()
     }
 }
 
 impl Known {
-    /// What a document has.
     pub fn of(cib: &Element) -> Known {
         let mut known =
             Known { ids: ids::taken(cib), objects: BTreeMap::new(), constrained: BTreeSet::new() };
@@ -108,22 +108,23 @@ impl Known {
         self.objects.get(id)
     }
 
-    /// The position of an object in its section, if it stands there itself.
+    /// The current position of a top-level object in its section.
     pub fn place(&self, section: &Element, id: &str) -> Option<usize> {
         let nodes = section.nodes();
         let last = self.objects.get(id)?.position?.min(nodes.len().checked_sub(1)?);
         let is_at =
             |at: usize| matches!(nodes.get(at), Some(Node::Element(e)) if e.id() == Some(id));
-        // Members leave for their containers in the order in which they came, or soon after.
+        // Search from both ends: members usually move into containers in order, or soon after being
+        // defined.
         (0..=last).find_map(|n| [last - n, n].into_iter().find(|at| is_at(*at)))
     }
 
-    /// Whether a constraint may refer to it.
+    /// Whether a constraint may refer to this id.
     pub fn is_constrained(&self, id: &str) -> bool {
         self.constrained.contains(id)
     }
 
-    /// A resource is now in a container, and constraints on it mean that.
+    /// Records that a resource moved into a container, which inherits its constraints.
     pub fn put_into(&mut self, member: &str, container: &str) {
         if let Some(object) = self.objects.get_mut(member) {
             object.position = None;
@@ -133,14 +134,14 @@ impl Known {
         }
     }
 
-    /// The ids in an element are free.
+    /// Releases all ids used in an element.
     pub fn forget_ids(&mut self, old: &Element) {
         for id in old.descendants().filter_map(Element::id) {
             self.ids.remove(id);
         }
     }
 
-    /// An object is now at that position of its section.
+    /// Records an object at this position in its section.
     pub fn add(&mut self, element: &Element, position: usize) {
         self.ids.extend(ids::taken(element));
         self.note_references(element);

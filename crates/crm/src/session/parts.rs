@@ -1,4 +1,4 @@
-//! Resources taken apart, each by itself, and put together again.
+//! Flattens the resource tree so that resources can be replaced individually, and rebuilds it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,11 +8,12 @@ use super::{EditError, keyword_of, outer_comments};
 use crate::same::{apart, mark, marked};
 use crate::show::is_resource;
 
-/// All resources, each without those in it: marks stand in their places.
+/// All resources by id. Containers hold placeholders instead of their members.
 pub(super) struct Parts {
     pub(super) by_id: BTreeMap<String, Element>,
     section: Element,
-    /// Where what stands in the section itself has its mark, before [`settle`](Self::settle).
+    /// The positions of the top-level placeholders, valid until
+    /// [`assign_parents`](Self::assign_parents).
     places: BTreeMap<String, usize>,
 }
 
@@ -57,7 +58,7 @@ impl Parts {
         all.into_iter().collect()
     }
 
-    /// Every resource gets its one place: its container, or the section itself.
+    /// Ensures that each resource is in exactly one container or at the top level.
     pub(super) fn settle(
         &mut self,
         defined: &[String],
@@ -106,7 +107,7 @@ impl Parts {
         self.section.retain_children(|child| marked(child).is_none_or(|id| !inside.contains(id)));
         let at_top: BTreeSet<String> =
             self.section.children().filter_map(marked).map(str::to_owned).collect();
-        // New ones come in the order of the text, then those that left their container.
+        // Append new resources in text order, then those that left a container.
         let homeless = |id: &&String| !inside.contains(*id) && !at_top.contains(*id);
         let in_text: BTreeSet<&String> = defined.iter().collect();
         let all = defined.iter().chain(self.by_id.keys().filter(|id| !in_text.contains(id)));
@@ -127,7 +128,7 @@ impl Parts {
             .collect()
     }
 
-    /// Puts all together again.
+    /// Rebuilds the `resources` section.
     pub(super) fn assemble(mut self) -> Result<Element, EditError> {
         let mut section = std::mem::take(&mut self.section);
         self.fill(&mut section);

@@ -1,4 +1,4 @@
-//! Constraints that follow a resource into its container, and out of it again.
+//! Updates constraints when a resource moves into or out of a container.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use xml::{Element, Node};
 use super::keyword_of;
 use super::known::REFERENCES;
 
-/// Lets the constraints on a resource mean other ones. Returns what was done, a line each.
+/// Makes the constraints on `from` refer to `to`. Returns one message per change.
 pub(super) fn redirect(
     constraints: &mut Element,
     from: &str,
@@ -36,10 +36,11 @@ pub(super) fn redirect(
     notes
 }
 
-/// `true` when the constraint named the resource.
+/// Replaces `from` in one constraint. Returns whether it occurred.
 fn follow(constraint: &mut Element, from: &str, to: &[String]) -> bool {
     let mut touched = false;
-    // Where one is named, the first of several is: the others followed it in their group.
+    // An attribute holds only one id. Use the first member, which the others followed in their
+    // group.
     if let Some(first) = to.first() {
         for name in REFERENCES {
             if constraint.get(name) == Some(from) {
@@ -48,7 +49,7 @@ fn follow(constraint: &mut Element, from: &str, to: &[String]) -> bool {
             }
         }
     }
-    // A resource is in one set of a constraint, and there once.
+    // A resource may appear only once across the sets of a constraint.
     let mut seen: BTreeSet<String> = BTreeSet::new();
     let names = |set: &Element| set.children().any(|one| one.id() == Some(from));
     if constraint.children_named("resource_set").any(names) {

@@ -1,5 +1,5 @@
-//! `$id-ref`: parts that several objects have in common. The reference is the id of the part, or the
-//! name of an object that has one of its kind.
+//! Resolves `$id-ref`, which lets objects share an attribute set, rule or operation list. The
+//! reference is the id of the shared element, or of the object that owns it.
 
 use xml::Element;
 
@@ -8,7 +8,7 @@ use crate::ids;
 use crate::show;
 
 impl Session {
-    /// Looks up the parts of objects that a definition names by the object.
+    /// Replaces references to an owning object with the id of the shared element.
     pub(super) fn resolve_shared(&mut self, definition: &mut Definition) {
         let element = match definition {
             Definition::Object { element, .. } => element,
@@ -29,7 +29,7 @@ impl Session {
             && let Some(mut configuration) = self.cib.child("configuration").cloned()
         {
             resolve(&mut configuration, &mut self.cib);
-            // What is shared may have got an id there.
+            // Resolving may have added ids to `self.cib`, so copy back only the references.
             let mut now = self.cib.child("configuration").cloned().unwrap_or_default();
             take_references(&configuration, &mut now);
             *self.cib.child_or_new("configuration") = now;
@@ -37,7 +37,7 @@ impl Session {
     }
 }
 
-/// Both have the same form: one has the references, the other is to have them.
+/// Copies the `id-ref` attributes between two trees of the same shape.
 fn take_references(from: &Element, to: &mut Element) {
     if let Some(id) = from.get("id-ref")
         && to.get("id-ref") != Some(id)
@@ -60,8 +60,8 @@ fn resolve(element: &mut Element, cib: &mut Element) {
     }
 }
 
-/// The id of the part of that kind that the object has. `None`: there is none, or the reference is
-/// that of a part already.
+/// The id of the `kind` child of the object `reference`. Returns `None` if there is no such child,
+/// or if `reference` is already the id of a `kind` element.
 fn part_of(cib: &mut Element, reference: &str, kind: &str) -> Option<String> {
     let configuration = cib.child("configuration")?;
     let has_id = |part: &Element| part.name() == kind && part.id() == Some(reference);
@@ -74,7 +74,7 @@ fn part_of(cib: &mut Element, reference: &str, kind: &str) -> Option<String> {
     if let Some(id) = part.id() {
         return Some(id.to_owned());
     }
-    // Operations have no id of their own before somebody needs it.
+    // An `operations` element gets an id only when it is first referenced.
     let id = ids::unique(&format!("{reference}-{kind}"), &ids::taken(cib));
     let mut is_done = false;
     cib.child_mut("configuration")?.for_each_mut(&mut |one| {
@@ -89,7 +89,7 @@ fn part_of(cib: &mut Element, reference: &str, kind: &str) -> Option<String> {
     Some(id)
 }
 
-/// References in an object to parts that are not there: `(kind of the part, reference)`.
+/// The unresolved references in an object, as `(element name, reference)`.
 pub(crate) fn dangling(object: &Element, configuration: &Element) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for part in object.descendants() {

@@ -1,8 +1,8 @@
-//! Taking a whole text of definitions: a loaded file, or what an editor left.
+//! Loads many definitions at once, from a file or an editor.
 //!
-//! The order of the lines does not matter: resources are taken apart, each is put in place by
-//! itself, and only then the containers are filled. What says what is there already stays as it is,
-//! to the letter.
+//! Their order does not matter: the resource tree is flattened, each resource is replaced
+//! individually, and the containers are filled last. An object whose definition is equivalent to
+//! the existing one keeps its exact XML.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,19 +17,19 @@ use crate::same::{apart, keep_ids, mark, marked, says_the_same};
 use crate::show::is_resource;
 use crate::text;
 
-/// What a text stands for.
+/// The part of the configuration that the loaded definitions replace.
 #[derive(Debug, Clone, Copy)]
 pub enum Scope<'a> {
-    /// For itself: other objects stay, options are added to their sets.
+    /// Only the objects that are defined. Options are merged into their sets.
     Update,
-    /// For these objects: those that it does not define are deleted.
+    /// These objects. Any of them that is not defined is deleted.
     Objects(&'a [String]),
-    /// For the whole configuration, apart from nodes, which it can change but not remove.
+    /// The whole configuration. Nodes can be changed but are never removed.
     All,
 }
 
 impl Scope<'_> {
-    /// Whether the text would have the fencing levels, if there were any.
+    /// Whether the scope includes the fencing topology.
     fn has_topology(self) -> bool {
         match self {
             Scope::Update => false,
@@ -38,7 +38,7 @@ impl Scope<'_> {
         }
     }
 
-    /// Whether a set of options is all that the text says of it.
+    /// Whether an option set is replaced rather than merged.
     fn replaces(self, set: &str, kind: DefaultsKind) -> bool {
         match self {
             Scope::Update => false,
@@ -48,14 +48,14 @@ impl Scope<'_> {
     }
 }
 
-/// A resource with marks for those in it, and where it came from.
+/// A resource definition with placeholders for its members.
 struct Resource {
     element: Element,
-    /// It stood inside of another definition, as XML.
+    /// Whether it was nested in the raw XML of a container.
     is_nested: bool,
 }
 
-/// The definitions of a text, by what they are.
+/// Definitions grouped by kind.
 #[derive(Default)]
 struct Sorted {
     resources: Vec<Resource>,
@@ -66,10 +66,8 @@ struct Sorted {
 }
 
 impl Session {
-    /// Takes a text of definitions. Nothing changes when any of them cannot be taken.
-    ///
-    /// # Errors
-    /// A member that is nowhere, or in two containers; an id that is used twice.
+    /// Applies all definitions, or none if any fails: for example, if an id is used twice, or a
+    /// member is missing or in two containers.
     pub fn take(
         &mut self,
         scope: Scope<'_>,
@@ -101,8 +99,8 @@ impl Session {
             .filter(|id| !defined.contains(id))
             .filter(|id| copy.object(id).is_some_and(|object| is_deletable(object.name())))
             .collect();
-        // Containers go early, so that their members are free; other resources last, so that no
-        // container which the text still fills is emptied.
+        // Delete containers first, to release their members. Delete primitives last, so that a
+        // container that is about to get new members does not become empty.
         let is_leaf = |object: &Element| matches!(object.name(), "primitive" | "template");
         let (last, mut first): (Vec<String>, Vec<String>) =
             gone.into_iter().partition(|id| copy.object(id).is_some_and(is_leaf));
@@ -121,7 +119,7 @@ impl Session {
             copy.take_object(element, &mut known)?;
         }
         copy.take_sets(scope, sorted.sets)?;
-        // Levels without a target are for all nodes, those of the text among them.
+        // Do this after the nodes: levels without a target also apply to newly defined nodes.
         let topology = match sorted.topology {
             Some(Definition::Object { element, .. }) => Some(element),
             Some(definition) => copy.topology_of(definition),
@@ -184,15 +182,15 @@ impl Session {
         parts.settle(&in_text, &containers)?;
         let moved = parts.members_of(containers.iter().filter(|id| !old.contains(*id)));
         *self.section_mut("resources")? = parts.assemble()?;
-        // A constraint on a resource that is in a new container means the container, unless the
-        // text itself says otherwise. Containers can be in containers.
+        // Redirect constraints to new containers, except constraints that are being loaded. Repeat,
+        // because containers can be nested.
         while moved.iter().any(|(member, container)| {
             self.redirect_constraints(member, std::slice::from_ref(container), defined)
         }) {}
         Ok(())
     }
 
-    /// Puts an object that is no resource in the place of its old self, or behind the others.
+    /// Replaces or appends an object other than a resource.
     pub(super) fn take_object(
         &mut self,
         mut element: Element,
@@ -202,7 +200,7 @@ impl Session {
         if let Some(uname) = element.get("uname").map(str::to_owned)
             && let Some(old) = self.node(&uname)
         {
-            // A node is known by its name; who typed no id means the one it has.
+            // Nodes are matched by name. Keep the existing id unless one was given.
             let old = old.id().unwrap_or("").to_owned();
             if id == uname {
                 element.set("id", &old);
@@ -251,7 +249,8 @@ impl Session {
         for (kind, mut set) in sets {
             let mut id = set.id().unwrap_or(kind.default_id()).to_owned();
             let mut kind = kind;
-            // XML of a set of defaults does not say of which: the document may know it.
+            // Raw XML does not distinguish resource and operation defaults; use the existing set's
+            // section.
             let operations = DefaultsKind::Operations;
             if kind == DefaultsKind::Resources
                 && self.set(kind, &id).is_none()
@@ -335,7 +334,7 @@ fn is_part(name: &str) -> bool {
     is_resource(name) || name == "template"
 }
 
-/// Nodes are the cluster's, and sets are looked at by themselves.
+/// Nodes are never deleted by a load. Option sets and fencing levels are handled separately.
 fn is_deletable(name: &str) -> bool {
     !matches!(name, "node" | "cluster_property_set" | "meta_attributes" | "fencing-level")
 }
@@ -352,7 +351,7 @@ fn element_at(parent: &Element, at: usize) -> Option<Element> {
     }
 }
 
-/// Comments that stand before an object in its section, and not in it.
+/// The comments that precede an object in its section.
 pub(crate) fn outer_comments(section: &Element, at: usize) -> Vec<String> {
     let before = section.nodes().get(..at).unwrap_or(&[]);
     let from =
@@ -360,7 +359,7 @@ pub(crate) fn outer_comments(section: &Element, at: usize) -> Vec<String> {
     text::lines_of(&before[from..])
 }
 
-/// Takes the comments that stand before an object, and stay there, out of its definition.
+/// Removes comments from a definition that are already stored before the object in its section.
 fn drop_comments(element: &mut Element, outer: &[String]) {
     for line in outer {
         let at = element.nodes().iter().position(|node| {
@@ -373,7 +372,7 @@ fn drop_comments(element: &mut Element, outer: &[String]) {
     }
 }
 
-/// A definition and, where it came as XML, those inside of it.
+/// Appends a definition to `all`, followed by any resources nested in its XML.
 fn flatten(element: &Element, members: &[String], is_nested: bool, all: &mut Vec<Resource>) {
     let mut own = apart(element);
     members.iter().for_each(|member| own.push(mark(member)));
@@ -383,8 +382,8 @@ fn flatten(element: &Element, members: &[String], is_nested: bool, all: &mut Vec
     }
 }
 
-/// A resource in a container that is shown as XML is shown by itself, too. The one that was changed
-/// counts.
+/// Removes duplicates. If `show` prints a container as XML, its members appear both there and on
+/// their own lines. The copy that was edited wins.
 fn one_of_each(resources: Vec<Resource>, parts: &Parts) -> Result<Vec<Resource>, EditError> {
     let mut kept: Vec<Resource> = Vec::new();
     let mut places: BTreeMap<Option<String>, usize> = BTreeMap::new();
@@ -398,7 +397,7 @@ fn one_of_each(resources: Vec<Resource>, parts: &Parts) -> Result<Vec<Resource>,
         if !twin.is_nested && !resource.is_nested {
             return Err(exists(&resource.element, twin.element.name()));
         }
-        // XML says it to the letter, the line by itself leaves out what can be left out.
+        // Prefer the XML, which is exact; the crm syntax omits details such as ids.
         let (xml, line) =
             if resource.is_nested { (&resource, &*twin) } else { (&*twin, &resource) };
         if says_the_same(&xml.element, &line.element) {

@@ -41,7 +41,7 @@ pub(super) fn location(element: &Element) -> Option<String> {
     Some(text)
 }
 
-/// One rule; `owner` is the element it belongs to, for the id that needs no showing.
+/// Renders a rule. Its id is omitted if it is the one that would be generated from `owner`.
 pub(super) fn rule(rule: &Element, owner: &str) -> Option<String> {
     if let Some(reference) = rule.get("id-ref") {
         return Some(format!("rule $id-ref={reference}"));

@@ -81,7 +81,7 @@ fn tag(element: &Element) -> String {
     text
 }
 
-/// What a role may do; XPaths as they are.
+/// Renders an ACL role with its permissions.
 pub(super) fn role(element: &Element) -> Option<String> {
     let mut head = format!("role {}", element.id()?);
     push_description(element, &mut head);
@@ -104,7 +104,7 @@ pub(super) fn role(element: &Element) -> Option<String> {
     Some(parts.join(BREAK))
 }
 
-/// The short word for an XPath, if there is one.
+/// The ACL shortcut for an XPath, if there is one.
 fn shortcut(path: &str) -> Option<String> {
     const PLAIN: &[(&str, &str)] = &[
         ("/cib", "cib"),
@@ -116,7 +116,7 @@ fn shortcut(path: &str) -> Option<String> {
     if let Some((_, word)) = PLAIN.iter().find(|(plain, _)| *plain == path) {
         return Some((*word).to_owned());
     }
-    // All others end in a name in quotes, and some have a resource's id before it.
+    // The remaining shortcuts end in a quoted name, in some cases preceded by a resource id.
     let (head, name) = path.strip_suffix("']")?.rsplit_once("='")?;
     match head {
         "//nodes/node[@uname" => return Some(format!("node:{name}")),

@@ -10,10 +10,8 @@ use crate::same::says_the_same;
 use crate::session::{EditError, Session, outer_comments};
 use crate::text;
 
-/// Renders the whole configuration, or the objects named, as `show` does.
-///
-/// # Errors
-/// The document has no configuration.
+/// Renders the given objects (default: all) as `show` does. Fails if the document has no
+/// configuration section.
 pub fn render(
     session: &Session,
     wanted: &[String],
@@ -63,7 +61,7 @@ pub fn render(
     Ok(text)
 }
 
-/// The topology on one line, or as XML when that would not say all of it.
+/// Renders the fencing topology, as XML if the crm syntax would lose information.
 fn fencing(session: &Session, topology: &Element, world: &dyn World) -> String {
     let text = levels(topology, &session.node_names());
     let text = below(&text::comments_in(topology), &text);
@@ -74,7 +72,7 @@ fn fencing(session: &Session, topology: &Element, world: &dyn World) -> String {
     }
 }
 
-/// Comments that stand in a section before an object, by the object's id.
+/// The comments that precede each object in its section, by object id.
 fn comments_between(configuration: &Element) -> BTreeMap<String, Vec<String>> {
     let mut all = BTreeMap::new();
     for section in configuration.children() {
@@ -86,15 +84,15 @@ fn comments_between(configuration: &Element) -> BTreeMap<String, Vec<String>> {
             }
         }
     }
-    // The topology's own comments are above all of its levels.
+    // Comments in the topology are rendered with the topology, not with its levels.
     for level in configuration.child("fencing-topology").into_iter().flat_map(Element::children) {
         all.remove(level.id().unwrap_or(""));
     }
     all
 }
 
-/// The configuration's objects in the order of `show`: by kind, then by id; nodes as the
-/// document has them. Tickets come later.
+/// Objects in the order of `show`: by kind, then by id, with nodes in document order. Excludes
+/// ticket constraints, which are printed later.
 fn in_order(configuration: &Element) -> Vec<&Element> {
     let mut objects: Vec<&Element> = Vec::new();
     if let Some(nodes) = configuration.child("nodes") {

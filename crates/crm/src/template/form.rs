@@ -1,4 +1,5 @@
-//! A form as text: `%% NAME VALUE` is to be filled in, and what stands behind `%generate` is made of it.
+//! The text format of forms. The user fills in the `%% NAME VALUE` lines, and the values are
+//! substituted into the text after `%generate`.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +10,7 @@ const HEAD: &str = "\
 # What follows %required must be there, what follows %optional may be.
 ";
 
-/// A form made of templates, each behind those that it depends on.
-///
-/// # Errors
-/// A value for which there is no line.
+/// Builds a form from templates in dependency order. Fails if `values` has an unknown parameter.
 pub(super) fn new(
     name: &str,
     parts: &[(String, String)],
@@ -29,7 +27,7 @@ pub(super) fn new(
             let value = key.and_then(|key| {
                 let given = values.iter().position(|(name, _)| *name == key);
                 given.inspect(|given| used[*given] = true).map(|given| values[given].1).or(
-                    // What was asked for has the name of the form.
+                    // The id of the requested template defaults to the form's name.
                     (key == "id" && at + 1 == parts.len()).then_some(name),
                 )
             });
@@ -55,13 +53,10 @@ fn prefix_of(text: &str) -> Option<&str> {
     text.lines().find_map(|line| line.strip_prefix("%pfx ")).map(str::trim)
 }
 
-/// What was filled in: by prefix and name. A prefix alone stands for itself.
+/// The filled-in values, by prefix and name.
 type Values<'a> = BTreeMap<(&'a str, &'a str), &'a str>;
 
-/// The definitions that a form makes.
-///
-/// # Errors
-/// What is required and missing, a line each.
+/// Generates a form's definitions. The error has one line per missing required value.
 pub(super) fn filled(form: &str) -> Result<String, String> {
     let (questions, made) = form.split_once("\n%generate").unwrap_or((form, ""));
     let mut values = Values::new();
@@ -90,14 +85,14 @@ pub(super) fn filled(form: &str) -> Result<String, String> {
     if !missing.is_empty() {
         return Err(missing.join("\n"));
     }
-    // The longest name first: one may begin with another.
+    // Try longer prefixes first, since one may start with another.
     prefixes.sort_by_key(|prefix| std::cmp::Reverse(prefix.len()));
     Ok(generated(made, &prefixes, &values))
 }
 
 fn generated(made: &str, prefixes: &[&str], values: &Values<'_>) -> String {
     let mut text = String::new();
-    // Whether the lines between `%if`, `%else` and `%fi` count.
+    // For each open `%if`, whether the current branch is active.
     let mut conditions: Vec<bool> = Vec::new();
     let mut is_open = false;
     for line in made.lines() {
@@ -115,7 +110,7 @@ fn generated(made: &str, prefixes: &[&str], values: &Values<'_>) -> String {
         } else {
             let optional = bare.strip_prefix("opt ");
             let Some(done) = put(optional.unwrap_or(bare), prefixes, values) else { continue };
-            // What is indented belongs to the definition above it.
+            // An indented line continues the previous definition.
             if line.starts_with(char::is_whitespace) && is_open {
                 text.push_str(" \\\n\t");
             } else if !text.is_empty() {
@@ -131,7 +126,7 @@ fn generated(made: &str, prefixes: &[&str], values: &Values<'_>) -> String {
     text
 }
 
-/// Whether a value was filled in (`%web:ip`), or a template is there (`%web`).
+/// Whether a value is set (`%web:ip`) or a template is included (`%web`).
 fn holds(condition: &str, prefixes: &[&str], values: &Values<'_>) -> bool {
     let name = condition.trim_start_matches('%');
     match name.split_once(':') {
@@ -140,7 +135,7 @@ fn holds(condition: &str, prefixes: &[&str], values: &Values<'_>) -> bool {
     }
 }
 
-/// A line with the values in the place of their names; `None` when one of them was not filled in.
+/// Substitutes values into a line. Returns `None` if one of them is unset.
 fn put(line: &str, prefixes: &[&str], values: &Values<'_>) -> Option<String> {
     let mut out = String::new();
     let mut rest = line;
@@ -161,7 +156,7 @@ fn put(line: &str, prefixes: &[&str], values: &Values<'_>) -> Option<String> {
             Some(key) => {
                 rest = &rest[key.len() + 1..];
                 let value = values.get(&(*prefix, key))?;
-                // A value that a line quotes itself is not quoted again.
+                // Do not quote a value that is already inside quotes.
                 let is_quoted = out.matches('"').count() % 2 == 1;
                 let quoted = if out.ends_with('=') { quote(value) } else { (*value).to_owned() };
                 out.push_str(if is_quoted { value } else { &quoted });

@@ -34,7 +34,8 @@ fn load(session: &mut Session, scope: Scope<'_>, text: &str) {
     session.take(scope, definitions).unwrap_or_else(|error| panic!("{error}\n{text}"));
 }
 
-/// What a document shows loads again: over itself it changes nothing, alone it is the same.
+/// Checks that loading the output of `show` changes nothing, and reproduces the configuration in an
+/// empty CIB.
 fn check(name: &str, document: &Element) {
     let shown = render(&Session::new(document.clone()), &[], &Heartbeat).unwrap();
     let mut same = Session::new(document.clone());
@@ -234,7 +235,7 @@ fn the_order_of_lines_does_not_matter() {
     let ids: Vec<_> = resources.descendants().filter_map(Element::id).collect();
     assert_eq!(ids, ["c", "g", "a", "b"]);
     assert_eq!(session.object("l").unwrap().get("rsc"), Some("g"));
-    // What is new comes in the order of the text: the cluster places resources in that order.
+    // New resources keep their text order, which determines the order of placement.
     load(&mut session, Scope::Update, "primitive z Dummy\nprimitive y Dummy\n");
     let resources = session.cib().at(&["configuration", "resources"]).unwrap();
     assert_eq!(resources.children().filter_map(Element::id).collect::<Vec<_>>(), ["c", "z", "y"]);
@@ -303,12 +304,12 @@ fn comments_belong_to_what_is_below_them() {
     assert_eq!(render(&session, &[], &Heartbeat).unwrap(), text);
     let first = session.object("p").unwrap().nodes().first().cloned();
     assert_eq!(first, Some(Node::Comment("# the drbd device".into())));
-    // They go with the text, also those that another tool put before the object.
+    // Loading an object replaces its comments.
     load(&mut session, Scope::Update, "# new\nprimitive p Dummy\n");
     assert!(render(&session, &["p".into()], &Heartbeat).unwrap().starts_with("# new\nprimitive"));
 }
 
-/// By hand: `QUORATE_DOCUMENTS=FOLDER cargo test -p crm -- --ignored every_document`.
+/// Run manually: `QUORATE_DOCUMENTS=FOLDER cargo test -p crm -- --ignored every_document`.
 #[test]
 #[ignore = "wants a folder of documents in QUORATE_DOCUMENTS"]
 fn every_document_of_a_folder_survives() {
@@ -326,8 +327,8 @@ fn every_document_of_a_folder_survives() {
     assert!(failed.is_empty() && documents > 0, "{} of {documents}: {failed:#?}", failed.len());
 }
 
-/// Processor time of this thread for loading a text of so many resources and constraints, then again
-/// with other values.
+/// This thread's CPU time to load `count` resources and constraints, and to reload them with other
+/// values.
 fn loading(count: usize) -> [std::time::Duration; 2] {
     let spent = || {
         let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
@@ -349,7 +350,7 @@ fn loading(count: usize) -> [std::time::Duration; 2] {
 
 #[test]
 fn many_definitions_take_time_by_their_number() {
-    // The least of some runs: others use the machine, too.
+    // Take the minimum of several runs to reduce noise.
     let least = |count| {
         let runs = [loading(count), loading(count), loading(count)];
         [0, 1].map(|at| runs.iter().map(|run| run[at]).min().unwrap())

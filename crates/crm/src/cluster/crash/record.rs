@@ -1,4 +1,4 @@
-//! What a test leaves for people and for programs, in crmsh's form. Pure.
+//! Formats the report of a crash test as text and JSON, in crmsh's format.
 
 use base::json::Json;
 
@@ -11,16 +11,16 @@ pub(super) struct Record {
     title: String,
     begun: String,
     messages: Vec<String>,
-    /// What else is told of it.
+    /// Additional fields, which depend on the fault.
     facts: Vec<(&'static str, Json)>,
 }
 
 impl Record {
-    /// `begun` is the time as crmsh writes it.
+    /// `started` is a timestamp in crmsh's format.
     pub(super) fn new(blow: &Blow, loops: bool, cluster: &Cluster, begun: &str) -> Record {
         let fencing = [
             ("Fence action", Json::from(cluster.action.as_str())),
-            // crmsh has a text here.
+            // crmsh writes this number as a string.
             ("Fence timeout", Json::from(cluster.timeout.as_secs().to_string())),
         ];
         let facts = match blow {
@@ -39,12 +39,12 @@ impl Record {
         Record { title: title(blow), begun: begun.to_owned(), messages: Vec::new(), facts }
     }
 
-    /// Adds what was said, with its time and its kind (`INFO`, `ERROR`).
+    /// Appends a message with its time and severity (`INFO`, `ERROR`).
     pub(super) fn add(&mut self, time: &str, kind: &str, text: &str) {
         self.messages.push(format!("{time} {kind}:{text}"));
     }
 
-    /// The head of the page.
+    /// The header that is printed before the test.
     pub(super) fn head(&self) -> String {
         let mut text = format!("\n{}\n{:<19}{}\n", "=".repeat(46), "Testcase:", self.title);
         for (name, value) in &self.facts {
@@ -59,7 +59,7 @@ impl Record {
         text
     }
 
-    /// The file: a list of tests, which is this one.
+    /// The contents of the report file: a list with this test as its only entry.
     pub(super) fn json(&self) -> String {
         let mut members = vec![
             ("Timestamp", Json::from(self.begun.as_str())),

@@ -1,4 +1,4 @@
-//! Does what [`super`] decides.
+//! The I/O side of a crash test: injects the fault, polls the cluster and writes the report.
 
 use std::path::Path;
 use std::process::Command;
@@ -19,16 +19,16 @@ use crate::live;
 use crate::programs;
 use crate::say;
 
-/// Between two looks.
+/// Time between two status queries.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Runs a test. `Err` is about the command line.
+/// Runs a test. The outer `Err` is a usage error.
 pub(in crate::cluster) fn run(wish: &Wish) -> Result<Result<(), String>, String> {
     if let Some(word) = wish.words.first() {
         return Err(format!("unrecognized arguments: {word}"));
     }
     let Some(blow) = &wish.blow else {
-        // With crmsh, too, this is no wrong command line.
+        // crmsh does not treat this as a usage error either.
         return Ok(Err("expected one of --kill-sbd, --kill-corosync, --kill-pacemakerd, \
                        --fence-node NODE and --split-brain-iptables"
             .into()));
@@ -94,7 +94,7 @@ fn test(blow: &Blow, wish: &Wish) -> Result<(), String> {
     }
 }
 
-/// What is said, and kept for whoever looks when this machine is back.
+/// The test's messages. They are saved to disk so that they survive if this node is fenced.
 struct Story {
     record: Record,
     path: &'static Path,
@@ -113,7 +113,7 @@ impl Story {
         }
     }
 
-    /// On the disk before the machine may go down.
+    /// Writes and syncs the report, because this node may be fenced at any time.
     fn save(&self) -> Result<(), String> {
         let dir = self.path.parent().unwrap_or(Path::new("/"));
         let write = || {
@@ -146,7 +146,7 @@ fn cluster() -> Result<Cluster, String> {
     })
 }
 
-/// The main process of a daemon's service. Others of that name may be those of containers.
+/// The main PID of the daemon's unit. A search by name could match processes in containers.
 fn process_of(daemon: Daemon) -> Option<u32> {
     let mut command = Command::new("systemctl");
     command.args(["show", "--property=MainPID", "--value", daemon.unit()]);
@@ -154,7 +154,7 @@ fn process_of(daemon: Daemon) -> Option<u32> {
     said.trim().parse().ok().filter(|pid| *pid > 0)
 }
 
-/// sbd has a process for each disk, which all have to go.
+/// Arguments for `systemctl`. sbd has one process per disk, and all of them must be killed.
 fn kill_words(daemon: Daemon) -> [&'static str; 4] {
     let who = if daemon == Daemon::Sbd { "--kill-who=all" } else { "--kill-who=main" };
     ["kill", "--signal=SIGKILL", who, daemon.unit()]
@@ -167,7 +167,7 @@ fn kill(daemon: Daemon) -> Result<(), String> {
     if output.is_ok() { Ok(()) } else { Err(crate::nodes::failure(&output)) }
 }
 
-/// Looks until the test is over.
+/// Polls the cluster until the test ends.
 fn watch(mut watch: Watch, daemon: Option<Daemon>, story: &mut Story) -> Result<String, String> {
     let (begun, since) = (Instant::now(), now());
     let here = crate::local_node();
@@ -193,7 +193,7 @@ fn watch(mut watch: Watch, daemon: Option<Daemon>, story: &mut Story) -> Result<
     }
 }
 
-/// The first node of which a fencing has succeeded since then.
+/// The first node that was fenced successfully at or after `since`.
 fn fenced_since(events: Vec<status::FenceEvent>, since: i64) -> Option<String> {
     let is_new =
         |event: &status::FenceEvent| event.state == FenceState::Success && event.completed >= since;

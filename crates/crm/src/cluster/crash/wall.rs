@@ -1,4 +1,4 @@
-//! A wall around this node: its ring's packets are dropped, in and out.
+//! Isolates this node with firewall rules that drop its ring traffic in both directions.
 
 use std::io::{BufRead as _, BufReader};
 use std::os::unix::process::CommandExt as _;
@@ -9,7 +9,7 @@ use corosync_conf::totem::{self, TotemConfig};
 
 use crate::conf_file;
 
-/// What has to be blocked: a port, and how packets get there.
+/// A port that carries ring traffic.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Gate {
     is_v6: bool,
@@ -17,7 +17,7 @@ struct Gate {
     port: u16,
 }
 
-/// The gates of a ring. Nodes have the same ports.
+/// The ports that the ring uses. They are the same on all nodes.
 fn gates(config: &TotemConfig) -> Vec<Gate> {
     let Some(knet) = &config.knet else {
         return vec![Gate { is_v6: config.bind.is_ipv6(), protocol: "udp", port: config.port }];
@@ -30,7 +30,7 @@ fn gates(config: &TotemConfig) -> Vec<Gate> {
     knet.links.iter().map(gate).collect()
 }
 
-/// Commands of a shell that put the rules in (`-I`) or take them out (`-D`).
+/// Shell commands that insert (`-I`) or delete (`-D`) the rules.
 fn rules(gates: &[Gate], deed: &str) -> Vec<String> {
     let rule = |gate: &Gate, chain: &str| {
         let program = if gate.is_v6 { "ip6tables" } else { "iptables" };
@@ -39,8 +39,8 @@ fn rules(gates: &[Gate], deed: &str) -> Vec<String> {
     gates.iter().flat_map(|gate| ["INPUT", "OUTPUT"].map(|chain| rule(gate, chain))).collect()
 }
 
-/// A shell's line that blocks, says so, and opens again when its input ends: also when the process that
-/// holds the other end is killed.
+/// A shell script that inserts the rules, prints `blocked`, and deletes them when its stdin closes.
+/// The rules are therefore removed even if this process is killed.
 fn guard(gates: &[Gate]) -> String {
     format!(
         "trap '' INT HUP TERM; {}; {} && echo blocked && read -r _; open",
@@ -49,12 +49,12 @@ fn guard(gates: &[Gate]) -> String {
     )
 }
 
-/// The wall; it falls with this.
+/// Active firewall rules. Dropping this value removes them.
 #[derive(Debug)]
 pub(super) struct Wall(Child);
 
 impl Wall {
-    /// Finds out what is to be blocked: a shell's line for [`Wall::raise`].
+    /// Builds the script for [`Firewall::block`] from `corosync.conf`.
     pub(super) fn plan() -> Result<String, String> {
         let parsed = corosync::daemon::read_config(conf_file::PATH.path())?;
         let mut map = Map::new();
@@ -69,12 +69,12 @@ impl Wall {
     pub(super) fn raise(line: String) -> Result<Wall, String> {
         let mut command = Command::new("/bin/sh");
         command.args(["-c", &line]).stdin(Stdio::piped()).stdout(Stdio::piped());
-        // What ends this command's group, as `timeout` does, must leave the guard.
+        // The script must survive a signal to our process group, such as `timeout` sends.
         command.process_group(0);
         let mut child = command.spawn().map_err(|error| format!("cannot run /bin/sh: {error}"))?;
         let mut said = String::new();
         if let Some(stdout) = child.stdout.take() {
-            // Nothing said is what counts.
+            // A read error leaves the line empty, which is handled below.
             let _ = BufReader::new(stdout).read_line(&mut said);
         }
         let wall = Wall(child);
@@ -88,7 +88,7 @@ impl Wall {
 impl Drop for Wall {
     fn drop(&mut self) {
         drop(self.0.stdin.take());
-        // Whatever it says, there is nothing more to do.
+        // There is no way to recover if the script fails.
         let _ = self.0.wait();
     }
 }
@@ -105,7 +105,7 @@ mod tests {
         std::fs::create_dir_all(&dir).unwrap();
         let (log, program) = (dir.join("log"), dir.join("iptables"));
         let gate = |port| Gate { is_v6: false, protocol: "udp", port };
-        // Nothing but the folder is on the path: this machine's own rules are out of reach.
+        // Only the fake iptables is on the PATH, so the host's firewall is never changed.
         let line = |ports: &[u16]| {
             let gates: Vec<Gate> = ports.iter().map(|port| gate(*port)).collect();
             format!("PATH={}; {}", dir.display(), guard(&gates))
@@ -128,7 +128,7 @@ mod tests {
         assert_eq!(said(), rules("-I"));
         drop(wall);
         assert_eq!(said(), rules("-D"));
-        // The second gate cannot be closed: the first is opened again.
+        // Blocking the second port fails, so the first must be unblocked.
         let why = Wall::raise(line(&[5405, 1])).unwrap_err();
         assert!(why.starts_with("the ring's ports could not be blocked"), "{why}");
         assert!(said().contains(&rules("-D")));

@@ -1,4 +1,4 @@
-//! Made-up configurations with everything in them are saved, loaded, edited and loaded again.
+//! Saves, loads and edits randomly generated configurations with all kinds of objects.
 
 use scheduler::synthetic::{Dice, random};
 use xml::{Element, Node};
@@ -8,7 +8,7 @@ use crate::same::is_hollow;
 use crate::session::{Scope, Session};
 use crate::show::{is_resource, render};
 
-/// Names that people give: with what has a meaning elsewhere in the language.
+/// Values with characters that are special in the crm language.
 const VALUES: [&str; 9] =
     ["1", "a b", "it's \"so\"", "x=y", "ä/ö", "10.0.0.1", "", "#1", "role: a \\ b"];
 
@@ -111,7 +111,7 @@ fn topology(dice: &mut Dice<'_>, nodes: &[String]) -> Element {
     topology
 }
 
-/// The sections that a scheduler does not care for, and what people write besides.
+/// A random cluster, extended with comments and with the sections that the scheduler ignores.
 fn made_up(seed: u64) -> Element {
     let mut dice = Dice::new(seed);
     let mut document = random(&mut dice);
@@ -182,7 +182,7 @@ fn everything_survives_being_saved_loaded_and_edited() {
     }
 }
 
-/// Gives an object another text, then the former one: it is as if nothing had been.
+/// Checks that editing an object and reverting the edit restores the document.
 fn edit_and_back(seed: u64, document: &Element) {
     let mut dice = Dice::new(seed);
     let mut session = Session::new(document.clone());
@@ -201,7 +201,7 @@ fn edit_and_back(seed: u64, document: &Element) {
     load(&mut session, Scope::Objects(&only), &after);
     assert!(session.is_changed(), "seed {seed}: {id} is as it was\n{after}");
     load(&mut session, Scope::Objects(&only), &before);
-    // Attributes have no order; a set without any goes when its object changes.
+    // Ignore attribute order, and empty sets, which are dropped when their object changes.
     let is_kept = |node: &Node| !matches!(node, Node::Element(e) if is_hollow(e));
     let text = |document: &Element| {
         let mut sorted = document.clone();
