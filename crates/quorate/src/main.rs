@@ -27,13 +27,13 @@ fn applets() -> Vec<Applet> {
     .concat()
 }
 
-/// Arguments as text. Bytes that are no UTF-8 become octal numbers, as everywhere.
+/// Converts an argument to text, with octal escapes for invalid UTF-8.
 fn text(arg: OsString) -> String {
     String::from_utf8(arg.into_vec())
         .unwrap_or_else(|bad| base::text::from_bytes(bad.as_bytes()).into_owned())
 }
 
-/// Exit status of a command whose reader went away, as a shell reports death by SIGPIPE.
+/// Exit status for a closed output pipe, as a shell reports termination by SIGPIPE.
 const READER_GONE: i32 = 141;
 
 /// `crm_mon -1 | head -1` must end as quietly as a C program does: Rust ignores SIGPIPE, and
@@ -75,7 +75,7 @@ fn main() {
                 println!("Quorate {}", env!("CARGO_PKG_VERSION"));
                 exit(0);
             }
-            // One applet a line: its directory and its name.
+            // One applet per line: its directory and its name.
             Some("--list-applets") => {
                 for applet in applets.iter().filter(|applet| !applet.dir.is_empty()) {
                     println!("{}\t{}", applet.dir, applet.name);
@@ -134,5 +134,5 @@ fn usage(applets: &[Applet]) -> i32 {
     CrmExit::Ok.code()
 }
 
-/// Width of a list of names.
+/// Line width of the command list in `--help`.
 const LINE: usize = 90;

@@ -1,7 +1,7 @@
-//! Commands of Quorate's own that people type, for `quorate --help` and the manual page. The others
-//! are steps of these.
+//! Quorate's own commands, as listed by `quorate --help` and the manual page. Internal commands are
+//! omitted.
 
-/// A title, and the commands below it with a line about each.
+/// A heading, and its commands with their descriptions.
 type Group = (&'static str, &'static [(&'static str, &'static str)]);
 
 pub const OWN: &[Group] = &[

@@ -1,5 +1,5 @@
-//! Manual pages that need more than one crate to write, from the tables that the commands themselves
-//! read or print.
+//! Generates the manual pages that depend on several crates, from the commands' own option and help
+//! tables.
 
 use crm::examples;
 use crm::levels::{self, Level};

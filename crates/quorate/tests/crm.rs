@@ -1,4 +1,4 @@
-//! The shell as scripts and people use it: commands, pipes and files on a CIB in a file.
+//! End-to-end tests of the crm shell on a CIB file, with commands from arguments, pipes and files.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 #[path = "crm/geo.rs"]
@@ -19,7 +19,7 @@ use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-/// A CIB in a folder of its own, and the shell on it.
+/// A temporary directory with a CIB file, a test agent and a link to the shell.
 struct Place(PathBuf);
 
 const EMPTY: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0" have-quorum="1">
@@ -41,7 +41,7 @@ impl Place {
         }
         let agents = dir.join("agents/test");
         std::fs::create_dir_all(&agents).unwrap();
-        // An agent that counts how often it is asked.
+        // An agent that records each call.
         let agent = agents.join("Counted");
         let text = format!(
             "#!/bin/sh\necho x >>{}\ncat <<END\n<resource-agent name='Counted'><version>1</version>\
@@ -74,7 +74,7 @@ impl Place {
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();
-        // A command that does not read its input may have ended.
+        // The command may exit without reading its input.
         let _ = child.stdin.take().unwrap().write_all(input.as_bytes());
         let output = child.wait_with_output().unwrap();
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
@@ -187,7 +187,7 @@ fn pipes_and_files_have_lines_in_any_order_and_encoding() {
     let (status, _, errors) =
         place.crm(&["configure"], "group g a\nprimitive b ocf:test:Counted\n");
     assert!(status == 1 && errors.contains("g refers to missing object a"), "{errors}");
-    // What could be understood is there, as with any line that fails.
+    // The valid lines are still applied.
     assert!(place.show(&[]).contains("primitive b"));
     assert_eq!(place.configure("group g a").0, 1);
 }
@@ -201,7 +201,7 @@ fn passwords_are_saved_but_not_shown() {
     assert!(!place.show(&["xml"]).contains("x1y2"));
     assert_eq!(place.configure("save saved.crm").0, 0);
     assert!(std::fs::read_to_string(place.0.join("saved.crm")).unwrap().contains("password=x1y2"));
-    // What was shown can be loaded: the stars stand for the password.
+    // Loading the masked output keeps the password.
     std::fs::write(
         place.0.join("shown.crm"),
         shown.replace("ocf:test:Counted \\", "ocf:test:Counted \\\n\tmeta priority=5 \\"),
@@ -298,7 +298,7 @@ fn a_node_keeps_what_is_not_typed() {
     }
     let whole = "node 1: n1 \\\n\tattributes standby=on rack=2 \\\n\tutilization cpu=8\n";
     assert_eq!(place.show(&["n1"]), whole);
-    // A file has all of it.
+    // Loading a file replaces all of the node's attributes.
     std::fs::write(place.0.join("n1"), "node 1: n1 attributes rack=3\n").unwrap();
     assert_eq!(place.configure("load update n1").0, 0);
     assert_eq!(place.show(&["n1"]), "node 1: n1 \\\n\tattributes rack=3\n");
@@ -418,7 +418,7 @@ fn the_shell_says_what_the_commands_say() {
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
         (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
     };
-    // Each pair does the same to the same document, the second what the first has done already.
+    // Both commands of a pair run on the same CIB, so the second repeats the change of the first.
     for (line, words) in [
         ("resource param a set x 1", vec!["crm_resource", "-r", "a", "-p", "x", "-v", "1"]),
         ("resource param a show x", vec!["crm_resource", "-r", "a", "-g", "x"]),
@@ -438,7 +438,7 @@ fn the_shell_says_what_the_commands_say() {
         let times = |text: &str| -> String {
             text.lines().filter(|line| !line.contains("Last updated")).collect()
         };
-        // A pair that is new is told with its set.
+        // The set is printed only when the attribute is created.
         assert_eq!(
             times(&told.1).replace(" set=a-instance_attributes", ""),
             times(&expected.1),
@@ -462,7 +462,7 @@ fn moves_are_made_and_taken_back() {
     assert_eq!((status, printed.as_str()), (0, ""));
     assert!(errors.contains("Ban constraint created for a on n1"), "{errors}");
     assert!(place.show(&[]).contains("location cli-ban-a-on-n1 a role=Started -inf: n1"));
-    // Moving it there takes back that it shall not be there.
+    // Moving the resource to a node removes the ban on that node.
     assert_eq!(crm("resource move a n1").0, 0);
     assert!(!place.show(&[]).contains("cli-ban"));
     assert_eq!(crm("resource clear a").0, 0);
@@ -482,7 +482,7 @@ fn a_node_is_excused_and_taken_back() {
         assert_eq!(crm(&[back, "n1"]).0, 0);
         assert!(place.show(&["n1"]).contains(&format!("{name}=off")), "{back}");
     }
-    // What ends with the next start goes before the configuration, so it is taken back, too.
+    // A transient standby overrides the permanent attribute, so `online` must clear it too.
     assert_eq!(crm(&["standby", "n1", "reboot"]).0, 0);
     assert_eq!(
         crm(&["status-attr", "n1", "show", "standby"]).1,
@@ -525,7 +525,7 @@ fn a_node_is_not_dropped_by_mistake() {
     }
 }
 
-/// Commands leave the set when they delete its last attribute.
+/// The tools leave an empty set when they delete its last attribute.
 #[test]
 fn sets_that_hold_nothing_are_not_shown_and_stay() {
     let place = Place::new("hollow");

@@ -1,5 +1,5 @@
-//! Clusters that share tickets, and tests of what a cluster survives: as far as no cluster runs. `/etc`
-//! and the programs of booth are made up, and other machines are a folder.
+//! Tests the geo cluster commands and `crash_test` without a running cluster. `/etc` and booth's
+//! programs are faked, and a directory represents the other hosts.
 
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::PathBuf;
@@ -9,14 +9,14 @@ use super::{EMPTY, Place};
 
 const SITES: &str = "paris=10.1.0.9 rome=10.2.0.9";
 
-/// Takes the place of `ssh`: what would be done to another machine's files is done to a folder's.
+/// A fake `ssh` that runs the command locally, on another directory instead of `/etc/booth`.
 const SSH: &str = "#!/bin/sh\nfor line; do :; done\n\
                    exec sh -c \"$(printf %s \"$line\" | sed \"s#/etc/booth#$ELSEWHERE#g\")\"\n";
 
 struct Machine(Place);
 
 impl Machine {
-    /// A node of the cluster of that name, with booth.
+    /// A node of the named cluster, with booth installed.
     fn new(folder: &str, cluster: &str) -> Machine {
         let machine = Machine(Place::new(folder));
         for dir in ["etc/booth", "sbin", "bin", "elsewhere", "agents/pacemaker", "agents/heartbeat"]
@@ -49,7 +49,7 @@ impl Machine {
         std::fs::read_to_string(self.path(name)).unwrap_or_default()
     }
 
-    /// `crm cluster WORDS` there: exit status and standard error.
+    /// Runs `crm cluster WORDS`. Returns the exit status and standard error.
     fn cluster(&self, words: &[&str]) -> (i32, String) {
         let line =
             "mount --bind etc /etc && mount --bind sbin /usr/sbin && exec ./crm cluster \"$@\"";
@@ -70,7 +70,7 @@ impl Machine {
     }
 }
 
-/// Whether this machine lets a test have folders of its own.
+/// Whether bind mounts in a user namespace are available.
 fn can_mount() -> bool {
     let line = ["--map-root-user", "--mount", "mount", "--bind", "/tmp", "/tmp"];
     let can = Command::new("unshare").args(line).output().is_ok_and(|out| out.status.success());
@@ -93,7 +93,7 @@ fn a_cluster_is_the_first_of_several() {
     }
     let key = paris.path("etc/booth/authkey").metadata().unwrap();
     assert_eq!((key.len(), key.mode() & 0o777), (64, 0o600));
-    // All nodes of the cluster have them.
+    // The files were copied to the other nodes.
     assert_eq!(paris.read("elsewhere/booth.conf"), conf);
     assert_eq!(paris.read("elsewhere/authkey"), paris.read("etc/booth/authkey"));
     let shown = paris.0.show(&["booth-ip", "booth-site", "g-booth"]);
@@ -135,7 +135,7 @@ fn another_cluster_takes_the_files_of_the_first() {
     assert!(status == 1 && said.contains("names no arbitrator"), "{said}");
     let (status, said) = join(SITES);
     assert_eq!(status, 0, "{said}");
-    // Its own folder stands for the other machine: the key there was replaced by itself.
+    // The key was fetched from the directory that represents the other host.
     assert_eq!(std::fs::read(rome.path("etc/booth/authkey")).unwrap(), b"\xff\0secret");
     assert!(rome.0.show(&["g-booth"]).contains("target-role=Stopped"));
 }
@@ -171,7 +171,7 @@ fn nothing_is_changed_where_something_is_missing() {
     assert_eq!(std::fs::read_dir(milan.path("etc/booth")).unwrap().count(), 0);
 }
 
-/// What is refused before a daemon is touched. A document in a file runs none, whatever it says.
+/// These errors occur before any daemon is touched. With a CIB file, no test is ever run.
 #[test]
 fn a_cluster_is_not_crashed_by_mistake() {
     let place = Place::new("crash");

@@ -1,4 +1,4 @@
-//! Lines as guides, playbooks and configuration management have them: crmsh takes them, too.
+//! Tests syntax that crmsh accepts and that guides, playbooks and configuration management use.
 
 use super::Place;
 
@@ -25,7 +25,7 @@ fn names_of_sets_and_attributes_stand_without_their_keyword() {
     ] {
         assert!(shown.contains(part), "{part}: {shown}");
     }
-    // A forgotten value is not the name of a set.
+    // An option without a value must not be parsed as the id of a set.
     let (status, errors) = place.configure("property maintenance-mode");
     assert!(status == 1 && errors.contains("maintenance-mode"), "{errors}");
     let (status, errors) = place.configure("property maintenance-mode batch-limit=5");
@@ -45,7 +45,7 @@ fn lists_may_be_empty_and_names_have_no_value() {
         "{shown}"
     );
     assert!(shown.contains("\tmeta target-role\n"), "{shown}");
-    // What is shown is read again as the same.
+    // Reloading the output of `show` changes nothing.
     std::fs::write(place.0.join("again.crm"), place.show(&[])).unwrap();
     let cib = || std::fs::read_to_string(place.0.join("cib.xml")).unwrap();
     let before = cib();
@@ -173,7 +173,7 @@ fn what_a_number_cannot_mean_is_named() {
         let (status, errors) = place.configure(&line);
         assert!(status == 0 && errors.contains(&format!("'{interval}'")), "{errors}");
     }
-    // The cluster's own check names the values of options, also before there are resources.
+    // Invalid values of cluster options are reported even without resources.
     let empty = Place::new("numbers-empty");
     for value in ["no-quorum-policy=stopp", "maintenance-mode=yess"] {
         let (status, errors) = empty.configure(&format!("property {value}"));

@@ -1,8 +1,8 @@
-//! What names something else: it is looked up, follows what it names, and what must be unique is.
+//! Tests that references are resolved and kept up to date, and that unique parameters are enforced.
 
 use super::Place;
 
-/// An agent with an address that no other resource may have.
+/// Adds an agent whose `ip` parameter is declared unique.
 fn with_address(name: &str) -> Place {
     let place = Place::new(name);
     let agent = place.0.join("agents/test/Address");
@@ -84,7 +84,7 @@ fn what_an_agent_wants_to_be_unique_is_refused_twice() {
     assert_eq!(line("news", "192.0.2.51").0, 1);
     let forced = ["-F", "configure", "primitive", "news", "ocf:test:Address", "ip=192.0.2.51"];
     assert_eq!(place.crm(&forced, "").0, 0);
-    // What was there before was said when it came in.
+    // The warning is not repeated for unchanged resources.
     let (status, errors) = place.configure("property batch-limit=3");
     assert!(status == 0 && !errors.contains("uniqueness"), "{errors}");
 }

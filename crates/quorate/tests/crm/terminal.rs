@@ -1,4 +1,4 @@
-//! The shell as somebody uses it who sits at a terminal: tab, arrows, Ctrl-C, Ctrl-D, and other people.
+//! Tests the interactive shell: Tab, arrow keys, Ctrl-C, Ctrl-D and concurrent changes.
 
 use std::io::{Read, Write};
 use std::process::{Child, ChildStdin, Command, Stdio};
@@ -7,15 +7,15 @@ use std::time::{Duration, Instant};
 
 use super::Place;
 
-/// Whoever does not answer within this time never will.
+/// How long to wait for expected output.
 const PATIENCE: Duration = Duration::from_secs(15);
 
-/// A shell at a terminal of its own, which `script` makes.
+/// A shell on a pseudo-terminal created by `script`.
 struct Terminal {
     child: Child,
     keys: ChildStdin,
     screen: Receiver<Vec<u8>>,
-    /// What was printed and not looked at yet.
+    /// Output that has not been matched yet.
     text: String,
 }
 
@@ -58,7 +58,7 @@ impl Terminal {
         self
     }
 
-    /// Waits until this is on the screen; returns what came before it.
+    /// Waits for this text and returns the output that preceded it.
     fn sees(&mut self, wanted: &str) -> String {
         let until = Instant::now() + PATIENCE;
         loop {
@@ -82,13 +82,13 @@ impl Terminal {
 
 impl Drop for Terminal {
     fn drop(&mut self) {
-        // After a failure the shell still waits for keys. `script` takes it along.
+        // After a failed test the shell is still running. Killing `script` ends it.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// Text without what moves the cursor and colours it.
+/// Strips cursor movement and colour sequences.
 fn plain(text: &str) -> String {
     let mut out = String::new();
     let mut chars = text.chars();
@@ -116,12 +116,12 @@ fn the_tab_key_knows_what_comes_next() {
     at.types("primitive mail ocf:test:Cou\t").sees("ocf:test:Counted");
     at.types(" params pass\t").sees("password=");
     at.types("y op mon\t").sees("monitor");
-    // One value is known, the one that the agent advises.
+    // The only candidate is the interval that the agent advises.
     at.types(" inter\t").sees("interval");
     at.types("=\t").sees("interval=10s");
     at.types("\n").sees("configure# ");
     at.types("show mail\n").sees("op monitor interval=10s");
-    // Of several, two tabs show all, with a word about each.
+    // A second Tab lists all candidates with their descriptions.
     at.types("property stonith-en\t").sees("stonith-enabled=");
     at.types("f\t").sees("false");
     at.types("\n").sees("configure# ");
@@ -139,16 +139,16 @@ fn lines_are_remembered_and_thrown_away() {
     let place = Place::new("keys");
     let mut at = Terminal::new(&place);
     at.types("configure\n").sees("configure# ");
-    // Ctrl-C throws the line away, and nothing else.
+    // Ctrl-C discards only the current line.
     at.types("primitive a ocf:test:Counted\n").sees("configure# ");
     at.types("primitive unwanted ocf").sees("unwanted");
     at.types("\x03").sees("configure# ");
     at.types("show\n").sees("primitive a ocf:test:Counted");
     at.sees("configure# ");
-    // The arrow up brings lines back.
+    // The up arrow recalls earlier lines.
     at.types("\x1b[A\x1b[A").sees("primitive a");
     at.types("\x15");
-    // Ctrl-D leaves, and asks about what is pending.
+    // Ctrl-D exits, after asking whether to commit.
     at.types("\x04").sees("commit them (y/n)? ");
     at.types("maybe\n").sees("commit them (y/n)? ");
     at.types("n\n");

@@ -1,4 +1,4 @@
-//! The levels in which things are tried, looked back at, or done by hand.
+//! Tests shadow CIBs, `cibstatus`, `maintenance`, `template` and the other small levels.
 
 use super::Place;
 
@@ -18,7 +18,7 @@ fn a_copy_is_changed_and_committed() {
     assert!(said.contains("name=\"batch-limit\" value=\"7\""), "{said}");
     assert!(!place.show(&[]).contains("batch-limit"), "only the copy has it");
     assert_eq!(place.crm(&["cib", "list"], "").1, "try\n");
-    // A copy is used by one run of the shell only, unless it is named.
+    // The selection of a shadow CIB ends with the shell, so the next run needs `-c`.
     assert!(place.crm(&["-c", "try", "configure", "show"], "").1.contains("batch-limit=7"));
     let (status, _, errors) = place.crm(&["cib", "commit", "try"], "");
     assert!(status == 0 && errors.contains("committed 'try' shadow CIB to the cluster"));
@@ -51,7 +51,7 @@ fn what_is_not_committed_goes_along_to_a_copy_and_not_to_the_cluster() {
     assert!(live.contains("primitive shop ") && !live.contains("shop2"), "{live}");
     let copy = in_copy("try");
     assert!(copy.contains("primitive shop2") && !copy.contains("primitive shop "), "{copy}");
-    // A copy that is there already has changes of its own, which stay.
+    // An existing shadow CIB keeps its own changes.
     let text = "property batch-limit=8\ncib use try\nproperty cluster-delay=70s\n";
     assert_eq!(place.crm(&["configure"], text).0, 0);
     assert!(!place.show(&[]).contains("batch-limit"));
@@ -59,13 +59,13 @@ fn what_is_not_committed_goes_along_to_a_copy_and_not_to_the_cluster() {
     for part in ["primitive shop2", "batch-limit=8", "cluster-delay=70s"] {
         assert!(copy.contains(part), "{part}: {copy}");
     }
-    // What is pending on a copy belongs to that.
+    // Changes pending on a shadow CIB are committed to that shadow.
     let text = "cib use try\nproperty batch-limit=9\ncib use live\nproperty cluster-delay=80s\n";
     assert_eq!(place.crm(&["configure"], text).0, 0);
     let live = place.show(&[]);
     assert!(live.contains("cluster-delay=80s") && !live.contains("batch-limit"), "{live}");
     assert!(in_copy("try").contains("batch-limit=9"));
-    // To look at copies changes nothing.
+    // Listing shadow CIBs commits nothing.
     let text = "property batch-limit=5\ncib list\nrefresh\n";
     assert_eq!(place.crm(&["-F", "configure"], text).0, 0);
     assert!(!place.show(&[]).contains("batch-limit"));
@@ -94,7 +94,7 @@ fn a_state_is_made_up() {
     }
     let cib = std::fs::read_to_string(place.0.join("cib.xml")).unwrap();
     assert!(!cib.contains("node_state"), "the cluster's own state is nobody's to make up");
-    // The configuration under edit is tried with that state.
+    // `ptest` combines the edited configuration with the simulated status.
     let text = "cibstatus node n1 online\nconfigure\nprimitive b ocf:test:Counted\nptest\n";
     let said = lines(&place, text).1;
     assert!(said.contains("Start      b"), "{said}");
@@ -171,7 +171,7 @@ fn a_form_becomes_a_configuration() {
     assert!(status == 1 && errors.contains("required parameter ip not set"), "{errors}");
     assert_eq!(crm("configure template new addr virtual-ip params ip=10.0.0.5").0, 0);
     assert!(crm("configure template list").1.contains("\nConfigurations:\naddr  web\n"));
-    // The agents of this place know neither: what is made is taken all the same.
+    // The agent is not installed in the fixture, so `-F` is needed.
     let (status, _, errors) = crm("-F configure template apply addr");
     assert_eq!(status, 0, "{errors}");
     assert!(place.show(&[]).contains("ip=10.0.0.5"));

@@ -1,8 +1,8 @@
-//! Scripts: what they ask for, what they would do, and that they do it.
+//! Tests showing, verifying and running cluster scripts.
 
 use super::Place;
 
-/// A script about an agent that has all kinds of actions.
+/// A script that includes an agent and has several kinds of actions.
 const COUNTED: &str = r#"version: 2.2
 category: Basic
 shortdesc: Something that counts
@@ -32,7 +32,7 @@ actions:
     when: twice
 "#;
 
-/// A script that includes it, and one thing that it needs not have.
+/// A script with a required and an optional include.
 const BOTH: &str = r#"version: 2.2
 category: Basic
 shortdesc: Two of them
@@ -94,7 +94,7 @@ fn scripts_set_services_up() {
     assert_eq!(status, 0, "{errors}");
     let made = place.show(&[]);
     assert!(made.contains("clone c-a a") && made.contains("priority=5"), "{made}");
-    // What is optional is left out, or needs all that it asks for.
+    // An optional step is either omitted or needs all of its required parameters.
     assert_eq!(crm("script run both id=g").0, 0);
     assert!(place.show(&["g"]).contains("group g g-1\n"), "{}", place.show(&["g"]));
     assert!(crm("script verify both id=g second:every=5").2.contains("parameter(s): second:id"));
