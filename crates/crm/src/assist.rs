@@ -1,6 +1,7 @@
 //! `configure assist`: definitions that are tedious to type.
 //! Source: `spec/crmsh-more.md` §2.3.
 
+use crate::commands::AssistCmd as Cmd;
 use crate::live;
 use crate::ra::Installed;
 use crate::say;
@@ -11,13 +12,14 @@ use crate::verdict::Verdict;
 pub(crate) fn run(
     session: &mut Session,
     agents: &Installed,
+    cmd: Cmd,
     name: &str,
     ids: &[String],
 ) -> Verdict {
-    let done = match name {
-        "weak-bond" if ids.len() > 1 => weak_bond(session, agents, ids),
-        "template" if !ids.is_empty() => template(session, ids),
-        _ => return crate::usage("assist", name),
+    let done = match cmd {
+        Cmd::WeakBond if ids.len() > 1 => weak_bond(session, agents, ids),
+        Cmd::Template if !ids.is_empty() => template(session, ids),
+        Cmd::Template | Cmd::WeakBond => return crate::usage("assist", name),
     };
     live::tell(session);
     match done {

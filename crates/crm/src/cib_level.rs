@@ -7,6 +7,7 @@ use admin::history::kept::Node;
 use admin::{plan, shadow, source};
 use xml::Element;
 
+use crate::commands::CibCmd as Cmd;
 use crate::programs;
 use crate::ra;
 use crate::say;
@@ -24,45 +25,48 @@ pub(crate) fn in_use() -> String {
     }
 }
 
-pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
-    if plan::is_on() && name != "list" {
+pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+    if plan::is_on() && cmd != Cmd::List {
         say::error(&format!("cib.{name}: --plan works on a copy of its own: type it without"));
         return Verdict::Failed;
     }
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let done = match (name, &words[..]) {
-        ("new", words) => new(words),
-        ("use", [] | ["live"]) => {
+    let done = match (cmd, &words[..]) {
+        (Cmd::New, words) => new(words),
+        (Cmd::Use, [] | ["live"]) => {
             source::switch_to(None);
             Ok(None)
         }
-        ("use", [name] | [name, "withstatus"]) => {
+        (Cmd::Use, [name] | [name, "withstatus"]) => {
             shadow::read(name).map_err(|_| format!("{name}: no such shadow CIB")).map(|_| {
                 source::switch_to(Some(name));
                 None
             })
         }
-        ("commit", [] | [_]) => commit(words.first().copied()),
-        ("diff", []) => {
+        (Cmd::Commit, [] | [_]) => commit(words.first().copied()),
+        (Cmd::Diff, []) => {
             // Status 1 only means that there are differences.
             return Verdict::of(matches!(programs::page(&["crm_shadow", "--diff"]), 0 | 1));
         }
-        ("reset", [name]) => {
+        (Cmd::Reset, [name]) => {
             let made = shadow::read(name).map_err(|_| format!("{name}: no such shadow CIB"));
             made.and_then(|_| copy(name)).map(|()| Some(format!("copied live CIB to {name}")))
         }
-        ("delete", [name]) if source::shadow().as_deref() == Some(*name) => {
+        (Cmd::Delete, [name]) if source::shadow().as_deref() == Some(*name) => {
             Err(format!("{name} shadow CIB is in use"))
         }
-        ("delete", [name]) => shadow::remove(name)
+        (Cmd::Delete, [name]) => shadow::remove(name)
             .map_err(|error| error.to_string())
             .map(|()| Some(format!("{name} shadow CIB deleted"))),
-        ("list", []) => {
+        (Cmd::List, []) => {
             say::out(&ra::columns(&shadow::names(), crate::terminal_width()));
             Ok(None)
         }
-        ("import", [input] | [input, _]) => import(input, words.get(1).copied()),
-        _ => return crate::usage("cib", name),
+        (Cmd::Import, [input] | [input, _]) => import(input, words.get(1).copied()),
+        (
+            Cmd::Commit | Cmd::Delete | Cmd::Diff | Cmd::Import | Cmd::List | Cmd::Reset | Cmd::Use,
+            _,
+        ) => return crate::usage("cib", name),
     };
     match done {
         Ok(told) => {

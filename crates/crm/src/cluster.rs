@@ -14,43 +14,49 @@ use status::{Sections, Show};
 
 use options::{Of, Wish};
 
+use crate::commands::ClusterCmd as Cmd;
 use crate::compare;
 use crate::conf_file;
 use crate::nodes::{self, Nodes, UNREACHABLE};
 use crate::programs;
 use crate::say;
-use crate::services;
 use crate::verdict::Verdict;
 use corosync_conf::text::Conf;
 
 /// Default timeout of `wait_for_startup`.
 const STARTUP: Duration = Duration::from_secs(120);
 
-pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
-    let result = match (name, args) {
-        ("start" | "stop" | "restart" | "enable" | "disable", _) => {
-            return services::run(name, args);
-        }
-        ("status", []) => {
+pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+    let result = match (cmd, args) {
+        (Cmd::Status, []) => {
             status();
             Ok(true)
         }
-        ("wait_for_startup", [] | [_]) => wait_for_startup(args.first()),
-        ("run", [line, named @ ..]) => run_line(line, named),
-        ("health", []) => health(),
-        ("copy", [file, named @ ..]) => copy(file, named),
-        ("diff", [_, ..]) => compare::run(args),
-        ("init", _) => return founding(name, Of::Init, args, init::run),
-        ("join", _) => return founding(name, Of::Join, args, join::run),
-        ("remove", _) => return founding(name, Of::Remove, args, join::remove),
-        ("crash_test", _) => return founding(name, Of::CrashTest, args, crash::run::run),
-        ("geo_init", _) => return founding(name, Of::GeoInit, args, geo::init),
-        ("geo_join", _) => return founding(name, Of::GeoJoin, args, geo::join),
-        ("geo_init_arbitrator", _) => {
+        (Cmd::WaitForStartup, [] | [_]) => wait_for_startup(args.first()),
+        (Cmd::Run, [line, named @ ..]) => run_line(line, named),
+        (Cmd::Health, []) => health(),
+        (Cmd::Copy, [file, named @ ..]) => copy(file, named),
+        (Cmd::Diff, [_, ..]) => compare::run(args),
+        (Cmd::Init, _) => return founding(name, Of::Init, args, init::run),
+        (Cmd::Join, _) => return founding(name, Of::Join, args, join::run),
+        (Cmd::Remove, _) => return founding(name, Of::Remove, args, join::remove),
+        (Cmd::CrashTest, _) => return founding(name, Of::CrashTest, args, crash::run::run),
+        (Cmd::GeoInit, _) => return founding(name, Of::GeoInit, args, geo::init),
+        (Cmd::GeoJoin, _) => return founding(name, Of::GeoJoin, args, geo::join),
+        (Cmd::GeoInitArbitrator, _) => {
             return founding(name, Of::GeoInitArbitrator, args, geo::arbitrate);
         }
-        ("rename", [cluster]) => join::rename(cluster).map(|()| true),
-        _ => return crate::usage("cluster", name),
+        (Cmd::Rename, [cluster]) => join::rename(cluster).map(|()| true),
+        (
+            Cmd::Copy
+            | Cmd::Diff
+            | Cmd::Health
+            | Cmd::Rename
+            | Cmd::Run
+            | Cmd::Status
+            | Cmd::WaitForStartup,
+            _,
+        ) => return crate::usage("cluster", name),
     };
     match result {
         Ok(well) => Verdict::of(well),

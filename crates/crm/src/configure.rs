@@ -5,8 +5,9 @@ use scheduler::rules::{self, RuleInput};
 
 use crate::by_hand;
 use crate::checks;
+use crate::commands::ConfigureCmd as Cmd;
 use crate::edit;
-use crate::grammar::{self, Definition};
+use crate::grammar::{self, Definition, Keyword};
 use crate::graph;
 use crate::ids;
 use crate::live;
@@ -22,28 +23,26 @@ use crate::simulate::{self, Depth};
 use crate::text;
 use crate::verdict::Verdict;
 
-/// Runs a command of this level.
-pub(crate) fn run(shell: &mut Shell, name: &str, words: &[String]) -> Verdict {
+pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
     if shell.session().is_none() {
         return Verdict::Failed;
     }
-    let args = &words[1..];
-    if !grammar::KEYWORDS.contains(&name) && catch_up(shell) != Verdict::Done {
+    if !matches!(cmd, Cmd::Define(_)) && catch_up(shell) != Verdict::Done {
         return Verdict::Failed;
     }
-    match name {
-        "show" => show(shell, args),
-        "delete" => delete(shell, args),
-        "verify" => verify(shell),
-        "commit" => {
+    match cmd {
+        Cmd::Show => show(shell, args),
+        Cmd::Delete => delete(shell, args),
+        Cmd::Verify => verify(shell),
+        Cmd::Commit => {
             let force = args.iter().any(|arg| arg == "force") || shell.options.force;
             commit(shell, force)
         }
-        "edit" => edit::edit(shell, args),
-        "load" => load(shell, args),
-        "save" => save(shell, args),
-        "refresh" => refresh(shell),
-        "rename" => match args {
+        Cmd::Edit => edit::edit(shell, args),
+        Cmd::Load => load(shell, args),
+        Cmd::Save => save(shell, args),
+        Cmd::Refresh => refresh(shell),
+        Cmd::Rename => match args {
             [old, new] => with_session(shell, name, |session, _| {
                 // The cluster would stop the old id, and with it the service behind the new id.
                 let runs_itself = |one: &xml::Element| matches!(one.name(), "primitive" | "bundle");
@@ -59,14 +58,14 @@ pub(crate) fn run(shell: &mut Shell, name: &str, words: &[String]) -> Verdict {
             }),
             _ => crate::usage("configure", name),
         },
-        "modgroup" => modgroup(shell, args),
-        "set" => match args {
+        Cmd::Modgroup => modgroup(shell, args),
+        Cmd::Set => match args {
             [path, value] => {
                 with_session(shell, name, |session, _| rework::set(session, path, value))
             }
             _ => crate::usage("configure", name),
         },
-        "schema" => match args {
+        Cmd::Schema => match args {
             [] => with_session(shell, name, |session, _| {
                 say::out(&format!("{}\n", session.cib().get("validate-with").unwrap_or("none")));
                 Ok(())
@@ -74,30 +73,29 @@ pub(crate) fn run(shell: &mut Shell, name: &str, words: &[String]) -> Verdict {
             [schema] => with_session(shell, name, |session, _| rework::set_schema(session, schema)),
             _ => crate::usage("configure", name),
         },
-        "erase" => erase(shell, args),
-        "filter" => match args {
+        Cmd::Erase => erase(shell, args),
+        Cmd::Filter => match args {
             [program, rest @ ..] => {
                 edit::change(shell, name, rest, &|text| rework::filtered(program, text))
             }
             [] => crate::usage("configure", name),
         },
-        "default-timeouts" if !args.is_empty() => with_session(shell, name, |session, agents| {
+        Cmd::DefaultTimeouts if !args.is_empty() => with_session(shell, name, |session, agents| {
             rework::default_timeouts(session, agents, args)
         }),
-        "default-timeouts" => crate::usage("configure", name),
-        "upgrade" => match args {
+        Cmd::Upgrade => match args {
             [] => Verdict::Done,
             [force] if force == "force" => with_session(shell, name, |session, _| {
                 session.upgrade().map_err(|error| error.to_string())
             }),
             _ => crate::usage("configure", name),
         },
-        "get_property" => get_property(shell, args),
-        "graph" => with_session(shell, name, |session, _| {
+        Cmd::GetProperty => get_property(shell, args),
+        Cmd::Graph => with_session(shell, name, |session, _| {
             let words: Vec<&str> = args.iter().map(String::as_str).collect();
             graph::show(session, &words).map(drop)
         }),
-        "validate-all" => match args {
+        Cmd::ValidateAll => match args {
             [id] => with_session(shell, name, |session, agents| {
                 let primitive = by_hand::primitive(session.cib(), id)?;
                 match by_hand::run(&primitive, "validate-all", agents.places()) {
@@ -107,15 +105,12 @@ pub(crate) fn run(shell: &mut Shell, name: &str, words: &[String]) -> Verdict {
             }),
             _ => crate::usage("configure", name),
         },
-        "rsctest" if !args.is_empty() => {
+        Cmd::Rsctest if !args.is_empty() => {
             with_session(shell, name, |session, agents| crate::rsctest::run(session, agents, args))
         }
-        "ptest" => ptest(shell, args),
-        _ => {
-            let mut line = words.to_vec();
-            line[0] = name.to_owned();
-            define(shell, &line)
-        }
+        Cmd::Ptest => ptest(shell, args),
+        Cmd::Define(keyword) => define(shell, keyword, &[&[name.to_owned()], args].concat()),
+        Cmd::DefaultTimeouts | Cmd::Rsctest => crate::usage("configure", name),
     }
 }
 
@@ -141,11 +136,11 @@ fn with_session(
     }
 }
 
-fn define(shell: &mut Shell, words: &[String]) -> Verdict {
+fn define(shell: &mut Shell, keyword: Keyword, words: &[String]) -> Verdict {
     let comments = std::mem::take(&mut shell.comments);
     let waits = shell.is_batch;
     let Some((session, agents)) = shell.session_and_agents() else { return Verdict::Failed };
-    let mut definition = match grammar::parse(words, agents) {
+    let mut definition = match grammar::parse_as(keyword, words, agents) {
         Ok(definition) => definition,
         Err(error) => {
             say::error(&error.to_string());

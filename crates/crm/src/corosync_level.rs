@@ -5,6 +5,7 @@ use std::process::Command;
 
 use corosync_client::cfg::Cfg;
 
+use crate::commands::CorosyncCmd as Cmd;
 use crate::compare;
 use crate::conf_file;
 use crate::editor;
@@ -17,24 +18,36 @@ use corosync_conf::text::{Conf, EditError};
 /// Exit status of `corosync-quorumtool -s` without quorum.
 const NO_QUORUM: i32 = 2;
 
-pub(crate) fn run(name: &str, args: &[String], interactive: bool) -> Verdict {
+pub(crate) fn run(cmd: Cmd, name: &str, args: &[String], interactive: bool) -> Verdict {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let result = match (name, &words[..]) {
-        ("status", []) => status("ring"),
-        ("status", [kind]) => status(kind),
-        ("reload", []) => Ok(programs::page(&["corosync-cfgtool", "-R"]) == 0),
-        ("show", []) => conf_file::read().and_then(|text| print(&text)),
-        ("get", [path]) => get(path),
-        ("set", [path, value]) => set(path, value),
-        ("edit", []) => edit_file(interactive),
-        ("add-node", [address]) => add_node(address, None),
-        ("add-node", [address, name]) => add_node(address, Some(name)),
-        ("del-node", [node]) => delete_node(node),
-        ("log", []) => log(),
-        ("diff", _) => compare::run(&[&[conf_file::PATH.to_owned()], args].concat()),
-        ("pull", [node]) => pull(node),
-        ("push", _) => push(args),
-        _ => return crate::usage("corosync", name),
+    let result = match (cmd, &words[..]) {
+        (Cmd::Status, []) => status("ring"),
+        (Cmd::Status, [kind]) => status(kind),
+        (Cmd::Reload, []) => Ok(programs::page(&["corosync-cfgtool", "-R"]) == 0),
+        (Cmd::Show, []) => conf_file::read().and_then(|text| print(&text)),
+        (Cmd::Get, [path]) => get(path),
+        (Cmd::Set, [path, value]) => set(path, value),
+        (Cmd::Edit, []) => edit_file(interactive),
+        (Cmd::AddNode, [address]) => add_node(address, None),
+        (Cmd::AddNode, [address, name]) => add_node(address, Some(name)),
+        (Cmd::DelNode, [node]) => delete_node(node),
+        (Cmd::Log, []) => log(),
+        (Cmd::Diff, _) => compare::run(&[&[conf_file::PATH.to_owned()], args].concat()),
+        (Cmd::Pull, [node]) => pull(node),
+        (Cmd::Push, _) => push(args),
+        (
+            Cmd::AddNode
+            | Cmd::DelNode
+            | Cmd::Edit
+            | Cmd::Get
+            | Cmd::Log
+            | Cmd::Pull
+            | Cmd::Reload
+            | Cmd::Set
+            | Cmd::Show
+            | Cmd::Status,
+            _,
+        ) => return crate::usage("corosync", name),
     };
     match result {
         Ok(well) => Verdict::of(well),

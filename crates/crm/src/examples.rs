@@ -259,7 +259,7 @@ mod tests {
     #[test]
     fn definitions_in_examples_are_understood() {
         // Skip the `configure` commands that do not define an object.
-        let is_definition = |word: &str| grammar::KEYWORDS.contains(&word);
+        let is_definition = |word: &str| grammar::Keyword::parse(word).is_some();
         let mut tried = 0;
         for line in EXAMPLES.iter().filter_map(|line| line.strip_prefix("configure ")) {
             let words = words::split(line).unwrap();

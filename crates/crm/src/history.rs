@@ -21,6 +21,7 @@ use status::clock;
 use xml::Element;
 
 use crate::cib_level;
+use crate::commands::HistoryCmd as Cmd;
 use crate::live;
 use crate::say;
 use crate::verdict::Verdict;
@@ -159,11 +160,11 @@ impl History {
 
     /// Prints the last incident.
     pub fn incident(&mut self) -> Verdict {
-        self.run("incident", &[])
+        self.run(Cmd::Incident, "incident", &[])
     }
 
-    pub fn run(&mut self, name: &str, args: &[String]) -> Verdict {
-        match self.command(name, args) {
+    pub fn run(&mut self, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+        match self.command(cmd, args) {
             Ok(Some(well)) => Verdict::of(well),
             Ok(None) => crate::usage("history", name),
             Err(why) => {
@@ -173,50 +174,63 @@ impl History {
         }
     }
 
-    fn command(&mut self, name: &str, args: &[String]) -> Result<Option<bool>, String> {
+    fn command(&mut self, cmd: Cmd, args: &[String]) -> Result<Option<bool>, String> {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
-        match (name, &words[..]) {
-            ("incident", []) => self.tell_incident()?,
-            ("source", []) => say::out(&format!("Current source: {}\n", self.source_name())),
-            ("source", [source]) => self.look_at(source)?,
-            ("limit", []) => (self.from, self.to, self.record) = (None, None, None),
-            ("limit", [from]) => self.limit(from, None)?,
-            ("limit", [from, to]) => self.limit(from, Some(to))?,
-            ("refresh", [] | ["force"]) => {
+        match (cmd, &words[..]) {
+            (Cmd::Incident, []) => self.tell_incident()?,
+            (Cmd::Source, []) => say::out(&format!("Current source: {}\n", self.source_name())),
+            (Cmd::Source, [source]) => self.look_at(source)?,
+            (Cmd::Limit, []) => (self.from, self.to, self.record) = (None, None, None),
+            (Cmd::Limit, [from]) => self.limit(from, None)?,
+            (Cmd::Limit, [from, to]) => self.limit(from, Some(to))?,
+            (Cmd::Refresh, [] | ["force"]) => {
                 self.record = None;
                 others::forget();
                 self.record()?;
             }
-            ("setnodes", [_, ..]) => {
+            (Cmd::Setnodes, [_, ..]) => {
                 self.nodes.clone_from(&args.to_vec());
                 self.record = None;
             }
-            ("detail", [level]) => {
+            (Cmd::Detail, [level]) => {
                 let level: u32 =
                     level.parse().map_err(|_| format!("expected 0 or 1, found `{level}`"))?;
                 self.detail = level > 0;
             }
-            ("exclude", []) => {
+            (Cmd::Exclude, []) => {
                 self.excludes.iter().for_each(|one| say::out(&format!("{one}\n")));
             }
-            ("exclude", ["clear"]) => self.excludes.clear(),
-            ("exclude", [pattern]) => {
+            (Cmd::Exclude, ["clear"]) => self.excludes.clear(),
+            (Cmd::Exclude, [pattern]) => {
                 lines::pattern(pattern)?;
                 self.excludes.push((*pattern).to_owned());
             }
-            ("session", _) => return self.keep_session(&words),
-            ("events", []) => self.log(&lines::Wanted::Events)?,
-            ("log", nodes) => {
+            (Cmd::Session, _) => return self.keep_session(&words),
+            (Cmd::Events, []) => self.log(&lines::Wanted::Events)?,
+            (Cmd::Log, nodes) => {
                 let nodes = nodes.iter().map(|node| (*node).to_owned()).collect();
                 self.log(&lines::Wanted::All(nodes))?;
             }
-            ("resource", [_, ..]) => self.log(&lines::Wanted::resources(&words)?)?,
-            ("node", [_, ..]) => self.log(&lines::Wanted::nodes(&words)?)?,
-            _ => {
+            (Cmd::Resource, [_, ..]) => self.log(&lines::Wanted::resources(&words)?)?,
+            (Cmd::Node, [_, ..]) => self.log(&lines::Wanted::nodes(&words)?)?,
+            (
+                Cmd::Detail
+                | Cmd::Events
+                | Cmd::Exclude
+                | Cmd::Incident
+                | Cmd::Limit
+                | Cmd::Node
+                | Cmd::Refresh
+                | Cmd::Resource
+                | Cmd::Setnodes
+                | Cmd::Source,
+                _,
+            ) => return Ok(None),
+            (Cmd::Page(page), _) => {
                 let (detail, excludes) = (self.detail, self.excludes.clone());
                 let source = self.source_name();
                 let record = self.record()?;
-                return pages::show(record, name, &words, &source, &|line| {
+                return pages::show(record, page, &words, &source, &|line| {
                     lines::is_shown(line, detail, &excludes)
                 });
             }

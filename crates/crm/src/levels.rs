@@ -16,10 +16,16 @@ use history::HISTORY;
 use small::{ASSIST, OPTIONS, SCRIPT, SITE, TEMPLATE};
 use trial::{CIB, CIBSTATUS};
 
+use crate::commands::{
+    Action, CommonCmd, ConfigureCmd, MaintenanceCmd, NodeCmd, RaCmd, ResourceCmd, RootCmd,
+};
+use crate::grammar::Keyword;
+
 /// One command of a level.
 #[derive(Debug, Clone, Copy)]
 pub struct Command {
     pub name: &'static str,
+    pub(crate) action: Action,
     /// Other accepted names.
     pub aliases: &'static [&'static str],
     /// Old names that are accepted with a warning.
@@ -73,13 +79,25 @@ pub struct Level {
     pub levels: &'static [&'static str],
 }
 
-const fn command(
+/// A `configure` command that defines an object.
+const fn definition(
     name: &'static str,
+    keyword: Keyword,
     usage: &'static str,
     help: &'static str,
     completes: &'static [Completes],
 ) -> Command {
-    Command { name, aliases: &[], deprecated: &[], usage, help, completes }
+    command(name, Action::Configure(ConfigureCmd::Define(keyword)), usage, help, completes)
+}
+
+const fn command(
+    name: &'static str,
+    action: Action,
+    usage: &'static str,
+    help: &'static str,
+    completes: &'static [Completes],
+) -> Command {
+    Command { name, action, aliases: &[], deprecated: &[], usage, help, completes }
 }
 
 use Completes::{
@@ -92,16 +110,31 @@ const SETOPS: &[&str] = &["set", "show", "delete"];
 
 /// Commands that every level has.
 pub const COMMON: &[Command] = &[
-    command("cd", "[LEVEL|..]", "Navigate the level structure", &[Nothing]),
+    command(
+        "cd",
+        Action::Common(CommonCmd::Cd),
+        "[LEVEL|..]",
+        "Navigate the level structure",
+        &[Nothing],
+    ),
     Command {
         aliases: &["h", "?"],
-        ..command("help", "[COMMAND]", "Show help (help topics for list of topics)", &[Nothing])
+        ..command(
+            "help",
+            Action::Common(CommonCmd::Help),
+            "[COMMAND]",
+            "Show help (help topics for list of topics)",
+            &[Nothing],
+        )
     },
-    command("ls", "", "List levels and commands", &[]),
-    Command { aliases: &["exit", "bye"], ..command("quit", "", "Exit the interactive shell", &[]) },
+    command("ls", Action::Common(CommonCmd::Ls), "", "List levels and commands", &[]),
+    Command {
+        aliases: &["exit", "bye"],
+        ..command("quit", Action::Common(CommonCmd::Quit), "", "Exit the interactive shell", &[])
+    },
     Command {
         aliases: &["end", "back", ".."],
-        ..command("up", "", "Go back to previous level", &[])
+        ..command("up", Action::Common(CommonCmd::Up), "", "Go back to previous level", &[])
     },
 ];
 
@@ -112,12 +145,14 @@ pub const ROOT: Level = Level {
     commands: &[
         command(
             "report",
+            Action::Root(RootCmd::Report),
             "[-f TIME] [-t TIME] [-n NODES] [-u USER] [-X OPTIONS] [-E FILE]... [-p REGEX] [-L REGEX]\n        [-SMdZQ] [DEST]",
             "Collect everything that one needs to look into a problem",
             &[Nothing],
         ),
         command(
             "status",
+            Action::Root(RootCmd::Status),
             "[full|bynode|inactive|ops|timing|failcounts|verbose|quiet|html|xml|simple|tickets|noheaders|detail|brief]...",
             "Cluster status",
             &[Words(&[
@@ -138,7 +173,13 @@ pub const ROOT: Level = Level {
                 "xml",
             ])],
         ),
-        command("verify", "[scores]", "Verify cluster status", &[Words(&["scores"])]),
+        command(
+            "verify",
+            Action::Root(RootCmd::Verify),
+            "[scores]",
+            "Verify cluster status",
+            &[Words(&["scores"])],
+        ),
     ],
     levels: &[
         "cib",
@@ -161,30 +202,46 @@ const CONFIGURE: Level = Level {
     name: "configure",
     help: "CIB configuration\n\nThis level edits the cluster's configuration. Changes are collected and take effect\nwhen they are committed, or when the level is left.\n\nNodes are described by node; resources by primitive, group, clone, ms and rsc_template;\nconstraints by location, colocation, order and rsc_ticket; options by property, rsc_defaults\nand op_defaults. A line that begins with # is a comment on the next definition.",
     commands: &[
-        command("acl_group", "ID ROLE [ROLE...]", "Define group access rights", &[Nothing]),
-        command("acl_target", "ID ROLE [ROLE...]", "Define target access rights", &[Nothing]),
-        command(
+        definition(
+            "acl_group",
+            Keyword::AclSubject,
+            "ID ROLE [ROLE...]",
+            "Define group access rights",
+            &[Nothing],
+        ),
+        definition(
+            "acl_target",
+            Keyword::AclSubject,
+            "ID ROLE [ROLE...]",
+            "Define target access rights",
+            &[Nothing],
+        ),
+        definition(
             "alert",
+            Keyword::Alert,
             "ID PATH [attributes ATTRS] [meta ATTRS] [select EVENTS...] [to RECIPIENT ...]...",
             "Define a program that hears of events",
             &[Nothing, Nothing, Words(&["attributes", "meta", "select", "to"])],
         ),
-        command(
+        definition(
             "bundle",
+            Keyword::Bundle,
             "ID {docker|podman|rkt} image=IMAGE ... [network ...] [storage ...] [meta ATTRS]\n        [primitive RSC]",
             "Define containers with a resource in them",
             &[Nothing, Words(&["docker", "podman", "network", "storage", "meta", "primitive"])],
         ),
-        command(
+        definition(
             "clone",
+            Keyword::Clone,
             "ID RSC [description=TEXT] [meta ATTRS] [params ATTRS]",
             "Define a clone",
             &[Nothing, Resource, Words(&["meta", "params"])],
         ),
         Command {
             aliases: &["collocation"],
-            ..command(
+            ..definition(
                 "colocation",
+                Keyword::Colocation,
                 "ID SCORE: RSC[:ROLE] WITH-RSC[:ROLE] [node-attribute=NAME]",
                 "Colocate resources",
                 &[Nothing, Words(&["inf:", "-inf:"]), Resource],
@@ -192,26 +249,47 @@ const CONFIGURE: Level = Level {
         },
         command(
             "commit",
+            Action::Configure(ConfigureCmd::Commit),
             "[force] [replace]",
             "Commit the changes to the CIB",
             &[Words(&["force", "replace"])],
         ),
         command(
             "default-timeouts",
+            Action::Configure(ConfigureCmd::DefaultTimeouts),
             "ID [ID...]",
             "Set the timeouts that the agents advise",
             &[Resource],
         ),
         Command {
             aliases: &["rm"],
-            ..command("delete", "[--force] ID [ID...]", "Delete CIB objects", &[Object])
+            ..command(
+                "delete",
+                Action::Configure(ConfigureCmd::Delete),
+                "[--force] ID [ID...]",
+                "Delete CIB objects",
+                &[Object],
+            )
         },
-        command("edit", "[xml] [ID...]", "Edit CIB objects", &[Object]),
-        command("erase", "[nodes]", "Erase the configuration, or the nodes", &[Words(&["nodes"])]),
+        command(
+            "edit",
+            Action::Configure(ConfigureCmd::Edit),
+            "[xml] [ID...]",
+            "Edit CIB objects",
+            &[Object],
+        ),
+        command(
+            "erase",
+            Action::Configure(ConfigureCmd::Erase),
+            "[nodes]",
+            "Erase the configuration, or the nodes",
+            &[Words(&["nodes"])],
+        ),
         Command {
             aliases: &["fencing-topology"],
-            ..command(
+            ..definition(
                 "fencing_topology",
+                Keyword::FencingTopology,
                 "[NODE:] DEVICES [DEVICES...] ...",
                 "Node fencing order",
                 &[Resource],
@@ -219,146 +297,215 @@ const CONFIGURE: Level = Level {
         },
         command(
             "filter",
+            Action::Configure(ConfigureCmd::Filter),
             "PROGRAM [xml] [ID...]",
             "Have a program change the text of CIB objects",
             &[Nothing, Object],
         ),
         command(
             "get_property",
+            Action::Configure(ConfigureCmd::GetProperty),
             "[-t] [NAME...]",
             "Get property values, set or not; with -t as true or false",
             &[Property],
         ),
         command(
             "graph",
+            Action::Configure(ConfigureCmd::Graph),
             "[dot [FILE [FORMAT]]]",
             "Draw the configuration",
             &[Words(&["dot"]), Nothing],
         ),
-        command(
+        definition(
             "group",
+            Keyword::Group,
             "ID RSC [RSC...] [description=TEXT] [meta ATTRS] [params ATTRS]",
             "Define a group",
             &[Nothing, Resource],
         ),
         command(
             "load",
+            Action::Configure(ConfigureCmd::Load),
             "[xml] {replace|update|push} FILE",
             "Import the CIB from a file",
             &[Words(&["replace", "update", "push", "xml"])],
         ),
-        command(
+        definition(
             "location",
+            Keyword::Location,
             "ID RSC {SCORE: NODE | rule [SCORE:] EXPRESSION [and|or EXPRESSION...]} ...",
             "A location preference",
             &[Nothing, Resource, Words(&["rule", "inf:", "-inf:"]), Node],
         ),
         command(
             "modgroup",
+            Action::Configure(ConfigureCmd::Modgroup),
             "ID {add RSC [after|before RSC] | remove RSC}",
             "Modify group",
             &[Resource, Words(&["add", "remove"]), Resource, Words(&["after", "before"]), Resource],
         ),
-        command(
+        definition(
             "monitor",
+            Keyword::Monitor,
             "RSC[:ROLE] INTERVAL[:TIMEOUT]",
             "Add monitor operation to a primitive",
             &[Resource],
         ),
         Command {
             aliases: &["master"],
-            ..command(
+            ..definition(
                 "ms",
+                Keyword::Master,
                 "ID RSC [description=TEXT] [meta ATTRS] [params ATTRS]",
                 "Define a master-slave resource (promotable clone)",
                 &[Nothing, Resource, Words(&["meta", "params"])],
             )
         },
-        command(
+        definition(
             "node",
+            Keyword::Node,
             "[ID:] UNAME[:TYPE] [description=TEXT] [attributes ATTRS] [utilization ATTRS]",
             "Define a cluster node",
             &[Node, Words(&["attributes", "utilization"])],
         ),
-        command(
+        definition(
             "op_defaults",
+            Keyword::OpDefaults,
             "[rule ...] NAME=VALUE...",
             "Set resource operations defaults",
             &[OperationDefault],
         ),
-        command(
+        definition(
             "order",
+            Keyword::Order,
             "ID [KIND:] FIRST[:ACTION] THEN[:ACTION] [symmetrical=BOOL]",
             "Order resources",
             &[Nothing, Words(&["Mandatory:", "Optional:", "Serialize:"]), Resource],
         ),
-        command(
+        definition(
             "primitive",
+            Keyword::Primitive,
             "ID {[CLASS:[PROVIDER:]]TYPE | @TEMPLATE} [description=TEXT] [params ATTRS] [meta ATTRS]\n        [utilization ATTRS] [op NAME ATTRS [op_params ATTRS] [op_meta ATTRS]]...",
             "Define a resource",
             &[Nothing, Agent, Words(&["params", "meta", "op", "utilization", "description="])],
         ),
-        command("property", "[ID:] NAME=VALUE...", "Set a cluster property", &[Property]),
+        definition(
+            "property",
+            Keyword::Property,
+            "[ID:] NAME=VALUE...",
+            "Set a cluster property",
+            &[Property],
+        ),
         Command {
             aliases: &["simulate"],
             ..command(
                 "ptest",
+                Action::Configure(ConfigureCmd::Ptest),
                 "[scores] [utilization] [actions] [nograph] [v...]",
                 "Show cluster actions if changes were committed",
                 &[Words(&["scores", "utilization", "actions", "nograph"])],
             )
         },
-        command("refresh", "", "Refresh from CIB", &[]),
-        command("rename", "OLD NEW", "Rename a CIB object", &[Object, Nothing]),
-        command("role", "ID {read|write|deny} WHAT...", "Define role access rights", &[Nothing]),
+        command("refresh", Action::Configure(ConfigureCmd::Refresh), "", "Refresh from CIB", &[]),
         command(
+            "rename",
+            Action::Configure(ConfigureCmd::Rename),
+            "OLD NEW",
+            "Rename a CIB object",
+            &[Object, Nothing],
+        ),
+        definition(
+            "role",
+            Keyword::Role,
+            "ID {read|write|deny} WHAT...",
+            "Define role access rights",
+            &[Nothing],
+        ),
+        definition(
             "rsc_defaults",
+            Keyword::RscDefaults,
             "[rule ...] NAME=VALUE...",
             "Set resource defaults",
             &[ResourceDefault],
         ),
-        command(
+        definition(
             "rsc_template",
+            Keyword::Primitive,
             "ID [CLASS:[PROVIDER:]]TYPE ...",
             "Define a resource template",
             &[Nothing, Agent],
         ),
-        command(
+        definition(
             "rsc_ticket",
+            Keyword::Ticket,
             "ID TICKET: RSC[:ROLE]... [loss-policy=POLICY]",
             "Resources ticket dependency",
             &[Nothing, Nothing, Resource],
         ),
         command(
             "rsctest",
+            Action::Configure(ConfigureCmd::Rsctest),
             "RSC [RSC...] [NODE...]",
             "Try stopped resources on nodes, by hand",
             &[Resource, Node],
         ),
-        command("save", "[xml] [ID...] FILE", "Save the CIB to a file", &[Object]),
-        command("schema", "[NAME]", "Show or set the schema of the CIB", &[Nothing]),
+        command(
+            "save",
+            Action::Configure(ConfigureCmd::Save),
+            "[xml] [ID...] FILE",
+            "Save the CIB to a file",
+            &[Object],
+        ),
+        command(
+            "schema",
+            Action::Configure(ConfigureCmd::Schema),
+            "[NAME]",
+            "Show or set the schema of the CIB",
+            &[Nothing],
+        ),
         command(
             "set",
+            Action::Configure(ConfigureCmd::Set),
             "ID.NAME VALUE | ID.OPERATION[.INTERVAL].NAME VALUE",
             "Change a value that is there",
             &[Nothing, Nothing],
         ),
         command(
             "show",
+            Action::Configure(ConfigureCmd::Show),
             "[xml] [ID... | PATTERN | type:KIND | tag:TAG | related:ID | changed]",
             "Display CIB objects",
             &[Object],
         ),
-        command("tag", "ID RSC [RSC...]", "Define resource tags", &[Nothing, Resource]),
+        definition(
+            "tag",
+            Keyword::Tag,
+            "ID RSC [RSC...]",
+            "Define resource tags",
+            &[Nothing, Resource],
+        ),
         command(
             "upgrade",
+            Action::Configure(ConfigureCmd::Upgrade),
             "force",
             "Upgrade the CIB to the newest schema that all nodes know",
             &[Words(&["force"])],
         ),
-        command("validate-all", "RSC", "Have the agent check a resource's parameters", &[Resource]),
-        command("verify", "", "Verify the CIB with crm_verify", &[]),
-        command("xml", "ELEMENT", "Define an object in raw XML", &[Nothing]),
+        command(
+            "validate-all",
+            Action::Configure(ConfigureCmd::ValidateAll),
+            "RSC",
+            "Have the agent check a resource's parameters",
+            &[Resource],
+        ),
+        command(
+            "verify",
+            Action::Configure(ConfigureCmd::Verify),
+            "",
+            "Verify the CIB with crm_verify",
+            &[],
+        ),
+        definition("xml", Keyword::Xml, "ELEMENT", "Define an object in raw XML", &[Nothing]),
     ],
     levels: &["assist", "cib", "cibstatus", "history", "ra", "resource", "template"],
 };
@@ -369,12 +516,25 @@ const MAINTENANCE: Level = Level {
     commands: &[
         command(
             "action",
+            Action::Maintenance(MaintenanceCmd::Action),
             "RSC ACTION [ssh]",
             "Run an agent's action by hand; with ssh on all nodes",
             &[Resource, Words(&["monitor", "start", "stop", "promote", "demote"]), Words(&["ssh"])],
         ),
-        command("off", "[RSC]", "Look after a resource, or everything, again", &[Resource]),
-        command("on", "[RSC]", "Leave a resource, or everything, alone", &[Resource]),
+        command(
+            "off",
+            Action::Maintenance(MaintenanceCmd::Off),
+            "[RSC]",
+            "Look after a resource, or everything, again",
+            &[Resource],
+        ),
+        command(
+            "on",
+            Action::Maintenance(MaintenanceCmd::On),
+            "[RSC]",
+            "Leave a resource, or everything, alone",
+            &[Resource],
+        ),
     ],
     levels: &[],
 };
@@ -385,37 +545,69 @@ const NODE: Level = Level {
     commands: &[
         command(
             "attribute",
+            Action::Node(NodeCmd::Attribute),
             "NODE {set|show|delete} NAME [VALUE]",
             "Manage attributes",
             &[Node, Words(SETOPS), Attribute, Nothing],
         ),
         command(
             "clearstate",
+            Action::Node(NodeCmd::Clearstate),
             "[NODE]",
             "Look at a node anew; of one that is away, believe that it is off",
             &[Node],
         ),
-        command("delete", "NODE", "Forget a node that left for good", &[Node]),
-        command("fence", "NODE", "Switch a node off and on", &[Node]),
-        command("maintenance", "[NODE]", "Put node into maintenance mode", &[Node]),
-        command("online", "[NODE]", "Set node online", &[Node]),
-        command("ready", "[NODE]", "Put node into ready mode", &[Node]),
-        command("server", "[NODE...]", "Show the names that nodes are reached by", &[Node]),
-        Command { aliases: &["list", "status"], ..command("show", "[NODE]", "Show node", &[Node]) },
+        command(
+            "delete",
+            Action::Node(NodeCmd::Delete),
+            "NODE",
+            "Forget a node that left for good",
+            &[Node],
+        ),
+        command("fence", Action::Node(NodeCmd::Fence), "NODE", "Switch a node off and on", &[Node]),
+        command(
+            "maintenance",
+            Action::Node(NodeCmd::Maintenance),
+            "[NODE]",
+            "Put node into maintenance mode",
+            &[Node],
+        ),
+        command("online", Action::Node(NodeCmd::Online), "[NODE]", "Set node online", &[Node]),
+        command(
+            "ready",
+            Action::Node(NodeCmd::Ready),
+            "[NODE]",
+            "Put node into ready mode",
+            &[Node],
+        ),
+        command(
+            "server",
+            Action::Node(NodeCmd::Server),
+            "[NODE...]",
+            "Show the names that nodes are reached by",
+            &[Node],
+        ),
+        Command {
+            aliases: &["list", "status"],
+            ..command("show", Action::Node(NodeCmd::Show), "[NODE]", "Show node", &[Node])
+        },
         command(
             "standby",
+            Action::Node(NodeCmd::Standby),
             "[NODE] [LIFETIME]",
             "Put node into standby",
             &[Node, Words(&["reboot", "forever"])],
         ),
         command(
             "status-attr",
+            Action::Node(NodeCmd::StatusAttr),
             "NODE {set|show|delete} NAME [VALUE]",
             "Manage status attributes",
             &[Node, Words(SETOPS), Attribute, Nothing],
         ),
         command(
             "utilization",
+            Action::Node(NodeCmd::Utilization),
             "NODE {set|show|delete} NAME [VALUE]",
             "Manage utilization attributes",
             &[Node, Words(SETOPS), Attribute, Nothing],
@@ -428,25 +620,34 @@ const RA: Level = Level {
     name: "ra",
     help: "Resource Agents (RA) lists and documentation",
     commands: &[
-        command("classes", "", "List classes and providers", &[]),
+        command("classes", Action::Ra(RaCmd::Classes), "", "List classes and providers", &[]),
         Command {
             aliases: &["meta"],
-            ..command("info", "[CLASS:[PROVIDER:]]TYPE", "Show meta data for a RA", &[Agent])
+            ..command(
+                "info",
+                Action::Ra(RaCmd::Info),
+                "[CLASS:[PROVIDER:]]TYPE",
+                "Show meta data for a RA",
+                &[Agent],
+            )
         },
         command(
             "list",
+            Action::Ra(RaCmd::List),
             "CLASS [PROVIDER]",
             "List RA for a class (and provider)",
             &[Class, Nothing],
         ),
         command(
             "providers",
+            Action::Ra(RaCmd::Providers),
             "TYPE [CLASS]",
             "Show providers for a RA and a class",
             &[Nothing, Class],
         ),
         command(
             "validate",
+            Action::Ra(RaCmd::Validate),
             "[CLASS:[PROVIDER:]]TYPE [NAME=VALUE...]",
             "Have an agent check parameters",
             &[Agent, Nothing],
@@ -461,34 +662,74 @@ const RESOURCE: Level = Level {
     commands: &[
         command(
             "ban",
+            Action::Resource(ResourceCmd::Ban),
             "RSC [NODE] [LIFETIME] [force]",
             "Ban a resource from a node",
             &[Resource, Node],
         ),
-        command("cleanup", "[RSC] [NODE] [force]", "Cleanup resource status", &[Resource, Node]),
+        command(
+            "cleanup",
+            Action::Resource(ResourceCmd::Cleanup),
+            "[RSC] [NODE] [force]",
+            "Cleanup resource status",
+            &[Resource, Node],
+        ),
         Command {
             aliases: &[],
             deprecated: &["unmove", "unmigrate", "unban"],
-            ..command("clear", "RSC [NODE]", "Clear any relocation constraint", &[Resource, Node])
+            ..command(
+                "clear",
+                Action::Resource(ResourceCmd::Clear),
+                "RSC [NODE]",
+                "Clear any relocation constraint",
+                &[Resource, Node],
+            )
         },
-        command("constraints", "RSC", "Show constraints affecting a resource", &[Resource]),
-        command("demote", "RSC [RSC...]", "Demote a promotable resource", &[Resource]),
+        command(
+            "constraints",
+            Action::Resource(ResourceCmd::Constraints),
+            "RSC",
+            "Show constraints affecting a resource",
+            &[Resource],
+        ),
+        command(
+            "demote",
+            Action::Resource(ResourceCmd::Demote),
+            "RSC [RSC...]",
+            "Demote a promotable resource",
+            &[Resource],
+        ),
         command(
             "failcount",
+            Action::Resource(ResourceCmd::Failcount),
             "RSC {set|show|delete} NODE [VALUE]",
             "Manage failcounts",
             &[Resource, Words(SETOPS), Node],
         ),
-        command("locate", "[RSC...]", "Show the location of resources", &[Resource]),
+        command(
+            "locate",
+            Action::Resource(ResourceCmd::Locate),
+            "[RSC...]",
+            "Show the location of resources",
+            &[Resource],
+        ),
         command(
             "maintenance",
+            Action::Resource(ResourceCmd::Maintenance),
             "RSC [on|off]",
             "Enable/disable per-resource maintenance mode",
             &[Resource, Words(ONOFF)],
         ),
-        command("manage", "RSC [RSC...]", "Put a resource into managed mode", &[Resource]),
+        command(
+            "manage",
+            Action::Resource(ResourceCmd::Manage),
+            "RSC [RSC...]",
+            "Put a resource into managed mode",
+            &[Resource],
+        ),
         command(
             "meta",
+            Action::Resource(ResourceCmd::Meta),
             "RSC {set|show|delete} NAME [VALUE]",
             "Manage a meta attribute",
             &[Resource, Words(SETOPS), Pair, Nothing],
@@ -497,57 +738,112 @@ const RESOURCE: Level = Level {
             deprecated: &["migrate"],
             ..command(
                 "move",
+                Action::Resource(ResourceCmd::Move),
                 "RSC [NODE] [LIFETIME] [force]",
                 "Move a resource to another node",
                 &[Resource, Node],
             )
         },
-        command("operations", "[RSC] [NODE]", "Show active resource operations", &[Resource, Node]),
+        command(
+            "operations",
+            Action::Resource(ResourceCmd::Operations),
+            "[RSC] [NODE]",
+            "Show active resource operations",
+            &[Resource, Node],
+        ),
         command(
             "param",
+            Action::Resource(ResourceCmd::Param),
             "RSC {set|show|delete} NAME [VALUE]",
             "Manage a parameter of a resource",
             &[Resource, Words(SETOPS), Pair, Nothing],
         ),
-        command("promote", "RSC [RSC...]", "Promote a promotable resource", &[Resource]),
+        command(
+            "promote",
+            Action::Resource(ResourceCmd::Promote),
+            "RSC [RSC...]",
+            "Promote a promotable resource",
+            &[Resource],
+        ),
         Command {
             deprecated: &["reprobe"],
             ..command(
                 "refresh",
+                Action::Resource(ResourceCmd::Refresh),
                 "[RSC] [NODE] [force]",
                 "Recheck current resource status and drop failure history",
                 &[Resource, Node],
             )
         },
-        command("restart", "RSC [RSC...]", "Restart resources", &[Resource]),
-        command("scores", "", "Display resource scores", &[]),
+        command(
+            "restart",
+            Action::Resource(ResourceCmd::Restart),
+            "RSC [RSC...]",
+            "Restart resources",
+            &[Resource],
+        ),
+        command(
+            "scores",
+            Action::Resource(ResourceCmd::Scores),
+            "",
+            "Display resource scores",
+            &[],
+        ),
         command(
             "secret",
+            Action::Resource(ResourceCmd::Secret),
             "RSC {set|stash|unstash|delete|show|check} NAME [VALUE]",
             "Manage a parameter that is kept out of the CIB",
             &[Resource, Words(&["set", "stash", "unstash", "delete", "show", "check"])],
         ),
-        command("start", "RSC [RSC...]", "Start resources", &[Resource]),
+        command(
+            "start",
+            Action::Resource(ResourceCmd::Start),
+            "RSC [RSC...]",
+            "Start resources",
+            &[Resource],
+        ),
         Command {
             aliases: &["show", "list"],
-            ..command("status", "[RSC...]", "Show status of resources", &[Resource])
+            ..command(
+                "status",
+                Action::Resource(ResourceCmd::Status),
+                "[RSC...]",
+                "Show status of resources",
+                &[Resource],
+            )
         },
-        command("stop", "RSC [RSC...]", "Stop resources", &[Resource]),
+        command(
+            "stop",
+            Action::Resource(ResourceCmd::Stop),
+            "RSC [RSC...]",
+            "Stop resources",
+            &[Resource],
+        ),
         command(
             "trace",
+            Action::Resource(ResourceCmd::Trace),
             "RSC [OPERATION] [INTERVAL] [/FOLDER]",
             "Have the agent write down every step",
             &[Resource, Words(&["start", "stop", "monitor", "promote", "demote"])],
         ),
-        command("unmanage", "RSC [RSC...]", "Put a resource into unmanaged mode", &[Resource]),
+        command(
+            "unmanage",
+            Action::Resource(ResourceCmd::Unmanage),
+            "RSC [RSC...]",
+            "Put a resource into unmanaged mode",
+            &[Resource],
+        ),
         command(
             "untrace",
+            Action::Resource(ResourceCmd::Untrace),
             "RSC [OPERATION] [INTERVAL]",
             "Have the agent write down nothing any more",
             &[Resource, Words(&["start", "stop", "monitor", "promote", "demote"])],
         ),
         command(
             "utilization",
+            Action::Resource(ResourceCmd::Utilization),
             "RSC {set|show|delete} NAME [VALUE]",
             "Manage a utilization attribute",
             &[Resource, Words(SETOPS), Pair, Nothing],

@@ -12,6 +12,7 @@ mod by_hand;
 mod checks;
 mod cib_level;
 mod cluster;
+mod commands;
 mod compare;
 mod complete;
 mod conf_file;

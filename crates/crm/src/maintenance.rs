@@ -4,6 +4,7 @@
 use status::{View, clock};
 
 use crate::by_hand;
+use crate::commands::MaintenanceCmd as Cmd;
 use crate::live;
 use crate::nodes::{self, Nodes};
 use crate::programs;
@@ -11,11 +12,17 @@ use crate::ra::Installed;
 use crate::say;
 use crate::verdict::Verdict;
 
-pub(crate) fn run(name: &str, args: &[String], agents: &Installed, force: bool) -> Verdict {
-    let value = if name == "on" { "true" } else { "false" };
+pub(crate) fn run(
+    cmd: Cmd,
+    name: &str,
+    args: &[String],
+    agents: &Installed,
+    force: bool,
+) -> Verdict {
+    let value = if cmd == Cmd::On { "true" } else { "false" };
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let line = match (name, &words[..]) {
-        ("action", [id, action] | [id, action, "ssh"]) => {
+    let line = match (cmd, &words[..]) {
+        (Cmd::Action, [id, action] | [id, action, "ssh"]) => {
             return match act(id, action, words.len() == 3, agents, force) {
                 Ok(well) => Verdict::of(well),
                 Err(why) => {
@@ -24,13 +31,13 @@ pub(crate) fn run(name: &str, args: &[String], agents: &Installed, force: bool) 
                 }
             };
         }
-        ("on" | "off", []) => {
+        (Cmd::On | Cmd::Off, []) => {
             vec!["crm_attribute", "-t", "crm_config", "-n", "maintenance-mode", "-v", value]
         }
-        ("on" | "off", [id]) => {
+        (Cmd::On | Cmd::Off, [id]) => {
             vec!["crm_resource", "-r", id, "--meta", "-p", "maintenance", "-v", value]
         }
-        _ => return crate::usage("maintenance", name),
+        (Cmd::Action | Cmd::Off | Cmd::On, _) => return crate::usage("maintenance", name),
     };
     Verdict::of(programs::page(&line) == 0)
 }

@@ -5,6 +5,7 @@ use admin::log;
 use admin::nvpairs::{Selector, Trouble};
 use cib::presence::Place;
 
+use crate::commands::NodeCmd as Cmd;
 use crate::programs;
 use crate::say;
 use crate::session::Session;
@@ -14,17 +15,17 @@ use crate::verdict::Verdict;
 /// The client name that is recorded with changes.
 const TOOL: &str = "crm_attribute";
 
-pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
     let is_lifetime = |word: &String| matches!(word.as_str(), "reboot" | "forever");
     // `standby [NODE] [LIFETIME]`: a lifetime may be given without a node.
     let (named, lifetime) = match args {
-        [lifetime] if name == "standby" && is_lifetime(lifetime) => (None, Some(lifetime)),
+        [lifetime] if cmd == Cmd::Standby && is_lifetime(lifetime) => (None, Some(lifetime)),
         _ => (args.first(), args.get(1)),
     };
     let node = named.cloned().unwrap_or_else(crate::local_node);
-    match name {
-        "show" => show(shell, args.first().map(String::as_str)),
-        "standby" => match lifetime.map(String::as_str) {
+    match cmd {
+        Cmd::Show => show(shell, args.first().map(String::as_str)),
+        Cmd::Standby => match lifetime.map(String::as_str) {
             None | Some("forever") => {
                 let done = attributes::excuse(TOOL, &node, Excuse::Standby, Until::Forever);
                 finish(shell, &node, name, done)
@@ -38,32 +39,31 @@ pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
                 Verdict::Failed
             }
         },
-        "online" => {
+        Cmd::Online => {
             let done = attributes::resume(TOOL, &node, Excuse::Standby);
             finish(shell, &node, name, done)
         }
-        "maintenance" => {
+        Cmd::Maintenance => {
             let done = attributes::excuse(TOOL, &node, Excuse::Maintenance, Until::Forever);
             finish(shell, &node, name, done)
         }
-        "ready" => {
+        Cmd::Ready => {
             let done = attributes::resume(TOOL, &node, Excuse::Maintenance);
             finish(shell, &node, name, done)
         }
-        "attribute" => manage(name, args, Until::Forever, false),
-        "server" => server(shell, args),
-        "delete" => match args {
+        Cmd::Attribute => manage(name, args, Until::Forever, false),
+        Cmd::Server => server(shell, args),
+        Cmd::Delete => match args {
             [node] => delete(shell, node),
             _ => crate::usage("node", name),
         },
-        "clearstate" => clear_state(shell, &node),
-        "fence" => match args {
+        Cmd::Clearstate => clear_state(shell, &node),
+        Cmd::Fence => match args {
             [node] => fence(shell, node),
             _ => crate::usage("node", name),
         },
-        "status-attr" => manage(name, args, Until::Reboot, false),
-        "utilization" => manage(name, args, Until::Forever, true),
-        _ => crate::usage("node", name),
+        Cmd::StatusAttr => manage(name, args, Until::Reboot, false),
+        Cmd::Utilization => manage(name, args, Until::Forever, true),
     }
 }
 

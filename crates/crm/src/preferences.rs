@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::commands::OptionsCmd as Cmd;
 use crate::say;
 use crate::verdict::Verdict;
 
@@ -16,8 +17,6 @@ enum Kind {
 struct Preference {
     /// Section and key, such as `core.editor`.
     name: &'static str,
-    /// The command that sets it.
-    command: &'static str,
     kind: Kind,
     default: &'static str,
     /// Whether this shell uses the preference. The others are only stored for crmsh.
@@ -26,56 +25,37 @@ struct Preference {
 
 const fn preference(
     name: &'static str,
-    command: &'static str,
+
     kind: Kind,
     default: &'static str,
     counts: bool,
 ) -> Preference {
-    Preference { name, command, kind, default, counts }
+    Preference { name, kind, default, counts }
 }
 
 use Kind::{Boolean, One, Text};
 
 const ALL: &[Preference] = &[
-    preference("core.editor", "editor", Text, "", true),
-    preference("core.wait", "wait", Boolean, "no", true),
-    preference("core.obscure_pattern", "", Text, "passw*", true),
-    preference("core.pager", "pager", Text, "", false),
-    preference("core.user", "user", Text, "", false),
-    preference(
-        "core.skill_level",
-        "skill-level",
-        One(&["operator", "administrator", "expert"]),
-        "expert",
-        false,
-    ),
-    preference("core.sort_elements", "sort-elements", Boolean, "yes", false),
-    preference("core.add_quotes", "add-quotes", Boolean, "yes", false),
-    preference(
-        "core.check_frequency",
-        "check-frequency",
-        One(&["always", "on-verify", "never"]),
-        "always",
-        false,
-    ),
-    preference("core.check_mode", "check-mode", One(&["strict", "relaxed"]), "strict", false),
-    preference(
-        "core.manage_children",
-        "manage-children",
-        One(&["ask", "never", "always"]),
-        "ask",
-        false,
-    ),
-    preference("core.debug", "", Boolean, "no", false),
-    preference("core.force", "", Boolean, "no", false),
+    preference("core.editor", Text, "", true),
+    preference("core.wait", Boolean, "no", true),
+    preference("core.obscure_pattern", Text, "passw*", true),
+    preference("core.pager", Text, "", false),
+    preference("core.user", Text, "", false),
+    preference("core.skill_level", One(&["operator", "administrator", "expert"]), "expert", false),
+    preference("core.sort_elements", Boolean, "yes", false),
+    preference("core.add_quotes", Boolean, "yes", false),
+    preference("core.check_frequency", One(&["always", "on-verify", "never"]), "always", false),
+    preference("core.check_mode", One(&["strict", "relaxed"]), "strict", false),
+    preference("core.manage_children", One(&["ask", "never", "always"]), "ask", false),
+    preference("core.debug", Boolean, "no", false),
+    preference("core.force", Boolean, "no", false),
     preference(
         "color.style",
-        "output",
         One(&["plain", "color", "color-always", "uppercase"]),
         "color",
         false,
     ),
-    preference("color.scheme", "colorscheme", Text, "", false),
+    preference("color.scheme", Text, "", false),
 ];
 
 /// The user's configuration directory for the shell.
@@ -193,29 +173,28 @@ fn show(preference: &Preference) {
     say::out(&format!("{} = {value}\n", preference.name));
 }
 
-pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let done = match (name, &words[..]) {
-        ("show", []) => {
+    let done = match (cmd, &words[..]) {
+        (Cmd::Show, []) => {
             ALL.iter().filter(|one| value(one.name).is_some()).for_each(show);
             Ok(())
         }
-        ("show", ["all"]) => {
+        (Cmd::Show, ["all"]) => {
             ALL.iter().for_each(show);
             Ok(())
         }
-        ("show", [name]) => named(name).map(show),
-        ("set", [name, value]) => named(name).and_then(|one| set(one, value)),
+        (Cmd::Show, [name]) => named(name).map(show),
+        (Cmd::Set, [name, value]) => named(name).and_then(|one| set(one, value)),
         // Each change was saved when it was made.
-        ("save", []) => Ok(()),
-        ("reset", []) => {
+        (Cmd::Save, []) => Ok(()),
+        (Cmd::Reset, []) => {
             save(|text| ALL.iter().fold(text.to_owned(), |text, one| with(&text, one.name, None)))
         }
-        (command, [value]) => match ALL.iter().find(|one| one.command == command) {
-            Some(one) => set(one, value),
-            None => return crate::usage("options", name),
-        },
-        _ => return crate::usage("options", name),
+        (Cmd::Shortcut(name), [value]) => named(name).and_then(|one| set(one, value)),
+        (Cmd::Reset | Cmd::Save | Cmd::Set | Cmd::Shortcut(_) | Cmd::Show, _) => {
+            return crate::usage("options", name);
+        }
     };
     if let Err(why) = done {
         say::error(&format!("options.{name}: {why}"));
@@ -227,6 +206,15 @@ pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_shortcut_sets_a_known_preference() {
+        for command in crate::levels::level("options").unwrap().commands {
+            if let crate::commands::Action::Options(Cmd::Shortcut(name)) = command.action {
+                assert!(named(name).is_ok(), "{name}");
+            }
+        }
+    }
 
     #[test]
     fn a_file_keeps_what_is_not_changed() {

@@ -3,17 +3,16 @@
 use agents::class::Class;
 
 use crate::by_hand::{self, Primitive};
-use crate::ra;
+use crate::commands::RaCmd as Cmd;
+use crate::ra::{self, Installed};
 use crate::say;
-use crate::shell::Shell;
 use crate::verdict::Verdict;
 
-pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
-    let installed = &shell.agents;
+pub(crate) fn run(installed: &Installed, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
     let first = args.first().map(String::as_str);
-    match (name, first) {
-        ("classes", _) => say::out(&ra::classes(installed)),
-        ("list", Some(word)) => {
+    match (cmd, first) {
+        (Cmd::Classes, _) => say::out(&ra::classes(installed)),
+        (Cmd::List, Some(word)) => {
             let class = Class::parse(word).filter(|class| {
                 installed.places().classes().contains(class) || *class == Class::Systemd
             });
@@ -32,14 +31,14 @@ pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
             let found = installed.places().agents(class, provider);
             say::out(&ra::columns(&found, crate::terminal_width()));
         }
-        ("providers", Some(kind)) => {
+        (Cmd::Providers, Some(kind)) => {
             let providers = match args.get(1).and_then(|word| Class::parse(word)) {
                 Some(class) if class != Class::Ocf => Vec::new(),
                 _ => installed.places().providers_of(kind),
             };
             say::out(&format!("{}\n", providers.join(" ")));
         }
-        ("info", Some(agent)) => {
+        (Cmd::Info, Some(agent)) => {
             if let Some(page) = ra::daemon(agent) {
                 say::out(&page);
                 return Verdict::Done;
@@ -51,7 +50,7 @@ pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
             let Some(metadata) = installed.metadata(&name) else { return Verdict::Failed };
             say::out(&ra::info(&metadata, &name));
         }
-        ("validate", Some(agent)) => {
+        (Cmd::Validate, Some(agent)) => {
             let Some(name) = installed.name(agent) else {
                 say::error(&format!("ra.validate: {agent}: no such resource agent"));
                 return Verdict::Failed;
@@ -67,7 +66,9 @@ pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
                 Primitive { id: "test".into(), agent: name, parameters: parameters.collect() };
             return Verdict::of(by_hand::run(&primitive, "validate-all", installed.places()) == 0);
         }
-        _ => return crate::usage("ra", name),
+        (Cmd::Info | Cmd::List | Cmd::Providers | Cmd::Validate, _) => {
+            return crate::usage("ra", name);
+        }
     }
     Verdict::Done
 }

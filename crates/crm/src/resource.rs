@@ -11,6 +11,7 @@ use admin::trouble::Trouble;
 use admin::{log, settle};
 use base::dates::Duration;
 
+use crate::commands::ResourceCmd as Cmd;
 use crate::live;
 use crate::programs;
 use crate::say;
@@ -45,41 +46,31 @@ fn aloud(told: Told) {
 /// For commands that print their own messages.
 fn silently(_: Told) {}
 
-pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let page = |words: &[&str]| Verdict::of(programs::page(words) == 0);
-    match (name, &words[..]) {
-        ("status" | "locate", ids) if !ids.is_empty() => {
+    let set = |shell: &mut Shell, ids: &[&str], attribute, value| {
+        let verdict = set_meta(shell, name, ids, attribute, value);
+        crate::wait_if_wanted(shell, verdict)
+    };
+    match (cmd, &words[..]) {
+        (Cmd::Status | Cmd::Locate, ids) if !ids.is_empty() => {
             ids.iter().map(|id| locate(id)).fold(Verdict::Done, worse)
         }
-        ("status" | "locate", _) => page(&["crm_resource", "--list"]),
-        ("start" | "promote" | "demote" | "manage" | "unmanage" | "stop", ids)
-            if !ids.is_empty() =>
-        {
-            let (attribute, value) = match name {
-                "start" => ("target-role", "Started"),
-                "stop" => ("target-role", "Stopped"),
-                "promote" => ("target-role", "Promoted"),
-                "demote" => ("target-role", "Unpromoted"),
-                "manage" => ("is-managed", "true"),
-                _ => ("is-managed", "false"),
-            };
-            let verdict = set_meta(shell, name, ids, attribute, value);
-            crate::wait_if_wanted(shell, verdict)
-        }
-        ("maintenance", [id] | [id, "on" | "true"]) => {
-            let verdict = set_meta(shell, name, &[id], "maintenance", "true");
-            crate::wait_if_wanted(shell, verdict)
-        }
-        ("maintenance", [id, "off" | "false"]) => {
-            let verdict = set_meta(shell, name, &[id], "maintenance", "false");
-            crate::wait_if_wanted(shell, verdict)
-        }
-        ("restart", ids) if !ids.is_empty() => restart(shell, ids),
-        ("trace" | "untrace", [id, rest @ ..]) => trace(shell, name, id, rest),
-        ("move", [id, rest @ ..]) => relocate(shell, id, rest, true),
-        ("ban", [id, rest @ ..]) => relocate(shell, id, rest, false),
-        ("clear", [id, rest @ ..]) => {
+        (Cmd::Status | Cmd::Locate, _) => page(&["crm_resource", "--list"]),
+        (Cmd::Start, [_, ..]) => set(shell, &words, "target-role", "Started"),
+        (Cmd::Stop, [_, ..]) => set(shell, &words, "target-role", "Stopped"),
+        (Cmd::Promote, [_, ..]) => set(shell, &words, "target-role", "Promoted"),
+        (Cmd::Demote, [_, ..]) => set(shell, &words, "target-role", "Unpromoted"),
+        (Cmd::Manage, [_, ..]) => set(shell, &words, "is-managed", "true"),
+        (Cmd::Unmanage, [_, ..]) => set(shell, &words, "is-managed", "false"),
+        (Cmd::Maintenance, [id] | [id, "on" | "true"]) => set(shell, &[id], "maintenance", "true"),
+        (Cmd::Maintenance, [id, "off" | "false"]) => set(shell, &[id], "maintenance", "false"),
+        (Cmd::Restart, ids) if !ids.is_empty() => restart(shell, ids),
+        (Cmd::Trace | Cmd::Untrace, [id, rest @ ..]) => trace(shell, name, id, rest),
+        (Cmd::Move, [id, rest @ ..]) => relocate(shell, id, rest, true),
+        (Cmd::Ban, [id, rest @ ..]) => relocate(shell, id, rest, false),
+        (Cmd::Clear, [id, rest @ ..]) => {
             let node = rest.iter().copied().find(|word| *word != "force");
             let which = Which { resource: Some(id), node, ..Which::default() };
             let verdict = act(&mut silently, |cluster, tell| moves::clear(cluster, &which, tell));
@@ -88,7 +79,7 @@ pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
             }
             crate::wait_if_wanted(shell, verdict)
         }
-        ("cleanup" | "refresh", rest) => {
+        (Cmd::Cleanup | Cmd::Refresh, rest) => {
             let (rest, force) = match rest {
                 [rest @ .., "force"] => (rest, true),
                 rest => (rest, false),
@@ -99,40 +90,45 @@ pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
             forget(&History {
                 resource: rest.first().copied(),
                 node: rest.get(1).copied(),
-                failures_only: name == "cleanup",
+                failures_only: cmd == Cmd::Cleanup,
                 force,
                 ..History::default()
             })
         }
-        ("failcount", [id, "show", node]) => page(&["crm_failcount", "-G", "-r", id, "-N", node]),
-        ("failcount", [id, "delete", node]) => forget(&History {
+        (Cmd::Failcount, [id, "show", node]) => {
+            page(&["crm_failcount", "-G", "-r", id, "-N", node])
+        }
+        (Cmd::Failcount, [id, "delete", node]) => forget(&History {
             resource: Some(id),
             node: Some(node),
             failures_only: true,
             ..History::default()
         }),
-        ("failcount", [id, "set", node, value]) => {
+        (Cmd::Failcount, [id, "set", node, value]) => {
             let name = format!("fail-count-{id}");
             crate::node::with_attributes(node, Until::Reboot, false, |all: &mut Attributes| {
                 all.set(&name, value)
             })
         }
-        ("constraints", [id]) => page(&["crm_resource", "-a", "-r", id]),
-        ("operations", []) => page(&["crm_resource", "-O"]),
-        ("operations", [id]) => page(&["crm_resource", "-O", "-r", id]),
-        ("operations", [id, node]) => page(&["crm_resource", "-O", "-r", id, "-N", node]),
-        ("scores", _) => page(&["crm_simulate", "-sUL"]),
-        ("secret", [id, "set", parameter, value]) => {
+        (Cmd::Constraints, [id]) => page(&["crm_resource", "-a", "-r", id]),
+        (Cmd::Operations, []) => page(&["crm_resource", "-O"]),
+        (Cmd::Operations, [id]) => page(&["crm_resource", "-O", "-r", id]),
+        (Cmd::Operations, [id, node]) => page(&["crm_resource", "-O", "-r", id, "-N", node]),
+        (Cmd::Scores, _) => page(&["crm_simulate", "-sUL"]),
+        (Cmd::Secret, [id, "set", parameter, value]) => {
             page(&["cibsecret", "set", id, parameter, value])
         }
-        ("secret", [id, what @ ("stash" | "unstash" | "delete" | "show" | "check"), parameter]) => {
+        (
+            Cmd::Secret,
+            [id, what @ ("stash" | "unstash" | "delete" | "show" | "check"), parameter],
+        ) => {
             let what = if *what == "show" { "get" } else { what };
             page(&["cibsecret", what, id, parameter])
         }
-        ("param" | "meta" | "utilization", [id, what, parameter, value @ ..]) => {
-            let kind = match name {
-                "meta" => Kind::Meta,
-                "utilization" => Kind::Utilization,
+        (Cmd::Param | Cmd::Meta | Cmd::Utilization, [id, what, parameter, value @ ..]) => {
+            let kind = match cmd {
+                Cmd::Meta => Kind::Meta,
+                Cmd::Utilization => Kind::Utilization,
                 _ => Kind::Instance,
             };
             let wanted = Parameter { resource: id, kind, name: parameter, ..Parameter::default() };
@@ -143,7 +139,29 @@ pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
                 _ => crate::usage("resource", name),
             }
         }
-        _ => crate::usage("resource", name),
+        (
+            Cmd::Ban
+            | Cmd::Clear
+            | Cmd::Constraints
+            | Cmd::Demote
+            | Cmd::Failcount
+            | Cmd::Maintenance
+            | Cmd::Manage
+            | Cmd::Meta
+            | Cmd::Move
+            | Cmd::Operations
+            | Cmd::Param
+            | Cmd::Promote
+            | Cmd::Restart
+            | Cmd::Secret
+            | Cmd::Start
+            | Cmd::Stop
+            | Cmd::Trace
+            | Cmd::Unmanage
+            | Cmd::Untrace
+            | Cmd::Utilization,
+            _,
+        ) => crate::usage("resource", name),
     }
 }
 

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use base::Json;
 use yaml_rust2::{Yaml, YamlLoader};
 
+use crate::commands::ScriptCmd as Cmd;
 use crate::preferences;
 use crate::ra::Installed;
 use crate::say;
@@ -85,26 +86,28 @@ impl Studio<'_> {
         model::load(name, &|name| self.places.find(name), self.agents)
     }
 
-    pub(crate) fn run(&mut self, name: &str, args: &[String]) -> Verdict {
+    pub(crate) fn run(&mut self, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
-        let done = match (name, &words[..]) {
-            ("list", []) => Ok(self.list(false)),
-            ("list", ["all"]) => Ok(self.list(true)),
-            ("list", ["names"]) => {
+        let done = match (cmd, &words[..]) {
+            (Cmd::List, []) => Ok(self.list(false)),
+            (Cmd::List, ["all"]) => Ok(self.list(true)),
+            (Cmd::List, ["names"]) => {
                 self.places.names().iter().for_each(|name| say::out(&format!("{name}\n")));
                 Ok(true)
             }
-            ("show", [script]) => self.load(script).map(|script| shown(&script, false)),
-            ("show", [script, "all"]) => self.load(script).map(|script| shown(&script, true)),
-            ("verify", [script, values @ ..]) => {
+            (Cmd::Show, [script]) => self.load(script).map(|script| shown(&script, false)),
+            (Cmd::Show, [script, "all"]) => self.load(script).map(|script| shown(&script, true)),
+            (Cmd::Verify, [script, values @ ..]) => {
                 self.filled(script, values).map(|filled| verified(&filled))
             }
-            ("run", [script, values @ ..]) => self.perform(script, values),
-            ("json", [request]) => {
+            (Cmd::Run, [script, values @ ..]) => self.perform(script, values),
+            (Cmd::Json, [request]) => {
                 self.answer(request).iter().for_each(|line| say::out(&format!("{line}\n")));
                 Ok(true)
             }
-            _ => return crate::usage("script", name),
+            (Cmd::Json | Cmd::List | Cmd::Run | Cmd::Show | Cmd::Verify, _) => {
+                return crate::usage("script", name);
+            }
         };
         match done {
             Ok(well) => Verdict::of(well),

@@ -1,6 +1,7 @@
 //! `crm cluster start`, `stop`, `restart`, `enable` and `disable`: control the systemd units on the
 //! given nodes.
 
+use crate::commands::ServicesCmd as Cmd;
 use crate::conf_file;
 use crate::nodes::{self, Nodes};
 use crate::programs::Output;
@@ -37,7 +38,7 @@ systemctl disable pacemaker.service && \
 if systemctl is-enabled --quiet corosync-qdevice.service 2>/dev/null; \
 then systemctl disable corosync-qdevice.service; fi";
 
-pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
     let cluster = Nodes::new();
     let wanted = match chosen(&cluster, args) {
         Ok(wanted) => wanted,
@@ -46,16 +47,15 @@ pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
             return Verdict::Failed;
         }
     };
-    let well = match name {
-        "start" => start(&cluster, &wanted),
-        "stop" => stop(&cluster, &wanted),
-        "restart" => stop(&cluster, &wanted) && start(&cluster, &wanted),
-        "enable" => {
+    let well = match cmd {
+        Cmd::Start => start(&cluster, &wanted),
+        Cmd::Stop => stop(&cluster, &wanted),
+        Cmd::Restart => stop(&cluster, &wanted) && start(&cluster, &wanted),
+        Cmd::Enable => {
             let line = if has_device() { ENABLE_WITH_DEVICE } else { ENABLE };
             all_did(&cluster, &wanted, "enable", "enabled", line)
         }
-        "disable" => all_did(&cluster, &wanted, "disable", "disabled", DISABLE),
-        _ => return crate::usage("cluster", name),
+        Cmd::Disable => all_did(&cluster, &wanted, "disable", "disabled", DISABLE),
     };
     Verdict::of(well)
 }

@@ -46,10 +46,7 @@ pub enum EditError {
     #[error("object {0} does not exist")]
     NoSuchObject(String),
     #[error("{container} refers to missing object {member}")]
-    MissingMember {
-        container: String,
-        member: String,
-    },
+    MissingMember { container: String, member: String },
     /// A resource can be in one container only.
     #[error("Cannot create {kind}:{id}: Child {member_kind}:{member} already in {parent}")]
     TakenMember {
@@ -63,10 +60,7 @@ pub enum EditError {
     },
     /// A container lists the same member twice.
     #[error("{member} is in {container} twice")]
-    Twice {
-        container: String,
-        member: String,
-    },
+    Twice { container: String, member: String },
     /// Containers contain each other.
     #[error("{0} is in a container that is in {0} itself")]
     Ring(String),
@@ -74,10 +68,7 @@ pub enum EditError {
     #[error(
         "{id}: the value of {name} is `******`, which `show` has for a hidden one; type the value itself"
     )]
-    Hidden {
-        id: String,
-        name: String,
-    },
+    Hidden { id: String, name: String },
     #[error("the CIB has no configuration section")]
     NoConfiguration,
 }

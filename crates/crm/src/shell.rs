@@ -4,11 +4,12 @@
 use admin::source;
 
 use crate::cib_level;
+use crate::commands::{Action, CibCmd, CommonCmd, RootCmd, SiteCmd};
 use crate::configure;
 use crate::grammar::Definition;
 use crate::help;
 use crate::history::History;
-use crate::levels::{self, Found, Level};
+use crate::levels::{self, Command, Found, Level};
 use crate::live;
 use crate::ra::Installed;
 use crate::say;
@@ -175,7 +176,7 @@ impl Shell {
                         say::info(&format!("\"{old}\" is accepted as \"{}\"", command.name));
                     }
                     let depth = self.path.len();
-                    let verdict = self.run(self.level(), command.name, rest);
+                    let verdict = self.run(command, &rest[1..]);
                     if self.path.len() != depth || depth <= here {
                         return verdict;
                     }
@@ -253,87 +254,85 @@ impl Shell {
         verdict
     }
 
-    fn run(&mut self, level: &'static Level, name: &'static str, words: &[String]) -> Verdict {
-        let args = &words[1..];
-        match name {
-            "quit" => {
-                return Verdict::Quit { well: self.leave() == Verdict::Done };
+    fn help(&self, args: &[String]) -> Verdict {
+        let Some(text) = help::topic(self.level(), args) else {
+            say::error(&format!(
+                "no help for `{}`; `help` lists the commands, `help topics` the topics",
+                args.join(" ")
+            ));
+            return Verdict::Failed;
+        };
+        say::out(&text);
+        Verdict::Done
+    }
+
+    fn run(&mut self, command: &Command, args: &[String]) -> Verdict {
+        let name = command.name;
+        match command.action {
+            Action::Common(CommonCmd::Quit) => {
+                Verdict::Quit { well: self.leave() == Verdict::Done }
             }
-            "up" => {
-                return self.up_to(self.path.len().saturating_sub(1), self.asks());
+            Action::Common(CommonCmd::Up) => {
+                self.up_to(self.path.len().saturating_sub(1), self.asks())
             }
-            "cd" => return self.cd(args),
-            "ls" => {
-                say::out(&help::listing(level));
-                return Verdict::Done;
+            Action::Common(CommonCmd::Cd) => self.cd(args),
+            Action::Common(CommonCmd::Ls) => {
+                say::out(&help::listing(self.level()));
+                Verdict::Done
             }
-            "help" => {
-                return match help::topic(level, args) {
-                    Some(text) => {
-                        say::out(&text);
-                        Verdict::Done
-                    }
-                    None => {
-                        say::error(&format!(
-                            "no help for `{}`; `help` lists the commands, `help topics` the topics",
-                            args.join(" ")
-                        ));
-                        Verdict::Failed
-                    }
-                };
-            }
-            _ => {}
-        }
-        match level.name {
-            "" => status::run(name, args),
-            "cluster" => crate::cluster::run(name, args),
-            "template" => {
+            Action::Common(CommonCmd::Help) => self.help(args),
+            Action::Root(RootCmd::Status) => status::run(args),
+            Action::Root(RootCmd::Verify) => status::verify(args),
+            Action::Root(RootCmd::Report) => crate::report::run(args),
+            Action::Services(cmd) => crate::services::run(cmd, name, args),
+            Action::Cluster(cmd) => crate::cluster::run(cmd, name, args),
+            Action::Template(cmd) => {
                 let mut form = self.form.take();
                 let verdict = match self.session_and_agents() {
                     Some((session, agents)) => {
-                        crate::template::run(&mut form, session, agents, name, args)
+                        crate::template::run(&mut form, session, agents, cmd, name, args)
                     }
                     None => Verdict::Failed,
                 };
                 self.form = form;
                 verdict
             }
-            "assist" => match self.session_and_agents() {
-                Some((session, agents)) => crate::assist::run(session, agents, name, args),
+            Action::Assist(cmd) => match self.session_and_agents() {
+                Some((session, agents)) => crate::assist::run(session, agents, cmd, name, args),
                 None => Verdict::Failed,
             },
-            "cib" => self.cib(name, args),
-            "cibstatus" => {
+            Action::Cib(cmd) => self.cib(cmd, name, args),
+            Action::Cibstatus(cmd) => {
                 let configuration = self.session.as_ref().map(Session::cib);
-                self.stage.run(name, args, configuration)
+                self.stage.run(cmd, name, args, configuration)
             }
-            "configure" => configure::run(self, name, words),
-            "corosync" => crate::corosync_level::run(name, args, self.interactive),
-            "history" => self.history.run(name, args),
-            "maintenance" => crate::maintenance::run(name, args, &self.agents, self.options.force),
-            "node" => node::run(self, name, args),
-            "options" => crate::preferences::run(name, args),
-            "ra" => crate::ra_commands::run(self, name, args),
-            "resource" => resource::run(self, name, args),
-            "script" => {
+            Action::Configure(cmd) => configure::run(self, cmd, name, args),
+            Action::Corosync(cmd) => crate::corosync_level::run(cmd, name, args, self.interactive),
+            Action::History(cmd) => self.history.run(cmd, name, args),
+            Action::Maintenance(cmd) => {
+                crate::maintenance::run(cmd, name, args, &self.agents, self.options.force)
+            }
+            Action::Node(cmd) => node::run(self, cmd, name, args),
+            Action::Options(cmd) => crate::preferences::run(cmd, name, args),
+            Action::Ra(cmd) => crate::ra_commands::run(&self.agents, cmd, name, args),
+            Action::Resource(cmd) => resource::run(self, cmd, name, args),
+            Action::Script(cmd) => {
                 let options = self.options;
                 let mut crm = |words: &[String]| {
                     let mut shell = Shell::new(options, false);
                     shell.words(words) == Verdict::Done && shell.leave() == Verdict::Done
                 };
                 let places = &self.scripts;
-                Studio { places, agents: &self.agents, crm: &mut crm }.run(name, args)
+                Studio { places, agents: &self.agents, crm: &mut crm }.run(cmd, name, args)
             }
-            "site" => crate::site::run(args, self.options.force),
-            // Every level of the table is above.
-            _ => Verdict::Failed,
+            Action::Site(SiteCmd::Ticket) => crate::site::run(args, self.options.force),
         }
     }
 
     /// Runs a `cib` command. Changes pending on a shadow CIB are committed to it first. Changes
     /// pending on the live CIB move to the newly selected shadow, so that switching never changes
     /// the cluster.
-    fn cib(&mut self, name: &str, args: &[String]) -> Verdict {
+    fn cib(&mut self, cmd: CibCmd, name: &str, args: &[String]) -> Verdict {
         let before = source::shadow();
         let is_ready = match before {
             Some(_) => self.finish(self.asks()),
@@ -343,7 +342,7 @@ impl Shell {
             return Verdict::Failed;
         }
         self.stage.forget();
-        let verdict = cib_level::run(name, args);
+        let verdict = cib_level::run(cmd, name, args);
         if !self.has_pending_changes() {
             self.session = None;
             return verdict;

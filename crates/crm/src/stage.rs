@@ -10,6 +10,7 @@ use status::{View, clock};
 use xml::Element;
 
 use crate::cib_level;
+use crate::commands::CibstatusCmd as Cmd;
 use crate::live;
 use crate::say;
 use crate::simulate::{self, Depth};
@@ -210,8 +211,14 @@ impl Stage {
     }
 
     /// Runs a command. `configuration` is the edited CIB, if a session is open.
-    pub fn run(&mut self, name: &str, args: &[String], configuration: Option<&Element>) -> Verdict {
-        match self.command(name, args, configuration) {
+    pub fn run(
+        &mut self,
+        cmd: Cmd,
+        name: &str,
+        args: &[String],
+        configuration: Option<&Element>,
+    ) -> Verdict {
+        match self.command(cmd, args, configuration) {
             Ok(Some(well)) => Verdict::of(well),
             Ok(None) => crate::usage("cibstatus", name),
             Err(why) => {
@@ -223,46 +230,46 @@ impl Stage {
 
     fn command(
         &mut self,
-        name: &str,
+        cmd: Cmd,
         args: &[String],
         configuration: Option<&Element>,
     ) -> Result<Option<bool>, String> {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
-        match (name, &words[..]) {
-            ("load", ["live"]) => {
+        match (cmd, &words[..]) {
+            (Cmd::Load, ["live"]) => {
                 self.scene = Some(Scene::in_use()?);
             }
-            ("load", [from]) => {
+            (Cmd::Load, [from]) => {
                 let document = match from.strip_prefix("shadow:") {
                     Some(name) => shadow::read(name).map_err(|error| error.to_string())?,
                     None => cib_level::read_input(from.as_ref())?,
                 };
                 self.scene = Some(Scene::new(document, from));
             }
-            ("origin", []) => {
+            (Cmd::Origin, []) => {
                 let scene = self.scene()?;
                 let modified = if scene.changes.is_empty() { "" } else { " (modified)" };
                 say::out(&format!("{}{modified}\n", scene.origin));
             }
-            ("show", []) => {
+            (Cmd::Show, []) => {
                 let scene = self.scene()?;
                 let status = scene.cib.child("status").map_or_else(String::new, Element::to_pretty);
                 say::out(&status);
             }
-            ("show", ["changed"]) => {
+            (Cmd::Show, ["changed"]) => {
                 self.scene()?.changes.iter().for_each(|line| say::out(&format!("{line}\n")));
             }
-            ("save", [] | [_]) => self.save(words.first().copied())?,
-            ("node", [node, state]) => self.scene()?.node(node, state)?,
-            ("op", [_, _, _, ..]) => self.scene()?.operation(&words)?,
-            ("quorum", [value]) => {
+            (Cmd::Save, [] | [_]) => self.save(words.first().copied())?,
+            (Cmd::Node, [node, state]) => self.scene()?.node(node, state)?,
+            (Cmd::Op, [_, _, _, ..]) => self.scene()?.operation(&words)?,
+            (Cmd::Quorum, [value]) => {
                 let has = scheduler::text::parse_bool(value)
                     .ok_or_else(|| format!("expected true or false, found `{value}`"))?;
                 let quorum = Some(has.to_string().into());
                 let what = Injections { quorum, ..Injections::default() };
                 self.scene()?.inject(&what, format!("quorum: {has}"));
             }
-            ("ticket", [ticket, deed]) => {
+            (Cmd::Ticket, [ticket, deed]) => {
                 let list = vec![(*ticket).into()];
                 let what = match *deed {
                     "grant" => Injections { ticket_grant: list, ..Injections::default() },
@@ -277,13 +284,23 @@ impl Stage {
                 };
                 self.scene()?.inject(&what, format!("{ticket} {deed}"));
             }
-            ("run" | "simulate", _) => {
+            (Cmd::Run | Cmd::Simulate, _) => {
                 let own = Element::clone(&self.scene()?.cib);
                 let cib = self.with(configuration.unwrap_or(&own));
-                let depth = if name == "run" { Depth::Plan } else { Depth::Execution };
+                let depth = if cmd == Cmd::Run { Depth::Plan } else { Depth::Execution };
                 return simulate::document(&cib, depth, args).map(Some);
             }
-            _ => return Ok(None),
+            (
+                Cmd::Load
+                | Cmd::Node
+                | Cmd::Op
+                | Cmd::Origin
+                | Cmd::Quorum
+                | Cmd::Save
+                | Cmd::Show
+                | Cmd::Ticket,
+                _,
+            ) => return Ok(None),
         }
         Ok(Some(true))
     }

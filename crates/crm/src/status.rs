@@ -62,12 +62,7 @@ fn full(show: &mut Show) {
     timing(show);
 }
 
-pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
-    match name {
-        "verify" => return verify(args),
-        "report" => return crate::report::run(args),
-        _ => {}
-    }
+pub(crate) fn run(args: &[String]) -> Verdict {
     let mut words = Vec::new();
     for arg in args {
         match STATUS.iter().find(|(word, _)| word.starts_with(arg.as_str())) {
@@ -130,7 +125,7 @@ fn print(form: Form, show: &Show) -> bool {
     true
 }
 
-fn verify(args: &[String]) -> Verdict {
+pub(crate) fn verify(args: &[String]) -> Verdict {
     let verified = programs::page(&["crm_verify", "-LVVV"]);
     let mut simulate = vec!["crm_simulate", "-L", "-S"];
     if args.iter().any(|arg| arg == "scores") {

@@ -6,6 +6,7 @@ mod form;
 
 use std::path::{Path, PathBuf};
 
+use crate::commands::TemplateCmd as Cmd;
 use crate::editor;
 use crate::live;
 use crate::preferences;
@@ -68,6 +69,7 @@ pub(crate) fn run(
     current: &mut Option<String>,
     session: &mut Session,
     agents: &Installed,
+    cmd: Cmd,
     name: &str,
     args: &[String],
 ) -> Verdict {
@@ -76,21 +78,23 @@ pub(crate) fn run(
         let name = words.first().map(|name| (*name).to_owned()).or_else(|| current.clone());
         name.ok_or_else(|| "name a form: `list configs` has them".into())
     };
-    let done = match (name, &words[..]) {
-        ("list", [] | ["configs" | "templates"]) => list(words.first().copied()),
-        ("new", [name, rest @ ..]) => new(name, rest).map(|()| *current = Some((*name).to_owned())),
-        ("load", [name]) => read(name).map(|_| *current = Some((*name).to_owned())),
-        ("delete", [name]) => file(name).and_then(|file| {
+    let done = match (cmd, &words[..]) {
+        (Cmd::List, [] | ["configs" | "templates"]) => list(words.first().copied()),
+        (Cmd::New, [name, rest @ ..]) => {
+            new(name, rest).map(|()| *current = Some((*name).to_owned()))
+        }
+        (Cmd::Load, [name]) => read(name).map(|_| *current = Some((*name).to_owned())),
+        (Cmd::Delete, [name]) => file(name).and_then(|file| {
             std::fs::remove_file(file).map_err(|error| format!("{name}: {error}"))
         }),
-        ("edit", [] | [_]) => named(&words).and_then(|name| {
+        (Cmd::Edit, [] | [_]) => named(&words).and_then(|name| {
             let text = editor::change(&read(&name)?)?;
             std::fs::write(file(&name)?, text).map_err(|error| format!("{name}: {error}"))
         }),
-        ("show", [] | [_]) => {
+        (Cmd::Show, [] | [_]) => {
             named(&words).and_then(|name| form::filled(&read(&name)?)).map(|text| say::out(&text))
         }
-        ("apply", words) if words.len() <= 2 => {
+        (Cmd::Apply, words) if words.len() <= 2 => {
             let (scope, rest) = match words {
                 ["replace", rest @ ..] => (Scope::All, rest),
                 ["update", rest @ ..] => (Scope::Update, rest),
@@ -103,7 +107,10 @@ pub(crate) fn run(
             live::tell(session);
             done
         }
-        _ => return crate::usage("template", name),
+        (
+            Cmd::Apply | Cmd::Delete | Cmd::Edit | Cmd::List | Cmd::Load | Cmd::New | Cmd::Show,
+            _,
+        ) => return crate::usage("template", name),
     };
     if let Err(why) = done {
         why.lines().for_each(|line| say::error(&format!("configure.template.{name}: {line}")));

@@ -126,61 +126,96 @@ pub trait World {
     fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)>;
 }
 
-/// The words that begin a definition. `ms` and `master` are synonyms.
-pub const KEYWORDS: &[&str] = &[
-    "acl_group",
-    "acl_target",
-    "alert",
-    "bundle",
-    "clone",
-    "collocation",
-    "colocation",
-    "fencing-topology",
-    "fencing_topology",
-    "group",
-    "location",
-    "master",
-    "monitor",
-    "ms",
-    "node",
-    "op_defaults",
-    "order",
-    "primitive",
-    "property",
-    "role",
-    "rsc_defaults",
-    "rsc_template",
-    "rsc_ticket",
-    "tag",
-    "xml",
-];
+/// The kinds of definitions, each with its own parser.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Keyword {
+    AclSubject,
+    Alert,
+    Bundle,
+    Clone,
+    Colocation,
+    FencingTopology,
+    Group,
+    Location,
+    Master,
+    Monitor,
+    Node,
+    OpDefaults,
+    Order,
+    Primitive,
+    Property,
+    Role,
+    RscDefaults,
+    Tag,
+    Ticket,
+    Xml,
+}
+
+impl Keyword {
+    /// Looks up the first word of a definition, ignoring case.
+    pub(crate) fn parse(word: &str) -> Option<Keyword> {
+        Some(match word.to_ascii_lowercase().as_str() {
+            "acl_group" | "acl_target" => Keyword::AclSubject,
+            "alert" => Keyword::Alert,
+            "bundle" => Keyword::Bundle,
+            "clone" => Keyword::Clone,
+            "collocation" | "colocation" => Keyword::Colocation,
+            "fencing_topology" | "fencing-topology" => Keyword::FencingTopology,
+            "group" => Keyword::Group,
+            "location" => Keyword::Location,
+            "master" | "ms" => Keyword::Master,
+            "monitor" => Keyword::Monitor,
+            "node" => Keyword::Node,
+            "op_defaults" => Keyword::OpDefaults,
+            "order" => Keyword::Order,
+            "primitive" | "rsc_template" => Keyword::Primitive,
+            "property" => Keyword::Property,
+            "role" => Keyword::Role,
+            "rsc_defaults" => Keyword::RscDefaults,
+            "tag" => Keyword::Tag,
+            "rsc_ticket" => Keyword::Ticket,
+            "xml" => Keyword::Xml,
+            _ => return None,
+        })
+    }
+}
 
 /// Parses one definition. Its keyword is case-insensitive.
 pub fn parse(words: &[String], world: &dyn World) -> Result<Definition, SyntaxError> {
-    let keyword = words.first().map(|word| word.to_ascii_lowercase()).unwrap_or_default();
+    match words.first().and_then(|word| Keyword::parse(word)) {
+        Some(keyword) => parse_as(keyword, words, world),
+        None => Err(Cursor::new(words).fail("Unknown command")),
+    }
+}
+
+/// Parses a definition whose keyword, `words[0]`, has already been looked up.
+pub(crate) fn parse_as(
+    keyword: Keyword,
+    words: &[String],
+    world: &dyn World,
+) -> Result<Definition, SyntaxError> {
     let mut cursor = Cursor::new(words);
-    match keyword.as_str() {
-        "primitive" | "rsc_template" => resource::primitive(&mut cursor, world),
-        "group" => resource::group(&mut cursor),
-        "bundle" => bundle::bundle(&mut cursor),
-        "alert" => alert::alert(&mut cursor),
-        "clone" => resource::clone(&mut cursor, "clone"),
-        "ms" | "master" => resource::clone(&mut cursor, "master"),
-        "monitor" => resource::monitor(&mut cursor),
-        "location" => constraint::location(&mut cursor),
-        "colocation" | "collocation" => constraint::colocation(&mut cursor),
-        "order" => constraint::order(&mut cursor),
-        "rsc_ticket" => constraint::ticket(&mut cursor),
-        "property" => other::defaults(&mut cursor, DefaultsKind::Property),
-        "rsc_defaults" => other::defaults(&mut cursor, DefaultsKind::Resources),
-        "op_defaults" => other::defaults(&mut cursor, DefaultsKind::Operations),
-        "node" => other::node(&mut cursor),
-        "tag" => other::tag(&mut cursor),
-        "fencing_topology" | "fencing-topology" => other::fencing(&mut cursor),
-        "acl_target" | "acl_group" => other::acl_subject(&mut cursor),
-        "role" => other::acl_role(&mut cursor),
-        "xml" => other::raw_xml(&mut cursor),
-        _ => Err(cursor.fail("Unknown command")),
+    match keyword {
+        Keyword::Primitive => resource::primitive(&mut cursor, world),
+        Keyword::Group => resource::group(&mut cursor),
+        Keyword::Bundle => bundle::bundle(&mut cursor),
+        Keyword::Alert => alert::alert(&mut cursor),
+        Keyword::Clone => resource::clone(&mut cursor, "clone"),
+        Keyword::Master => resource::clone(&mut cursor, "master"),
+        Keyword::Monitor => resource::monitor(&mut cursor),
+        Keyword::Location => constraint::location(&mut cursor),
+        Keyword::Colocation => constraint::colocation(&mut cursor),
+        Keyword::Order => constraint::order(&mut cursor),
+        Keyword::Ticket => constraint::ticket(&mut cursor),
+        Keyword::Property => other::defaults(&mut cursor, DefaultsKind::Property),
+        Keyword::RscDefaults => other::defaults(&mut cursor, DefaultsKind::Resources),
+        Keyword::OpDefaults => other::defaults(&mut cursor, DefaultsKind::Operations),
+        Keyword::Node => other::node(&mut cursor),
+        Keyword::Tag => other::tag(&mut cursor),
+        Keyword::FencingTopology => other::fencing(&mut cursor),
+        Keyword::AclSubject => other::acl_subject(&mut cursor),
+        Keyword::Role => other::acl_role(&mut cursor),
+        Keyword::Xml => other::raw_xml(&mut cursor),
     }
 }
 

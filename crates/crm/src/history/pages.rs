@@ -11,6 +11,7 @@ use xml::Element;
 
 use super::Record;
 use crate::cib_level;
+use crate::commands::HistoryPage as Cmd;
 use crate::graph;
 use crate::live;
 use crate::programs;
@@ -26,19 +27,19 @@ type Shown<'a> = &'a dyn Fn(&Line) -> bool;
 
 pub(super) fn show(
     record: &Record,
-    name: &str,
+    cmd: Cmd,
     words: &[&str],
     source: &str,
     shown: Shown<'_>,
 ) -> Result<Option<bool>, String> {
-    let page = match (name, words) {
-        ("info", []) => info(record, source),
-        ("transitions", []) => {
+    let page = match (cmd, words) {
+        (Cmd::Info, []) => info(record, source),
+        (Cmd::Transitions, []) => {
             let rows: String = record.transitions.iter().map(row).collect();
             format!("{:<45} {:<15} {:<15} Tags\n", "Time", "Name", "Node") + &rows
         }
-        ("peinputs", words) => inputs(record, words)?,
-        ("latest", []) => {
+        (Cmd::Peinputs, words) => inputs(record, words)?,
+        (Cmd::Latest, []) => {
             // Wait for a transition in progress, since that is the latest one.
             if source == "live" && live::is_live() {
                 admin::settle::settle("crm_resource", admin::settle::USUAL)
@@ -46,41 +47,50 @@ pub(super) fn show(
             }
             return transition(record, &[], shown).map(Some);
         }
-        ("transition", ["log", word]) => {
+        (Cmd::Transition, ["log", word]) => {
             let of = record.transition(word)?;
             lines(record, of, &|_| true)
         }
-        ("transition", ["tags", word]) => {
+        (Cmd::Transition, ["tags", word]) => {
             let tags = &record.transition(word)?.tags;
             format!("{}\n", tags.iter().cloned().collect::<Vec<_>>().join(" "))
         }
-        ("transition", ["showdot", word]) => {
+        (Cmd::Transition, ["showdot", word]) => {
             let file = record.file(record.transition(word)?)?.to_string_lossy();
             let words = ["crm_simulate", "-Q", "-x", &file, "-S", "-D", "/dev/stdout"];
             return Ok(Some(programs::page(&words) == 0));
         }
-        ("transition", ["save", word, more @ ..]) if more.len() < 2 => {
+        (Cmd::Transition, ["save", word, more @ ..]) if more.len() < 2 => {
             let of = record.transition(word)?;
             let name = more.first().copied().unwrap_or(&of.name);
             cib_level::keep(name, &record.input(of)?)?;
             format!("transition {} saved to shadow {name}\n", of.title())
         }
-        ("transition", words) => return transition(record, words, shown).map(Some),
-        ("show", [word]) => configuration(&document(record, word)?)?,
-        ("show", [word, "status"]) => state(document(record, word)?),
-        ("diff", [old, new, how @ ..])
+        (Cmd::Transition, words) => return transition(record, words, shown).map(Some),
+        (Cmd::Show, [word]) => configuration(&document(record, word)?)?,
+        (Cmd::Show, [word, "status"]) => state(document(record, word)?),
+        (Cmd::Diff, [old, new, how @ ..])
             if how.iter().all(|how| ["status", "html"].contains(how)) =>
         {
             let texts = both(record, old, new, how.contains(&"status"))?;
             difference(&texts, (old, new), how.contains(&"html"))
         }
-        ("wdiff", [old, new, how @ ..]) if how.iter().all(|how| *how == "status") => {
+        (Cmd::Wdiff, [old, new, how @ ..]) if how.iter().all(|how| *how == "status") => {
             words_changed(&both(record, old, new, !how.is_empty())?)
         }
-        ("graph", [word, how @ ..]) if how.len() <= 3 => {
+        (Cmd::Graph, [word, how @ ..]) if how.len() <= 3 => {
             return graph::show(&Session::new(document(record, word)?), how).map(Some);
         }
-        _ => return Ok(None),
+        (
+            Cmd::Diff
+            | Cmd::Graph
+            | Cmd::Info
+            | Cmd::Latest
+            | Cmd::Show
+            | Cmd::Transitions
+            | Cmd::Wdiff,
+            _,
+        ) => return Ok(None),
     };
     say::page(&page);
     Ok(Some(true))

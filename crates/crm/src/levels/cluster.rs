@@ -2,21 +2,29 @@
 
 use super::Completes::{Node, Nothing, Words};
 use super::{Command, Level, command};
+use crate::commands::{Action, ClusterCmd, ServicesCmd};
 
 const NODES: &str = "[--all | NODE...]";
 
 /// A command that controls the cluster's systemd units on the given nodes.
-const fn services(name: &'static str, help: &'static str) -> Command {
-    command(name, NODES, help, &[Node])
+const fn services(name: &'static str, cmd: ServicesCmd, help: &'static str) -> Command {
+    command(name, Action::Services(cmd), NODES, help, &[Node])
 }
 
 pub(crate) const CLUSTER: Level = Level {
     name: "cluster",
     help: "Cluster management\n\nMakes clusters, starts and stops their services (pacemaker, corosync, the quorum device) and\nruns commands on their nodes. Other nodes are reached by ssh, without a password.",
     commands: &[
-        command("copy", "FILE [NODE...]", "Copy file to other cluster nodes", &[Nothing, Node]),
+        command(
+            "copy",
+            Action::Cluster(ClusterCmd::Copy),
+            "FILE [NODE...]",
+            "Copy file to other cluster nodes",
+            &[Nothing, Node],
+        ),
         command(
             "crash_test",
+            Action::Cluster(ClusterCmd::CrashTest),
             "[-f] {--kill-sbd | --kill-corosync | --kill-pacemakerd} [-l] | --fence-node NODE | --split-brain-iptables",
             "Breaks something and tells whether the cluster copes with it, before it goes into production",
             &[Words(&[
@@ -31,39 +39,51 @@ pub(crate) const CLUSTER: Level = Level {
         ),
         command(
             "diff",
+            Action::Cluster(ClusterCmd::Diff),
             "FILE [--checksum] [NODE...]",
             "Diff file across cluster",
             &[Nothing, Node],
         ),
-        services("disable", "Disable cluster services (at boot)"),
-        services("enable", "Enable cluster services (at boot)"),
+        services("disable", ServicesCmd::Disable, "Disable cluster services (at boot)"),
+        services("enable", ServicesCmd::Enable, "Enable cluster services (at boot)"),
         command(
             "geo_init",
+            Action::Cluster(ClusterCmd::GeoInit),
             "[-y] [-a ARBITRATOR-IP] -s \"NAME=IP NAME=IP...\" [-t \"TICKET...\"]",
             "Makes this cluster the first of several that share tickets (booth); each NAME is a cluster's, each IP one that moves with its booth",
             &[Words(&["--arbitrator", "--clusters", "--tickets", "--yes"])],
         ),
         command(
             "geo_init_arbitrator",
+            Action::Cluster(ClusterCmd::GeoInitArbitrator),
             "[-y] -c HOST",
             "Makes this machine the arbitrator of clusters that share tickets (HOST is reached by ssh)",
             &[Words(&["--cluster-node", "--yes"])],
         ),
         command(
             "geo_join",
+            Action::Cluster(ClusterCmd::GeoJoin),
             "[-y] -c HOST -s \"NAME=IP NAME=IP...\"",
             "Adds this cluster to those that share tickets (HOST is reached by ssh)",
             &[Words(&["--cluster-node", "--clusters", "--yes"])],
         ),
-        command("health", "", "Cluster health check: `quorate doctor` on all nodes", &[]),
+        command(
+            "health",
+            Action::Cluster(ClusterCmd::Health),
+            "",
+            "Cluster health check: `quorate doctor` on all nodes",
+            &[],
+        ),
         command(
             "init",
+            Action::Cluster(ClusterCmd::Init),
             "[-y] [-n NAME] [-i INTERFACE]... [-M] [-t TRANSPORT] [-I] [-A ADMIN-IP] [-s DISK]... [-S] [-w WATCHDOG] [-N NODE]... [STAGE]",
             "Initializes a new HA cluster (stages: corosync, cluster, admin)",
             &[Nothing],
         ),
         command(
             "join",
+            Action::Cluster(ClusterCmd::Join),
             "[-y] -c HOST [-i INTERFACE]...",
             "Join existing cluster (HOST is reached by ssh; `quorate cluster join` needs none)",
             &[Nothing],
@@ -72,24 +92,33 @@ pub(crate) const CLUSTER: Level = Level {
             aliases: &["delete"],
             ..command(
                 "remove",
+                Action::Cluster(ClusterCmd::Remove),
                 "[-y] [-F] [-c HOST] NODE...",
                 "Remove node(s) from the cluster",
                 &[Node],
             )
         },
-        command("rename", "NAME", "Rename the cluster", &[Nothing]),
-        services("restart", "Restart cluster services"),
+        command(
+            "rename",
+            Action::Cluster(ClusterCmd::Rename),
+            "NAME",
+            "Rename the cluster",
+            &[Nothing],
+        ),
+        services("restart", ServicesCmd::Restart, "Restart cluster services"),
         command(
             "run",
+            Action::Cluster(ClusterCmd::Run),
             "COMMAND [NODE...]",
             "Execute an arbitrary command on all nodes/specific node",
             &[Nothing, Node],
         ),
-        services("start", "Start cluster services"),
-        command("status", "", "Cluster status check", &[]),
-        services("stop", "Stop cluster services"),
+        services("start", ServicesCmd::Start, "Start cluster services"),
+        command("status", Action::Cluster(ClusterCmd::Status), "", "Cluster status check", &[]),
+        services("stop", ServicesCmd::Stop, "Stop cluster services"),
         command(
             "wait_for_startup",
+            Action::Cluster(ClusterCmd::WaitForStartup),
             "[SECONDS]",
             "Wait for cluster to start (120 seconds unless told otherwise)",
             &[Nothing],

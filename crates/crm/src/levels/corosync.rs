@@ -2,6 +2,7 @@
 
 use super::Completes::{Node, Nothing, Words};
 use super::{Command, Level, command};
+use crate::commands::{Action, CorosyncCmd};
 
 pub(super) const COROSYNC: Level = Level {
     name: "corosync",
@@ -9,33 +10,84 @@ pub(super) const COROSYNC: Level = Level {
     commands: &[
         Command {
             deprecated: &["add_node"],
-            ..command("add-node", "ADDRESS [NAME]", "Add a corosync node", &[Nothing])
+            ..command(
+                "add-node",
+                Action::Corosync(CorosyncCmd::AddNode),
+                "ADDRESS [NAME]",
+                "Add a corosync node",
+                &[Nothing],
+            )
         },
         Command {
             deprecated: &["del_node"],
-            ..command("del-node", "ADDRESS|NAME", "Remove a corosync node", &[Node])
+            ..command(
+                "del-node",
+                Action::Corosync(CorosyncCmd::DelNode),
+                "ADDRESS|NAME",
+                "Remove a corosync node",
+                &[Node],
+            )
         },
-        command("diff", "[--checksum] [NODE...]", "Diffs the corosync configuration", &[Node]),
-        command("edit", "", "Edit the corosync configuration", &[]),
+        command(
+            "diff",
+            Action::Corosync(CorosyncCmd::Diff),
+            "[--checksum] [NODE...]",
+            "Diffs the corosync configuration",
+            &[Node],
+        ),
+        command(
+            "edit",
+            Action::Corosync(CorosyncCmd::Edit),
+            "",
+            "Edit the corosync configuration",
+            &[],
+        ),
         command(
             "get",
+            Action::Corosync(CorosyncCmd::Get),
             "PATH",
             "Get a corosync configuration value, such as totem.token",
             &[Nothing],
         ),
-        command("log", "", "Show the corosync log file", &[]),
-        command("pull", "NODE", "Pulls the corosync configuration", &[Node]),
-        command("push", "[NODE...]", "Push the corosync configuration", &[Node]),
-        command("reload", "", "Reload the corosync configuration", &[]),
+        command("log", Action::Corosync(CorosyncCmd::Log), "", "Show the corosync log file", &[]),
+        command(
+            "pull",
+            Action::Corosync(CorosyncCmd::Pull),
+            "NODE",
+            "Pulls the corosync configuration",
+            &[Node],
+        ),
+        command(
+            "push",
+            Action::Corosync(CorosyncCmd::Push),
+            "[NODE...]",
+            "Push the corosync configuration",
+            &[Node],
+        ),
+        command(
+            "reload",
+            Action::Corosync(CorosyncCmd::Reload),
+            "",
+            "Reload the corosync configuration",
+            &[],
+        ),
         command(
             "set",
+            Action::Corosync(CorosyncCmd::Set),
             "PATH VALUE",
             "Set a corosync configuration value, such as totem.token",
             &[Nothing],
         ),
-        command("show", "", "Display the corosync configuration", &[]),
+        command(
+            "show",
+            Action::Corosync(CorosyncCmd::Show),
+            "",
+            "Display the corosync configuration",
+            &[],
+        ),
         command(
             "status",
+            Action::Corosync(CorosyncCmd::Status),
             "[ring|quorum|qdevice|qnetd]",
             "Display the corosync status",
             &[Words(&["ring", "quorum", "qdevice", "qnetd"])],
