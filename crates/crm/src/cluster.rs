@@ -10,9 +10,10 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use admin::look::look;
+use base::options::Opt;
 use status::{Sections, Show};
 
-use options::{Of, Wish};
+use options::Wish;
 
 use crate::commands::ClusterCmd as Cmd;
 use crate::compare;
@@ -37,14 +38,14 @@ pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
         (Cmd::Health, []) => health(),
         (Cmd::Copy, [file, named @ ..]) => copy(file, named),
         (Cmd::Diff, [_, ..]) => compare::run(args),
-        (Cmd::Init, _) => return founding(name, Of::Init, args, init::run),
-        (Cmd::Join, _) => return founding(name, Of::Join, args, join::run),
-        (Cmd::Remove, _) => return founding(name, Of::Remove, args, join::remove),
-        (Cmd::CrashTest, _) => return founding(name, Of::CrashTest, args, crash::run::run),
-        (Cmd::GeoInit, _) => return founding(name, Of::GeoInit, args, geo::init),
-        (Cmd::GeoJoin, _) => return founding(name, Of::GeoJoin, args, geo::join),
+        (Cmd::Init, _) => return founding(name, options::INIT, args, init::run),
+        (Cmd::Join, _) => return founding(name, options::JOIN, args, join::run),
+        (Cmd::Remove, _) => return founding(name, options::REMOVE, args, join::remove),
+        (Cmd::CrashTest, _) => return founding(name, options::CRASH_TEST, args, crash::run::run),
+        (Cmd::GeoInit, _) => return founding(name, options::GEO_INIT, args, geo::init),
+        (Cmd::GeoJoin, _) => return founding(name, options::GEO_JOIN, args, geo::join),
         (Cmd::GeoInitArbitrator, _) => {
-            return founding(name, Of::GeoInitArbitrator, args, geo::arbitrate);
+            return founding(name, options::GEO_INIT_ARBITRATOR, args, geo::arbitrate);
         }
         (Cmd::Rename, [cluster]) => join::rename(cluster).map(|()| true),
         (
@@ -70,7 +71,7 @@ pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
 /// Parses a command's options and runs it. A usage error gives exit status 2, as in crmsh.
 fn founding(
     name: &str,
-    of: Of,
+    table: &[Opt],
     args: &[String],
     deed: fn(&Wish) -> Result<Result<(), String>, String>,
 ) -> Verdict {
@@ -80,7 +81,7 @@ fn founding(
         );
         return Verdict::Done;
     }
-    let result = options::parse(of, args).and_then(|wish| {
+    let result = options::parse(table, args).and_then(|wish| {
         say::hush(wish.quiet);
         deed(&wish)
     });

@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use base::options::{self, Arg, Opt, UsageError, flag, old, value};
 use jiff::Zoned;
 
 use crate::preferences;
@@ -13,33 +14,30 @@ use crate::verdict::Verdict;
 /// The default start of the report period.
 const USUAL: &str = "-12H";
 
-/// Options with a value: crmsh's letter and `crm_report`'s name. An empty name means that the
-/// option is ignored.
-const VALUES: &[(char, &str)] = &[
-    ('f', "from"),
-    ('t', "to"),
-    ('n', "nodes"),
-    ('u', "user"),
-    ('X', "ssh-options"),
-    ('l', "logfile"),
-    ('E', "logfile"),
-    ('p', "mask"),
-    ('L', "log-pattern"),
-    // Editor for the description, which can be edited in the finished report instead.
-    ('e', ""),
-];
-
-const FLAGS: &[(char, &str)] = &[
-    ('S', "single-node"),
-    ('M', "no-search"),
-    ('d', "as-directory"),
-    ('Q', "quick"),
-    // Ignored: secrets are always masked, there are no prompts, and there is only one cluster
-    // stack.
-    ('s', ""),
-    ('D', ""),
-    ('A', ""),
-    ('v', ""),
+/// crmsh's letters. Options that are passed on have `crm_report`'s long name.
+const OPTIONS: &[Opt] = &[
+    value("from", 'f', "TIME", "", ""),
+    value("to", 't', "TIME", "", ""),
+    value("nodes", 'n', "NODES", "", ""),
+    value("user", 'u', "USER", "", ""),
+    value("ssh-options", 'X', "OPTIONS", "", ""),
+    value("logfile", 'l', "FILE", "", ""),
+    value("logfile", 'E', "FILE", "", ""),
+    value("mask", 'p', "REGEX", "", ""),
+    value("log-pattern", 'L', "REGEX", "", ""),
+    flag("single-node", 'S', "", ""),
+    flag("no-search", 'M', "", ""),
+    flag("as-directory", 'd', "", ""),
+    flag("quick", 'Q', "", ""),
+    flag("overwrite", 'Z', "", ""),
+    flag("help", 'h', "", ""),
+    // The description can be edited in the finished report instead.
+    old("editor", 'e', "ignored", Arg::Yes("")),
+    // Secrets are always masked, there are no prompts, and there is only one cluster stack.
+    old("sanitize", 's', "ignored", Arg::No),
+    old("no-description", 'D', "ignored", Arg::No),
+    old("openais", 'A', "ignored", Arg::No),
+    old("verbose", 'v', "ignored", Arg::No),
 ];
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -53,41 +51,30 @@ struct Wish {
     helps: bool,
 }
 
-fn parse(args: &[String]) -> Result<Wish, String> {
-    let mut wish = Wish::default();
-    let mut rest = args.iter();
-    while let Some(arg) = rest.next() {
-        let Some(letters) = arg.strip_prefix('-').filter(|letters| !letters.is_empty()) else {
-            if let Some(other) = wish.dest.replace(arg.clone()) {
-                return Err(format!("one name for the report: {other} or {arg}?"));
-            }
-            continue;
-        };
-        if matches!(letters, "h" | "-help") {
-            wish.helps = true;
-            continue;
-        }
-        for (at, letter) in letters.char_indices() {
-            if letter == 'Z' {
-                wish.overwrites = true;
-            } else if let Some((_, name)) = FLAGS.iter().find(|(known, _)| *known == letter) {
-                wish.as_directory |= letter == 'd';
-                wish.options.extend((!name.is_empty()).then(|| format!("--{name}")));
-            } else if let Some((_, name)) = VALUES.iter().find(|(known, _)| *known == letter) {
-                let joined = &letters[at + letter.len_utf8()..];
-                let value =
-                    if joined.is_empty() { rest.next().cloned() } else { Some(joined.into()) };
-                let value = value.ok_or_else(|| format!("-{letter} wants a value"))?;
-                match (letter, value.strip_prefix("cts:")) {
-                    ('f', Some(test)) => wish.options.push(format!("--cts={test}")),
-                    ('f', None) => wish.from = Some(value),
-                    _ if name.is_empty() => {}
-                    _ => wish.options.push(format!("--{name}={value}")),
-                }
-                break;
-            } else {
-                return Err(format!("there is no option -{letter}; `help report` has them all"));
-            }
+fn parse(words: &[String]) -> Result<Wish, String> {
+    let mut parsed = options::parse(OPTIONS, words).map_err(|error| match error {
+        UsageError::Unknown(option) => format!("unknown option {option}; see `crm help report`"),
+        error => error.to_string(),
+    })?;
+    if let [first, second, ..] = &parsed.rest[..] {
+        return Err(format!("expected one report name, found {first} and {second}"));
+    }
+    let mut wish = Wish {
+        dest: parsed.rest.pop(),
+        as_directory: parsed.has("as-directory"),
+        overwrites: parsed.has("overwrite"),
+        helps: parsed.has("help"),
+        ..Wish::default()
+    };
+    for item in parsed.items {
+        match (item.name, item.value) {
+            ("ignored" | "overwrite" | "help", _) => {}
+            ("from", Some(time)) => match time.strip_prefix("cts:") {
+                Some(test) => wish.options.push(format!("--cts={test}")),
+                None => wish.from = Some(time),
+            },
+            (name, Some(value)) => wish.options.push(format!("--{name}={value}")),
+            (name, None) => wish.options.push(format!("--{name}")),
         }
     }
     Ok(wish)

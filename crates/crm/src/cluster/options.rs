@@ -1,39 +1,10 @@
-//! The options of the commands that make and test clusters, as crmsh 4 and 5 have them.
+//! Parses the options of the `cluster` commands that set up and test clusters. The options are
+//! those of crmsh 4 and 5.
 
-/// What an option means here.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Kind {
-    /// Nothing is left to be done for it.
-    Idle,
-    /// As [`Kind::Idle`], with a value.
-    IdleValue,
-    /// Known, and not done; the text says what to do.
-    Missing(&'static str),
-    Yes,
-    Quiet,
-    Force,
-    Name,
-    Node,
-    Interface,
-    SeveralLinks,
-    Transport,
-    Multicast,
-    Ipv6,
-    AdminIp,
-    SbdDevice,
-    SbdDiskless,
-    Watchdog,
-    Host,
-    Arbitrator,
-    Clusters,
-    Tickets,
-    Kill(Daemon),
-    FenceNode,
-    SplitBrain,
-    Loop,
-}
+use base::options::{self, Arg, Item, Opt, UsageError, flag, maybe, old, value};
+use setup::layout::Transport;
 
-/// A daemon that a test kills.
+/// A daemon that a crash test can kill.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Daemon {
     Sbd,
@@ -42,7 +13,7 @@ pub(super) enum Daemon {
 }
 
 impl Daemon {
-    /// Its process.
+    /// The process name.
     pub(super) fn process(self) -> &'static str {
         match self {
             Daemon::Sbd => "sbd",
@@ -51,7 +22,7 @@ impl Daemon {
         }
     }
 
-    /// Its service.
+    /// The systemd unit.
     pub(super) fn unit(self) -> &'static str {
         match self {
             Daemon::Sbd => "sbd.service",
@@ -61,126 +32,114 @@ impl Daemon {
     }
 }
 
-/// What a test does to a cluster.
+/// The fault that a crash test injects.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Blow {
     /// Kills a daemon of this node.
     Kill(Daemon),
-    /// Has a node fenced.
+    /// Fences a node.
     Fence(String),
-    /// Cuts this node off the ring.
+    /// Isolates this node from the ring.
     Split,
 }
 
-impl Kind {
-    fn has_value(self) -> bool {
-        !matches!(
-            self,
-            Kind::Idle
-                | Kind::Missing(_)
-                | Kind::Yes
-                | Kind::Quiet
-                | Kind::Force
-                | Kind::SeveralLinks
-                | Kind::Multicast
-                | Kind::Ipv6
-                | Kind::SbdDiskless
-                | Kind::Kill(_)
-                | Kind::SplitBrain
-                | Kind::Loop
-        )
-    }
+/// The option group of crmsh options that are rejected. Their help text is the alternative.
+const UNSUPPORTED: &str = "unsupported";
+
+const fn unsupported(long: &'static str, short: char, advice: &'static str) -> Opt {
+    maybe(long, short, "", UNSUPPORTED, advice)
+}
+
+/// A crmsh flag that is accepted but not needed.
+const fn ignored(long: &'static str, short: char) -> Opt {
+    old(long, short, "ignored", Arg::No)
 }
 
 const QDEVICE: &str = "a quorum device is set up with corosync-qdevice-net-certutil and the section \
                        quorum.device of corosync.conf (man corosync-qdevice)";
 const FILES: &str = "cluster file systems are set up as resources (dlm, then the file system)";
 
-const INIT: &[(&[&str], Kind)] = &[
-    (&["-y", "--yes"], Kind::Yes),
-    (&["-q", "--quiet"], Kind::Quiet),
-    (&["-n", "--name"], Kind::Name),
-    (&["-N", "--node", "--nodes"], Kind::Node),
-    (&["-i", "--interface"], Kind::Interface),
-    (&["-M", "--multi-heartbeats"], Kind::SeveralLinks),
-    (&["-u", "--unicast"], Kind::Idle),
-    (&["-U", "--multicast"], Kind::Multicast),
-    (&["-t", "--transport"], Kind::Transport),
-    (&["-I", "--ipv6"], Kind::Ipv6),
-    (&["-A", "--admin-ip"], Kind::AdminIp),
-    (&["-s", "--sbd-device"], Kind::SbdDevice),
-    (&["-S", "--enable-sbd"], Kind::SbdDiskless),
-    (&["-w", "--watchdog"], Kind::Watchdog),
-    (&["-o", "--ocfs2-device", "-g", "--gfs2-device"], Kind::Missing(FILES)),
-    (&["-C", "--cluster-lvm2", "-m", "--mount-point"], Kind::Missing(FILES)),
-    (&["--qnetd-hostname", "--qdevice-port", "--qnetd-port"], Kind::Missing(QDEVICE)),
-    (&["--qdevice-algo", "--qdevice-tie-breaker", "--qdevice-tls"], Kind::Missing(QDEVICE)),
-    (&["--qdevice-heuristics", "--qdevice-heuristics-mode"], Kind::Missing(QDEVICE)),
-    (&["-x", "--skip-csync2-sync", "--no-overwrite-sshkey", "-F", "--force"], Kind::Idle),
-    (&["--use-ssh-agent", "--no-use-ssh-agent"], Kind::Idle),
+const REMOVE_QDEVICE: &str = "remove the quorum.device section with `crm corosync edit`";
+
+const YES: Opt = flag("yes", 'y', "", "");
+const QUIET: Opt = flag("quiet", 'q', "", "");
+const HOST: Opt = value("cluster-node", 'c', "HOST", "", "");
+const INTERFACE: Opt = value("interface", 'i', "INTERFACE", "", "");
+const WATCHDOG: Opt = value("watchdog", 'w', "DEVICE", "", "");
+const CLUSTERS: Opt = value("clusters", 's', "SITES", "", "");
+
+pub(super) const INIT: &[Opt] = &[
+    YES,
+    QUIET,
+    value("name", 'n', "NAME", "", ""),
+    value("node", 'N', "NODE", "", ""),
+    old("nodes", ' ', "node", Arg::Yes("")),
+    INTERFACE,
+    flag("multi-heartbeats", 'M', "", ""),
+    flag("multicast", 'U', "", ""),
+    value("transport", 't', "TRANSPORT", "", ""),
+    flag("ipv6", 'I', "", ""),
+    value("admin-ip", 'A', "IP", "", ""),
+    value("sbd-device", 's', "DISK", "", ""),
+    flag("enable-sbd", 'S', "", ""),
+    WATCHDOG,
+    unsupported("ocfs2-device", 'o', FILES),
+    unsupported("gfs2-device", 'g', FILES),
+    unsupported("cluster-lvm2", 'C', FILES),
+    unsupported("mount-point", 'm', FILES),
+    unsupported("qnetd-hostname", ' ', QDEVICE),
+    unsupported("qnetd-port", ' ', QDEVICE),
+    unsupported("qdevice-port", ' ', QDEVICE),
+    unsupported("qdevice-algo", ' ', QDEVICE),
+    unsupported("qdevice-tie-breaker", ' ', QDEVICE),
+    unsupported("qdevice-tls", ' ', QDEVICE),
+    unsupported("qdevice-heuristics", ' ', QDEVICE),
+    unsupported("qdevice-heuristics-mode", ' ', QDEVICE),
+    ignored("unicast", 'u'),
+    ignored("skip-csync2-sync", 'x'),
+    ignored("no-overwrite-sshkey", ' '),
+    ignored("force", 'F'),
+    ignored("use-ssh-agent", ' '),
+    ignored("no-use-ssh-agent", ' '),
 ];
 
-const JOIN: &[(&[&str], Kind)] = &[
-    (&["-y", "--yes"], Kind::Yes),
-    (&["-q", "--quiet"], Kind::Quiet),
-    (&["-c", "--cluster-node"], Kind::Host),
-    (&["-i", "--interface"], Kind::Interface),
-    (&["-w", "--watchdog"], Kind::IdleValue),
-    (&["--use-ssh-agent", "--no-use-ssh-agent"], Kind::Idle),
+pub(super) const JOIN: &[Opt] = &[
+    YES,
+    QUIET,
+    HOST,
+    INTERFACE,
+    WATCHDOG,
+    ignored("use-ssh-agent", ' '),
+    ignored("no-use-ssh-agent", ' '),
 ];
 
-const REMOVE: &[(&[&str], Kind)] = &[
-    (&["-y", "--yes"], Kind::Yes),
-    (&["-q", "--quiet"], Kind::Quiet),
-    (&["-F", "--force"], Kind::Force),
-    (&["-c", "--cluster-node"], Kind::Host),
-    (&["--qdevice"], Kind::Missing("take the section quorum.device out with `crm corosync edit`")),
+pub(super) const REMOVE: &[Opt] =
+    &[YES, QUIET, flag("force", 'F', "", ""), HOST, unsupported("qdevice", ' ', REMOVE_QDEVICE)];
+
+pub(super) const GEO_INIT: &[Opt] = &[
+    YES,
+    QUIET,
+    value("arbitrator", 'a', "IP", "", ""),
+    CLUSTERS,
+    value("tickets", 't', "TICKETS", "", ""),
 ];
 
-const GEO_INIT: &[(&[&str], Kind)] = &[
-    (&["-y", "--yes"], Kind::Yes),
-    (&["-q", "--quiet"], Kind::Quiet),
-    (&["-a", "--arbitrator"], Kind::Arbitrator),
-    (&["-s", "--clusters"], Kind::Clusters),
-    (&["-t", "--tickets"], Kind::Tickets),
+pub(super) const GEO_JOIN: &[Opt] = &[YES, QUIET, HOST, CLUSTERS];
+
+pub(super) const GEO_INIT_ARBITRATOR: &[Opt] = &[YES, QUIET, HOST];
+
+pub(super) const CRASH_TEST: &[Opt] = &[
+    flag("kill-sbd", ' ', "", ""),
+    flag("kill-corosync", ' ', "", ""),
+    flag("kill-pacemakerd", ' ', "", ""),
+    value("fence-node", ' ', "NODE", "", ""),
+    flag("split-brain-iptables", ' ', "", ""),
+    flag("kill-loop", 'l', "", ""),
+    old("loop", ' ', "kill-loop", Arg::No),
+    flag("force", 'f', "", ""),
 ];
 
-const GEO_JOIN: &[(&[&str], Kind)] = &[
-    (&["-y", "--yes"], Kind::Yes),
-    (&["-q", "--quiet"], Kind::Quiet),
-    (&["-c", "--cluster-node"], Kind::Host),
-    (&["-s", "--clusters"], Kind::Clusters),
-];
-
-const GEO_INIT_ARBITRATOR: &[(&[&str], Kind)] = &[
-    (&["-y", "--yes"], Kind::Yes),
-    (&["-q", "--quiet"], Kind::Quiet),
-    (&["-c", "--cluster-node"], Kind::Host),
-];
-
-const CRASH_TEST: &[(&[&str], Kind)] = &[
-    (&["--kill-sbd"], Kind::Kill(Daemon::Sbd)),
-    (&["--kill-corosync"], Kind::Kill(Daemon::Corosync)),
-    (&["--kill-pacemakerd"], Kind::Kill(Daemon::Pacemakerd)),
-    (&["--fence-node"], Kind::FenceNode),
-    (&["--split-brain-iptables"], Kind::SplitBrain),
-    (&["-l", "--kill-loop", "--loop"], Kind::Loop),
-    (&["-f", "--force"], Kind::Force),
-];
-
-/// Whose options they are.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Of {
-    Init,
-    Join,
-    Remove,
-    GeoInit,
-    GeoJoin,
-    GeoInitArbitrator,
-    CrashTest,
-}
-
-/// What was asked for.
+/// The parsed command line.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Wish {
     pub(super) yes: bool,
@@ -190,7 +149,7 @@ pub(super) struct Wish {
     pub(super) nodes: Vec<String>,
     pub(super) interfaces: Vec<String>,
     pub(super) several_links: bool,
-    pub(super) transport: setup::layout::Transport,
+    pub(super) transport: Transport,
     pub(super) v6: bool,
     pub(super) admin_ip: Option<String>,
     pub(super) sbd_devices: Vec<String>,
@@ -202,116 +161,90 @@ pub(super) struct Wish {
     pub(super) tickets: Option<String>,
     pub(super) blow: Option<Blow>,
     pub(super) again_and_again: bool,
-    /// Stages, or nodes.
+    /// Positional arguments: stages or node names.
     pub(super) words: Vec<String>,
 }
 
-/// Several in one word, as crmsh takes them: `"a;b"`.
-fn several(text: &str) -> impl Iterator<Item = String> + '_ {
-    text.split([';', ' ']).filter(|word| !word.is_empty()).map(str::to_owned)
+/// The transport selected by the last `-t` or `-U`.
+fn selected_transport(items: &[Item]) -> Result<Transport, String> {
+    items.iter().try_fold(Transport::default(), |previous, item| match (item.name, &item.value) {
+        ("multicast", _) => Ok(Transport::Udp),
+        ("transport", Some(word)) => Transport::parse(word)
+            .ok_or_else(|| format!("{}: expected knet, udpu or udp, found {word}", item.typed)),
+        _ => Ok(previous),
+    })
 }
 
-/// `-yF` is `-y -F`, and `-nweb` is `-n web`.
-fn apart(table: &[(&[&str], Kind)], args: &[String]) -> Vec<String> {
-    let mut apart = Vec::new();
-    for arg in args {
-        let mut rest = match arg.strip_prefix('-') {
-            Some(letters) if letters.len() > 1 && !letters.starts_with('-') => letters,
-            _ => {
-                apart.push(arg.clone());
-                continue;
-            }
+/// The fault to inject. Only one is allowed, so that the result has a single cause.
+fn selected_fault(items: &[Item]) -> Result<Option<Blow>, String> {
+    let mut selected = None;
+    for item in items {
+        let fault = match item.name {
+            "kill-sbd" => Blow::Kill(Daemon::Sbd),
+            "kill-corosync" => Blow::Kill(Daemon::Corosync),
+            "kill-pacemakerd" => Blow::Kill(Daemon::Pacemakerd),
+            "fence-node" => Blow::Fence(item.value.clone().unwrap_or_default()),
+            "split-brain-iptables" => Blow::Split,
+            _ => continue,
         };
-        while let Some(letter) = rest.chars().next() {
-            rest = &rest[letter.len_utf8()..];
-            let name = format!("-{letter}");
-            let kind = table.iter().find(|(names, _)| names.contains(&name.as_str()));
-            apart.push(name);
-            if kind.is_some_and(|(_, kind)| kind.has_value()) && !rest.is_empty() {
-                apart.push(rest.to_owned());
-                break;
-            }
+        if selected.is_some_and(|other| other != fault) {
+            return Err(format!("{} goes with no other test: one at a time", item.typed));
         }
+        selected = Some(fault);
     }
-    apart
+    Ok(selected)
 }
 
-/// A test does one thing, or nobody could say what came of it.
-fn strike(wish: &mut Wish, option: &str, blow: Blow) -> Result<(), String> {
-    match wish.blow.replace(blow) {
-        Some(other) if Some(&other) != wish.blow.as_ref() => {
-            Err(format!("{option} goes with no other test: one at a time"))
-        }
-        _ => Ok(()),
-    }
+/// Turns `--flag=VALUE` into `--flag`. These commands ignore a value given to a flag.
+fn strip_flag_value<'a>(table: &[Opt], word: &'a str) -> &'a str {
+    let name = word.split_once('=').map_or(word, |(name, _)| name);
+    let is_flag = |opt: &Opt| opt.arg == Arg::No && name.strip_prefix("--") == Some(opt.long);
+    if table.iter().any(is_flag) { name } else { word }
 }
 
-/// Reads a command's words.
-///
-/// # Errors
-/// What is wrong with them.
-pub(super) fn parse(of: Of, args: &[String]) -> Result<Wish, String> {
-    let table = match of {
-        Of::Init => INIT,
-        Of::Join => JOIN,
-        Of::Remove => REMOVE,
-        Of::GeoInit => GEO_INIT,
-        Of::GeoJoin => GEO_JOIN,
-        Of::GeoInitArbitrator => GEO_INIT_ARBITRATOR,
-        Of::CrashTest => CRASH_TEST,
+/// Parses a command's arguments with one of the tables above.
+pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Wish, String> {
+    let words: Vec<&str> = words.iter().map(|word| strip_flag_value(table, word)).collect();
+    let parsed = options::parse(table, &words).map_err(|error| match error {
+        UsageError::Unknown(option) => format!("unrecognized arguments: {option}"),
+        UsageError::MissingArgument(option) => format!("{option} wants a value"),
+        UsageError::UnexpectedArgument(_) => error.to_string(),
+    })?;
+    for item in &parsed.items {
+        if let Some(opt) = table.iter().find(|opt| opt.long == item.name)
+            && opt.group == UNSUPPORTED
+        {
+            return Err(format!("{} is not done by this command: {}", item.typed, opt.help));
+        }
+    }
+    let last = |name| parsed.value(name).map(str::to_owned);
+    // As in crmsh, one argument may hold several values: "a;b" or "a b".
+    let list = |name| {
+        let values = parsed.values(name).flat_map(|text| text.split([';', ' ']));
+        values.filter(|word| !word.is_empty()).map(str::to_owned).collect()
     };
-    let mut wish = Wish::default();
-    let args = apart(table, args);
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        if !arg.starts_with('-') {
-            wish.words.push(arg.clone());
-            continue;
-        }
-        let (name, joined) = match arg.split_once('=') {
-            Some((name, value)) if name.starts_with("--") => (name, Some(value.to_owned())),
-            _ => (arg.as_str(), None),
-        };
-        let known = table.iter().find(|(names, _)| names.contains(&name)).map(|(_, kind)| *kind);
-        let kind = known.ok_or_else(|| format!("unrecognized arguments: {arg}"))?;
-        let mut value = || {
-            joined.clone().or_else(|| args.next().cloned()).ok_or(format!("{name} wants a value"))
-        };
-        match kind {
-            Kind::Idle => {}
-            Kind::IdleValue => drop(value()?),
-            Kind::Missing(why) => return Err(format!("{name} is not done by this command: {why}")),
-            Kind::Yes => wish.yes = true,
-            Kind::Quiet => wish.quiet = true,
-            Kind::Force => wish.force = true,
-            Kind::Name => wish.name = Some(value()?),
-            Kind::Node => wish.nodes.extend(several(&value()?)),
-            Kind::Interface => wish.interfaces.extend(several(&value()?)),
-            Kind::SeveralLinks => wish.several_links = true,
-            Kind::Transport => {
-                let word = value()?;
-                wish.transport = setup::layout::Transport::parse(&word)
-                    .ok_or_else(|| format!("{name}: expected knet, udpu or udp, found {word}"))?;
-            }
-            Kind::Multicast => wish.transport = setup::layout::Transport::Udp,
-            Kind::Ipv6 => wish.v6 = true,
-            Kind::AdminIp => wish.admin_ip = Some(value()?),
-            Kind::SbdDevice => wish.sbd_devices.extend(several(&value()?)),
-            Kind::SbdDiskless => wish.sbd_diskless = true,
-            Kind::Watchdog => wish.watchdog = Some(value()?),
-            Kind::Host => wish.host = Some(value()?),
-            Kind::Arbitrator => wish.arbitrator = Some(value()?),
-            Kind::Clusters => wish.clusters = Some(value()?),
-            Kind::Tickets => wish.tickets = Some(value()?),
-            Kind::Kill(daemon) => strike(&mut wish, name, Blow::Kill(daemon))?,
-            Kind::FenceNode => {
-                let node = value()?;
-                strike(&mut wish, name, Blow::Fence(node))?;
-            }
-            Kind::SplitBrain => strike(&mut wish, name, Blow::Split)?,
-            Kind::Loop => wish.again_and_again = true,
-        }
-    }
+    let wish = Wish {
+        yes: parsed.has("yes"),
+        quiet: parsed.has("quiet"),
+        force: parsed.has("force"),
+        name: last("name"),
+        nodes: list("node"),
+        interfaces: list("interface"),
+        several_links: parsed.has("multi-heartbeats"),
+        transport: selected_transport(&parsed.items)?,
+        v6: parsed.has("ipv6"),
+        admin_ip: last("admin-ip"),
+        sbd_devices: list("sbd-device"),
+        sbd_diskless: parsed.has("enable-sbd"),
+        watchdog: last("watchdog"),
+        host: last("cluster-node"),
+        arbitrator: last("arbitrator"),
+        clusters: last("clusters"),
+        tickets: last("tickets"),
+        blow: selected_fault(&parsed.items)?,
+        again_and_again: parsed.has("kill-loop"),
+        words: parsed.rest,
+    };
     if wish.sbd_diskless && !wish.sbd_devices.is_empty() {
         return Err("-s and -S exclude each other".into());
     }
@@ -322,13 +255,13 @@ pub(super) fn parse(of: Of, args: &[String]) -> Result<Wish, String> {
 mod tests {
     use super::*;
 
-    fn parsed(of: Of, line: &str) -> Result<Wish, String> {
-        parse(of, &line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
+    fn parsed(table: &[Opt], line: &str) -> Result<Wish, String> {
+        parse(table, &line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
     }
 
     #[test]
     fn lines_of_guides_are_understood() {
-        let wish = parsed(Of::Init, "-y -n mycl -i eth0 --interface=eth1 -N n2;n3 -A 10.0.0.9");
+        let wish = parsed(INIT, "-y -n mycl -i eth0 --interface=eth1 -N n2;n3 -A 10.0.0.9");
         let expected = Wish {
             yes: true,
             name: Some("mycl".into()),
@@ -338,24 +271,25 @@ mod tests {
             ..Wish::default()
         };
         assert_eq!(wish, Ok(expected));
-        let wish = parsed(Of::Join, "-y -c root@n1 -i eth1 cluster").unwrap();
+        let wish = parsed(JOIN, "-y -c root@n1 -i eth1 cluster").unwrap();
         assert_eq!(
             (wish.host.as_deref(), &wish.words[..]),
             (Some("root@n1"), &["cluster".into()][..])
         );
-        assert_eq!(parsed(Of::Remove, "-F n2 n3").unwrap().words, ["n2", "n3"]);
-        let wish = parsed(Of::Init, "-qynweb").unwrap();
+        assert_eq!(parsed(REMOVE, "-F n2 n3").unwrap().words, ["n2", "n3"]);
+        assert!(parsed(INIT, "--yes=1 -uxF --nodes n2").unwrap().yes);
+        let wish = parsed(INIT, "-qynweb").unwrap();
         assert_eq!((wish.quiet, wish.yes, wish.name.as_deref()), (true, true, Some("web")));
     }
 
     #[test]
     fn a_test_does_one_thing() {
-        let wish = parsed(Of::CrashTest, "--kill-corosync -lf").unwrap();
+        let wish = parsed(CRASH_TEST, "--kill-corosync -lf").unwrap();
         assert_eq!(wish.blow, Some(Blow::Kill(Daemon::Corosync)));
         assert!(wish.again_and_again && wish.force);
-        let wish = parsed(Of::CrashTest, "--fence-node=n2").unwrap();
+        let wish = parsed(CRASH_TEST, "--fence-node=n2").unwrap();
         assert_eq!(wish.blow, Some(Blow::Fence("n2".into())));
-        let error = parsed(Of::CrashTest, "--kill-sbd --split-brain-iptables").unwrap_err();
+        let error = parsed(CRASH_TEST, "--kill-sbd --split-brain-iptables").unwrap_err();
         assert!(error.starts_with("--split-brain-iptables goes with no other test"), "{error}");
     }
 
@@ -368,7 +302,7 @@ mod tests {
             ("-yZ", "unrecognized arguments: -Z"),
             ("-S -s /dev/sdb", "-s and -S exclude each other"),
         ] {
-            let error = parsed(Of::Init, line).unwrap_err();
+            let error = parsed(INIT, line).unwrap_err();
             assert!(error.starts_with(why), "{line}: {error}");
         }
     }
