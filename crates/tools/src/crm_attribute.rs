@@ -3,16 +3,16 @@
 
 mod list_options;
 
+use admin::attributes::{self, Lifetime};
+use admin::nvpairs::{self, AttributeError, Section, Selector};
+use admin::source::{CibLocation, OpenMode, Source, call};
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use base::text::shown;
+use cib::Rc;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::attributes::{self, Until};
-use admin::nvpairs::{self, Section, Selector, Trouble};
-use admin::rc::Rc;
-use admin::source::{self, Source, call};
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// As the cluster records it.
 const TOOL: &str = "crm_attribute";
@@ -139,15 +139,15 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 fn performing(rc: Rc) -> Fail {
     Fail::new(rc.exit(), format!("Error performing operation: {rc}"))
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if parsed.has("list-options") {
         return list_options::run(parsed, out);
     }
@@ -190,8 +190,9 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             "Error: pattern can only be used with query, or with update or delete of a node's attributes",
         ));
     }
-    let wish = source::Wish { tool: TOOL, user: None, writes: command != "query" };
-    let mut source = Source::open(&wish)
+    let mode = if command == "query" { OpenMode::ReadOnly } else { OpenMode::ReadWrite };
+    let mut source = location
+        .open(TOOL, mode)
         .map_err(|rc| Fail::new(rc.exit(), format!("Could not connect to the CIB: {rc}")))?;
     let section = section_of(parsed, lifetime.as_deref(), &mut source)?;
     let named = selector.name.is_some() || selector.pattern.is_some();
@@ -212,7 +213,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             };
             match attributes::set(&mut source, TOOL, &section, &selector, value, options) {
                 Ok(()) => Ok(CrmExit::Ok),
-                Err(trouble) => Err(complain(out, &section, &selector, trouble, Some(value))),
+                Err(trouble) => Err(print_error(out, &section, &selector, trouble, Some(value))),
             }
         }
         _ => match attributes::delete(&mut source, TOOL, &section, &selector) {
@@ -222,7 +223,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
                 }
                 Ok(CrmExit::Ok)
             }
-            Err(trouble) => Err(complain(out, &section, &selector, trouble, None)),
+            Err(trouble) => Err(print_error(out, &section, &selector, trouble, None)),
         },
     }
 }
@@ -258,7 +259,7 @@ fn section_of(
         "op_defaults" => Section::OpDefaults,
         "tickets" => Section::Tickets,
         "nodes" | "status" => {
-            let until = if kind == "nodes" { Until::Forever } else { Until::Reboot };
+            let until = if kind == "nodes" { Lifetime::Forever } else { Lifetime::Reboot };
             attributes::section_of(source, node, until, parsed.has("utilization"))
                 .map_err(|trouble| Fail::new(trouble.exit(), trouble.to_string()))?
         }
@@ -301,15 +302,15 @@ fn say(out: &mut Out, section: &Section, name: &str, value: &str) {
     });
 }
 
-fn complain(
+fn print_error(
     out: &mut Out,
     section: &Section,
     selector: &Selector,
-    trouble: Trouble,
+    trouble: AttributeError,
     value: Option<&str>,
 ) -> Fail {
     match trouble {
-        Trouble::Several(found) => {
+        AttributeError::Several(found) => {
             let name = selector.name.as_deref().unwrap_or("<null>");
             out.err(
                 "crm_attribute: Please choose from one of the matches below and supply the 'id' with --attr-id",
@@ -320,7 +321,7 @@ fn complain(
             }
             Fail::silent(CrmExit::Multiple)
         }
-        Trouble::Refused(rc) => {
+        AttributeError::Refused(rc) => {
             if let (Rc::EACCES, Some(value), Some(name)) = (rc, value, &selector.name) {
                 let set = selector.set.as_deref().unwrap_or("<null>");
                 out.err(&format!(

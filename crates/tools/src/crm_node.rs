@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
+use admin::error::AdminError;
+use admin::nodes;
+use admin::source::{CibLocation, PATIENCE, result_code};
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, old, value};
+use cib::Rc;
 use pacemaker_client::client::ClientError;
 use pacemaker_client::controld::Controld;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
-use admin::nodes;
-use admin::rc::Rc;
-use admin::source::PATIENCE;
-use admin::trouble::Trouble;
-use base::options::{Arg, Parsed, Table, flag, old, value};
 
 /// How long a daemon may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -57,8 +57,8 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 fn connection(rc: Rc) -> Fail {
@@ -72,7 +72,7 @@ fn performing(rc: Rc) -> Fail {
 const COMMANDS: &[&str] =
     &["cluster-id", "list", "name", "partition", "quorum", "name-for-id", "remove"];
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let Some(command) = parsed.items.iter().rev().find(|item| COMMANDS.contains(&item.name)) else {
         out.text(&TABLE.help(false, None));
         return Err(Fail::silent(CrmExit::Usage));
@@ -151,24 +151,25 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
                      cluster, the --force flag is required in order to proceed.",
                 ));
             }
-            remove(argument)?;
+            remove(location, argument)?;
         }
     }
     Ok(CrmExit::Ok)
 }
 
 fn open() -> Result<Controld, Fail> {
-    Controld::connect_patiently("crm_node", PATIENCE).map_err(|error| connection(Rc::from(error)))
+    Controld::connect_patiently("crm_node", PATIENCE)
+        .map_err(|error| connection(result_code(error)))
 }
 
 fn asked<T>(answer: Result<T, ClientError>) -> Result<T, Fail> {
-    answer.map_err(|error| performing(Rc::from(error)))
+    answer.map_err(|error| performing(result_code(error)))
 }
 
 /// Makes Pacemaker forget a node: its entries in the CIB, its attributes, the daemons' caches.
-fn remove(name: &str) -> Result<(), Fail> {
-    nodes::forget("crm_node", name).map_err(|trouble| match trouble {
-        Trouble::NoController(rc) => connection(rc),
+fn remove(location: &CibLocation, name: &str) -> Result<(), Fail> {
+    nodes::purge(location, "crm_node", name).map_err(|trouble| match trouble {
+        AdminError::NoController(rc) => connection(rc),
         trouble => Fail::new(trouble.exit(), format!("error: {trouble}")),
     })
 }

@@ -8,18 +8,19 @@ mod params;
 mod wait;
 mod why;
 
+use admin::cleanup::{self, Cleanup};
+use admin::cluster::Cluster;
+use admin::error::AdminError;
+use admin::moves::{self, Clear, Move};
+use admin::progress::{OnProgress, Progress};
+use admin::source::CibLocation;
 use base::CrmExit;
+use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
+use cib::Rc;
 use scheduler::ids::{NodeIx, RscIx};
 
 use crate::list_options;
 use crate::output::{self, Fail, Out};
-use admin::cluster::Cluster;
-use admin::forget::{self, History};
-use admin::moves::{self, Move, Which};
-use admin::rc::Rc;
-use admin::told::{Tell, Told};
-use admin::trouble::Trouble;
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 
 /// The command line.
 pub(crate) const TABLE: Table = Table {
@@ -349,8 +350,8 @@ pub(crate) const TABLE: Table = Table {
 };
 
 /// Runs the tool.
-pub fn main(args: &[String]) -> i32 {
-    output::run(&TABLE, args, work)
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
 const COMMANDS: &[&str] = &[
@@ -393,6 +394,7 @@ const COMMANDS: &[&str] = &[
 
 /// What the commands work with.
 struct Job<'a> {
+    location: &'a CibLocation,
     parsed: &'a Parsed,
     out: &'a mut Out,
     cluster: Cluster,
@@ -408,25 +410,29 @@ fn failing(exit: CrmExit, text: &str) -> Fail {
     Fail::new(exit, format!("{text}\nError performing operation: {}", exit.description()))
 }
 
-impl From<Trouble> for Fail {
-    fn from(trouble: Trouble) -> Fail {
+impl From<AdminError> for Fail {
+    fn from(trouble: AdminError) -> Fail {
         Fail::new(trouble.exit(), trouble.report())
     }
 }
 
 /// Says what is told while something is done.
-fn say(out: &mut Out, told: &Told) {
+fn say(out: &mut Out, told: &Progress) {
     if told.is_for_all() { out.line(&told.to_string()) } else { out.info(&told.to_string()) }
 }
 
 impl<'a> Job<'a> {
-    fn open(parsed: &'a Parsed, out: &'a mut Out) -> Result<Job<'a>, Fail> {
-        let cluster = Cluster::open("crm_resource").inspect_err(|trouble| {
-            if *trouble == Trouble::Unread(Rc::EACCES) {
+    fn open(
+        location: &'a CibLocation,
+        parsed: &'a Parsed,
+        out: &'a mut Out,
+    ) -> Result<Job<'a>, Fail> {
+        let cluster = Cluster::open(location, "crm_resource").inspect_err(|trouble| {
+            if *trouble == AdminError::Unread(Rc::EACCES) {
                 out.err(&trouble.to_string());
             }
         })?;
-        Ok(Job { parsed, out, cluster })
+        Ok(Job { location, parsed, out, cluster })
     }
 
     /// The name given with `-r`.
@@ -463,7 +469,7 @@ impl<'a> Job<'a> {
     /// Does something to the cluster, and says what is told.
     fn act(
         &mut self,
-        deed: impl FnOnce(&mut Cluster, Tell<'_>) -> Result<(), Trouble>,
+        deed: impl FnOnce(&mut Cluster, OnProgress<'_>) -> Result<(), AdminError>,
     ) -> Result<CrmExit, Fail> {
         let out = &mut *self.out;
         deed(&mut self.cluster, &mut |told| say(out, &told))?;
@@ -472,7 +478,7 @@ impl<'a> Job<'a> {
 
     /// `-U`: removes constraints made by moves and bans.
     fn clear(&mut self) -> Result<CrmExit, Fail> {
-        let which = Which {
+        let which = Clear {
             resource: self.name(),
             node: self.parsed.value("node"),
             expired: self.parsed.has("expired"),
@@ -484,14 +490,14 @@ impl<'a> Job<'a> {
     /// `-C` and `-R`: has failures or histories forgotten.
     fn forget(&mut self, failures_only: bool) -> Result<CrmExit, Fail> {
         let interval = self.parsed.value("interval").unwrap_or("0");
-        let what = History {
+        let what = Cleanup {
             resource: self.name(),
             node: self.parsed.value("node"),
             operation: self.parsed.value("operation").map(|operation| (operation, interval)),
             failures_only,
             force: self.parsed.has("force"),
         };
-        let done = self.act(|cluster, tell| forget::forget(cluster, &what, tell))?;
+        let done = self.act(|cluster, tell| cleanup::clear_history(cluster, &what, tell))?;
         if let Some(name) = self.name() {
             self.out.xml(|| xml::Element::new("check").with("id", name));
         }
@@ -504,11 +510,11 @@ impl<'a> Job<'a> {
             return Err(Fail::usage("Must supply a node name with -N"));
         };
         let name = self.needed_name()?;
-        self.act(|cluster, tell| forget::fail(cluster, name, node, tell))
+        self.act(|cluster, tell| cleanup::fail(cluster, name, node, tell))
     }
 }
 
-fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let command = parsed.items.iter().rev().find(|item| COMMANDS.contains(&item.name));
     let name = command.map_or("list", |command| command.name);
     let argument = command.and_then(|command| command.value.as_deref());
@@ -550,7 +556,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             };
             return Ok(list_options::show(list, parsed.has("all"), out));
         }
-        "wait" => return wait::run(parsed, out),
+        "wait" => return wait::run(location, parsed, out),
         _ => {}
     }
     let needs_resource = !matches!(
@@ -570,7 +576,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if name == "clear" && !parsed.has("resource") && !parsed.has("expired") {
         return Err(Fail::usage("Must supply a resource id with -r"));
     }
-    let mut job = Job::open(parsed, out)?;
+    let mut job = Job::open(location, parsed, out)?;
     match name {
         "list" => list::all(&mut job),
         "list-raw" => list::raw(&mut job),

@@ -1,8 +1,9 @@
 //! `--plan`: what a command would change, and what the cluster would do about it.
 
-use admin::past::described;
-use admin::plan::{Outcome, Trial};
-use base::{Applet, CrmExit};
+use admin::plan::{DryRun, Outcome};
+use admin::source::{CibCommand, CibLocation};
+use admin::undo::describe;
+use base::CrmExit;
 
 use crate::insight::whatif;
 
@@ -72,20 +73,23 @@ fn refusal(name: &str, args: &[String]) -> Option<String> {
     })
 }
 
-/// Tries a command. `args` are without the option.
-pub fn run(applet: &Applet, args: &[String]) -> i32 {
-    if let Some(refusal) = refusal(applet.name, args) {
-        eprintln!("{}: {refusal}", applet.name);
+/// Runs the command `name` on a copy of the CIB. `args` exclude `--plan`; `shell` is the entry point
+/// of `crm`.
+pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
+    if let Some(refusal) = refusal(name, args) {
+        eprintln!("{name}: {refusal}");
         return CrmExit::Usage.code();
     }
-    let trial = match Trial::begin() {
+    let trial = match DryRun::begin(&CibLocation::from_environment()) {
         Ok(trial) => trial,
         Err(rc) => {
-            eprintln!("{}: cannot make a copy of the configuration: {rc}", applet.name);
+            eprintln!("{name}: cannot make a copy of the configuration: {rc}");
             return rc.exit().code();
         }
     };
-    let status = (applet.run)(args);
+    // `crm` is the only one of `COMMANDS` that is not in this crate.
+    let command = crate::cib_command(name).unwrap_or(shell);
+    let status = command(trial.location(), args);
     if status != 0 {
         return status;
     }
@@ -95,14 +99,14 @@ pub fn run(applet: &Applet, args: &[String]) -> i32 {
             0
         }
         Err(rc) => {
-            eprintln!("{}: cannot read the copy of the configuration: {rc}", applet.name);
+            eprintln!("{name}: cannot read the copy of the configuration: {rc}");
             rc.exit().code()
         }
     }
 }
 
 fn report(outcome: Outcome) -> String {
-    let lines = described(&outcome.before, &outcome.after);
+    let lines = describe(&outcome.before, &outcome.after);
     if lines.is_empty() {
         return "This would change nothing in the configuration.\n".to_owned();
     }
