@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use admin::source::CibLocation;
 use agents::call::Call;
 use agents::class::{AgentName, Class};
 use agents::find::Places;
@@ -23,7 +24,11 @@ pub(crate) struct Primitive {
 }
 
 /// Looks up a primitive, including the agent and parameters that it inherits from a template.
-pub(crate) fn primitive(cib: &Element, id: &str) -> Result<Primitive, String> {
+pub(crate) fn primitive(
+    location: &CibLocation,
+    cib: &Element,
+    id: &str,
+) -> Result<Primitive, String> {
     let view = View::new(cib.clone(), clock::now(), None);
     let rsc = view.sched.find_resource(id).ok_or_else(|| format!("Not found: {id}"))?;
     let element = &view.sched.rscs[rsc].xml;
@@ -36,7 +41,7 @@ pub(crate) fn primitive(cib: &Element, id: &str) -> Result<Primitive, String> {
         agent: AgentName::new(class, element.get("provider"), kind),
         // The agent runs locally, so rules are evaluated for the local node.
         parameters: view
-            .parameters_on(rsc, admin::nodes::on_this_host(&view))
+            .parameters_on(rsc, admin::nodes::on_this_host(location, &view))
             .into_iter()
             .collect(),
     })

@@ -3,8 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
-use admin::history::kept::Node;
-use admin::{plan, shadow, source};
+use admin::history::records::Node;
+use admin::source::{self, CibLocation, OpenMode};
+use admin::{plan, shadow};
 use xml::Element;
 
 use crate::commands::CibCmd as Cmd;
@@ -17,52 +18,57 @@ use crate::verdict::Verdict;
 const TEMPORARY: &str = "crmsh_";
 
 /// The name of the CIB in use, as shown in the prompt.
-pub(crate) fn in_use() -> String {
-    match source::shadow() {
+pub(crate) fn in_use(location: &CibLocation) -> String {
+    match location.shadow.clone() {
         Some(name) if name.starts_with(TEMPORARY) => "@tmp@".to_owned(),
         Some(name) => name,
-        None => std::env::var("CIB_file").unwrap_or_else(|_| "live".into()),
+        None => location.file.clone().unwrap_or_else(|| "live".into()),
     }
 }
 
-pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
-    if plan::is_on() && cmd != Cmd::List {
+pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+    if plan::is_dry_run(location) && cmd != Cmd::List {
         say::error(&format!("cib.{name}: --plan works on a copy of its own: type it without"));
         return Verdict::Failed;
     }
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let done = match (cmd, &words[..]) {
-        (Cmd::New, words) => new(words),
+        (Cmd::New, words) => new(location, words),
         (Cmd::Use, [] | ["live"]) => {
-            source::switch_to(None);
+            location.shadow = None;
             Ok(None)
         }
-        (Cmd::Use, [name] | [name, "withstatus"]) => {
-            shadow::read(name).map_err(|_| format!("{name}: no such shadow CIB")).map(|_| {
-                source::switch_to(Some(name));
+        (Cmd::Use, [name] | [name, "withstatus"]) => shadow::read(location, name)
+            .map_err(|_| format!("{name}: no such shadow CIB"))
+            .map(|_| {
+                location.shadow = Some((*name).to_owned());
                 None
-            })
-        }
-        (Cmd::Commit, [] | [_]) => commit(words.first().copied()),
+            }),
+        (Cmd::Commit, [] | [_]) => commit(location, words.first().copied()),
         (Cmd::Diff, []) => {
             // Status 1 only means that there are differences.
-            return Verdict::of(matches!(programs::page(&["crm_shadow", "--diff"]), 0 | 1));
+            return Verdict::of(matches!(
+                programs::run_tool(location, &["crm_shadow", "--diff"]),
+                0 | 1
+            ));
         }
         (Cmd::Reset, [name]) => {
-            let made = shadow::read(name).map_err(|_| format!("{name}: no such shadow CIB"));
-            made.and_then(|_| copy(name)).map(|()| Some(format!("copied live CIB to {name}")))
+            let made =
+                shadow::read(location, name).map_err(|_| format!("{name}: no such shadow CIB"));
+            made.and_then(|_| copy(location, name))
+                .map(|()| Some(format!("copied live CIB to {name}")))
         }
-        (Cmd::Delete, [name]) if source::shadow().as_deref() == Some(*name) => {
+        (Cmd::Delete, [name]) if location.shadow.as_deref() == Some(*name) => {
             Err(format!("{name} shadow CIB is in use"))
         }
-        (Cmd::Delete, [name]) => shadow::remove(name)
+        (Cmd::Delete, [name]) => shadow::remove(location, name)
             .map_err(|error| error.to_string())
             .map(|()| Some(format!("{name} shadow CIB deleted"))),
         (Cmd::List, []) => {
-            say::out(&ra::columns(&shadow::names(), crate::terminal_width()));
+            say::out(&ra::columns(&shadow::names(location), crate::terminal_width()));
             Ok(None)
         }
-        (Cmd::Import, [input] | [input, _]) => import(input, words.get(1).copied()),
+        (Cmd::Import, [input] | [input, _]) => import(location, input, words.get(1).copied()),
         (
             Cmd::Commit | Cmd::Delete | Cmd::Diff | Cmd::Import | Cmd::List | Cmd::Reset | Cmd::Use,
             _,
@@ -82,7 +88,7 @@ pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
 
 type Told = Result<Option<String>, String>;
 
-fn new(words: &[&str]) -> Told {
+fn new(location: &mut CibLocation, words: &[&str]) -> Told {
     const OPTIONS: [&str; 3] = ["withstatus", "force", "empty"];
     // Some scripts write `--force` instead of `force`.
     let words: Vec<&str> =
@@ -98,7 +104,7 @@ fn new(words: &[&str]) -> Told {
             return Err(format!("expected {}, found `{more}`", OPTIONS.join(", ")));
         }
     };
-    if shadow::names().contains(&name) && !has("force") {
+    if shadow::names(location).contains(&name) && !has("force") {
         return Err(format!(
             "a shadow CIB {name} exists already; `cib use {name}` works on it, `cib new {name} \
              force` begins anew"
@@ -106,11 +112,11 @@ fn new(words: &[&str]) -> Told {
     }
     if has("empty") {
         let empty = source::empty_cib(None).ok_or("there is no schema")?;
-        shadow::save(&name, &empty).map_err(|error| error.to_string())?;
+        shadow::save(location, &name, &empty).map_err(|error| error.to_string())?;
     } else {
-        copy(&name)?;
+        copy(location, &name)?;
     }
-    source::switch_to(Some(&name));
+    location.shadow = Some(name.clone());
     Ok(Some(format!("{name} shadow CIB created")))
 }
 
@@ -120,31 +126,31 @@ fn is_name(name: &str) -> bool {
 }
 
 /// Copies the live CIB (or `CIB_file`) to a shadow CIB, even if another shadow is in use.
-fn copy(name: &str) -> Result<(), String> {
-    let wish = source::Wish { tool: "crm", user: None, writes: false };
-    let document = source::Source::open_real(&wish).and_then(|mut real| real.document());
+fn copy(location: &CibLocation, name: &str) -> Result<(), String> {
+    let document =
+        location.open_real("crm", OpenMode::ReadOnly).and_then(|mut real| real.document());
     let document = document.map_err(|rc| format!("cannot read the cluster's CIB: {rc}"))?;
-    shadow::save(name, &document).map_err(|error| error.to_string())
+    shadow::save(location, name, &document).map_err(|error| error.to_string())
 }
 
-fn commit(name: Option<&str>) -> Told {
-    let in_use = source::shadow();
+fn commit(location: &mut CibLocation, name: Option<&str>) -> Told {
+    let in_use = location.shadow.clone();
     let Some(name) = name.map(str::to_owned).or_else(|| in_use.clone()) else {
         return Err("There is nothing to commit".into());
     };
-    shadow::commit("crm", &name, false)
+    shadow::commit(location, "crm", &name, false)
         .map_err(|error| format!("failed to commit the {name} shadow CIB: {error}"))?;
     if name.starts_with(TEMPORARY) {
         if in_use.as_ref() == Some(&name) {
-            source::switch_to(None);
+            location.shadow = None;
         }
-        shadow::remove(&name).map_err(|error| error.to_string())?;
+        shadow::remove(location, &name).map_err(|error| error.to_string())?;
     }
     Ok(Some(format!("committed '{name}' shadow CIB to the cluster")))
 }
 
 /// Creates a shadow CIB from a scheduler input, including its status, and switches to it.
-fn import(input: &str, name: Option<&str>) -> Told {
+fn import(location: &mut CibLocation, input: &str, name: Option<&str>) -> Told {
     let path = match input.parse::<u64>() {
         Ok(number) => numbered(number)?,
         Err(_) if Path::new(input).is_file() => PathBuf::from(input),
@@ -153,8 +159,8 @@ fn import(input: &str, name: Option<&str>) -> Told {
     let document = read_input(&path)?;
     let file = path.file_name().unwrap_or_default().to_string_lossy();
     let name = name.unwrap_or_else(|| file.split('.').next().unwrap_or(&file));
-    keep(name, &document)?;
-    source::switch_to(Some(name));
+    keep(location, name, &document)?;
+    location.shadow = Some(name.to_owned());
     Ok(Some(format!("{name} shadow CIB created from {}", path.display())))
 }
 
@@ -170,17 +176,17 @@ pub(crate) fn read_input(path: &Path) -> Result<Element, String> {
 }
 
 /// Saves a document as a shadow CIB.
-pub(crate) fn keep(name: &str, document: &Element) -> Result<(), String> {
+pub(crate) fn keep(location: &CibLocation, name: &str, document: &Element) -> Result<(), String> {
     if !is_name(name) || name == "live" {
         return Err(format!("`{name}` cannot be the name of a shadow CIB"));
     }
-    shadow::save(name, document).map_err(|error| error.to_string())
+    shadow::save(location, name, document).map_err(|error| error.to_string())
 }
 
 /// Finds the local scheduler input file with this sequence number.
 fn numbered(number: u64) -> Result<PathBuf, String> {
     let all = Node::of_host(base::paths::root(), "").inputs;
-    let fits = |name: &str| admin::history::kept::number_of(name) == Some(number);
+    let fits = |name: &str| admin::history::records::number_of(name) == Some(number);
     let found: Vec<_> = all.into_iter().filter(|input| fits(&input.name)).collect();
     match &found[..] {
         [] => Err(format!("no {number} pe input file")),

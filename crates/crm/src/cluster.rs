@@ -9,7 +9,8 @@ mod options;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use admin::look::look;
+use admin::query::cluster_state;
+use admin::source::CibLocation;
 use base::options::Opt;
 use status::{Sections, Show};
 
@@ -27,27 +28,37 @@ use corosync_conf::text::Conf;
 /// Default timeout of `wait_for_startup`.
 const STARTUP: Duration = Duration::from_secs(120);
 
-pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
     let result = match (cmd, args) {
         (Cmd::Status, []) => {
             status();
             Ok(true)
         }
-        (Cmd::WaitForStartup, [] | [_]) => wait_for_startup(args.first()),
-        (Cmd::Run, [line, named @ ..]) => run_line(line, named),
-        (Cmd::Health, []) => health(),
-        (Cmd::Copy, [file, named @ ..]) => copy(file, named),
-        (Cmd::Diff, [_, ..]) => compare::run(args),
-        (Cmd::Init, _) => return founding(name, options::INIT, args, init::run),
+        (Cmd::WaitForStartup, [] | [_]) => wait_for_startup(location, args.first()),
+        (Cmd::Run, [line, named @ ..]) => run_line(location, line, named),
+        (Cmd::Health, []) => health(location),
+        (Cmd::Copy, [file, named @ ..]) => copy(location, file, named),
+        (Cmd::Diff, [_, ..]) => compare::run(location, args),
+        (Cmd::Init, _) => {
+            return founding(name, options::INIT, args, |wish| init::run(location, wish));
+        }
         (Cmd::Join, _) => return founding(name, options::JOIN, args, join::run),
         (Cmd::Remove, _) => return founding(name, options::REMOVE, args, join::remove),
-        (Cmd::CrashTest, _) => return founding(name, options::CRASH_TEST, args, crash::run::run),
-        (Cmd::GeoInit, _) => return founding(name, options::GEO_INIT, args, geo::init),
-        (Cmd::GeoJoin, _) => return founding(name, options::GEO_JOIN, args, geo::join),
+        (Cmd::CrashTest, _) => {
+            return founding(name, options::CRASH_TEST, args, |wish| {
+                crash::run::run(location, wish)
+            });
+        }
+        (Cmd::GeoInit, _) => {
+            return founding(name, options::GEO_INIT, args, |wish| geo::init(location, wish));
+        }
+        (Cmd::GeoJoin, _) => {
+            return founding(name, options::GEO_JOIN, args, |wish| geo::join(location, wish));
+        }
         (Cmd::GeoInitArbitrator, _) => {
             return founding(name, options::GEO_INIT_ARBITRATOR, args, geo::arbitrate);
         }
-        (Cmd::Rename, [cluster]) => join::rename(cluster).map(|()| true),
+        (Cmd::Rename, [cluster]) => join::rename(location, cluster).map(|()| true),
         (
             Cmd::Copy
             | Cmd::Diff
@@ -73,7 +84,7 @@ fn founding(
     name: &str,
     table: &[Opt],
     args: &[String],
-    deed: fn(&Wish) -> Result<Result<(), String>, String>,
+    deed: impl FnOnce(&Wish) -> Result<Result<(), String>, String>,
 ) -> Verdict {
     if args.iter().any(|arg| arg == "-h" || arg == "--help") {
         say::out(
@@ -108,7 +119,7 @@ fn status() {
         say::out(&format!("{unit:<16} {}\n", state_of(unit)));
     }
     say::out("\n");
-    programs::page(&["corosync-cfgtool", "-s"]);
+    programs::run_applet(&["corosync-cfgtool", "-s"]);
 }
 
 /// The state of a systemd unit, such as `enabled/active/running`.
@@ -127,7 +138,7 @@ fn state_of(unit: &str) -> String {
 }
 
 /// Polls the cluster until the local node is online.
-fn wait_for_startup(timeout: Option<&String>) -> Result<bool, String> {
+fn wait_for_startup(location: &CibLocation, timeout: Option<&String>) -> Result<bool, String> {
     let wrong = |text: &String| format!("expected a number of seconds, found `{text}`");
     let timeout = match timeout {
         None => STARTUP,
@@ -139,11 +150,11 @@ fn wait_for_startup(timeout: Option<&String>) -> Result<bool, String> {
     };
     let begun = Instant::now();
     loop {
-        let view = look("crm_mon");
+        let view = cluster_state(location, "crm_mon");
         if view.as_ref().is_ok_and(|view| view.takes_part(&crate::local_node())) {
             let sections = Sections::DEFAULT.without(Sections::SUMMARY);
             let show = Show { brief: true, sections, ..Show::default() };
-            return Ok(crate::status::print_text(&show));
+            return Ok(crate::status::print_text(location, &show));
         }
         let left = timeout.saturating_sub(begun.elapsed());
         if left.is_zero() {
@@ -159,8 +170,8 @@ fn wait_for_startup(timeout: Option<&String>) -> Result<bool, String> {
 
 /// Runs a shell command on nodes. As in crmsh, a failing command is only reported; the result is
 /// `false` only if a node is unreachable.
-fn run_line(line: &str, named: &[String]) -> Result<bool, String> {
-    let cluster = Nodes::new();
+fn run_line(location: &CibLocation, line: &str, named: &[String]) -> Result<bool, String> {
+    let cluster = Nodes::new(location);
     let nodes = cluster.named_or_all(named)?;
     let mut well = true;
     for (node, output) in nodes::on_each(&nodes, |node| cluster.run(node, line)) {
@@ -176,8 +187,8 @@ fn run_line(line: &str, named: &[String]) -> Result<bool, String> {
 }
 
 /// Runs `quorate doctor` on every node.
-fn health() -> Result<bool, String> {
-    let cluster = Nodes::new();
+fn health(location: &CibLocation) -> Result<bool, String> {
+    let cluster = Nodes::new(location);
     let nodes = cluster.all()?;
     let mut well = true;
     let answers = nodes::on_each(&nodes, |node| {
@@ -186,7 +197,7 @@ fn health() -> Result<bool, String> {
     for (node, output) in answers {
         let Some(output) = output else {
             say::answer(&format!("[{node}]"));
-            well &= programs::page(&["doctor"]) == 0;
+            well &= programs::run_applet(&["doctor"]) == 0;
             say::out("\n");
             continue;
         };
@@ -201,11 +212,11 @@ fn health() -> Result<bool, String> {
 }
 
 /// Copies a file or directory to the same path on other nodes.
-fn copy(file: &str, named: &[String]) -> Result<bool, String> {
+fn copy(location: &CibLocation, file: &str, named: &[String]) -> Result<bool, String> {
     let path = std::path::absolute(file).map_err(|error| format!("{file}: {error}"))?;
     std::fs::metadata(&path).map_err(|error| format!("{}: {error}", path.display()))?;
     let Some(dir) = path.parent() else { return Err("expected a file, found `/`".into()) };
-    let cluster = Nodes::new();
+    let cluster = Nodes::new(location);
     let nodes = cluster.named_or_others(named)?;
     let mut well = true;
     let answers = nodes::on_each(&nodes, |node| {

@@ -2,6 +2,8 @@
 
 use std::process::Command;
 
+use admin::source::CibLocation;
+
 use crate::nodes::{self, Nodes};
 use crate::programs;
 use crate::say;
@@ -9,7 +11,7 @@ use corosync_conf::scratch::Scratch;
 
 /// `FILE [--checksum] [NODE...]`, on all nodes by default. As in crmsh, differences are not a
 /// failure.
-pub(crate) fn run(args: &[String]) -> Result<bool, String> {
+pub(crate) fn run(location: &CibLocation, args: &[String]) -> Result<bool, String> {
     let is_option = |arg: &&String| *arg == "--checksum";
     let with_sums = args.iter().any(|arg| is_option(&arg));
     let words: Vec<String> = args.iter().filter(|arg| !is_option(arg)).cloned().collect();
@@ -18,7 +20,7 @@ pub(crate) fn run(args: &[String]) -> Result<bool, String> {
     };
     let path = std::path::absolute(file).map_err(|error| format!("{file}: {error}"))?;
     let path = path.to_str().ok_or_else(|| format!("{file}: the path is not UTF-8"))?;
-    let cluster = Nodes::new();
+    let cluster = Nodes::new(location);
     let mut all = cluster.named_or_all(named)?;
     if with_sums {
         return sums(&cluster, path, &all);

@@ -24,6 +24,7 @@ use crate::text;
 use crate::verdict::Verdict;
 
 pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+    let location = &shell.location.clone();
     if shell.session().is_none() {
         return Verdict::Failed;
     }
@@ -47,7 +48,8 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
                 // The cluster would stop the old id, and with it the service behind the new id.
                 let runs_itself = |one: &xml::Element| matches!(one.name(), "primitive" | "bundle");
                 if session.resource(old).is_some_and(runs_itself)
-                    && running::state().is_some_and(|state| running::care(&state, old).is_some())
+                    && running::state(location)
+                        .is_some_and(|state| running::care(&state, old).is_some())
                 {
                     return Err(format!(
                         "cannot rename a running resource ({old}): stop it first (`crm resource \
@@ -97,7 +99,7 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
         }),
         Cmd::ValidateAll => match args {
             [id] => with_session(shell, name, |session, agents| {
-                let primitive = by_hand::primitive(session.cib(), id)?;
+                let primitive = by_hand::primitive(location, session.cib(), id)?;
                 match by_hand::run(&primitive, "validate-all", agents.places()) {
                     0 => Ok(()),
                     status => Err(format!("{id}: its agent ended with {status}")),
@@ -105,9 +107,9 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
             }),
             _ => crate::usage("configure", name),
         },
-        Cmd::Rsctest if !args.is_empty() => {
-            with_session(shell, name, |session, agents| crate::rsctest::run(session, agents, args))
-        }
+        Cmd::Rsctest if !args.is_empty() => with_session(shell, name, |session, agents| {
+            crate::rsctest::run(location, session, agents, args)
+        }),
         Cmd::Ptest => ptest(shell, args),
         Cmd::Define(keyword) => define(shell, keyword, &[&[name.to_owned()], args].concat()),
         Cmd::DefaultTimeouts | Cmd::Rsctest => crate::usage("configure", name),
@@ -295,6 +297,7 @@ fn changed(session: &Session) -> Vec<String> {
 }
 
 fn delete(shell: &mut Shell, args: &[String]) -> Verdict {
+    let location = &shell.location.clone();
     let is_force = |arg: &String| matches!(arg.as_str(), "--force" | "-f");
     let force = args.iter().any(is_force) || shell.options.force;
     let ids: Vec<String> = args.iter().filter(|arg| !is_force(arg)).cloned().collect();
@@ -311,7 +314,7 @@ fn delete(shell: &mut Shell, args: &[String]) -> Verdict {
     let resources: Vec<String> =
         ids.iter().cloned().chain(users).filter(|id| session.resource(id).is_some()).collect();
     if !resources.is_empty()
-        && let Some(mut cluster) = running::state()
+        && let Some(mut cluster) = running::state(location)
     {
         let mut running: Vec<&String> = Vec::new();
         for id in &resources {
@@ -330,14 +333,14 @@ fn delete(shell: &mut Shell, args: &[String]) -> Verdict {
         }
         for id in running {
             say::info(&format!("stopping {id} first"));
-            if let Err(why) = running::stop(&mut cluster, id) {
+            if let Err(why) = running::stop(location, &mut cluster, id) {
                 say::error(&format!(
                     "resource {id} could not be stopped, it was not deleted: {why}"
                 ));
                 return Verdict::Failed;
             }
             // Pick up the new target-role without committing the other pending changes.
-            let now = live::read();
+            let now = live::read(location);
             let Some(session) = shell.session() else { return Verdict::Failed };
             if let Err(why) = now.and_then(|now| live::go_on(session, now)) {
                 say::error(&why);
@@ -352,6 +355,7 @@ fn delete(shell: &mut Shell, args: &[String]) -> Verdict {
 }
 
 fn erase(shell: &mut Shell, args: &[String]) -> Verdict {
+    let location = &shell.location.clone();
     let only_nodes = match args {
         [] => false,
         [what] if what == "nodes" => true,
@@ -363,7 +367,7 @@ fn erase(shell: &mut Shell, args: &[String]) -> Verdict {
     let Some(session) = shell.session() else { return Verdict::Failed };
     let ids = session.object_ids();
     let resources = ids.iter().filter(|id| session.resource(id).is_some());
-    let state = if only_nodes { None } else { running::state() };
+    let state = if only_nodes { None } else { running::state(location) };
     let is_running =
         |id: &&String| state.as_ref().is_some_and(|cluster| running::care(cluster, id).is_some());
     let running: Vec<&String> = resources.filter(is_running).collect();
@@ -395,6 +399,7 @@ fn verify(shell: &mut Shell) -> Verdict {
 
 /// Verifies and commits the pending changes. `force` overrides semantic errors.
 pub(crate) fn commit(shell: &mut Shell, force: bool) -> Verdict {
+    let location = &shell.location.clone();
     let interactive = shell.interactive && !shell.options.never;
     let Some((session, agents)) = shell.session_and_agents() else { return Verdict::Failed };
     if !session.is_changed() {
@@ -414,14 +419,14 @@ pub(crate) fn commit(shell: &mut Shell, force: bool) -> Verdict {
             return Verdict::Failed;
         }
     }
-    let taken_away = running::taken_away(session, agents);
+    let taken_away = running::taken_away(location, session, agents);
     if !taken_away.is_empty() {
         taken_away.iter().for_each(|why| say::error(why));
         say::error("nothing was committed");
         session.refuse();
         return Verdict::Failed;
     }
-    let verdict = match live::commit(session) {
+    let verdict = match live::commit(location, session) {
         Ok(()) => {
             if force && !valid {
                 say::info("commit forced");
@@ -611,7 +616,7 @@ fn ptest(shell: &mut Shell, args: &[String]) -> Verdict {
     }
     // Use the simulated status from `cibstatus`, if any.
     let cib = shell.session().map(|session| session.cib().clone()).unwrap_or_default();
-    match simulate::document(&shell.stage.with(&cib), Depth::Execution, args) {
+    match simulate::document(&shell.location, &shell.stage.with(&cib), Depth::Execution, args) {
         Ok(well) => Verdict::of(well),
         Err(why) => {
             say::error(&format!("configure.ptest: {why}"));

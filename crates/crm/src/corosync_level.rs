@@ -3,6 +3,7 @@
 use std::io::{IsTerminal, Write};
 use std::process::Command;
 
+use admin::source::CibLocation;
 use corosync_client::cfg::Cfg;
 
 use crate::commands::CorosyncCmd as Cmd;
@@ -18,12 +19,18 @@ use corosync_conf::text::{Conf, EditError};
 /// Exit status of `corosync-quorumtool -s` without quorum.
 const NO_QUORUM: i32 = 2;
 
-pub(crate) fn run(cmd: Cmd, name: &str, args: &[String], interactive: bool) -> Verdict {
+pub(crate) fn run(
+    location: &CibLocation,
+    cmd: Cmd,
+    name: &str,
+    args: &[String],
+    interactive: bool,
+) -> Verdict {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let result = match (cmd, &words[..]) {
-        (Cmd::Status, []) => status("ring"),
-        (Cmd::Status, [kind]) => status(kind),
-        (Cmd::Reload, []) => Ok(programs::page(&["corosync-cfgtool", "-R"]) == 0),
+        (Cmd::Status, []) => status(location, "ring"),
+        (Cmd::Status, [kind]) => status(location, kind),
+        (Cmd::Reload, []) => Ok(programs::run_applet(&["corosync-cfgtool", "-R"]) == 0),
         (Cmd::Show, []) => conf_file::read().and_then(|text| print(&text)),
         (Cmd::Get, [path]) => get(path),
         (Cmd::Set, [path, value]) => set(path, value),
@@ -32,9 +39,9 @@ pub(crate) fn run(cmd: Cmd, name: &str, args: &[String], interactive: bool) -> V
         (Cmd::AddNode, [address, name]) => add_node(address, Some(name)),
         (Cmd::DelNode, [node]) => delete_node(node),
         (Cmd::Log, []) => log(),
-        (Cmd::Diff, _) => compare::run(&[&[conf_file::PATH.to_owned()], args].concat()),
-        (Cmd::Pull, [node]) => pull(node),
-        (Cmd::Push, _) => push(args),
+        (Cmd::Diff, _) => compare::run(location, &[&[conf_file::PATH.to_owned()], args].concat()),
+        (Cmd::Pull, [node]) => pull(location, node),
+        (Cmd::Push, _) => push(location, args),
         (
             Cmd::AddNode
             | Cmd::DelNode
@@ -79,7 +86,7 @@ fn print(text: &[u8]) -> Result<bool, String> {
     Ok(true)
 }
 
-fn status(kind: &str) -> Result<bool, String> {
+fn status(location: &CibLocation, kind: &str) -> Result<bool, String> {
     if !matches!(kind, "ring" | "quorum" | "qdevice" | "qnetd") {
         return Err(format!(
             "Wrong type \"{kind}\" to query status; expected ring, quorum, qdevice or qnetd"
@@ -89,25 +96,25 @@ fn status(kind: &str) -> Result<bool, String> {
         format!("corosync.service is not running! ({error}); `crm cluster start` starts it")
     })?;
     match kind {
-        "ring" => Ok(programs::page(&["corosync-cfgtool", "-s"]) == 0),
+        "ring" => Ok(programs::run_applet(&["corosync-cfgtool", "-s"]) == 0),
         "quorum" => {
-            programs::page(&["crm_node", "-l"]);
+            programs::run_tool(location, &["crm_node", "-l"]);
             say::out("\n");
             // The query succeeded even if the partition has no quorum.
-            Ok(matches!(programs::page(&["corosync-quorumtool", "-s"]), 0 | NO_QUORUM))
+            Ok(matches!(programs::run_applet(&["corosync-quorumtool", "-s"]), 0 | NO_QUORUM))
         }
-        _ => device_status(kind),
+        _ => device_status(location, kind),
     }
 }
 
 /// Prints the status of the quorum device (`qdevice`) or of its server (`qnetd`).
-fn device_status(kind: &str) -> Result<bool, String> {
+fn device_status(location: &CibLocation, kind: &str) -> Result<bool, String> {
     let conf = conf()?;
     let value = |path| in_file(conf.get(path)).map(|mut values| values.pop());
     let Some(host) = value("quorum.device.net.host")? else {
         return Err("QDevice/QNetd not configured!".into());
     };
-    let cluster = Nodes::new();
+    let cluster = Nodes::new(location);
     let (node, line) = if kind == "qdevice" {
         (cluster.here.clone(), "corosync-qdevice-tool -sv".to_owned())
     } else {
@@ -208,11 +215,11 @@ fn log() -> Result<bool, String> {
     Ok(true)
 }
 
-fn pull(node: &str) -> Result<bool, String> {
+fn pull(location: &CibLocation, node: &str) -> Result<bool, String> {
     nodes::checked(&[node.to_owned()])?;
     let path = &*conf_file::PATH;
     say::out(&format!("Retrieving {node}:{path}...\n"));
-    let text = Nodes::new()
+    let text = Nodes::new(location)
         .fetch(node, path)
         .map_err(|why| format!("Failed to retrieve {path} from {node}: {why}"))?;
     if conf_file::read().is_ok_and(|old| old == text) {
@@ -224,11 +231,11 @@ fn pull(node: &str) -> Result<bool, String> {
 }
 
 /// Copies the local file to other nodes.
-fn push(named: &[String]) -> Result<bool, String> {
+fn push(location: &CibLocation, named: &[String]) -> Result<bool, String> {
     let text = conf_file::read()?;
     conf_file::check(conf_file::PATH.path())
         .map_err(|why| format!("nothing was sent, the engine would not start with it: {why}"))?;
-    let cluster = Nodes::new();
+    let cluster = Nodes::new(location);
     let nodes = cluster.named_or_others(named)?;
     let mut well = true;
     for (node, done) in nodes::on_each(&nodes, |node| cluster.put(node, &conf_file::PATH, &text)) {

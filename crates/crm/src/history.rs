@@ -9,11 +9,12 @@ mod sessions;
 
 use std::path::{Path, PathBuf};
 
-use admin::history::incident::{self, Edit, Past};
-use admin::history::kept::{self, Clock, Line, Node, Span};
+use admin::history::incident::{self, Edit, Evidence};
+use admin::history::records::{self, Clock, Line, Node, Span};
 use admin::history::transitions::{self, Transition};
 use admin::history::{archive, times};
-use admin::past;
+use admin::source::CibLocation;
+use admin::undo;
 use cib::CibVersion;
 use cib::store::{DIRECTORY, Store};
 use jiff::tz::TimeZone;
@@ -65,6 +66,8 @@ pub struct History {
 struct Record {
     /// Whether the source is this cluster rather than a report.
     is_live: bool,
+    /// The CIB that the shell uses.
+    location: CibLocation,
     nodes: Vec<Node>,
     span: Span,
     clock: Clock,
@@ -74,9 +77,23 @@ struct Record {
 }
 
 impl Record {
-    fn new(is_live: bool, nodes: Vec<Node>, span: Span, clock: Clock) -> Record {
+    fn new(
+        location: &CibLocation,
+        is_live: bool,
+        nodes: Vec<Node>,
+        span: Span,
+        clock: Clock,
+    ) -> Record {
         let transitions = transitions::of_all(&nodes, span, &clock);
-        Record { is_live, nodes, span, clock, transitions, silent: Vec::new() }
+        Record {
+            is_live,
+            location: location.clone(),
+            nodes,
+            span,
+            clock,
+            transitions,
+            silent: Vec::new(),
+        }
     }
 
     /// The log lines of all nodes, sorted by time.
@@ -90,7 +107,7 @@ impl Record {
     /// The current CIB, or the one stored in the report.
     fn document(&self) -> Option<Element> {
         if self.is_live {
-            return live::read().ok();
+            return live::read(&self.location).ok();
         }
         let mut documents = self.nodes.iter().filter_map(|node| node.document.as_deref());
         documents.find_map(|path| cib_level::read_input(path).ok())
@@ -113,24 +130,24 @@ impl Record {
     }
 }
 
-impl Past for Record {
+impl Evidence for Record {
     fn last_change(&self, cib: &Element) -> Option<Edit> {
         // The local journal applies neither to a report nor to a CIB file.
         let store = Store::new(DIRECTORY.path(), None);
-        let journal = store.journal().filter(|_| self.is_live && live::is_live())?;
+        let journal = store.journal().filter(|_| self.is_live && live::is_live(&self.location))?;
         let number = |version: CibVersion| (version.admin_epoch, version.epoch);
         let until = number(CibVersion::of(cib));
-        let now = live::read().ok()?;
+        let now = live::read(&self.location).ok()?;
         let mut steps = journal.walk(&now).ok()?;
         let step = steps.find(|step| {
-            past::is_by_hand(&step.change.client) && number(step.change.version) <= until
+            undo::is_manual(&step.change.client) && number(step.change.version) <= until
         })?;
         Some(Edit {
             written: clock::from_ctime(&step.change.written)?,
             user: step.change.user.clone(),
             client: step.change.client.clone(),
             origin: step.change.origin.clone(),
-            what: past::told(&step.before, &step.after),
+            what: undo::summarize(&step.before, &step.after),
         })
     }
 
@@ -159,12 +176,18 @@ impl History {
     }
 
     /// Prints the last incident.
-    pub fn incident(&mut self) -> Verdict {
-        self.run(Cmd::Incident, "incident", &[])
+    pub fn incident(&mut self, location: &CibLocation) -> Verdict {
+        self.run(location, Cmd::Incident, "incident", &[])
     }
 
-    pub fn run(&mut self, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
-        match self.command(cmd, args) {
+    pub fn run(
+        &mut self,
+        location: &CibLocation,
+        cmd: Cmd,
+        name: &str,
+        args: &[String],
+    ) -> Verdict {
+        match self.command(location, cmd, args) {
             Ok(Some(well)) => Verdict::of(well),
             Ok(None) => crate::usage("history", name),
             Err(why) => {
@@ -174,10 +197,15 @@ impl History {
         }
     }
 
-    fn command(&mut self, cmd: Cmd, args: &[String]) -> Result<Option<bool>, String> {
+    fn command(
+        &mut self,
+        location: &CibLocation,
+        cmd: Cmd,
+        args: &[String],
+    ) -> Result<Option<bool>, String> {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
         match (cmd, &words[..]) {
-            (Cmd::Incident, []) => self.tell_incident()?,
+            (Cmd::Incident, []) => self.tell_incident(location)?,
             (Cmd::Source, []) => say::out(&format!("Current source: {}\n", self.source_name())),
             (Cmd::Source, [source]) => self.look_at(source)?,
             (Cmd::Limit, []) => (self.from, self.to, self.record) = (None, None, None),
@@ -186,7 +214,7 @@ impl History {
             (Cmd::Refresh, [] | ["force"]) => {
                 self.record = None;
                 others::forget();
-                self.record()?;
+                self.record(location)?;
             }
             (Cmd::Setnodes, [_, ..]) => {
                 self.nodes.clone_from(&args.to_vec());
@@ -206,13 +234,13 @@ impl History {
                 self.excludes.push((*pattern).to_owned());
             }
             (Cmd::Session, _) => return self.keep_session(&words),
-            (Cmd::Events, []) => self.log(&lines::Wanted::Events)?,
+            (Cmd::Events, []) => self.log(location, &lines::Wanted::Events)?,
             (Cmd::Log, nodes) => {
                 let nodes = nodes.iter().map(|node| (*node).to_owned()).collect();
-                self.log(&lines::Wanted::All(nodes))?;
+                self.log(location, &lines::Wanted::All(nodes))?;
             }
-            (Cmd::Resource, [_, ..]) => self.log(&lines::Wanted::resources(&words)?)?,
-            (Cmd::Node, [_, ..]) => self.log(&lines::Wanted::nodes(&words)?)?,
+            (Cmd::Resource, [_, ..]) => self.log(location, &lines::Wanted::resources(&words)?)?,
+            (Cmd::Node, [_, ..]) => self.log(location, &lines::Wanted::nodes(&words)?)?,
             (
                 Cmd::Detail
                 | Cmd::Events
@@ -229,7 +257,7 @@ impl History {
             (Cmd::Page(page), _) => {
                 let (detail, excludes) = (self.detail, self.excludes.clone());
                 let source = self.source_name();
-                let record = self.record()?;
+                let record = self.record(location)?;
                 return pages::show(record, page, &words, &source, &|line| {
                     lines::is_shown(line, detail, &excludes)
                 });
@@ -248,7 +276,7 @@ impl History {
     fn limit(&mut self, from: &str, to: Option<&str>) -> Result<(), String> {
         let (now, zone) = (clock::now(), TimeZone::system());
         let time = |text: &str| {
-            times::typed(text, now, &zone).ok_or_else(|| {
+            times::parse_argument(text, now, &zone).ok_or_else(|| {
                 format!("`{text}` is no time: write \"2026-12-22 13:05\", 13:05, 2pm or -3H")
             })
         };
@@ -260,9 +288,9 @@ impl History {
         Ok(())
     }
 
-    fn log(&mut self, wanted: &lines::Wanted) -> Result<(), String> {
+    fn log(&mut self, location: &CibLocation, wanted: &lines::Wanted) -> Result<(), String> {
         let (detail, excludes) = (self.detail, self.excludes.clone());
-        let record = self.record()?;
+        let record = self.record(location)?;
         for line in record.lines(record.span) {
             if wanted.has(&line, detail) && !lines::is_excluded(&line, &excludes) {
                 say::out(&format!("{}\n", line.text));
@@ -271,10 +299,10 @@ impl History {
         Ok(())
     }
 
-    fn tell_incident(&mut self) -> Result<(), String> {
+    fn tell_incident(&mut self, location: &CibLocation) -> Result<(), String> {
         let is_limited = self.from.is_some();
         let now = clock::now() * 1000;
-        let record = self.record()?;
+        let record = self.record(location)?;
         let mut found = incident::last(&record.transitions, record);
         if found.is_none() && !is_limited {
             // Scheduler inputs go back beyond the default period. Search all of them, without logs.
@@ -285,7 +313,7 @@ impl History {
             found = incident::last(&transitions, record);
         }
         let told = match found {
-            Some(incident) => incident.story(now),
+            Some(incident) => incident.report(now),
             None => nothing_told(record),
         };
         say::page(&format!("{}\n", told.join("\n")));
@@ -293,15 +321,15 @@ impl History {
     }
 
     /// The source's data, read on first use.
-    fn record(&mut self) -> Result<&Record, String> {
-        if self.record.is_none() {
-            let record = self.read()?;
-            self.record = Some(record);
-        }
-        self.record.as_ref().ok_or_else(|| "nothing is kept".into())
+    fn record(&mut self, location: &CibLocation) -> Result<&Record, String> {
+        let record = match self.record.take() {
+            Some(cached) => Record { location: location.clone(), ..cached },
+            None => self.read(location)?,
+        };
+        Ok(self.record.insert(record))
     }
 
-    fn read(&self) -> Result<Record, String> {
+    fn read(&self, location: &CibLocation) -> Result<Record, String> {
         let now = clock::now();
         let zone = TimeZone::system();
         let is_wanted = |node: &Node| self.nodes.is_empty() || self.nodes.contains(&node.name);
@@ -312,14 +340,14 @@ impl History {
                 let here = crate::local_node();
                 let clock = Clock { now, zone };
                 let mut nodes = vec![Node::of_host(base::paths::root(), &here)];
-                let others = others::nodes(&here, &self.nodes, span, &clock);
+                let others = others::nodes(location, &here, &self.nodes, span, &clock);
                 nodes.extend(others.nodes);
                 nodes.retain(is_wanted);
-                let record = Record::new(true, nodes, span, clock);
+                let record = Record::new(location, true, nodes, span, clock);
                 Ok(Record { silent: others.silent, ..record })
             }
             Source::Report(_, folder) => {
-                let mut nodes = kept::nodes_of_report(folder)?;
+                let mut nodes = records::nodes_of_report(folder)?;
                 nodes.retain(is_wanted);
                 // Log timestamps have no year. Infer it from the time when the logs were last
                 // written.
@@ -330,7 +358,7 @@ impl History {
                 });
                 let now = written.max().unwrap_or(now);
                 let span = Span { from: self.from.unwrap_or(0), to: self.to.unwrap_or(i64::MAX) };
-                Ok(Record::new(false, nodes, span, Clock { now, zone }))
+                Ok(Record::new(location, false, nodes, span, Clock { now, zone }))
             }
         }
     }
@@ -339,7 +367,7 @@ impl History {
 /// The text to print when no transition shows a failure. It claims that nothing failed only if the
 /// CIB agrees and all nodes responded.
 fn nothing_told(record: &Record) -> Vec<String> {
-    let wrong = record.document().map(incident::wrong_now).unwrap_or_default();
+    let wrong = record.document().map(incident::current_problems).unwrap_or_default();
     let silent = record.silent.join(", ");
     let mut told = match (&wrong[..], &silent[..], record.transitions.first()) {
         ([], "", Some(first)) => vec![format!(
@@ -369,7 +397,7 @@ fn nothing_told(record: &Record) -> Vec<String> {
 fn opened(path: &Path) -> Result<PathBuf, String> {
     let path = std::path::absolute(path).map_err(|error| format!("{}: {error}", path.display()))?;
     if path.is_dir() {
-        kept::nodes_of_report(&path)?;
+        records::nodes_of_report(&path)?;
         return Ok(path);
     }
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -387,6 +415,6 @@ fn opened(path: &Path) -> Result<PathBuf, String> {
     others::make_private(&folder)?;
     archive::unpack_report(&path, &folder)
         .map_err(|error| format!("{} cannot be unpacked: {error}", path.display()))?;
-    kept::nodes_of_report(&folder)?;
+    records::nodes_of_report(&folder)?;
     Ok(folder)
 }

@@ -3,6 +3,7 @@
 use std::cell::OnceCell;
 use std::path::PathBuf;
 
+use admin::source::CibLocation;
 use rustyline::completion::{Completer, Pair};
 use rustyline::error::ReadlineError;
 use rustyline::highlight::Highlighter;
@@ -26,6 +27,7 @@ const HISTORY_MAX: usize = 100;
 /// from the CIB, which is read when Tab is first pressed.
 struct Assistant {
     level: &'static Level,
+    location: CibLocation,
     edited: Option<Element>,
     names: OnceCell<Names>,
     agents: Installed,
@@ -34,7 +36,7 @@ struct Assistant {
 impl Assistant {
     fn names(&self) -> &Names {
         self.names.get_or_init(|| {
-            Names::of(&self.agents, self.edited.clone().or_else(|| live::read().ok()))
+            Names::of(&self.agents, self.edited.clone().or_else(|| live::read(&self.location).ok()))
         })
     }
 }
@@ -112,6 +114,7 @@ pub(crate) fn run(shell: &mut Shell) -> bool {
         let level = shell.level();
         editor.set_helper(Some(Assistant {
             level,
+            location: shell.location.clone(),
             edited: shell.edited().cloned(),
             names: OnceCell::new(),
             agents: shell.agents.clone(),

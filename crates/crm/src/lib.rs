@@ -64,6 +64,7 @@ pub mod words;
 
 use std::io::IsTerminal;
 
+use admin::source::CibLocation;
 use base::Applet;
 
 pub use programs::know;
@@ -72,7 +73,11 @@ use verdict::Verdict;
 
 /// The commands this crate contributes to the `quorate` executable.
 pub fn applets() -> Vec<Applet> {
-    vec![Applet { name: "crm", dir: "sbin", run: main }]
+    vec![Applet {
+        name: "crm",
+        dir: "sbin",
+        run: |args| run(&CibLocation::from_environment(), args),
+    }]
 }
 
 /// The local node's name, or the host name if the cluster is not running.
@@ -101,8 +106,8 @@ pub(crate) fn usage(level: &str, name: &str) -> Verdict {
 
 /// With `-w`, waits after a successful change until the cluster is idle.
 pub(crate) fn wait_if_wanted(shell: &Shell, verdict: Verdict) -> Verdict {
-    if verdict == Verdict::Done && shell.options.wait && live::is_live() {
-        return Verdict::of(resource::wait());
+    if verdict == Verdict::Done && shell.options.wait && live::is_live(&shell.location) {
+        return Verdict::of(resource::wait(&shell.location));
     }
     verdict
 }
@@ -134,7 +139,13 @@ fn usage_text() -> String {
     )
 }
 
-fn main(args: &[String]) -> i32 {
+/// Runs the `crm` command line, starting on the given CIB. Returns the exit status.
+pub fn run(location: &CibLocation, args: &[String]) -> i32 {
+    let is_dry_run = admin::plan::is_dry_run(location);
+    say::hush(is_dry_run);
+    let mut location = location.clone();
+    // The first `-c` wins, and none may redirect `--plan` from its private copy.
+    let mut is_cib_chosen = is_dry_run;
     admin::log::start(0);
     let wait = preferences::is_on("core.wait");
     let mut options = Options { wait, ..Options::default() };
@@ -160,7 +171,11 @@ fn main(args: &[String]) -> i32 {
             }
             "-f" | "--file" => file = take(),
             "-c" | "--cib" => match take() {
-                Some(cib) => admin::source::use_shadow(&cib),
+                Some(_) if is_cib_chosen => {}
+                Some(cib) => {
+                    location.shadow = Some(cib);
+                    is_cib_chosen = true;
+                }
                 None => say::error("--cib wants the name of a shadow CIB"),
             },
             "-F" | "--force" => options.force = true,
@@ -172,7 +187,7 @@ fn main(args: &[String]) -> i32 {
             "-D" | "--display" | "-X" | "--profile" | "-o" | "--opt" => {
                 take();
             }
-            "--compgen" => return compgen(rest.as_slice()),
+            "--compgen" => return compgen(&location, rest.as_slice()),
             _ if arg.starts_with("--") => {}
             _ => {
                 words.push(arg.clone());
@@ -189,7 +204,7 @@ fn main(args: &[String]) -> i32 {
     }
     let on_terminal = std::io::stdin().is_terminal();
     let interactive = words.is_empty() && file.is_none() && on_terminal;
-    let mut shell = Shell::new(options, interactive);
+    let mut shell = Shell::new(&location, options, interactive);
     shell.scripts = folders.as_deref().map(script::named).unwrap_or_default();
     if let Some(Err(why)) = report.map(|report| shell.history.look_at(&report)) {
         say::error(&why);
@@ -204,7 +219,7 @@ fn main(args: &[String]) -> i32 {
         let is_open = verdict == Verdict::Done && !shell.level().name.is_empty();
         let tells = is_open && shell.level().name == levels::HISTORY_NAME;
         if is_open && on_terminal {
-            let told = !tells || shell.history.incident() == Verdict::Done;
+            let told = !tells || shell.history.incident(&shell.location) == Verdict::Done;
             // Do not open a prompt if the output is redirected.
             if tells && !std::io::stdout().is_terminal() {
                 return i32::from(!told);
@@ -214,7 +229,7 @@ fn main(args: &[String]) -> i32 {
         } else if is_open {
             let mut lines = input::lines(std::io::stdin().lock()).peekable();
             if tells && lines.peek().is_none() {
-                shell.history.incident() == Verdict::Done
+                shell.history.incident(&shell.location) == Verdict::Done
             } else {
                 shell.script(lines)
             }
@@ -240,7 +255,7 @@ fn main(args: &[String]) -> i32 {
 }
 
 /// `--compgen POINT LINE`: prints candidates for bash completion, one per line.
-fn compgen(args: &[String]) -> i32 {
+fn compgen(location: &CibLocation, args: &[String]) -> i32 {
     let Some(line) = args.get(1) else { return 1 };
     let point = args[0].parse().unwrap_or(line.len()).min(line.len());
     let Some(line) = line.get(..point) else { return 1 };
@@ -251,7 +266,7 @@ fn compgen(args: &[String]) -> i32 {
         _ => &levels::ROOT,
     };
     let agents = ra::Installed::system();
-    let cib = live::read().ok().filter(|_| !matches!(level.name, "" | "ra"));
+    let cib = live::read(location).ok().filter(|_| !matches!(level.name, "" | "ra"));
     let names = complete::Names::of(&agents, cib);
     let takes = |agent: &str| complete::Takes::of(agent, &agents);
     for candidate in complete::candidates(&levels::ROOT, line, &names, &takes) {

@@ -1,7 +1,7 @@
 //! Access to the CIB in use: reads it, verifies an edited copy, and commits the difference.
 
-use admin::change::{self, CommitError, Keeper};
-use admin::source::{self, Source, Wish};
+use admin::change::{self, CibStore, CommitError};
+use admin::source::{self, CibLocation, OpenMode, Source};
 use admin::verify::Findings;
 use scheduler::model::{Matter, Severity};
 use status::Words;
@@ -10,25 +10,23 @@ use xml::Element;
 use crate::say;
 use crate::session::{Note, Session};
 
-fn open(writes: bool) -> Result<Source, String> {
-    Source::open(&Wish { tool: "crm", user: None, writes }).map_err(|rc| {
-        match std::env::var("CIB_file") {
-            Ok(file) if source::shadow().is_none() => {
-                format!("cannot read the CIB in {file}: {rc}")
-            }
-            _ => format!("cannot read the CIB: could not connect to the cluster: {rc}"),
+fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, String> {
+    location.open("crm", mode).map_err(|rc| match &location.file {
+        Some(file) if location.shadow.is_none() => {
+            format!("cannot read the CIB in {file}: {rc}")
         }
+        _ => format!("cannot read the CIB: could not connect to the cluster: {rc}"),
     })
 }
 
 /// Reads the CIB in use (live, shadow or file).
-pub fn read() -> Result<Element, String> {
-    open(false)?.read()
+pub fn read(location: &CibLocation) -> Result<Element, String> {
+    open(location, OpenMode::ReadOnly)?.read()
 }
 
 /// Whether the CIB in use is the cluster's own, not a file or a shadow.
-pub fn is_live() -> bool {
-    std::env::var_os("CIB_file").is_none() && source::shadow().is_none()
+pub fn is_live(location: &CibLocation) -> bool {
+    location.file.is_none() && location.shadow.is_none()
 }
 
 /// Prints and clears the session's pending messages.
@@ -63,7 +61,7 @@ pub fn acceptable(cib: &Element) -> bool {
             message.matter != Matter::NoFencing && message.severity == Severity::ConfigError
         });
     }
-    found.is_sound() || tell_findings(&found, words)
+    found.is_clean() || tell_findings(&found, words)
 }
 
 /// Prints an error and returns `true` if ACLs hide attributes that verification needs.
@@ -109,7 +107,7 @@ fn tell_findings(found: &Findings, words: Words) -> bool {
             Severity::Notice => {}
         }
     }
-    if found.is_sound() {
+    if found.is_clean() {
         return true;
     }
     say::error(match (words, found.errors()) {
@@ -132,8 +130,8 @@ pub fn go_on(session: &mut Session, now: Element) -> Result<(), String> {
 
 /// Writes the session's changes, preserving concurrent changes by others. On error, nothing is
 /// written and the session is unchanged.
-pub fn commit(session: &mut Session) -> Result<(), String> {
-    let mut keeper = open(true)?;
+pub fn commit(location: &CibLocation, session: &mut Session) -> Result<(), String> {
+    let mut keeper = open(location, OpenMode::ReadWrite)?;
     if let Err(error) = change::commit(&mut keeper, session.original(), session.cib()) {
         if let CommitError::Conflicts(conflicts) = &error {
             for conflict in conflicts {

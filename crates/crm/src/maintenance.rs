@@ -1,6 +1,7 @@
 //! The `maintenance` level: maintenance mode for the cluster or for one resource.
 //! Source: `spec/crmsh-more.md` §3.2.
 
+use admin::source::CibLocation;
 use status::{View, clock};
 
 use crate::by_hand;
@@ -13,6 +14,7 @@ use crate::say;
 use crate::verdict::Verdict;
 
 pub(crate) fn run(
+    location: &CibLocation,
     cmd: Cmd,
     name: &str,
     args: &[String],
@@ -23,7 +25,7 @@ pub(crate) fn run(
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let line = match (cmd, &words[..]) {
         (Cmd::Action, [id, action] | [id, action, "ssh"]) => {
-            return match act(id, action, words.len() == 3, agents, force) {
+            return match act(location, id, action, words.len() == 3, agents, force) {
                 Ok(well) => Verdict::of(well),
                 Err(why) => {
                     say::error(&format!("maintenance.action: {why}"));
@@ -39,7 +41,7 @@ pub(crate) fn run(
         }
         (Cmd::Action | Cmd::Off | Cmd::On, _) => return crate::usage("maintenance", name),
     };
-    Verdict::of(programs::page(&line) == 0)
+    Verdict::of(programs::run_tool(location, &line) == 0)
 }
 
 /// The `crm_resource` option that runs this action directly.
@@ -56,14 +58,15 @@ fn forced(action: &str) -> Option<&'static str> {
 
 /// Runs an agent action for a resource in maintenance mode.
 fn act(
+    location: &CibLocation,
     id: &str,
     action: &str,
     everywhere: bool,
     agents: &Installed,
     force: bool,
 ) -> Result<bool, String> {
-    let cib = live::read()?;
-    let primitive = by_hand::primitive(&cib, id)?;
+    let cib = live::read(location)?;
+    let primitive = by_hand::primitive(location, &cib, id)?;
     let view = View::new(cib, clock::now(), None);
     let rsc = view.sched.find_resource(id).ok_or_else(|| format!("Not found: {id}"))?;
     let is_left_alone = view.sched.rscs[rsc].maintenance;
@@ -74,14 +77,14 @@ fn act(
     if metadata.is_none_or(|metadata| metadata.action(action).is_none()) {
         return Err(format!("action '{action}' not supported by {}", primitive.agent));
     }
-    let cluster = Nodes::new();
+    let cluster = Nodes::new(location);
     let here = cluster.here.clone();
     let runs_here =
         view.sched.rscs[rsc].active.iter().any(|node| view.sched.nodes[*node].name == here);
     if everywhere && !matches!(action, "start" | "promote" | "demote") {
         let option = forced(action)
             .ok_or_else(|| format!("{action} is only run on this node: leave out `ssh`"))?;
-        if !live::is_live() {
+        if !live::is_live(location) {
             return Err("a copy of the configuration has no nodes to run it on".into());
         }
         let line = format!("crm_resource {option} -r {}", nodes::quoted(id));

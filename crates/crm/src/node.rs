@@ -1,8 +1,9 @@
 //! The `node` level: node states and attributes.
 
-use admin::attributes::{self, Attributes, Excuse, Until};
+use admin::attributes::{self, Attributes, Lifetime, NodeMode};
 use admin::log;
-use admin::nvpairs::{Selector, Trouble};
+use admin::nvpairs::{AttributeError, Selector};
+use admin::source::CibLocation;
 use cib::presence::Place;
 
 use crate::commands::NodeCmd as Cmd;
@@ -27,11 +28,23 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
         Cmd::Show => show(shell, args.first().map(String::as_str)),
         Cmd::Standby => match lifetime.map(String::as_str) {
             None | Some("forever") => {
-                let done = attributes::excuse(TOOL, &node, Excuse::Standby, Until::Forever);
+                let done = attributes::enter_mode(
+                    &shell.location,
+                    TOOL,
+                    &node,
+                    NodeMode::Standby,
+                    Lifetime::Forever,
+                );
                 finish(shell, &node, name, done)
             }
             Some("reboot") => {
-                let done = attributes::excuse(TOOL, &node, Excuse::Standby, Until::Reboot);
+                let done = attributes::enter_mode(
+                    &shell.location,
+                    TOOL,
+                    &node,
+                    NodeMode::Standby,
+                    Lifetime::Reboot,
+                );
                 finish(shell, &node, name, done)
             }
             Some(other) => {
@@ -40,18 +53,24 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
             }
         },
         Cmd::Online => {
-            let done = attributes::resume(TOOL, &node, Excuse::Standby);
+            let done = attributes::leave_mode(&shell.location, TOOL, &node, NodeMode::Standby);
             finish(shell, &node, name, done)
         }
         Cmd::Maintenance => {
-            let done = attributes::excuse(TOOL, &node, Excuse::Maintenance, Until::Forever);
+            let done = attributes::enter_mode(
+                &shell.location,
+                TOOL,
+                &node,
+                NodeMode::Maintenance,
+                Lifetime::Forever,
+            );
             finish(shell, &node, name, done)
         }
         Cmd::Ready => {
-            let done = attributes::resume(TOOL, &node, Excuse::Maintenance);
+            let done = attributes::leave_mode(&shell.location, TOOL, &node, NodeMode::Maintenance);
             finish(shell, &node, name, done)
         }
-        Cmd::Attribute => manage(name, args, Until::Forever, false),
+        Cmd::Attribute => manage(&shell.location, name, args, Lifetime::Forever, false),
         Cmd::Server => server(shell, args),
         Cmd::Delete => match args {
             [node] => delete(shell, node),
@@ -62,14 +81,14 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
             [node] => fence(shell, node),
             _ => crate::usage("node", name),
         },
-        Cmd::StatusAttr => manage(name, args, Until::Reboot, false),
-        Cmd::Utilization => manage(name, args, Until::Forever, true),
+        Cmd::StatusAttr => manage(&shell.location, name, args, Lifetime::Reboot, false),
+        Cmd::Utilization => manage(&shell.location, name, args, Lifetime::Forever, true),
     }
 }
 
 /// Reports the result of `standby`, `online`, `maintenance` or `ready`.
-fn finish(shell: &mut Shell, node: &str, verb: &str, done: Result<(), Trouble>) -> Verdict {
-    if let Err(Trouble::NoNode(_)) = done {
+fn finish(shell: &mut Shell, node: &str, verb: &str, done: Result<(), AttributeError>) -> Verdict {
+    if let Err(AttributeError::NoNode(_)) = done {
         let names = shell.session().map(|session| session.node_names().join(" "));
         shell.forget_session();
         let names = names.unwrap_or_default();
@@ -139,7 +158,7 @@ fn delete(shell: &mut Shell, node: &str) -> Verdict {
         Some(_) => {}
     }
     shell.forget_session();
-    if let Err(trouble) = admin::nodes::forget("crm_node", node) {
+    if let Err(trouble) = admin::nodes::purge(&shell.location, "crm_node", node) {
         say::error(&format!("node {node} was not deleted: {}", trouble.report()));
         return Verdict::Failed;
     }
@@ -168,7 +187,7 @@ fn clear_state(shell: &mut Shell, node: &str) -> Verdict {
         say::error("nothing was done; with -F nobody is asked");
         return Verdict::Failed;
     }
-    Verdict::of(programs::page(&words) == 0)
+    Verdict::of(programs::run_tool(&shell.location, &words) == 0)
 }
 
 /// Fences a node by rebooting it.
@@ -178,7 +197,7 @@ fn fence(shell: &mut Shell, node: &str) -> Verdict {
         say::error("nothing was done; with -F nobody is asked");
         return Verdict::Failed;
     }
-    Verdict::of(programs::page(&["stonith_admin", "--reboot", node]) == 0)
+    Verdict::of(programs::run_applet(&["stonith_admin", "--reboot", node]) == 0)
 }
 
 fn show(shell: &mut Shell, wanted: Option<&str>) -> Verdict {
@@ -219,9 +238,16 @@ fn describe(session: &Session, wanted: Option<&str>) -> Option<String> {
     (wanted.is_none() || !text.is_empty()).then_some(text)
 }
 
-fn manage(command: &str, args: &[String], until: Until, utilization: bool) -> Verdict {
+fn manage(
+    location: &CibLocation,
+    command: &str,
+    args: &[String],
+    until: Lifetime,
+    utilization: bool,
+) -> Verdict {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let (node, deed): (&str, &dyn Fn(&mut Attributes) -> Result<(), Trouble>) = match words[..] {
+    let (node, deed): (&str, &dyn Fn(&mut Attributes) -> Result<(), AttributeError>) = match words[..]
+    {
         [node, "set", name, value] => (node, &move |all| all.set(name, value)),
         [node, "show", name] => (node, &move |all| {
             let found = all.get(name)?;
@@ -239,24 +265,28 @@ fn manage(command: &str, args: &[String], until: Until, utilization: bool) -> Ve
         }),
         _ => return crate::usage("node", command),
     };
-    with_attributes(node, until, utilization, deed)
+    with_attributes(location, node, until, utilization, deed)
 }
 
 /// Runs `action` on a node's attributes and reports any error.
 pub(crate) fn with_attributes(
+    location: &CibLocation,
     node: &str,
-    until: Until,
+    until: Lifetime,
     utilization: bool,
-    deed: impl FnOnce(&mut Attributes) -> Result<(), Trouble>,
+    deed: impl FnOnce(&mut Attributes) -> Result<(), AttributeError>,
 ) -> Verdict {
-    told(Attributes::open(TOOL, node, until, utilization).and_then(|mut all| deed(&mut all)))
+    told(
+        Attributes::open(location, TOOL, node, until, utilization)
+            .and_then(|mut all| deed(&mut all)),
+    )
 }
 
 /// Prints the error, if any, as `crm_attribute` does.
-fn told(result: Result<(), Trouble>) -> Verdict {
+fn told(result: Result<(), AttributeError>) -> Verdict {
     let Err(trouble) = result else { return Verdict::Done };
-    log::complain(&format!("{TOOL}: {trouble}"));
-    if let Trouble::Several(found) = trouble {
+    log::print_error(&format!("{TOOL}: {trouble}"));
+    if let AttributeError::Several(found) = trouble {
         for pair in found {
             say::page(&format!("  Value: {} \t(id={})\n", pair.value, pair.id));
         }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use admin::source::Source;
+use admin::source::{CibLocation, Source};
 use xml::Element;
 
 use crate::conf_file;
@@ -23,11 +23,13 @@ pub(crate) const UNREACHABLE: i32 = 255;
 pub(crate) struct Nodes {
     /// This node's name.
     pub(crate) here: String,
+    /// The CIB that lists the nodes.
+    location: CibLocation,
 }
 
 impl Nodes {
-    pub(crate) fn new() -> Nodes {
-        Nodes { here: crate::local_node() }
+    pub(crate) fn new(location: &CibLocation) -> Nodes {
+        Nodes { here: crate::local_node(), location: location.clone() }
     }
 
     /// All cluster nodes: those in the CIB (read from disk if the cluster is down), plus any others
@@ -37,7 +39,7 @@ impl Nodes {
             let file = cib::store::DIRECTORY.path().join("cib.xml");
             Source::open_file(&file.to_string_lossy(), None).ok()?.document().ok()
         };
-        let cib = live::read().ok().or_else(stored);
+        let cib = live::read(&self.location).ok().or_else(stored);
         let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
         let all = united(cib.as_ref(), conf.as_ref());
         if all.is_empty() {
@@ -229,7 +231,8 @@ mod tests {
     #[test]
     fn a_shell_leaves_quoted_words_alone() {
         let word = "a'b $c `d`";
-        let output = Nodes { here: "x".into() }.run("x", &format!("printf %s {}", quoted(word)));
+        let output = Nodes { here: "x".into(), location: CibLocation::local() }
+            .run("x", &format!("printf %s {}", quoted(word)));
         assert_eq!(output.stdout, word);
     }
 
@@ -240,7 +243,8 @@ mod tests {
         std::fs::write(&path, "old").unwrap();
         std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o640))
             .unwrap();
-        let (here, text) = (Nodes { here: "x".into() }, path.to_str().unwrap());
+        let (here, text) =
+            (Nodes { here: "x".into(), location: CibLocation::local() }, path.to_str().unwrap());
         let why = here.send("x", &receiver(text, 5, false), b"new!").unwrap_err();
         assert!(why.contains("incomplete"), "{why}");
         assert_eq!(std::fs::read(&path).unwrap(), b"old");

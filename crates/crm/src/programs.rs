@@ -5,6 +5,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
+use admin::source::{CibCommand, CibLocation};
 use base::Applet;
 
 /// A program's exit status and captured output.
@@ -22,19 +23,36 @@ impl Output {
     }
 }
 
-static PAGES: OnceLock<Vec<Applet>> = OnceLock::new();
+/// The other commands of this executable.
+struct Registry {
+    applets: Vec<Applet>,
+    cib_command: fn(&str) -> Option<CibCommand>,
+}
+
+static REGISTRY: OnceLock<Registry> = OnceLock::new();
 
 /// Registers the executable's other commands, so that the shell can run them without depending on
 /// their crates.
-pub fn know(commands: &[Applet]) {
+/// `cib_command` looks up those that take a CIB.
+pub fn know(applets: &[Applet], cib_command: fn(&str) -> Option<CibCommand>) {
     // A repeated call passes the same list.
-    let _ = PAGES.set(commands.to_vec());
+    let _ = REGISTRY.set(Registry { applets: applets.to_vec(), cib_command });
 }
 
-/// Runs another command of this executable and returns its exit status.
-pub(crate) fn page(words: &[&str]) -> i32 {
+/// Runs another command of this executable on the given CIB and returns its exit status.
+pub(crate) fn run_tool(location: &CibLocation, words: &[&str]) -> i32 {
+    let command = REGISTRY.get().and_then(|registry| (registry.cib_command)(words.first()?));
+    let Some(command) = command else { return run_applet(words) };
+    let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+    command(location, &words)
+}
+
+/// Like [`run_tool`], for commands that do not take a CIB.
+pub(crate) fn run_applet(words: &[&str]) -> i32 {
     let name = words.first().copied().unwrap_or("");
-    let known = PAGES.get().and_then(|all| all.iter().find(|applet| applet.name == name));
+    let known = REGISTRY
+        .get()
+        .and_then(|registry| registry.applets.iter().find(|applet| applet.name == name));
     let Some(applet) = known else {
         crate::say::error(&format!("this executable has no command `{name}`"));
         return 1;

@@ -116,7 +116,7 @@ fn make(wish: Wish) -> Result<bool, String> {
     }
     line.extend(wish.options);
     let words: Vec<&str> = line.iter().map(String::as_str).collect();
-    if programs::page(&words) != 0 {
+    if programs::run_applet(&words) != 0 {
         return Ok(false);
     }
     let path = std::path::absolute(&result).unwrap_or(result);

@@ -1,14 +1,15 @@
 //! The `resource` level: starts, stops, moves and cleans up resources, and changes their
 //! attributes.
 
-use admin::attributes::{Attributes, Until};
+use admin::attributes::{Attributes, Lifetime};
+use admin::cleanup::{self, Cleanup};
 use admin::cluster::Cluster;
-use admin::forget::{self, History};
-use admin::moves::{self, Move, Which};
+use admin::error::AdminError;
+use admin::moves::{self, Clear, Move};
 use admin::params::{self, Kind, Parameter};
-use admin::told::{Tell, Told};
-use admin::trouble::Trouble;
-use admin::{log, settle};
+use admin::progress::{OnProgress, Progress};
+use admin::source::CibLocation;
+use admin::{log, wait_idle};
 use base::dates::Duration;
 
 use crate::commands::ResourceCmd as Cmd;
@@ -25,37 +26,39 @@ const TOOL: &str = "crm_resource";
 
 /// Opens the CIB, runs `action` and prints any error.
 fn act(
-    tell: Tell<'_>,
-    deed: impl FnOnce(&mut Cluster, Tell<'_>) -> Result<(), Trouble>,
+    location: &CibLocation,
+    tell: OnProgress<'_>,
+    deed: impl FnOnce(&mut Cluster, OnProgress<'_>) -> Result<(), AdminError>,
 ) -> Verdict {
-    let done = Cluster::open(TOOL).and_then(|mut cluster| deed(&mut cluster, tell));
+    let done = Cluster::open(location, TOOL).and_then(|mut cluster| deed(&mut cluster, tell));
     match done {
         Ok(()) => Verdict::Done,
         Err(trouble) => {
-            log::complain(&format!("{TOOL}: {}", trouble.report()));
+            log::print_error(&format!("{TOOL}: {}", trouble.report()));
             Verdict::Failed
         }
     }
 }
 
 /// Prints progress as `crm_resource` does.
-fn aloud(told: Told) {
+fn aloud(told: Progress) {
     say::page(&format!("{told}\n"));
 }
 
 /// For commands that print their own messages.
-fn silently(_: Told) {}
+fn silently(_: Progress) {}
 
 pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+    let location = &shell.location.clone();
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let page = |words: &[&str]| Verdict::of(programs::page(words) == 0);
+    let page = |words: &[&str]| Verdict::of(programs::run_tool(location, words) == 0);
     let set = |shell: &mut Shell, ids: &[&str], attribute, value| {
         let verdict = set_meta(shell, name, ids, attribute, value);
         crate::wait_if_wanted(shell, verdict)
     };
     match (cmd, &words[..]) {
         (Cmd::Status | Cmd::Locate, ids) if !ids.is_empty() => {
-            ids.iter().map(|id| locate(id)).fold(Verdict::Done, worse)
+            ids.iter().map(|id| locate(location, id)).fold(Verdict::Done, worse)
         }
         (Cmd::Status | Cmd::Locate, _) => page(&["crm_resource", "--list"]),
         (Cmd::Start, [_, ..]) => set(shell, &words, "target-role", "Started"),
@@ -72,8 +75,9 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
         (Cmd::Ban, [id, rest @ ..]) => relocate(shell, id, rest, false),
         (Cmd::Clear, [id, rest @ ..]) => {
             let node = rest.iter().copied().find(|word| *word != "force");
-            let which = Which { resource: Some(id), node, ..Which::default() };
-            let verdict = act(&mut silently, |cluster, tell| moves::clear(cluster, &which, tell));
+            let which = Clear { resource: Some(id), node, ..Clear::default() };
+            let verdict =
+                act(location, &mut silently, |cluster, tell| moves::clear(cluster, &which, tell));
             if verdict == Verdict::Done {
                 say::info(&format!("Removed migration constraints for {id}"));
             }
@@ -87,28 +91,38 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
             if rest.len() > 2 {
                 return crate::usage("resource", name);
             }
-            forget(&History {
-                resource: rest.first().copied(),
-                node: rest.get(1).copied(),
-                failures_only: cmd == Cmd::Cleanup,
-                force,
-                ..History::default()
-            })
+            forget(
+                location,
+                &Cleanup {
+                    resource: rest.first().copied(),
+                    node: rest.get(1).copied(),
+                    failures_only: cmd == Cmd::Cleanup,
+                    force,
+                    ..Cleanup::default()
+                },
+            )
         }
         (Cmd::Failcount, [id, "show", node]) => {
             page(&["crm_failcount", "-G", "-r", id, "-N", node])
         }
-        (Cmd::Failcount, [id, "delete", node]) => forget(&History {
-            resource: Some(id),
-            node: Some(node),
-            failures_only: true,
-            ..History::default()
-        }),
+        (Cmd::Failcount, [id, "delete", node]) => forget(
+            location,
+            &Cleanup {
+                resource: Some(id),
+                node: Some(node),
+                failures_only: true,
+                ..Cleanup::default()
+            },
+        ),
         (Cmd::Failcount, [id, "set", node, value]) => {
             let name = format!("fail-count-{id}");
-            crate::node::with_attributes(node, Until::Reboot, false, |all: &mut Attributes| {
-                all.set(&name, value)
-            })
+            crate::node::with_attributes(
+                location,
+                node,
+                Lifetime::Reboot,
+                false,
+                |all: &mut Attributes| all.set(&name, value),
+            )
         }
         (Cmd::Constraints, [id]) => page(&["crm_resource", "-a", "-r", id]),
         (Cmd::Operations, []) => page(&["crm_resource", "-O"]),
@@ -133,9 +147,13 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
             };
             let wanted = Parameter { resource: id, kind, name: parameter, ..Parameter::default() };
             match (*what, value) {
-                ("set", [value]) => act(&mut aloud, |c, tell| params::set(c, &wanted, value, tell)),
-                ("delete", []) => act(&mut aloud, |c, tell| params::delete(c, &wanted, tell)),
-                ("show", []) => act(&mut aloud, |c, _| show(c, &wanted)),
+                ("set", [value]) => {
+                    act(location, &mut aloud, |c, tell| params::set(c, &wanted, value, tell))
+                }
+                ("delete", []) => {
+                    act(location, &mut aloud, |c, tell| params::delete(c, &wanted, tell))
+                }
+                ("show", []) => act(location, &mut aloud, |c, _| show(c, &wanted)),
                 _ => crate::usage("resource", name),
             }
         }
@@ -165,10 +183,10 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
     }
 }
 
-fn show(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<(), Trouble> {
+fn show(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<(), AdminError> {
     match params::get(cluster, wanted)? {
         Some(value) => say::out(&format!("{value}\n")),
-        None => log::complain(&format!(
+        None => log::print_error(&format!(
             "Attribute '{}' not found for '{}'",
             wanted.name, wanted.resource
         )),
@@ -176,11 +194,11 @@ fn show(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<(), Trouble> {
     Ok(())
 }
 
-fn locate(id: &str) -> Verdict {
-    act(&mut silently, |cluster, _| {
-        let places = cluster.whereabouts(id)?;
+fn locate(location: &CibLocation, id: &str) -> Verdict {
+    act(location, &mut silently, |cluster, _| {
+        let places = cluster.running_on(id)?;
         if places.is_empty() {
-            log::complain(&format!("resource {id} is NOT running"));
+            log::print_error(&format!("resource {id} is NOT running"));
         }
         for place in places {
             say::page(&format!("resource {id} is running on: {place}\n"));
@@ -190,8 +208,8 @@ fn locate(id: &str) -> Verdict {
 }
 
 /// Clears failures or operation history.
-fn forget(what: &History<'_>) -> Verdict {
-    act(&mut aloud, |cluster, tell| forget::forget(cluster, what, tell))
+fn forget(location: &CibLocation, what: &Cleanup<'_>) -> Verdict {
+    act(location, &mut aloud, |cluster, tell| cleanup::clear_history(cluster, what, tell))
 }
 
 fn worse(a: Verdict, b: Verdict) -> Verdict {
@@ -200,6 +218,7 @@ fn worse(a: Verdict, b: Verdict) -> Verdict {
 
 /// Sets a meta-attribute of resources in one commit.
 fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &str) -> Verdict {
+    let location = &shell.location.clone();
     let Some(session) = shell.session() else { return Verdict::Failed };
     let mut problem = None;
     for id in ids {
@@ -213,7 +232,7 @@ fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &
     }
     let problem = match problem {
         Some(problem) => Err(problem),
-        None => live::commit(session),
+        None => live::commit(location, session),
     };
     shell.forget_session();
     match problem {
@@ -232,10 +251,11 @@ fn is_promotable(session: &Session, id: &str) -> bool {
 
 /// Enables or disables agent tracing.
 fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Verdict {
+    let location = &shell.location.clone();
     let Some(session) = shell.session() else { return Verdict::Failed };
     let change = if name == "trace" { trace::trace } else { trace::untrace };
     let done = match change(session, id, words) {
-        Ok(Some(told)) => live::commit(session).map(|()| told),
+        Ok(Some(told)) => live::commit(location, session).map(|()| told),
         Ok(None) => {
             shell.forget_session();
             return crate::usage("resource", name);
@@ -256,14 +276,16 @@ fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Verdict {
 }
 
 /// Waits until the cluster is idle. On timeout, prints the pending actions.
-pub(crate) fn wait() -> bool {
-    let Err(trouble) = settle::settle(TOOL, settle::USUAL) else { return true };
-    if let Trouble::Unsettled(pending) = &trouble
+pub(crate) fn wait(location: &CibLocation) -> bool {
+    let Err(trouble) = wait_idle::wait(location, TOOL, wait_idle::DEFAULT_TIMEOUT) else {
+        return true;
+    };
+    if let AdminError::Unsettled(pending) = &trouble
         && !pending.is_empty()
     {
         say::page(&format!("Pending actions:\n{}\n", pending.join("\n")));
     }
-    log::complain(&format!("{TOOL}: {}", trouble.report()));
+    log::print_error(&format!("{TOOL}: {}", trouble.report()));
     false
 }
 
@@ -272,14 +294,14 @@ fn restart(shell: &mut Shell, ids: &[&str]) -> Verdict {
     if set_meta(shell, "restart", ids, "target-role", "Stopped") != Verdict::Done {
         return Verdict::Failed;
     }
-    let stopped = !live::is_live() || wait();
+    let stopped = !live::is_live(&shell.location) || wait(&shell.location);
     if !stopped {
         say::error("resource.restart: the cluster did not settle after the stop; starting again");
     }
     say::info(&format!("ordering {} to start", ids.join(", ")));
     let started = set_meta(shell, "restart", ids, "target-role", "Started");
-    if started == Verdict::Done && stopped && live::is_live() {
-        return Verdict::of(wait());
+    if started == Verdict::Done && stopped && live::is_live(&shell.location) {
+        return Verdict::of(wait(&shell.location));
     }
     worse(started, Verdict::of(stopped))
 }
@@ -302,7 +324,7 @@ fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Verdict 
         return Verdict::Failed;
     }
     let wish = Move { resource: id, node, lifetime, force, promoted: false };
-    let verdict = act(&mut silently, |cluster, tell| match moves {
+    let verdict = act(&shell.location, &mut silently, |cluster, tell| match moves {
         true => moves::relocate(cluster, &wish, tell),
         false => moves::ban(cluster, &wish, tell),
     });

@@ -1,6 +1,7 @@
 //! `configure rsctest`: starts and stops resources on each node in turn, bypassing the cluster.
 //! Source: `spec/crmsh-more.md` §2.3.
 
+use admin::source::CibLocation;
 use status::{View, clock};
 
 use crate::by_hand;
@@ -15,13 +16,18 @@ const UP: [&str; 2] = ["--force-start", "--force-check"];
 const DOWN: &str = "--force-stop";
 
 /// Starts the resources in the given order and stops them in reverse.
-pub(crate) fn run(session: &Session, agents: &Installed, words: &[String]) -> Result<(), String> {
+pub(crate) fn run(
+    location: &CibLocation,
+    session: &Session,
+    agents: &Installed,
+    words: &[String],
+) -> Result<(), String> {
     let (ids, named): (Vec<String>, Vec<String>) =
         words.iter().cloned().partition(|word| session.node(word).is_none());
     let view = View::new(session.original().clone(), clock::now(), None);
     let mut running = Vec::new();
     for id in &ids {
-        let primitive = by_hand::primitive(session.original(), id)?;
+        let primitive = by_hand::primitive(location, session.original(), id)?;
         if !agents.places().exists(&primitive.agent) {
             return Err(format!("{id}: {}: no such resource agent on this node", primitive.agent));
         }
@@ -33,10 +39,10 @@ pub(crate) fn run(session: &Session, agents: &Installed, words: &[String]) -> Re
     if !running.is_empty() {
         return Err(format!("Stop all resources before testing! ({})", running.join(", ")));
     }
-    if !live::is_live() {
+    if !live::is_live(location) {
         return Err("resources are tried on the nodes of a running cluster, not on a copy".into());
     }
-    let cluster = Nodes::new();
+    let cluster = Nodes::new(location);
     let all = cluster.named_or_all(&named)?;
     let mut failures = Vec::new();
     for node in &all {

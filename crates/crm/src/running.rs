@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 
 use admin::cluster::Cluster;
 use admin::params::{self, Kind, Parameter};
-use admin::settle;
+use admin::source::CibLocation;
+use admin::wait_idle;
 use agents::class::Class;
 use cib::settings::{MAINTENANCE_MODE, Values};
 use scheduler::ids::RscIx;
@@ -35,14 +36,14 @@ pub(crate) enum Care {
 }
 
 /// The live cluster's state. `None` for CIB files and shadow CIBs, where nothing runs.
-pub(crate) fn state() -> Option<Cluster> {
-    if live::is_live() { Cluster::open("crm").ok() } else { None }
+pub(crate) fn state(location: &CibLocation) -> Option<Cluster> {
+    if live::is_live(location) { Cluster::open(location, "crm").ok() } else { None }
 }
 
 /// How a resource is managed, or `None` if it is not running.
 pub(crate) fn care(cluster: &Cluster, id: &str) -> Option<Care> {
     let rsc = cluster.find(id)?;
-    if cluster.whereabouts(id).ok()?.is_empty() {
+    if cluster.running_on(id).ok()?.is_empty() {
         return None;
     }
     let sched = &cluster.view.sched;
@@ -63,11 +64,11 @@ pub(crate) fn care(cluster: &Cluster, id: &str) -> Option<Care> {
 }
 
 /// Stops a resource and waits for it. On error, its target-role may remain `Stopped`.
-pub(crate) fn stop(cluster: &mut Cluster, id: &str) -> Result<(), String> {
+pub(crate) fn stop(location: &CibLocation, cluster: &mut Cluster, id: &str) -> Result<(), String> {
     let role =
         Parameter { resource: id, kind: Kind::Meta, name: "target-role", ..Parameter::default() };
     params::set(cluster, &role, "Stopped", &mut |_| {}).map_err(|trouble| trouble.report())?;
-    let is_settled = settle::settle("crm_resource", settle::USUAL).is_ok();
+    let is_settled = wait_idle::wait(location, "crm_resource", wait_idle::DEFAULT_TIMEOUT).is_ok();
     cluster.refresh().map_err(|trouble| trouble.report())?;
     match care(cluster, id) {
         None => Ok(()),
@@ -77,13 +78,17 @@ pub(crate) fn stop(cluster: &mut Cluster, id: &str) -> Result<(), String> {
 }
 
 /// One error message for each running service that a commit would unintentionally stop.
-pub(crate) fn taken_away(session: &Session, agents: &Installed) -> Vec<String> {
+pub(crate) fn taken_away(
+    location: &CibLocation,
+    session: &Session,
+    agents: &Installed,
+) -> Vec<String> {
     let (before, after) = (primitives(session.original()), primitives(session.cib()));
     let gone: Vec<&str> = before.keys().filter(|id| !after.contains_key(*id)).copied().collect();
     if gone.is_empty() {
         return Vec::new();
     }
-    let Some(cluster) = state() else { return Vec::new() };
+    let Some(cluster) = state(location) else { return Vec::new() };
     let new: Vec<Service<'_>> = after
         .iter()
         .filter(|(id, _)| !before.contains_key(*id))

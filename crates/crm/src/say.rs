@@ -31,9 +31,9 @@ pub fn hush(quiet: bool) {
     HUSHED.store(quiet, Ordering::Relaxed);
 }
 
-/// `INFO: …` on standard error. Suppressed with `--plan`, where nothing is really changed.
+/// `INFO: …` on standard error. Suppressed by `--quiet`, and by `--plan`, which changes nothing.
 pub fn info(text: &str) {
-    if !HUSHED.load(Ordering::Relaxed) && !admin::plan::is_on() {
+    if !HUSHED.load(Ordering::Relaxed) {
         line("INFO", "32", text);
     }
 }

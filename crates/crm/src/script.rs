@@ -9,6 +9,7 @@ mod when;
 
 use std::path::{Path, PathBuf};
 
+use admin::source::CibLocation;
 use base::Json;
 use yaml_rust2::{Yaml, YamlLoader};
 
@@ -75,6 +76,7 @@ impl Places {
 
 /// The context needed to load and run scripts.
 pub(crate) struct Studio<'a> {
+    pub(crate) location: &'a CibLocation,
     pub(crate) places: &'a Places,
     pub(crate) agents: &'a Installed,
     /// Runs a crm command.
@@ -136,9 +138,13 @@ impl Studio<'_> {
             return Ok(verified(&filled));
         }
         say::info(&loaded.short);
-        perform::all(&filled, loaded.folder.as_deref(), &mut self.crm, &mut |title, _| {
-            say::info(title)
-        })
+        perform::all(
+            self.location,
+            &filled,
+            loaded.folder.as_deref(),
+            &mut self.crm,
+            &mut |title, _| say::info(title),
+        )
         .map(|()| true)
     }
 
@@ -231,6 +237,7 @@ impl Studio<'_> {
                 let filled = fill::fill(&script, &values())?;
                 let mut told = Vec::new();
                 let done = perform::all(
+                    self.location,
                     &filled,
                     script.folder.as_deref(),
                     &mut self.crm,

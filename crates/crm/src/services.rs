@@ -1,6 +1,8 @@
 //! `crm cluster start`, `stop`, `restart`, `enable` and `disable`: control the systemd units on the
 //! given nodes.
 
+use admin::source::CibLocation;
+
 use crate::commands::ServicesCmd as Cmd;
 use crate::conf_file;
 use crate::nodes::{self, Nodes};
@@ -38,8 +40,8 @@ systemctl disable pacemaker.service && \
 if systemctl is-enabled --quiet corosync-qdevice.service 2>/dev/null; \
 then systemctl disable corosync-qdevice.service; fi";
 
-pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
-    let cluster = Nodes::new();
+pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+    let cluster = Nodes::new(location);
     let wanted = match chosen(&cluster, args) {
         Ok(wanted) => wanted,
         Err(why) => {

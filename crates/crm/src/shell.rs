@@ -1,7 +1,7 @@
 //! The shell's state and command dispatch, for interactive use, files and single commands
 //! (`spec/crmsh.md` §1, §2).
 
-use admin::source;
+use admin::source::CibLocation;
 
 use crate::cib_level;
 use crate::commands::{Action, CibCmd, CommonCmd, RootCmd, SiteCmd};
@@ -36,6 +36,8 @@ pub struct Options {
 #[derive(Debug)]
 pub struct Shell {
     pub options: Options,
+    /// The CIB in use. The `cib` level changes it.
+    pub location: CibLocation,
     /// Whether commands are entered at a terminal.
     pub interactive: bool,
     /// The agents of this host.
@@ -62,9 +64,10 @@ pub struct Shell {
 
 impl Shell {
     /// A shell at the root level.
-    pub fn new(options: Options, interactive: bool) -> Shell {
+    pub fn new(location: &CibLocation, options: Options, interactive: bool) -> Shell {
         Shell {
             options,
+            location: location.clone(),
             interactive,
             agents: Installed::system(),
             comments: Vec::new(),
@@ -87,14 +90,19 @@ impl Shell {
     /// The prompt, `crm(live/node1)configure# `.
     pub fn prompt(&self) -> String {
         let path: Vec<&str> = self.path.iter().map(|level| level.name).collect();
-        format!("crm({}/{}){}# ", cib_level::in_use(), crate::local_node(), path.join(" "))
+        format!(
+            "crm({}/{}){}# ",
+            cib_level::in_use(&self.location),
+            crate::local_node(),
+            path.join(" ")
+        )
     }
 
     /// The editing session, reading the CIB on first use. Prints an error and returns `None` if
     /// that fails.
     pub fn session(&mut self) -> Option<&mut Session> {
         if self.session.is_none() {
-            match live::read() {
+            match live::read(&self.location) {
                 Ok(cib) => self.session = Some(Session::new(cib)),
                 Err(why) => {
                     say::error(&why);
@@ -211,7 +219,7 @@ impl Shell {
             return Verdict::Failed;
         }
         if self.interactive && self.level().name == levels::HISTORY_NAME {
-            return self.history.incident();
+            return self.history.incident(&self.location);
         }
         Verdict::Done
     }
@@ -281,11 +289,11 @@ impl Shell {
                 Verdict::Done
             }
             Action::Common(CommonCmd::Help) => self.help(args),
-            Action::Root(RootCmd::Status) => status::run(args),
-            Action::Root(RootCmd::Verify) => status::verify(args),
+            Action::Root(RootCmd::Status) => status::run(&self.location, args),
+            Action::Root(RootCmd::Verify) => status::verify(&self.location, args),
             Action::Root(RootCmd::Report) => crate::report::run(args),
-            Action::Services(cmd) => crate::services::run(cmd, name, args),
-            Action::Cluster(cmd) => crate::cluster::run(cmd, name, args),
+            Action::Services(cmd) => crate::services::run(&self.location, cmd, name, args),
+            Action::Cluster(cmd) => crate::cluster::run(&self.location, cmd, name, args),
             Action::Template(cmd) => {
                 let mut form = self.form.take();
                 let verdict = match self.session_and_agents() {
@@ -304,14 +312,21 @@ impl Shell {
             Action::Cib(cmd) => self.cib(cmd, name, args),
             Action::Cibstatus(cmd) => {
                 let configuration = self.session.as_ref().map(Session::cib);
-                self.stage.run(cmd, name, args, configuration)
+                self.stage.run(&self.location, cmd, name, args, configuration)
             }
             Action::Configure(cmd) => configure::run(self, cmd, name, args),
-            Action::Corosync(cmd) => crate::corosync_level::run(cmd, name, args, self.interactive),
-            Action::History(cmd) => self.history.run(cmd, name, args),
-            Action::Maintenance(cmd) => {
-                crate::maintenance::run(cmd, name, args, &self.agents, self.options.force)
+            Action::Corosync(cmd) => {
+                crate::corosync_level::run(&self.location, cmd, name, args, self.interactive)
             }
+            Action::History(cmd) => self.history.run(&self.location, cmd, name, args),
+            Action::Maintenance(cmd) => crate::maintenance::run(
+                &self.location,
+                cmd,
+                name,
+                args,
+                &self.agents,
+                self.options.force,
+            ),
             Action::Node(cmd) => node::run(self, cmd, name, args),
             Action::Options(cmd) => crate::preferences::run(cmd, name, args),
             Action::Ra(cmd) => crate::ra_commands::run(&self.agents, cmd, name, args),
@@ -319,13 +334,16 @@ impl Shell {
             Action::Script(cmd) => {
                 let options = self.options;
                 let mut crm = |words: &[String]| {
-                    let mut shell = Shell::new(options, false);
+                    let mut shell = Shell::new(&self.location, options, false);
                     shell.words(words) == Verdict::Done && shell.leave() == Verdict::Done
                 };
                 let places = &self.scripts;
-                Studio { places, agents: &self.agents, crm: &mut crm }.run(cmd, name, args)
+                Studio { location: &self.location, places, agents: &self.agents, crm: &mut crm }
+                    .run(cmd, name, args)
             }
-            Action::Site(SiteCmd::Ticket) => crate::site::run(args, self.options.force),
+            Action::Site(SiteCmd::Ticket) => {
+                crate::site::run(&self.location, args, self.options.force)
+            }
         }
     }
 
@@ -333,7 +351,7 @@ impl Shell {
     /// pending on the live CIB move to the newly selected shadow, so that switching never changes
     /// the cluster.
     fn cib(&mut self, cmd: CibCmd, name: &str, args: &[String]) -> Verdict {
-        let before = source::shadow();
+        let before = self.location.shadow.clone();
         let is_ready = match before {
             Some(_) => self.finish(self.asks()),
             None => configure::catch_up(self),
@@ -342,16 +360,16 @@ impl Shell {
             return Verdict::Failed;
         }
         self.stage.forget();
-        let verdict = cib_level::run(cmd, name, args);
+        let verdict = cib_level::run(&mut self.location, cmd, name, args);
         if !self.has_pending_changes() {
             self.session = None;
             return verdict;
         }
-        let now = source::shadow();
+        let now = self.location.shadow.clone();
         if now == before {
             return verdict;
         }
-        let gone_along = match (live::read(), &mut self.session) {
+        let gone_along = match (live::read(&self.location), &mut self.session) {
             (Ok(document), Some(session)) => live::go_on(session, document),
             (Err(why), _) => Err(why),
             (Ok(_), None) => Ok(()),
@@ -363,7 +381,7 @@ impl Shell {
                 verdict
             }
             Err(why) => {
-                source::switch_to(before.as_deref());
+                self.location.shadow = before;
                 say::error(&why);
                 Verdict::Failed
             }

@@ -1,5 +1,6 @@
 //! Runs `crm_simulate` for `ptest`, `cibstatus` and `history`.
 
+use admin::source::CibLocation;
 use corosync_conf::scratch::Scratch;
 use xml::Element;
 
@@ -16,15 +17,25 @@ pub(crate) enum Depth {
 
 /// Runs the scheduler on a document. `words` are the command's options: `scores`, `utilization` and
 /// `v…`. `nograph` and `actions` are accepted and ignored, since no graph is displayed.
-pub(crate) fn document(cib: &Element, depth: Depth, words: &[String]) -> Result<bool, String> {
+pub(crate) fn document(
+    location: &CibLocation,
+    cib: &Element,
+    depth: Depth,
+    words: &[String],
+) -> Result<bool, String> {
     let text = cib.to_pretty();
     let file = Scratch::new(&std::env::temp_dir(), "crm-simulate", text.as_bytes())
         .map_err(|error| format!("cannot write a file for the scheduler: {error}"))?;
-    input(&file.path().to_string_lossy(), depth, words)
+    input(location, &file.path().to_string_lossy(), depth, words)
 }
 
 /// Like [`document`], for a CIB in a file.
-pub(crate) fn input(path: &str, depth: Depth, words: &[String]) -> Result<bool, String> {
+pub(crate) fn input(
+    location: &CibLocation,
+    path: &str,
+    depth: Depth,
+    words: &[String],
+) -> Result<bool, String> {
     let depth = if depth == Depth::Plan { "-R" } else { "-S" };
     let mut line = vec!["crm_simulate", "-x", path, depth];
     for word in words {
@@ -42,5 +53,5 @@ pub(crate) fn input(path: &str, depth: Depth, words: &[String]) -> Result<bool, 
             }
         }
     }
-    Ok(programs::page(&line) == 0)
+    Ok(programs::run_tool(location, &line) == 0)
 }

@@ -1,11 +1,13 @@
 //! The `site` level: manages the tickets of geo clusters. Source: `spec/crmsh-more.md` §4.7.
 
+use admin::source::CibLocation;
+
 use crate::programs;
 use crate::say;
 use crate::verdict::Verdict;
 
 /// `ticket ACTION TICKET`. Actions that could start resources at two sites require `force`.
-pub(crate) fn run(args: &[String], force: bool) -> Verdict {
+pub(crate) fn run(location: &CibLocation, args: &[String], force: bool) -> Verdict {
     let [deed, ticket] = args else { return crate::usage("site", "ticket") };
     let deed: &[&str] = match deed.as_str() {
         "grant" => &["-g"],
@@ -13,8 +15,8 @@ pub(crate) fn run(args: &[String], force: bool) -> Verdict {
         "standby" => &["-s"],
         "activate" => &["-a"],
         "delete" => &["-D", "granted"],
-        "show" => return show(ticket, "granted"),
-        "time" => return show(ticket, "last-granted"),
+        "show" => return show(location, ticket, "granted"),
+        "time" => return show(location, ticket, "last-granted"),
         _ => {
             say::error(
                 "site.ticket: Expected one of grant|revoke|delete|standby|activate|show|time",
@@ -27,11 +29,11 @@ pub(crate) fn run(args: &[String], force: bool) -> Verdict {
     if force {
         line.push("--force");
     }
-    Verdict::of(programs::page(&line) == 0)
+    Verdict::of(programs::run_tool(location, &line) == 0)
 }
 
-fn show(ticket: &str, attribute: &str) -> Verdict {
-    let cib = match crate::live::read() {
+fn show(location: &CibLocation, ticket: &str, attribute: &str) -> Verdict {
+    let cib = match crate::live::read(location) {
         Ok(cib) => cib,
         Err(why) => {
             say::error(&why);

@@ -4,7 +4,8 @@
 
 use std::sync::Arc;
 
-use admin::{shadow, source};
+use admin::shadow;
+use admin::source::CibLocation;
 use scheduler::simulate::{Injections, inject};
 use status::{View, clock};
 use xml::Element;
@@ -74,9 +75,10 @@ impl Scene {
     }
 
     /// Loads the status of the CIB in use.
-    fn in_use() -> Result<Scene, String> {
-        let origin = source::shadow().map_or("live".to_owned(), |name| format!("shadow:{name}"));
-        Ok(Scene::new(live::read()?, &origin))
+    fn in_use(location: &CibLocation) -> Result<Scene, String> {
+        let origin =
+            location.shadow.as_ref().map_or("live".to_owned(), |name| format!("shadow:{name}"));
+        Ok(Scene::new(live::read(location)?, &origin))
     }
 
     fn view(&self) -> View {
@@ -202,10 +204,10 @@ impl Stage {
         cib
     }
 
-    fn scene(&mut self) -> Result<&mut Scene, String> {
+    fn scene(&mut self, location: &CibLocation) -> Result<&mut Scene, String> {
         let scene = match self.scene.take() {
             Some(scene) => scene,
-            None => Scene::in_use()?,
+            None => Scene::in_use(location)?,
         };
         Ok(self.scene.insert(scene))
     }
@@ -213,12 +215,13 @@ impl Stage {
     /// Runs a command. `configuration` is the edited CIB, if a session is open.
     pub fn run(
         &mut self,
+        location: &CibLocation,
         cmd: Cmd,
         name: &str,
         args: &[String],
         configuration: Option<&Element>,
     ) -> Verdict {
-        match self.command(cmd, args, configuration) {
+        match self.command(location, cmd, args, configuration) {
             Ok(Some(well)) => Verdict::of(well),
             Ok(None) => crate::usage("cibstatus", name),
             Err(why) => {
@@ -230,6 +233,7 @@ impl Stage {
 
     fn command(
         &mut self,
+        location: &CibLocation,
         cmd: Cmd,
         args: &[String],
         configuration: Option<&Element>,
@@ -237,37 +241,42 @@ impl Stage {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
         match (cmd, &words[..]) {
             (Cmd::Load, ["live"]) => {
-                self.scene = Some(Scene::in_use()?);
+                self.scene = Some(Scene::in_use(location)?);
             }
             (Cmd::Load, [from]) => {
                 let document = match from.strip_prefix("shadow:") {
-                    Some(name) => shadow::read(name).map_err(|error| error.to_string())?,
+                    Some(name) => {
+                        shadow::read(location, name).map_err(|error| error.to_string())?
+                    }
                     None => cib_level::read_input(from.as_ref())?,
                 };
                 self.scene = Some(Scene::new(document, from));
             }
             (Cmd::Origin, []) => {
-                let scene = self.scene()?;
+                let scene = self.scene(location)?;
                 let modified = if scene.changes.is_empty() { "" } else { " (modified)" };
                 say::out(&format!("{}{modified}\n", scene.origin));
             }
             (Cmd::Show, []) => {
-                let scene = self.scene()?;
+                let scene = self.scene(location)?;
                 let status = scene.cib.child("status").map_or_else(String::new, Element::to_pretty);
                 say::out(&status);
             }
             (Cmd::Show, ["changed"]) => {
-                self.scene()?.changes.iter().for_each(|line| say::out(&format!("{line}\n")));
+                self.scene(location)?
+                    .changes
+                    .iter()
+                    .for_each(|line| say::out(&format!("{line}\n")));
             }
-            (Cmd::Save, [] | [_]) => self.save(words.first().copied())?,
-            (Cmd::Node, [node, state]) => self.scene()?.node(node, state)?,
-            (Cmd::Op, [_, _, _, ..]) => self.scene()?.operation(&words)?,
+            (Cmd::Save, [] | [_]) => self.save(location, words.first().copied())?,
+            (Cmd::Node, [node, state]) => self.scene(location)?.node(node, state)?,
+            (Cmd::Op, [_, _, _, ..]) => self.scene(location)?.operation(&words)?,
             (Cmd::Quorum, [value]) => {
                 let has = scheduler::text::parse_bool(value)
                     .ok_or_else(|| format!("expected true or false, found `{value}`"))?;
                 let quorum = Some(has.to_string().into());
                 let what = Injections { quorum, ..Injections::default() };
-                self.scene()?.inject(&what, format!("quorum: {has}"));
+                self.scene(location)?.inject(&what, format!("quorum: {has}"));
             }
             (Cmd::Ticket, [ticket, deed]) => {
                 let list = vec![(*ticket).into()];
@@ -282,13 +291,13 @@ impl Stage {
                         ));
                     }
                 };
-                self.scene()?.inject(&what, format!("{ticket} {deed}"));
+                self.scene(location)?.inject(&what, format!("{ticket} {deed}"));
             }
             (Cmd::Run | Cmd::Simulate, _) => {
-                let own = Element::clone(&self.scene()?.cib);
+                let own = Element::clone(&self.scene(location)?.cib);
                 let cib = self.with(configuration.unwrap_or(&own));
                 let depth = if cmd == Cmd::Run { Depth::Plan } else { Depth::Execution };
-                return simulate::document(&cib, depth, args).map(Some);
+                return simulate::document(location, &cib, depth, args).map(Some);
             }
             (
                 Cmd::Load
@@ -306,15 +315,15 @@ impl Stage {
     }
 
     /// Saves the simulated status to a file or shadow CIB.
-    fn save(&mut self, to: Option<&str>) -> Result<(), String> {
-        let scene = self.scene()?;
+    fn save(&mut self, location: &CibLocation, to: Option<&str>) -> Result<(), String> {
+        let scene = self.scene(location)?;
         if scene.changes.is_empty() {
             say::info("apparently you didn't modify status");
             return Ok(());
         }
         let to = to.unwrap_or(&scene.origin);
         match to.strip_prefix("shadow:") {
-            Some(name) => cib_level::keep(name, &scene.cib),
+            Some(name) => cib_level::keep(location, name, &scene.cib),
             None if to == "live" => {
                 Err("the cluster's own state cannot be made up: name a file, or shadow:NAME".into())
             }

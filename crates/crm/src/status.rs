@@ -1,6 +1,7 @@
 //! The root level's own commands: `status` and `verify`.
 
-use admin::{log, look};
+use admin::source::CibLocation;
+use admin::{log, query};
 use status::html::{self, Page};
 use status::{OneLine, Sections, Show, document, text};
 
@@ -62,7 +63,7 @@ fn full(show: &mut Show) {
     timing(show);
 }
 
-pub(crate) fn run(args: &[String]) -> Verdict {
+pub(crate) fn run(location: &CibLocation, args: &[String]) -> Verdict {
     let mut words = Vec::new();
     for arg in args {
         match STATUS.iter().find(|(word, _)| word.starts_with(arg.as_str())) {
@@ -88,16 +89,16 @@ pub(crate) fn run(args: &[String]) -> Verdict {
         }
     }
     log::start(words.iter().filter(|word| matches!(word, Word::Verbose)).count());
-    Verdict::of(print(form, &show))
+    Verdict::of(print(location, form, &show))
 }
 
 /// Prints the status as text. Returns `false` if the cluster is unreachable.
-pub(crate) fn print_text(show: &Show) -> bool {
-    print(Form::Text, show)
+pub(crate) fn print_text(location: &CibLocation, show: &Show) -> bool {
+    print(location, Form::Text, show)
 }
 
-fn print(form: Form, show: &Show) -> bool {
-    let view = look::look("crm_mon");
+fn print(location: &CibLocation, form: Form, show: &Show) -> bool {
+    let view = query::cluster_state(location, "crm_mon");
     if form == Form::OneLine {
         let line = view.map_or_else(|rc| OneLine::unreachable(&rc), |view| view.one_line());
         say::page(&format!("{line}\n"));
@@ -111,7 +112,7 @@ fn print(form: Form, show: &Show) -> bool {
                 let request = "crm_mon -1 -r --as-xml --output-as=xml";
                 say::out(&document::result(request, &[], rc.exit(), &[why]));
             } else {
-                log::complain(&why);
+                log::print_error(&why);
             }
             return false;
         }
@@ -125,12 +126,12 @@ fn print(form: Form, show: &Show) -> bool {
     true
 }
 
-pub(crate) fn verify(args: &[String]) -> Verdict {
-    let verified = programs::page(&["crm_verify", "-LVVV"]);
+pub(crate) fn verify(location: &CibLocation, args: &[String]) -> Verdict {
+    let verified = programs::run_tool(location, &["crm_verify", "-LVVV"]);
     let mut simulate = vec!["crm_simulate", "-L", "-S"];
     if args.iter().any(|arg| arg == "scores") {
         simulate.push("-s");
     }
-    let simulated = programs::page(&simulate);
+    let simulated = programs::run_tool(location, &simulate);
     Verdict::of(verified == 0 && simulated == 0)
 }

@@ -90,11 +90,11 @@ fn main() {
     let name = name_of(&args[0]);
     match applets.iter().find(|applet| applet.name == name) {
         Some(applet) => {
-            crm::know(&applets);
+            crm::know(&applets, tools::cib_command);
             let is_trial = args.get(1).is_some_and(|arg| arg == tools::plan::OPTION);
             let status = if is_trial {
                 args.remove(1);
-                tools::plan::run(applet, &args)
+                tools::plan::run(applet.name, &args, crm::run)
             } else {
                 (applet.run)(&args)
             };

@@ -4,6 +4,7 @@
 use std::io::IsTerminal as _;
 use std::net::IpAddr;
 
+use admin::source::CibLocation;
 use cib::settings::{self, Values};
 use setup::booth::here::{self, Files};
 use setup::booth::{self, CONF, KEY, Members, Site};
@@ -33,7 +34,7 @@ const SEND: &str = "if ! [ -e /etc/booth/booth.conf ]; then \
                     if [ -e /etc/booth/authkey ]; then cat /etc/booth/authkey; fi";
 
 /// `geo_init`. The outer `Err` is a usage error.
-pub(super) fn init(wish: &Wish) -> Result<Result<(), String>, String> {
+pub(super) fn init(location: &CibLocation, wish: &Wish) -> Result<Result<(), String>, String> {
     no_words(wish)?;
     let sites = sites(wish)?;
     let arbitrator = wish.arbitrator.as_deref().map(booth::address).transpose();
@@ -46,16 +47,17 @@ pub(super) fn init(wish: &Wish) -> Result<Result<(), String>, String> {
     }
     let tickets = booth::tickets(wish.tickets.as_deref().unwrap_or(""));
     let tickets = tickets.map_err(|why| format!("-t: {why}"))?;
-    Ok(found(wish, &sites, arbitrator, &tickets))
+    Ok(found(location, wish, &sites, arbitrator, &tickets))
 }
 
 fn found(
+    location: &CibLocation,
     wish: &Wish,
     sites: &[Site],
     arbitrator: Option<IpAddr>,
     tickets: &[String],
 ) -> Result<(), String> {
-    let (mut shell, _) = look(sites)?;
+    let (mut shell, _) = look(location, sites)?;
     may_overwrite(wish, shell.edited())?;
     if let Some(weakness) = booth::weakness(sites, arbitrator) {
         say::warning(&weakness);
@@ -65,7 +67,7 @@ fn found(
     let files = Files { conf, key: Some(here::new_key()?) };
     say::info("Configure booth");
     here::with(&files, || configure(&mut shell, sites))?;
-    spread(&files);
+    spread(location, &files);
     let own = setup::create::own_address();
     let all = wish.clusters.as_deref().unwrap_or_default();
     say::info(&format!(
@@ -84,20 +86,25 @@ fn starts_with() {
 }
 
 /// `geo_join`. The outer `Err` is a usage error.
-pub(super) fn join(wish: &Wish) -> Result<Result<(), String>, String> {
+pub(super) fn join(location: &CibLocation, wish: &Wish) -> Result<Result<(), String>, String> {
     no_words(wish)?;
     let host = host(wish)?;
     let sites = sites(wish)?;
-    Ok(take_part(wish, host, &sites))
+    Ok(take_part(location, wish, host, &sites))
 }
 
-fn take_part(wish: &Wish, host: &str, sites: &[Site]) -> Result<(), String> {
-    let (mut shell, own) = look(sites)?;
+fn take_part(
+    location: &CibLocation,
+    wish: &Wish,
+    host: &str,
+    sites: &[Site],
+) -> Result<(), String> {
+    let (mut shell, own) = look(location, sites)?;
     may_overwrite(wish, shell.edited())?;
     let (files, members) = fetch(host)?;
     members.check_site(own).map_err(|why| format!("{host}: {why}"))?;
     here::with(&files, || configure(&mut shell, sites))?;
-    spread(&files);
+    spread(location, &files);
     say::info("Done");
     starts_with();
     Ok(())
@@ -138,13 +145,13 @@ fn host(wish: &Wish) -> Result<&str, String> {
 }
 
 /// Checks that booth is installed, and that the cluster is running and is one of `sites`.
-fn look(sites: &[Site]) -> Result<(Shell, &Site), String> {
+fn look<'a>(location: &CibLocation, sites: &'a [Site]) -> Result<(Shell, &'a Site), String> {
     here::check_installed()?;
-    let mut shell = Shell::new(Options::default(), false);
+    let mut shell = Shell::new(location, Options::default(), false);
     if !shell.agents.has(AGENT) {
         return Err(format!("there is no agent {AGENT}: install the package booth-pacemaker"));
     }
-    let cib = live::read()?;
+    let cib = live::read(location)?;
     let name = cluster_name(&cib);
     let own = own_site(sites, name.as_deref())?;
     if shell.session().is_none() {
@@ -250,8 +257,8 @@ fn definitions(sites: &[Site], ip: &str) -> String {
 }
 
 /// Copies the files to all other nodes, because booth may run on any of them.
-fn spread(files: &Files) {
-    let cluster = Nodes::new();
+fn spread(location: &CibLocation, files: &Files) {
+    let cluster = Nodes::new(location);
     let others = match cluster.named_or_others(&[]) {
         Ok(others) if others.is_empty() => return,
         Ok(others) => others,

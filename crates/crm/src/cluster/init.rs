@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use admin::source::CibLocation;
 use doctor::finding::{self, Level};
 use setup::create::{self, Draft};
 use setup::sbd;
@@ -41,7 +42,7 @@ fn stage(word: &str) -> Result<Stage, String> {
 }
 
 /// `init`. The outer `Err` is a usage error.
-pub(super) fn run(wish: &Wish) -> Result<Result<(), String>, String> {
+pub(super) fn run(location: &CibLocation, wish: &Wish) -> Result<Result<(), String>, String> {
     let stage = match &wish.words[..] {
         [] => None,
         [word] => Some(stage(word)?),
@@ -54,7 +55,7 @@ pub(super) fn run(wish: &Wish) -> Result<Result<(), String>, String> {
         return Err("-w goes with -s or -S".into());
     }
     Ok(match stage {
-        None => all(wish),
+        None => all(location, wish),
         Some(Stage::Idle) => {
             say::info("Nothing to do: machines join over TLS, with a code");
             Ok(())
@@ -62,14 +63,14 @@ pub(super) fn run(wish: &Wish) -> Result<Result<(), String>, String> {
         Some(Stage::Corosync) => {
             stopped("corosync").and_then(|()| draft(wish)).and_then(|draft| create::write(&draft))
         }
-        Some(Stage::Cluster) => {
-            stopped("cluster").and_then(|()| create::start()).and_then(|()| defaults(wish))
-        }
+        Some(Stage::Cluster) => stopped("cluster")
+            .and_then(|()| create::start())
+            .and_then(|()| defaults(location, wish)),
         Some(Stage::Admin) if !create::is_running() => {
             Err("Cluster is inactive - can't run admin stage".into())
         }
         Some(Stage::Admin) => match admin_ip(wish) {
-            Some(ip) => address(&ip),
+            Some(ip) => address(location, &ip),
             None => Err("the stage admin wants an address: -A IP".into()),
         },
     })
@@ -115,16 +116,16 @@ fn draft(wish: &Wish) -> Result<Draft, String> {
     create::draft(&wanted).map_err(|error| error.to_string())
 }
 
-fn all(wish: &Wish) -> Result<(), String> {
+fn all(location: &CibLocation, wish: &Wish) -> Result<(), String> {
     let draft = draft(wish)?;
     consider(&draft.conf, wish.yes)?;
     for (link, (ip, interface)) in draft.links.iter().enumerate() {
         say::info(&format!("Address for ring{link}: {ip} ({interface})"));
     }
     create::create(&with_sbd(draft, wish)?)?;
-    defaults(wish)?;
+    defaults(location, wish)?;
     if let Some(ip) = admin_ip(wish) {
-        address(&ip)?;
+        address(location, &ip)?;
     }
     for node in &wish.nodes {
         invite(node)?;
@@ -135,8 +136,8 @@ fn all(wish: &Wish) -> Result<(), String> {
 }
 
 /// Runs crm command lines, stopping at the first failure.
-fn configure(lines: &[&str], wait: bool) -> Result<(), String> {
-    let mut shell = Shell::new(Options { wait, ..Options::default() }, false);
+fn configure(location: &CibLocation, lines: &[&str], wait: bool) -> Result<(), String> {
+    let mut shell = Shell::new(location, Options { wait, ..Options::default() }, false);
     for line in lines {
         if shell.line(line) != Verdict::Done {
             return Err(format!("`crm {line}` is left to do"));
@@ -161,7 +162,7 @@ fn with_sbd(draft: Draft, wish: &Wish) -> Result<Draft, String> {
     Ok(Draft { sbd: Some(sbd::prepare(&wanted, &consents)?), ..draft })
 }
 
-fn defaults(wish: &Wish) -> Result<(), String> {
+fn defaults(location: &CibLocation, wish: &Wish) -> Result<(), String> {
     let devices = wish.sbd_devices.join(",");
     let device =
         format!("configure primitive stonith-sbd stonith:fence_sbd params devices={devices}");
@@ -186,7 +187,7 @@ fn defaults(wish: &Wish) -> Result<(), String> {
         "configure rsc_defaults rsc-options: migration-threshold=3 resource-stickiness=1",
         "configure op_defaults op-options: timeout=600",
     ]);
-    configure(&lines, false)
+    configure(location, &lines, false)
 }
 
 /// The address given with `-A`, or else entered at a prompt.
@@ -204,7 +205,7 @@ fn admin_ip(wish: &Wish) -> Option<String> {
     Some(line.trim().to_owned()).filter(|ip| !ip.is_empty())
 }
 
-fn address(ip: &str) -> Result<(), String> {
+fn address(location: &CibLocation, ip: &str) -> Result<(), String> {
     ip.parse::<std::net::IpAddr>()
         .map_err(|_| format!("expected an IP address that no machine has, found `{ip}`"))?;
     let mut ping = Command::new("ping");
@@ -216,7 +217,7 @@ fn address(ip: &str) -> Result<(), String> {
     let line = format!(
         "configure primitive admin-ip {agent} params ip={ip} op monitor interval=10 timeout=20"
     );
-    configure(&[&line], true)
+    configure(location, &[&line], true)
 }
 
 /// Makes another host join, over ssh.

@@ -3,6 +3,7 @@
 use std::io::IsTerminal as _;
 use std::process::Command;
 
+use admin::source::CibLocation;
 use setup::code::JoinCode;
 use setup::create;
 use setup::message::Role;
@@ -120,9 +121,9 @@ fn remove_one(node: &str, here: &str, wish: &Wish) -> Result<(), String> {
     setup::remove::take_out(node, wish.force).map(drop)
 }
 
-pub(super) fn rename(name: &str) -> Result<(), String> {
+pub(super) fn rename(location: &CibLocation, name: &str) -> Result<(), String> {
     setup::rename::rename(name)?;
-    let mut shell = Shell::new(Options::default(), false);
+    let mut shell = Shell::new(location, Options::default(), false);
     if shell.line(&format!("configure property cluster-name={name}")) != Verdict::Done {
         return Err(format!("`crm configure property cluster-name={name}` is left to do"));
     }

@@ -1,7 +1,7 @@
 //! Filters log lines for the `history` commands.
 
-use admin::history::kept::Line;
 use admin::history::lines::{self, Event};
+use admin::history::records::Line;
 use base::log::Priority;
 use regex_lite::Regex;
 

@@ -4,9 +4,9 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use admin::history::kept::{Clock, Node, Span};
 use admin::history::peers;
-use admin::source;
+use admin::history::records::{Clock, Node, Span};
+use admin::source::CibLocation;
 use xml::Element;
 
 use crate::live;
@@ -53,8 +53,14 @@ pub(super) struct Others {
 }
 
 /// The other members' history for `span`. Warns about unresponsive nodes, even on a cache hit.
-pub(super) fn nodes(here: &str, wanted: &[String], span: Span, clock: &Clock) -> Others {
-    let others: Vec<String> = members()
+pub(super) fn nodes(
+    location: &CibLocation,
+    here: &str,
+    wanted: &[String],
+    span: Span,
+    clock: &Clock,
+) -> Others {
+    let others: Vec<String> = members(location)
         .into_iter()
         .filter(|name| name != here && (wanted.is_empty() || wanted.contains(name)))
         .collect();
@@ -81,8 +87,10 @@ pub(super) fn nodes(here: &str, wanted: &[String], span: Span, clock: &Clock) ->
 }
 
 /// The online cluster nodes. Empty when working on a CIB file or a shadow CIB.
-fn members() -> Vec<String> {
-    let Some(cib) = live::read().ok().filter(|_| source::is_here()) else { return Vec::new() };
+fn members(location: &CibLocation) -> Vec<String> {
+    let Some(cib) = live::read(location).ok().filter(|_| location.is_local()) else {
+        return Vec::new();
+    };
     let states = cib.child("status").into_iter().flat_map(|all| all.children_named("node_state"));
     let is_there = |state: &&Element| {
         state.get("crmd").is_some_and(|word| !matches!(word, "offline" | "0"))

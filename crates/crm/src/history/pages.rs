@@ -1,7 +1,7 @@
 //! The `history` commands that show transitions and their scheduler inputs.
 
-use admin::history::kept::{Line, Span, number_of};
 use admin::history::lines::Counts;
+use admin::history::records::{Line, Span, number_of};
 use admin::history::transitions::Transition;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -41,9 +41,13 @@ pub(super) fn show(
         (Cmd::Peinputs, words) => inputs(record, words)?,
         (Cmd::Latest, []) => {
             // Wait for a transition in progress, since that is the latest one.
-            if source == "live" && live::is_live() {
-                admin::settle::settle("crm_resource", admin::settle::USUAL)
-                    .map_err(|trouble| trouble.report())?;
+            if source == "live" && live::is_live(&record.location) {
+                admin::wait_idle::wait(
+                    &record.location,
+                    "crm_resource",
+                    admin::wait_idle::DEFAULT_TIMEOUT,
+                )
+                .map_err(|trouble| trouble.report())?;
             }
             return transition(record, &[], shown).map(Some);
         }
@@ -58,12 +62,12 @@ pub(super) fn show(
         (Cmd::Transition, ["showdot", word]) => {
             let file = record.file(record.transition(word)?)?.to_string_lossy();
             let words = ["crm_simulate", "-Q", "-x", &file, "-S", "-D", "/dev/stdout"];
-            return Ok(Some(programs::page(&words) == 0));
+            return Ok(Some(programs::run_tool(&record.location, &words) == 0));
         }
         (Cmd::Transition, ["save", word, more @ ..]) if more.len() < 2 => {
             let of = record.transition(word)?;
             let name = more.first().copied().unwrap_or(&of.name);
-            cib_level::keep(name, &record.input(of)?)?;
+            cib_level::keep(&record.location, name, &record.input(of)?)?;
             format!("transition {} saved to shadow {name}\n", of.title())
         }
         (Cmd::Transition, words) => return transition(record, words, shown).map(Some),
@@ -208,7 +212,9 @@ fn transition(record: &Record, words: &[&str], shown: Shown<'_>) -> Result<bool,
     let of = record.transition(word)?;
     let options: Vec<String> = options.iter().map(|word| (*word).to_owned()).collect();
     let well = match &of.file {
-        Some(file) => simulate::input(&file.to_string_lossy(), Depth::Plan, &options)?,
+        Some(file) => {
+            simulate::input(&record.location, &file.to_string_lossy(), Depth::Plan, &options)?
+        }
         None => {
             say::warning(&format!("the input of {} is not kept any more", of.title()));
             true
@@ -249,7 +255,7 @@ fn lines(record: &Record, of: &Transition, shown: Shown<'_>) -> String {
 /// The scheduler input that `word` names, or the current CIB for `live`.
 fn document(record: &Record, word: &str) -> Result<Element, String> {
     if word == "live" {
-        return live::read();
+        return live::read(&record.location);
     }
     record.input(record.transition(word)?)
 }

@@ -107,7 +107,7 @@ impl History {
                 let mut words = vec!["crm_report", "-f", &from, "--dest", name];
                 let to = self.to.map(time);
                 to.iter().for_each(|to| words.extend(["-t", to]));
-                if programs::page(&words) != 0 {
+                if programs::run_applet(&words) != 0 {
                     return Err("no report was made".into());
                 }
             }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use admin::source::CibLocation;
 use corosync_conf::scratch::Scratch;
 
 use super::fill::{self, Filled, Planned};
@@ -20,6 +21,7 @@ const INSTALL: &str = "if command -v zypper >/dev/null; then zypper -n install $
 /// Runs the actions in order, stopping at the first failure. Calls `progress` with the title and
 /// output of each successful action. If any action is unsupported, none is run.
 pub fn all(
+    location: &CibLocation,
     filled: &Filled,
     folder: Option<&Path>,
     crm: &mut dyn FnMut(&[String]) -> bool,
@@ -35,19 +37,20 @@ pub fn all(
             }
             Deed::Call(_) | Deed::Install(_) | Deed::Service(_) | Deed::Copy { .. } => true,
         };
-        if on_nodes && !live::is_live() {
+        if on_nodes && !live::is_live(location) {
             return Err(format!("{}: this is done on nodes, not in a copy", action.title));
         }
     }
     for action in &filled.actions {
-        let said =
-            one(action, filled, folder, crm).map_err(|why| format!("{}: {why}", action.title))?;
+        let said = one(location, action, filled, folder, crm)
+            .map_err(|why| format!("{}: {why}", action.title))?;
         told(&action.title, &said);
     }
     Ok(())
 }
 
 fn one(
+    location: &CibLocation,
     action: &Planned,
     filled: &Filled,
     folder: Option<&Path>,
@@ -70,16 +73,21 @@ fn one(
             let words = crate::words::split(line).map_err(|error| error.to_string())?;
             if crm(&words) { Ok(String::new()) } else { Err(format!("`crm {line}` failed")) }
         }
-        Deed::Call(text) => on_nodes(action, text, None),
+        Deed::Call(text) => on_nodes(location, action, text, None),
         Deed::Install(names) => {
             let names: Vec<String> = names.split_whitespace().map(quoted).collect();
-            on_nodes(action, &format!("set -- {}; p=\"$*\"; {INSTALL}", names.join(" ")), None)
+            on_nodes(
+                location,
+                action,
+                &format!("set -- {}; p=\"$*\"; {INSTALL}", names.join(" ")),
+                None,
+            )
         }
         Deed::Service(all) => {
             let lines = all
                 .iter()
                 .map(|(name, verb)| format!("systemctl {} {}", quoted(verb), quoted(name)));
-            on_nodes(action, &lines.collect::<Vec<_>>().join(" && "), None)
+            on_nodes(location, action, &lines.collect::<Vec<_>>().join(" && "), None)
         }
         Deed::Copy { from, to, template } => {
             let folder = folder.ok_or("the script has no folder")?;
@@ -94,7 +102,7 @@ fn one(
                 })?;
                 content = fill::fill_file(text, &filled.values).into_bytes();
             }
-            on_nodes(action, &format!("cat > {}", quoted(to)), Some(&content))
+            on_nodes(location, action, &format!("cat > {}", quoted(to)), Some(&content))
         }
         Deed::Agent { .. } | Deed::Program(_) => Ok(String::new()),
     }
@@ -113,8 +121,13 @@ fn continued(text: &str) -> String {
 }
 
 /// Runs a shell command on the action's nodes (default: all) and returns their output.
-fn on_nodes(action: &Planned, line: &str, input: Option<&[u8]>) -> Result<String, String> {
-    let cluster = Nodes::new();
+fn on_nodes(
+    location: &CibLocation,
+    action: &Planned,
+    line: &str,
+    input: Option<&[u8]>,
+) -> Result<String, String> {
+    let cluster = Nodes::new(location);
     let named = action.nodes.as_deref().unwrap_or("");
     let named: Vec<String> = match named {
         "all" => Vec::new(),
@@ -163,7 +176,8 @@ mod tests {
         let mut filled = Filled::default();
         filled.values.insert("port".into(), "80".into());
         let mut crm = |_: &[String]| false;
-        let mut done = |deed| one(&here(deed), &filled, Some(&dir), &mut crm);
+        let mut done =
+            |deed| one(&CibLocation::local(), &here(deed), &filled, Some(&dir), &mut crm);
         let to = dir.join("it's here").to_string_lossy().into_owned();
         let copy = Deed::Copy { from: "web.conf".into(), to: to.clone(), template: true };
         assert_eq!(done(copy).unwrap(), "");

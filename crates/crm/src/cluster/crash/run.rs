@@ -4,7 +4,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use admin::look::look;
+use admin::query::cluster_state;
+use admin::source::CibLocation;
 use base::paths::CRASH_TEST;
 use cib::settings::{self, Values};
 use jiff::Zoned;
@@ -23,7 +24,10 @@ use crate::say;
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// Runs a test. The outer `Err` is a usage error.
-pub(in crate::cluster) fn run(wish: &Wish) -> Result<Result<(), String>, String> {
+pub(in crate::cluster) fn run(
+    location: &CibLocation,
+    wish: &Wish,
+) -> Result<Result<(), String>, String> {
     if let Some(word) = wish.words.first() {
         return Err(format!("unrecognized arguments: {word}"));
     }
@@ -36,14 +40,14 @@ pub(in crate::cluster) fn run(wish: &Wish) -> Result<Result<(), String>, String>
     if wish.again_and_again && !matches!(blow, Blow::Kill(_)) {
         return Err("-l goes with --kill-sbd, --kill-corosync or --kill-pacemakerd".into());
     }
-    Ok(test(blow, wish))
+    Ok(test(location, blow, wish))
 }
 
-fn test(blow: &Blow, wish: &Wish) -> Result<(), String> {
-    if !live::is_live() {
+fn test(location: &CibLocation, blow: &Blow, wish: &Wish) -> Result<(), String> {
+    if !live::is_live(location) {
         return Err("expected a running cluster, found a CIB in a file or a shadow copy".into());
     }
-    let cluster = cluster()?;
+    let cluster = cluster(location)?;
     let process = if let Blow::Kill(daemon) = blow { process_of(*daemon) } else { None };
     check(blow, &cluster, process)?;
     let wall = if *blow == Blow::Split { Some(Wall::plan()?) } else { None };
@@ -64,7 +68,7 @@ fn test(blow: &Blow, wish: &Wish) -> Result<(), String> {
         Blow::Split => {
             let wall = wall.map(Wall::raise).transpose()?;
             story.tell("Blocking the ring's ports on this node");
-            let ended = watch(Watch::new(blow, false, &cluster, None), None, &mut story);
+            let ended = watch(location, Watch::new(blow, false, &cluster, None), None, &mut story);
             drop(wall);
             story.tell("The ring's ports are open again");
             ended
@@ -79,7 +83,7 @@ fn test(blow: &Blow, wish: &Wish) -> Result<(), String> {
             ));
             story.tell(&format!("Trying to run \"systemctl {}\"", kill_words(*daemon).join(" ")));
             kill(*daemon)?;
-            watch(watched, Some(*daemon), &mut story)
+            watch(location, watched, Some(*daemon), &mut story)
         }
     };
     match ended {
@@ -131,9 +135,9 @@ fn time() -> String {
     Zoned::now().strftime("%Y/%m/%d %H:%M:%S").to_string()
 }
 
-fn cluster() -> Result<Cluster, String> {
-    let view =
-        look("crm").map_err(|rc| format!("Cluster not running: {rc} (`crm cluster start`)"))?;
+fn cluster(location: &CibLocation) -> Result<Cluster, String> {
+    let view = cluster_state(location, "crm")
+        .map_err(|rc| format!("Cluster not running: {rc} (`crm cluster start`)"))?;
     let nodes = view.sched.nodes.iter().map(|node| node.name.to_string());
     let values = Values::of(&view.cib, |_| true);
     Ok(Cluster {
@@ -168,11 +172,16 @@ fn kill(daemon: Daemon) -> Result<(), String> {
 }
 
 /// Polls the cluster until the test ends.
-fn watch(mut watch: Watch, daemon: Option<Daemon>, story: &mut Story) -> Result<String, String> {
+fn watch(
+    location: &CibLocation,
+    mut watch: Watch,
+    daemon: Option<Daemon>,
+    story: &mut Story,
+) -> Result<String, String> {
     let (begun, since) = (Instant::now(), now());
     let here = crate::local_node();
     loop {
-        let view = look("crm").ok();
+        let view = cluster_state(location, "crm").ok();
         let sight = Sight {
             process: daemon.and_then(process_of),
             is_online: view.as_ref().is_some_and(|view| view.takes_part(&here)),
@@ -210,7 +219,8 @@ fn fence(
     story.tell(&format!("Waiting {limit}s for node \"{node}\" {}...", cluster.action));
     let deed = if cluster.action == "off" { "--fence" } else { "--reboot" };
     let begun = Instant::now();
-    let status = programs::page(&["stonith_admin", deed, node, "--timeout", &limit.to_string()]);
+    let status =
+        programs::run_applet(&["stonith_admin", deed, node, "--timeout", &limit.to_string()]);
     let took = super::seconds(begun.elapsed());
     Ok(if status == 0 {
         Ok(format!("Node \"{node}\" was fenced after {took}"))
