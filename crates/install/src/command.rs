@@ -5,39 +5,40 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use base::CrmExit;
+use base::options::{self, Opt, flag, value};
 
-use crate::contents::{Entry, What};
+use crate::contents::{Content, Entry};
+use crate::files::{self, below, with_path};
 use crate::machine::Machine;
-use crate::place::{self, at, below};
 use crate::prefix::Prefix;
 
 const INSTALL: &str = "\
 Usage: quorate install [--root DIR] [--prefix PREFIX] [--enable SERVICE... [--now]]
 
-Puts this executable, its commands, units, agents, schemas, manual pages and completions onto this
-machine, and makes the user, the group and the folders that a cluster needs. Settings in /etc that
-are there stay as they are. To run it again is harmless; a newer executable updates what is there.
+Installs this executable with its commands, units, agents, schemas, manual pages and completions,
+and creates the user, the group and the folders that a cluster needs. Existing settings in /etc are
+kept. It is safe to run again; a newer executable updates the installation.
 
-  --prefix PREFIX      where programs go: /usr (as packages do), /usr/local, /opt/quorate, ...
-  --root DIR           the system whose root is DIR; a folder that is none gets the files alone
-  --enable SERVICE...  start these with the machine: corosync pacemaker corosync-notifyd
-  --now                start them at once, too
-  --no-files           only what is missing of user, group, folders, keys and settings: for packages,
-                       which bring the files
+  --prefix PREFIX      where to install: /usr (default), /usr/local, /opt/quorate, ...
+  --root DIR           install under DIR; if DIR has no etc/passwd, only the files are written
+  --enable SERVICE...  start these services at boot: corosync pacemaker corosync-notifyd
+  --now                with --enable: also start them now
+  --no-files           only create the missing user, group, folders, keys and settings (for
+                       packages, which contain the files)
 
-`quorate uninstall` takes it away again.
+To remove the installation, run `quorate uninstall`.
 ";
 
 const UNINSTALL: &str = "\
 Usage: quorate uninstall [--root DIR] [--prefix PREFIX]
 
-Removes what `quorate install` put onto this machine. Settings in /etc, the configuration of the
-cluster, logs, and the user hacluster stay.
+Removes the files that `quorate install` wrote. Settings in /etc, the cluster configuration, logs
+and the user hacluster are kept.
 ";
 
 /// What was asked for.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Asked {
+struct Args {
     root: PathBuf,
     prefix: Option<Prefix>,
     enable: Vec<String>,
@@ -46,60 +47,65 @@ struct Asked {
     help: bool,
 }
 
-fn read(args: &[String]) -> Result<Asked, String> {
-    let mut asked = Asked { root: "/".into(), ..Asked::default() };
-    let mut words = args.iter().map(String::as_str).peekable();
-    while let Some(word) = words.next() {
-        let (option, mut value) = match word.split_once('=') {
-            Some((option, value)) if option.starts_with("--") => (option, Some(value)),
-            _ => (word, None),
-        };
-        let mut value_of = |what: &str| {
-            value.take().or_else(|| words.next()).ok_or(format!("{option} wants {what}"))
-        };
-        match option {
-            "--root" => {
-                let root = value_of("the folder that holds the system")?;
-                if !root.is_empty() {
-                    asked.root = root.into();
-                }
-            }
-            "--prefix" => asked.prefix = Some(Prefix::parse(value_of("a path, such as /usr")?)?),
-            "--enable" => {
-                asked.enable.push(value_of("a service, such as corosync")?.to_owned());
-                while let Some(more) = words.next_if(|word| !word.starts_with('-')) {
-                    asked.enable.push(more.to_owned());
-                }
-            }
-            "--now" => asked.now = true,
-            "--no-files" => asked.no_files = true,
-            "--help" | "-h" => asked.help = true,
-            other => return Err(format!("`{other}` is not expected here")),
+/// The help text describes these, so the rows have no help of their own.
+const OPTIONS: &[Opt] = &[
+    value("root", ' ', "DIR", "", ""),
+    value("prefix", ' ', "PREFIX", "", ""),
+    value("enable", ' ', "SERVICE", "", ""),
+    flag("now", ' ', "", ""),
+    flag("no-files", ' ', "", ""),
+    flag("help", 'h', "", ""),
+];
+
+/// Rewrites `--enable A B` as `--enable A --enable B`: the parser takes one value per option.
+fn expand_service_lists(argv: &[String]) -> Vec<&str> {
+    let mut words = Vec::new();
+    let mut in_list = false;
+    for word in argv {
+        if word.starts_with('-') {
+            in_list = word.starts_with("--enable");
+        } else if in_list && words.last() != Some(&"--enable") {
+            words.push("--enable");
         }
-        if value.is_some() {
-            return Err(format!("{option} takes no value"));
-        }
+        words.push(word.as_str());
     }
-    if asked.now && asked.enable.is_empty() {
-        return Err("--now goes with --enable SERVICE".into());
+    words
+}
+
+fn parse(argv: &[String]) -> Result<Args, String> {
+    let parsed =
+        options::parse(OPTIONS, &expand_service_lists(argv)).map_err(|error| error.to_string())?;
+    if let Some(word) = parsed.rest.first() {
+        return Err(format!("unexpected argument `{word}`"));
     }
-    Ok(asked)
+    let args = Args {
+        root: parsed.values("root").filter(|root| !root.is_empty()).last().unwrap_or("/").into(),
+        prefix: parsed.values("prefix").map(Prefix::parse).collect::<Result<Vec<_>, _>>()?.pop(),
+        enable: parsed.values("enable").map(str::to_owned).collect(),
+        now: parsed.has("now"),
+        no_files: parsed.has("no-files"),
+        help: parsed.has("help"),
+    };
+    if args.now && args.enable.is_empty() {
+        return Err("--now requires --enable SERVICE".into());
+    }
+    Ok(args)
 }
 
 /// Reads the words and does it; a refusal is told with its reason.
-fn run(args: &[String], name: &str, usage: &str, work: fn(&Asked) -> io::Result<()>) -> i32 {
-    let asked = match read(&args[1..]) {
-        Ok(asked) if asked.help => {
+fn run(argv: &[String], name: &str, usage: &str, work: fn(&Args) -> io::Result<()>) -> i32 {
+    let args = match parse(&argv[1..]) {
+        Ok(args) if args.help => {
             print!("{usage}");
             return CrmExit::Ok.code();
         }
-        Ok(asked) => asked,
+        Ok(args) => args,
         Err(problem) => {
             eprintln!("quorate {name}: {problem}\n\n{usage}");
             return CrmExit::Usage.code();
         }
     };
-    match work(&asked) {
+    match work(&args) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
             eprintln!("quorate {name}: {error}");
@@ -112,74 +118,74 @@ fn run(args: &[String], name: &str, usage: &str, work: fn(&Asked) -> io::Result<
 }
 
 /// `quorate install`.
-pub(crate) fn install(args: &[String]) -> i32 {
-    run(args, "install", INSTALL, do_install)
+pub(crate) fn install(argv: &[String]) -> i32 {
+    run(argv, "install", INSTALL, do_install)
 }
 
 /// `quorate uninstall`.
-pub(crate) fn uninstall(args: &[String]) -> i32 {
-    run(args, "uninstall", UNINSTALL, do_uninstall)
+pub(crate) fn uninstall(argv: &[String]) -> i32 {
+    run(argv, "uninstall", UNINSTALL, do_uninstall)
 }
 
-fn do_install(asked: &Asked) -> io::Result<()> {
-    fs::create_dir_all(&asked.root).map_err(at(&asked.root))?;
-    let root = asked.root.canonicalize().map_err(at(&asked.root))?;
-    let prefix = asked.prefix.clone().unwrap_or_default();
-    let entries = crate::everything(&prefix);
+fn do_install(args: &Args) -> io::Result<()> {
+    fs::create_dir_all(&args.root).map_err(with_path(&args.root))?;
+    let root = args.root.canonicalize().map_err(with_path(&args.root))?;
+    let prefix = args.prefix.clone().unwrap_or_default();
+    let entries = crate::all_entries(&prefix);
     let machine = Machine::at(&root);
     let services = services(&entries);
-    if let Some(unknown) = asked.enable.iter().find(|name| !services.contains(&unit_of(name))) {
+    if let Some(unknown) = args.enable.iter().find(|name| !services.contains(&unit_of(name))) {
         return Err(io::Error::other(format!(
-            "there is no service `{unknown}` to enable; there are: {}",
+            "cannot enable unknown service `{unknown}`; available: {}",
             services.join(", ")
         )));
     }
     if let Some(machine) = &machine {
-        may_change(machine)?;
-        if let Some(closed) = machine.closed_folder(&prefix.program()) {
+        require_root(machine)?;
+        if let Some(inaccessible) = machine.inaccessible_folder(&prefix.program()) {
             return Err(io::Error::other(format!(
-                "{prefix} cannot be the prefix: the cluster's daemons run as a user of their own, \
-                 who may not enter {}",
-                closed.display(),
+                "invalid prefix {prefix}: the daemons run as user `hacluster`, which has no \
+                 access to {}",
+                inaccessible.display(),
                 prefix = prefix.as_str(),
             )));
         }
     }
     // Daemons that run go on with what they have: a node that could not come back stays as it is.
-    if !asked.no_files && machine.as_ref().is_some_and(Machine::is_running) {
+    if !args.no_files && machine.as_ref().is_some_and(Machine::is_running) {
         match crate::can_join() {
             Ok(None) => {}
             Ok(Some(text)) => println!("{text}"),
-            Err(why) => return Err(io::Error::other(format!("{why}. Nothing was replaced"))),
+            Err(reason) => return Err(io::Error::other(format!("{reason}. Nothing was replaced"))),
         }
     }
-    if !asked.no_files {
+    if !args.no_files {
         put_files(&root, &prefix, &entries, machine.as_ref())?;
     }
     let Some(machine) = machine else {
         println!(
-            "{} is no system's root (it has no /etc/passwd): users, folders and services are left \
-             to the machine that gets these files.",
+            "{} is not a system root (it has no /etc/passwd): users, folders and services must be \
+             set up on the target host.",
             root.display()
         );
         return Ok(());
     };
-    let mut made = machine.prepare(&entries)?;
-    if asked.no_files {
-        made.extend(paths(&place::settings(&root, &entries)?.changed));
+    let mut created = machine.prepare(&entries)?;
+    if args.no_files {
+        created.extend(paths(&files::settings(&root, &entries)?.changed));
     }
-    say("made", &made);
-    if machine.has_systemd() && !asked.no_files {
+    print_list("made", &created);
+    if machine.has_systemd() && !args.no_files {
         machine.systemctl(&["daemon-reload"])?;
     }
-    if !asked.enable.is_empty() {
+    if !args.enable.is_empty() {
         let mut words = vec!["enable"];
-        if asked.now && machine.is_running() {
+        if args.now && machine.is_running() {
             words.push("--now");
         }
-        words.extend(asked.enable.iter().map(String::as_str));
+        words.extend(args.enable.iter().map(String::as_str));
         machine.systemctl(&words)?;
-        say(if asked.now { "enabled and started" } else { "enabled" }, &asked.enable);
+        print_list(if args.now { "enabled and started" } else { "enabled" }, &args.enable);
     }
     Ok(())
 }
@@ -192,12 +198,12 @@ fn put_files(
 ) -> io::Result<()> {
     let mut replaced = Vec::new();
     if let Some(machine) = machine {
-        is_no_package(machine, root, prefix, "update it with the package manager")?;
-        replaced = place::in_the_way(root, prefix, entries)?;
+        reject_if_packaged(machine, root, prefix, "update it with the package manager")?;
+        replaced = files::conflicting_files(root, prefix, entries)?;
     }
     let owners = machine.map(|machine| machine.owners(&replaced)).unwrap_or_default();
     let running = machine.map(|m| m.running(&["corosync", "pacemaker"])).unwrap_or_default();
-    let done = place::put(root, prefix, entries, Path::new("/proc/self/exe"))?;
+    let done = files::put(root, prefix, entries, Path::new("/proc/self/exe"))?;
     println!(
         "Quorate {} is in {}: {} files written, {} were as they should be.",
         env!("CARGO_PKG_VERSION"),
@@ -205,19 +211,20 @@ fn put_files(
         done.changed.len(),
         done.unchanged
     );
-    say("kept your settings", &paths(&done.settings));
-    say("kept files of others, which serve as well", &paths(&done.foreign));
-    if prefix.is_usual() && !owners.is_empty() {
+    print_list("kept your settings", &paths(&done.settings));
+    print_list("kept files installed by other software", &paths(&done.foreign));
+    if prefix.is_default() && !owners.is_empty() {
         let names: Vec<String> = owners.into_iter().collect();
         println!(
-            "Files of the packages {} were replaced: their next update or removal takes ours away. \
-             Quorate's own packages replace them for good (`make deb`, `make rpm`).",
+            "Files of the packages {} were replaced. Updating or removing those packages will \
+             break this installation. To avoid that, install Quorate's own packages (`make deb`, \
+             `make rpm`).",
             names.join(", ")
         );
     }
     if !running.is_empty() && done.changed.contains(&prefix.program()) {
         println!(
-            "{} run the version before until: systemctl restart {}",
+            "Still running the previous version: {}. To switch: systemctl restart {}",
             running.join(" and "),
             running.join(" ")
         );
@@ -225,30 +232,31 @@ fn put_files(
     Ok(())
 }
 
-fn do_uninstall(asked: &Asked) -> io::Result<()> {
-    let root = asked.root.canonicalize().map_err(at(&asked.root))?;
-    let prefix = match &asked.prefix {
+fn do_uninstall(args: &Args) -> io::Result<()> {
+    let root = args.root.canonicalize().map_err(with_path(&args.root))?;
+    let prefix = match &args.prefix {
         Some(prefix) => prefix.clone(),
         None => own_prefix(&root)?,
     };
     let machine = Machine::at(&root);
-    let remembered = place::remembered(&root, &prefix)?;
-    if remembered.is_empty() {
+    let manifest = files::read_manifest(&root, &prefix)?;
+    if manifest.is_empty() {
         println!("`quorate install` has put nothing into {}.", prefix.as_str());
         return Ok(());
     }
     let mut owners = Vec::new();
     if let Some(machine) = &machine {
-        may_change(machine)?;
-        is_no_package(machine, &root, &prefix, "remove it with the package manager")?;
-        let units = crate::everything(&prefix);
+        require_root(machine)?;
+        reject_if_packaged(machine, &root, &prefix, "remove it with the package manager")?;
+        let units = crate::all_entries(&prefix);
         let units = services(&units);
         let running = machine.running(&units);
         if !running.is_empty() {
             // What a stop does to resources is the administrator's decision.
             let reversed: Vec<&str> = running.iter().rev().copied().collect();
             return Err(io::Error::other(format!(
-                "{} still run here; stop them first: systemctl stop {}",
+                "cannot uninstall while services are running ({}); stop them first: systemctl \
+                 stop {}",
                 running.join(" and "),
                 reversed.join(" ")
             )));
@@ -259,12 +267,12 @@ fn do_uninstall(asked: &Asked) -> io::Result<()> {
                 let _ = machine.systemctl(&["disable", "--quiet", unit]);
             }
         }
-        let files: Vec<PathBuf> = remembered.into_keys().collect();
+        let files: Vec<PathBuf> = manifest.into_keys().collect();
         owners.extend(machine.owners(&files));
     }
-    let done = place::remove(&root, &prefix)?;
+    let done = files::remove(&root, &prefix)?;
     println!("{} files were removed from {}.", done.changed.len(), prefix.as_str());
-    say("kept, because they were changed", &paths(&done.foreign));
+    print_list("kept, because they were changed", &paths(&done.foreign));
     if let Some(machine) = machine {
         if machine.has_systemd() {
             machine.systemctl(&["daemon-reload"])?;
@@ -277,7 +285,7 @@ fn do_uninstall(asked: &Asked) -> io::Result<()> {
     }
     if !owners.is_empty() {
         println!(
-            "The packages {names} had files in the same places. To have these again: \
+            "The installation had replaced files of the packages {names}. To restore them: \
              apt-get install --reinstall {names}",
             names = owners.join(" ")
         );
@@ -290,23 +298,28 @@ fn own_prefix(root: &Path) -> io::Result<Prefix> {
     let exe = fs::read_link("/proc/self/exe")?;
     let folder = exe.parent().and_then(Path::parent).and_then(Path::to_str).unwrap_or("");
     let Ok(prefix) = Prefix::parse(folder) else { return Ok(Prefix::default()) };
-    let is_installed = !place::remembered(root, &prefix)?.is_empty();
+    let is_installed = !files::read_manifest(root, &prefix)?.is_empty();
     Ok(if is_installed { prefix } else { Prefix::default() })
 }
 
-fn may_change(machine: &Machine) -> io::Result<()> {
+fn require_root(machine: &Machine) -> io::Result<()> {
     if !machine.is_running() || rustix::process::geteuid().is_root() {
         return Ok(());
     }
     Err(io::Error::new(
         io::ErrorKind::PermissionDenied,
-        "only root changes this machine: run it with sudo, or see what it would write with \
-         --root FOLDER",
+        "permission denied: run this command as root, or try it on an empty folder with --root \
+         FOLDER",
     ))
 }
 
 /// What a package manager installed is for the package manager.
-fn is_no_package(machine: &Machine, root: &Path, prefix: &Prefix, advice: &str) -> io::Result<()> {
+fn reject_if_packaged(
+    machine: &Machine,
+    root: &Path,
+    prefix: &Prefix,
+    advice: &str,
+) -> io::Result<()> {
     let program = prefix.program();
     if !below(root, &program).exists() {
         return Ok(());
@@ -323,7 +336,7 @@ fn is_no_package(machine: &Machine, root: &Path, prefix: &Prefix, advice: &str) 
 
 /// The services among the files, by name.
 fn services(entries: &[Entry]) -> Vec<&str> {
-    let units = entries.iter().filter(|entry| matches!(entry.what, What::File { .. }));
+    let units = entries.iter().filter(|entry| matches!(entry.content, Content::File { .. }));
     units.filter_map(|entry| entry.path.file_name()?.to_str()?.strip_suffix(".service")).collect()
 }
 
@@ -335,9 +348,9 @@ fn paths(paths: &[PathBuf]) -> Vec<String> {
     paths.iter().map(|path| path.display().to_string()).collect()
 }
 
-fn say(what: &str, items: &[String]) {
+fn print_list(label: &str, items: &[String]) {
     if !items.is_empty() {
-        println!("{what}: {}", items.join(", "));
+        println!("{label}: {}", items.join(", "));
     }
 }
 
@@ -345,31 +358,33 @@ fn say(what: &str, items: &[String]) {
 mod tests {
     use super::*;
 
-    fn words(line: &str) -> Result<Asked, String> {
-        read(&line.split(' ').map(str::to_owned).collect::<Vec<_>>())
+    fn parse_line(line: &str) -> Result<Args, String> {
+        parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>())
     }
 
     #[test]
     fn options_are_read() {
-        let asked = words("--root=/mnt --prefix /opt/q --enable corosync pacemaker --now").unwrap();
-        assert_eq!(asked.root, Path::new("/mnt"));
-        assert_eq!(asked.prefix, Some(Prefix::parse("/opt/q").unwrap()));
-        assert_eq!((asked.enable, asked.now), (vec!["corosync".into(), "pacemaker".into()], true));
+        let args =
+            parse_line("--root=/mnt --prefix /opt/q --enable corosync pacemaker --now").unwrap();
+        assert_eq!(args.root, Path::new("/mnt"));
+        assert_eq!(args.prefix, Some(Prefix::parse("/opt/q").unwrap()));
+        assert_eq!((args.enable, args.now), (vec!["corosync".into(), "pacemaker".into()], true));
         // `make install` hands on an empty DESTDIR.
-        assert_eq!(words("--root= --no-files").unwrap().root, Path::new("/"));
+        assert_eq!(parse_line("--root= --no-files").unwrap().root, Path::new("/"));
     }
 
     #[test]
-    fn what_cannot_be_is_refused_with_the_reason() {
-        for (line, why) in [
-            ("--prefix", "wants a path"),
+    fn invalid_options_are_rejected_with_a_reason() {
+        for (line, reason) in [
+            ("--prefix", "Missing argument for --prefix"),
             ("--prefix usr", "absolute"),
             ("--now", "--enable SERVICE"),
-            ("--now=1", "takes no value"),
-            ("corosync", "`corosync` is not expected"),
+            ("--now=1", "no argument is expected"),
+            ("corosync", "unexpected argument `corosync`"),
+            ("--enable corosync --now pacemaker", "unexpected argument `pacemaker`"),
         ] {
-            let refusal = words(line).unwrap_err();
-            assert!(refusal.contains(why), "{line}: {refusal}");
+            let error = parse_line(line).unwrap_err();
+            assert!(error.contains(reason), "{line}: {error}");
         }
     }
 }

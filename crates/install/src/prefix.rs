@@ -16,19 +16,19 @@ impl Default for Prefix {
 impl Prefix {
     /// Reads one, or says why it cannot be one.
     pub fn parse(text: &str) -> Result<Prefix, String> {
-        let refuse = |why: &str| Err(format!("`{text}` cannot be the prefix: {why}"));
+        let refuse = |reason: &str| Err(format!("invalid prefix `{text}`: {reason}"));
         let trimmed = text.trim_end_matches('/');
         if !text.starts_with('/') {
             return refuse("expected an absolute path, such as /usr, /usr/local or /opt/quorate");
         }
         if trimmed.is_empty() {
-            return refuse("there is no /share; programs of the system go below /usr");
+            return refuse("it would create /share; use /usr instead");
         }
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._+-".contains(c);
         if let Some(odd) = trimmed.chars().find(|c| !is_plain(*c)) {
             return refuse(&format!(
-                "it has the character {odd:?}; unit files and scripts name the programs there, so \
-                 only letters, digits and . _ + - may be in it"
+                "it contains {odd:?}; the path is used in unit files and scripts, so only \
+                 letters, digits and . _ + - are allowed"
             ));
         }
         let parts: Vec<_> = Path::new(trimmed).components().collect();
@@ -38,7 +38,7 @@ impl Prefix {
         for volatile in ["/tmp", "/run", "/proc", "/sys", "/dev", "/var/run", "/var/tmp"] {
             if Path::new(trimmed).starts_with(volatile) {
                 return refuse(&format!(
-                    "what lies below {volatile} does not outlive a reboot or a clean-up"
+                    "files under {volatile} do not survive a reboot or a clean-up"
                 ));
             }
         }
@@ -51,7 +51,7 @@ impl Prefix {
     }
 
     /// Whether it is the system's own, where everybody looks.
-    pub fn is_usual(&self) -> bool {
+    pub fn is_default(&self) -> bool {
         self.0 == "/usr"
     }
 
@@ -62,7 +62,7 @@ impl Prefix {
 
     /// The place of a file that would be `/usr/FILE`.
     pub fn path(&self, file: &str) -> PathBuf {
-        if self.is_usual() {
+        if self.is_default() {
             return Path::new("/usr").join(file);
         }
         // Agents have one place by their standard; fence agents are looked for in one folder;
@@ -95,7 +95,7 @@ mod tests {
         {
             assert_eq!(Prefix::parse(text).map(|p| p.0), Ok(path.to_owned()));
         }
-        for (text, why) in [
+        for (text, reason) in [
             ("", "absolute"),
             ("usr", "absolute"),
             ("/", "/share"),
@@ -105,12 +105,12 @@ mod tests {
             ("/tmp/x", "reboot"),
         ] {
             let refusal = Prefix::parse(text).unwrap_err();
-            assert!(refusal.contains(why), "{refusal}");
+            assert!(refusal.contains(reason), "{refusal}");
         }
     }
 
     #[test]
-    fn files_that_others_look_for_stay_where_they_look() {
+    fn fixed_locations_ignore_the_prefix() {
         let local = Prefix::parse("/usr/local").unwrap();
         for (file, path) in [
             ("sbin/corosync", "/usr/local/sbin/corosync"),

@@ -1,6 +1,6 @@
 //! The file itself: is it there, can it be read, does the engine accept it.
 
-use crate::facts::{Facts, Obstacle};
+use crate::facts::{Facts, StartBlocker};
 use crate::finding::Finding;
 
 const CHECK: &str = "configuration";
@@ -12,17 +12,17 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         None => {
             found.push(Finding::problem(
                 CHECK,
-                format!("there is no {path}"),
+                format!("{path} does not exist"),
                 "copy it from another node of the cluster, or write one from \
                  corosync.conf.example",
             ));
             return found;
         }
-        Some(Err(why)) => {
+        Some(Err(reason)) => {
             found.push(Finding::problem(
                 CHECK,
-                why.clone(),
-                format!("mend that line; `corosync -t -c {path}` tells when it is right"),
+                reason.clone(),
+                format!("fix that line, then verify the file with `corosync -t -c {path}`"),
             ));
             return found;
         }
@@ -31,40 +31,41 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     for warning in &facts.config_warnings {
         found.push(Finding::note(CHECK, warning.clone()));
     }
-    match &facts.engine_view {
-        Some(Err(why)) => found.push(Finding::problem(
+    match &facts.validated_node_id {
+        Some(Err(reason)) => found.push(Finding::problem(
             CHECK,
-            format!("the engine refuses {path}: {why}"),
-            "the engine will not start before that is mended",
+            format!("corosync rejects {path}: {reason}"),
+            "fix the file; corosync will not start until then",
         )),
         Some(Ok(id)) => {
             found.push(Finding::good(CHECK, format!("{path} is accepted; this is node {id}")));
         }
         None => {}
     }
-    found.extend(facts.obstacles.iter().map(obstacle));
+    found.extend(facts.start_blockers.iter().map(start_blocker));
     if facts.text("totem.cluster_name").is_none() && facts.transport() != "udp" {
         found.push(Finding::note(
             CHECK,
-            "totem.cluster_name is not set; clusters in one network are told apart by it",
+            "totem.cluster_name is not set; it distinguishes clusters on the same network",
         ));
     }
     found
 }
 
 /// What the engine would stumble over.
-fn obstacle(found: &Obstacle) -> Finding {
+fn start_blocker(found: &StartBlocker) -> Finding {
     match found {
-        Obstacle::Folder { purpose, path } => Finding::problem(
+        StartBlocker::Folder { purpose, path } => Finding::problem(
             CHECK,
-            format!("the engine will not start: the folder for its {purpose}, {path}, is missing"),
-            format!("mkdir -p {path}; `quorate install` makes the usual ones"),
+            format!("corosync will not start: the folder for its {purpose}, {path}, is missing"),
+            format!("mkdir -p {path}; `quorate install` creates the default folders"),
         ),
-        Obstacle::Port { address, port } => Finding::problem(
+        StartBlocker::Port { address, port } => Finding::problem(
             CHECK,
-            format!("the engine will not start: another program has UDP port {port} of {address}"),
+            format!("corosync will not start: another program uses UDP port {port} on {address}"),
             format!(
-                "`ss -lupn 'sport = :{port}'` names it; end it, or set another mcastport on all nodes"
+                "find it with `ss -lupn 'sport = :{port}'` and stop it, or set a different \
+                 mcastport on all nodes"
             ),
         ),
     }
@@ -73,28 +74,28 @@ fn obstacle(found: &Obstacle) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::tests::{conf, facts, said};
+    use crate::checks::tests::{conf, facts, messages};
 
     #[test]
-    fn what_is_wrong_with_the_file() {
+    fn configuration_errors_are_reported() {
         let mut broken = facts(&conf(3, ""));
-        broken.obstacles = vec![
-            Obstacle::Folder { purpose: "log", path: "/var/log/cluster".into() },
-            Obstacle::Port { address: [10, 0, 0, 1].into(), port: 5405 },
+        broken.start_blockers = vec![
+            StartBlocker::Folder { purpose: "log", path: "/var/log/cluster".into() },
+            StartBlocker::Port { address: [10, 0, 0, 1].into(), port: 5405 },
         ];
         assert_eq!(
-            said(&check(&broken))[..2],
+            messages(&check(&broken))[..2],
             [
-                "PROBLEM: the engine will not start: the folder for its log, /var/log/cluster, is missing",
-                "PROBLEM: the engine will not start: another program has UDP port 5405 of 10.0.0.1",
+                "PROBLEM: corosync will not start: the folder for its log, /var/log/cluster, is missing",
+                "PROBLEM: corosync will not start: another program uses UDP port 5405 on 10.0.0.1",
             ]
         );
-        broken.obstacles.clear();
-        broken.engine_view = Some(Err("no".into()));
-        assert_eq!(said(&check(&broken))[0], "PROBLEM: the engine refuses corosync.conf: no");
+        broken.start_blockers.clear();
+        broken.validated_node_id = Some(Err("no".into()));
+        assert_eq!(messages(&check(&broken))[0], "PROBLEM: corosync rejects corosync.conf: no");
         broken.config = Some(Err("parser error: corosync.conf:3: what".into()));
-        assert_eq!(said(&check(&broken)), ["PROBLEM: parser error: corosync.conf:3: what"]);
+        assert_eq!(messages(&check(&broken)), ["PROBLEM: parser error: corosync.conf:3: what"]);
         broken.config = None;
-        assert_eq!(said(&check(&broken)), ["PROBLEM: there is no corosync.conf"]);
+        assert_eq!(messages(&check(&broken)), ["PROBLEM: corosync.conf does not exist"]);
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use admin::change;
-use admin::source::{Source, Wish};
+use admin::source::{CibLocation, OpenMode, Source};
 use agents::class::{AgentName, Class};
 use agents::fence::judge;
 use agents::find::Places;
@@ -22,15 +22,16 @@ use crate::machine::{self, TOOL};
 use device::Device;
 
 /// How long a device may take to answer.
-const PATIENCE: Duration = Duration::from_secs(60);
+const AGENT_TIMEOUT: Duration = Duration::from_secs(60);
 /// A value that is asked for, so that it stands in no history of a shell.
-const ASKED: &str = "-";
+const PROMPT_MARKER: &str = "-";
 /// What `status` ends with when the node is off.
 const OFF: i32 = 2;
 
 fn source() -> Result<Source, String> {
-    Source::open_live(&Wish { tool: TOOL, user: None, writes: true }, None)
-        .map_err(|rc| format!("the cluster does not answer: {rc}"))
+    CibLocation::local()
+        .open(TOOL, OpenMode::ReadWrite)
+        .map_err(|rc| format!("cannot connect to the cluster: {rc}"))
 }
 
 fn read(source: &mut Source) -> Result<Element, String> {
@@ -44,7 +45,7 @@ pub fn propose() -> String {
     let count = cib.as_ref().map_or(0, |cib| {
         cib.at(&["configuration", "nodes"]).map_or(0, |nodes| nodes.children().count())
     });
-    let host = host::Host::look(Path::new("/"));
+    let host = host::Host::detect(Path::new("/"));
     let mut text = advice::text(&advice::proposals(&host, &machine::name(), count));
     let without = cib.as_ref().map(device::without_device).unwrap_or_default();
     if !without.is_empty() {
@@ -53,9 +54,10 @@ pub fn propose() -> String {
     text
 }
 
-fn ask(name: &str) -> Result<String, String> {
+fn prompt_secret(name: &str) -> Result<String, String> {
     if std::io::stdin().is_terminal() {
-        let typed = admin::password::ask().ok_or_else(|| format!("{name} is missing"))?;
+        let typed =
+            admin::password::ask().ok_or_else(|| format!("no value was entered for {name}"))?;
         return Ok(typed.reveal().to_owned());
     }
     let mut line = String::new();
@@ -83,36 +85,41 @@ pub fn add(
     words: &[String],
     nodes: &[String],
     name: Option<&str>,
-    tell: &dyn Fn(&str),
+    progress: &dyn Fn(&str),
 ) -> Result<Added, String> {
     let mut device = Device::read(agent, words, nodes, name).map_err(|error| error.to_string())?;
     let places = Places::system();
     let program = places.fence_agent(agent).ok_or_else(|| {
-        format!("there is no agent {agent} here; `stonith_admin --list-installed` lists them")
+        format!("fence agent {agent} is not installed; see `stonith_admin --list-installed`")
     })?;
     let meta = run::metadata(&AgentName::new(Class::Stonith, None, agent), &places)
         .map_err(|error| error.to_string())?;
     let mut source = source()?;
     let before = read(&mut source)?;
     device.check(&meta, &before).map_err(|error| error.to_string())?;
-    for (name, value) in device.params.iter_mut().filter(|(_, value)| *value == ASKED) {
-        *value = ask(name)?;
+    for (name, value) in device.params.iter_mut().filter(|(_, value)| *value == PROMPT_MARKER) {
+        *value = prompt_secret(name)?;
     }
-    for call in device.trials(&meta) {
-        let ran = run::command(&call.command(&program), PATIENCE);
-        let is_fine = match ran.ended {
+    for call in device.test_calls(&meta) {
+        let ran = run::command(&call.command(&program), AGENT_TIMEOUT);
+        let passed = match ran.ended {
             Ended::Exited(status) => status == 0 || (call.action == "status" && status == OFF),
             _ => false,
         };
-        let (well, badly) = match &call.target {
-            None => ("the device answers".to_owned(), "the device does not answer".to_owned()),
-            Some(node) => (format!("it knows {node}"), format!("it does not know {node}")),
+        let (success, failure) = match &call.target {
+            None => {
+                ("the device answers".to_owned(), "the device failed its monitor action".to_owned())
+            }
+            Some(node) => (
+                format!("it knows {node}"),
+                format!("the device cannot report the status of {node}"),
+            ),
         };
-        if !is_fine {
-            let why = judge(&ran.ended, &ran.stderr).reason.unwrap_or_default();
-            return Err(format!("{badly}: {why}; nothing was changed"));
+        if !passed {
+            let reason = judge(&ran.ended, &ran.stderr).reason.unwrap_or_default();
+            return Err(format!("{failure}: {reason}; nothing was changed"));
         }
-        tell(&well);
+        progress(&success);
     }
     let mut after = before.clone();
     device.add(&mut after);

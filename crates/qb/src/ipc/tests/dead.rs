@@ -92,7 +92,7 @@ fn a_killed_client_is_cleaned_up_after() {
         }
         lp.wait(None, &mut vec![]).unwrap();
     };
-    let ServerEvent::Connect { conn, .. } = next() else { panic!("nobody connects") };
+    let ServerEvent::Connect { conn, .. } = next() else { panic!("expected a connection") };
     assert_eq!(directories(&stem), 1);
     client.kill().unwrap();
     assert_eq!(next(), ServerEvent::Disconnect { conn });
@@ -103,7 +103,7 @@ fn a_killed_client_is_cleaned_up_after() {
 /// Its end is found when its wakeup cannot be delivered, after the pass: the daemon must be woken for
 /// it, or the process group keeps a dead member until somebody else asks something.
 #[test]
-fn a_client_found_dead_while_paying_wakeups_is_told_at_once() {
+fn a_failed_wakeup_reports_the_disconnect_immediately() {
     let name = format!("qb-test-{}-dead-debtor", std::process::id());
     let mut server = Server::bind(ServerConfig::new(&name)).unwrap();
     let client = std::thread::spawn(move || Client::connect(&name, 0).unwrap());
@@ -131,6 +131,6 @@ fn a_client_found_dead_while_paying_wakeups_is_told_at_once() {
     server.pay_wakeups();
     let soon = crate::mainloop::now() + Duration::from_secs(5);
     lp.wait(Some(soon), &mut events).unwrap();
-    assert!(!events.is_empty(), "nobody is told");
+    assert!(!events.is_empty(), "the disconnect did not wake the loop");
     assert_eq!(server.next(&mut vec![]), Some(ServerEvent::Disconnect { conn }));
 }

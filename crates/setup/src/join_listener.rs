@@ -1,0 +1,285 @@
+//! `quorate cluster door`: lets machines in. The shell of [`crate::door::Door`];
+//! `quorate-join.service` runs it for as long as a code is good.
+
+use std::collections::BTreeMap;
+use std::io::Write as _;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::time::{Duration, Instant};
+
+use base::Time;
+use corosync::daemon::Machine;
+use corosync_conf::file;
+use corosync_conf::host::Host as _;
+use ring::rand::{SecureRandom, SystemRandom};
+use rustls::{ServerConfig, ServerConnection, StreamOwned};
+
+use crate::code::{Fingerprint, JoinCode, Secret};
+use crate::group::Group;
+use crate::join_server::{ConnectionId, Input, JoinServer, Output, Plan, Rejection, START_TIMEOUT};
+use crate::message::{self, Address, Files, JoinRequest, REQUEST_MAX, Reply, Request, Role};
+use crate::{layout, machine, remote, remove, tls};
+
+/// The TCP port; the ring has the same number of UDP.
+pub(crate) const PORT: u16 = 5405;
+/// Where the first code lies for who started the service.
+pub(crate) use base::paths::JOIN_CODE as CODE_FILE;
+/// Is there while a machine is coming in, with its name.
+pub(crate) use base::paths::JOIN_GUEST as PENDING_FILE;
+/// Strangers may be so many.
+const CONNECTIONS_MAX: usize = 16;
+/// How long one may take to say what it wants.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long an invited one may be silent; the door's own patience ends before.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// What a connection's thread tells.
+enum ConnectionEvent {
+    Opened(ConnectionId, TcpStream),
+    Request(ConnectionId, IpAddr, Request, Sender<Reply>),
+    Closed(ConnectionId),
+}
+
+struct JoinListener {
+    server: JoinServer,
+    fingerprint: Fingerprint,
+    started: Instant,
+    handshaking: BTreeMap<ConnectionId, (TcpStream, Instant)>,
+    replies: BTreeMap<ConnectionId, Sender<Reply>>,
+}
+
+/// Serves until nobody can come in any more.
+///
+/// # Errors
+/// Why it cannot.
+pub(crate) fn run() -> Result<(), String> {
+    let (config, fingerprint) = tls::server()?;
+    let any: [IpAddr; 2] = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];
+    let any = any.map(|ip| SocketAddr::new(ip, PORT));
+    let listener = TcpListener::bind(&any[..])
+        .map_err(|error| format!("cannot listen on TCP port {PORT}: {error}"))?;
+    let mut join_listener = JoinListener {
+        server: JoinServer::default(),
+        fingerprint,
+        started: Instant::now(),
+        handshaking: BTreeMap::new(),
+        replies: BTreeMap::new(),
+    };
+    let code = join_listener.new_code()?;
+    write_code(&code.to_string()).map_err(|error| format!("{CODE_FILE}: {error}"))?;
+    let (events, receiver) = channel();
+    std::thread::spawn(move || accept(&listener, &config, &events));
+    corosync::daemon::notify_ready();
+    join_listener.serve(&receiver)
+}
+
+fn write_code(code: &str) -> std::io::Result<()> {
+    use std::os::unix::fs::OpenOptionsExt as _;
+    let mut options = std::fs::OpenOptions::new();
+    options.write(true).create(true).truncate(true).mode(0o600);
+    options.open(&CODE_FILE)?.write_all(code.as_bytes())
+}
+
+fn accept(listener: &TcpListener, config: &Arc<ServerConfig>, events: &Sender<ConnectionEvent>) {
+    let count = Arc::new(());
+    for (conn, stream) in (0..).zip(listener.incoming()) {
+        let Ok(stream) = stream else {
+            // Out of descriptors: some will be free soon.
+            std::thread::sleep(Duration::from_millis(100));
+            continue;
+        };
+        if Arc::strong_count(&count) > CONNECTIONS_MAX {
+            continue;
+        }
+        let Ok(copy) = stream.try_clone() else { continue };
+        if events.send(ConnectionEvent::Opened(conn, copy)).is_err() {
+            return;
+        }
+        let (config, events, held) = (Arc::clone(config), events.clone(), Arc::clone(&count));
+        std::thread::spawn(move || {
+            let _held = held;
+            // What strangers do wrong ends their connection, and nothing else.
+            let _ = serve_connection(conn, stream, config, &events);
+            let _ = events.send(ConnectionEvent::Closed(conn));
+        });
+    }
+}
+
+fn serve_connection(
+    conn: ConnectionId,
+    stream: TcpStream,
+    config: Arc<ServerConfig>,
+    events: &Sender<ConnectionEvent>,
+) -> Result<(), Box<dyn std::error::Error>> {
+    let from = stream.peer_addr()?.ip().to_canonical();
+    stream.set_read_timeout(Some(IDLE_TIMEOUT))?;
+    stream.set_write_timeout(Some(HANDSHAKE_TIMEOUT))?;
+    let mut stream = StreamOwned::new(ServerConnection::new(config)?, stream);
+    loop {
+        let request = message::receive(&mut stream, REQUEST_MAX)?;
+        let (reply, reply_receiver) = channel();
+        events.send(ConnectionEvent::Request(conn, from, request, reply))?;
+        let reply = reply_receiver.recv()?;
+        message::send(&mut stream, &reply)?;
+        if !matches!(reply, Reply::Offer(_) | Reply::Start) {
+            stream.conn.send_close_notify();
+            stream.flush()?;
+            return Ok(());
+        }
+    }
+}
+
+impl JoinListener {
+    fn now(&self) -> Time {
+        Time::ZERO + self.started.elapsed()
+    }
+
+    fn feed(&mut self, input: Input<'_>) {
+        self.server.handle_input(self.now(), input);
+    }
+
+    fn new_code(&mut self) -> Result<JoinCode, String> {
+        let mut random = [0; 8];
+        SystemRandom::new()
+            .fill(&mut random)
+            .map_err(|_| "cannot generate a join code: no source of randomness")?;
+        let secret = Secret::new(random);
+        self.feed(Input::NewCode(secret));
+        Ok(JoinCode { fingerprint: self.fingerprint, secret })
+    }
+
+    fn serve(&mut self, receiver: &Receiver<ConnectionEvent>) -> Result<(), String> {
+        loop {
+            match receiver.recv_timeout(Duration::from_secs(1)) {
+                Ok(ConnectionEvent::Opened(conn, stream)) => {
+                    self.handshaking.insert(conn, (stream, Instant::now()));
+                }
+                Ok(ConnectionEvent::Request(conn, from, request, reply)) => {
+                    self.handshaking.remove(&conn);
+                    self.replies.insert(conn, reply);
+                    self.feed(Input::Request { conn, from, request, plan: &plan });
+                }
+                Ok(ConnectionEvent::Closed(conn)) => {
+                    self.handshaking.remove(&conn);
+                    self.replies.remove(&conn);
+                    self.feed(Input::Disconnected(conn));
+                }
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => {
+                    return Err("the listener thread exited".into());
+                }
+            }
+            let is_expired = |since: &Instant| since.elapsed() > HANDSHAKE_TIMEOUT;
+            for (stream, _) in self.handshaking.values().filter(|(_, since)| is_expired(since)) {
+                // It may be gone already.
+                let _ = stream.shutdown(Shutdown::Both);
+            }
+            self.handshaking.retain(|_, (_, since)| !is_expired(since));
+            let mut closed = self.perform()?;
+            self.update_pending_file();
+            self.server.handle_timeout(self.now());
+            closed |= self.perform()?;
+            if closed {
+                // Whoever was answered last should hear it.
+                std::thread::sleep(Duration::from_millis(500));
+                return Ok(());
+            }
+        }
+    }
+
+    /// For who wants a new code: that would end the conversation.
+    fn update_pending_file(&self) {
+        // Without the file a guest is only less safe.
+        let _ = match self.server.pending_name() {
+            Some(name) => std::fs::write(&PENDING_FILE, name),
+            None => std::fs::remove_file(&PENDING_FILE),
+        };
+    }
+
+    fn reply(&mut self, conn: ConnectionId, reply: Reply) {
+        if let Some(to) = self.replies.remove(&conn) {
+            // It may be gone; its thread tells.
+            let _ = to.send(reply);
+        }
+    }
+
+    /// Whether the door is closed now.
+    fn perform(&mut self) -> Result<bool, String> {
+        let mut closed = false;
+        while let Some(output) = self.server.poll_output() {
+            match output {
+                Output::Reply(conn, reply) => self.reply(conn, reply),
+                Output::AddNode { name, old, new } => {
+                    let result = Group::join().and_then(|mut group| {
+                        remove::change_and_reload(&mut group, &old, &new, None, &mut |_| Ok(()))
+                    });
+                    // While this was worked out, another node may have accepted a machine.
+                    let result = result.map_err(|reason| match joining_elsewhere() {
+                        Some(other) => Rejection::Joining(other),
+                        None => Rejection::Refused(reason),
+                    });
+                    if result.is_ok() {
+                        eprintln!("added {name} to corosync.conf");
+                    }
+                    self.feed(Input::NodeAdded(result));
+                }
+                Output::ConnectRemote(name, address) => {
+                    self.feed(Input::RemoteConnected(remote::connect(&name, address)));
+                }
+                Output::RemoveNode(name, conn) => {
+                    let text = match remove::take_out(&name, false) {
+                        Ok(_) => format!("{name} was removed again; the cluster is unchanged"),
+                        Err(reason) => format!("{name} is still in corosync.conf: {reason}"),
+                    };
+                    eprintln!("{text}");
+                    if let Some(conn) = conn {
+                        self.reply(conn, Reply::Refused(text));
+                    }
+                }
+                Output::Welcome(conn) => {
+                    let next = self.new_code()?.to_string();
+                    self.reply(conn, Reply::Welcome { next });
+                }
+                Output::Log(text) => eprintln!("{}", base::text::shown(&text)),
+                Output::Close => closed = true,
+            }
+        }
+        Ok(closed)
+    }
+}
+
+/// A machine that another node has accepted and that is still starting: it is in a `corosync.conf` that
+/// was written a short time ago, and not in the ring.
+fn joining_elsewhere() -> Option<String> {
+    let changed = std::fs::metadata(&*file::PATH).and_then(|meta| meta.modified()).ok()?;
+    if changed.elapsed().is_ok_and(|age| age > START_TIMEOUT) {
+        return None;
+    }
+    let listed = crate::nodes::from_conf(&file::read().ok()?, None).ok()?;
+    let group = Group::join().ok()?;
+    listed.into_iter().find(|(id, _)| !group.has_node(*id)).map(|(_, name)| name)
+}
+
+/// The files of a machine that joins.
+fn plan(joiner: &JoinRequest, role: Role, from: IpAddr) -> Result<Plan, Rejection> {
+    if role == Role::Remote {
+        let files = machine::files_for_remote().map_err(Rejection::Refused)?;
+        return Ok(Plan { old: Vec::new(), files });
+    }
+    match joining_elsewhere() {
+        // It had begun to join, and is here again.
+        Some(other) if other != joiner.name => Err(Rejection::Joining(other)),
+        _ => plan_node(joiner, from).map_err(Rejection::Refused),
+    }
+}
+
+fn plan_node(joiner: &JoinRequest, from: IpAddr) -> Result<Plan, String> {
+    let files = machine::files()?;
+    let addresses: Vec<Address> = machine::addresses().iter().map(Address::from).collect();
+    let resolve = |name: &str| Machine.resolve(name).first().copied();
+    let here = layout::LocalNode { addresses: &addresses, resolve: &resolve };
+    let old = file::read()?;
+    let conf = layout::with_node(&old, &here, joiner, from).map_err(|error| error.to_string())?;
+    Ok(Plan { old, files: Files { conf, ..files } })
+}
