@@ -2,40 +2,40 @@
 //! Source: `spec/crmsh-more.md` §2.3.
 
 use crate::commands::AssistCmd as Cmd;
+use crate::console;
 use crate::live;
-use crate::ra::Installed;
-use crate::say;
+use crate::outcome::Outcome;
+use crate::ra::InstalledAgents;
 use crate::session::{Scope, Session};
 use crate::text;
-use crate::verdict::Verdict;
 
 pub(crate) fn run(
     session: &mut Session,
-    agents: &Installed,
+    agents: &InstalledAgents,
     cmd: Cmd,
     name: &str,
     ids: &[String],
-) -> Verdict {
+) -> Outcome {
     let done = match cmd {
         Cmd::WeakBond if ids.len() > 1 => weak_bond(session, agents, ids),
         Cmd::Template if !ids.is_empty() => template(session, ids),
         Cmd::Template | Cmd::WeakBond => return crate::usage("assist", name),
     };
-    live::tell(session);
+    live::print_notes(session);
     match done {
-        Ok(told) => {
-            say::info(&told);
-            Verdict::Done
+        Ok(message) => {
+            console::info(&message);
+            Outcome::Done
         }
         Err(why) => {
-            say::error(&format!("configure.assist.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("configure.assist.{name}: {why}"));
+            Outcome::Failed
         }
     }
 }
 
 /// The lowest N for which no object has the id `NAME-N`, for any of `names`.
-fn number(session: &Session, names: &[&str]) -> usize {
+fn free_suffix(session: &Session, names: &[&str]) -> usize {
     let is_free =
         |n: &usize| names.iter().all(|name| session.object(&format!("{name}-{n}")).is_none());
     (1..).find(is_free).unwrap_or(1)
@@ -54,9 +54,13 @@ fn are_primitives(session: &Session, ids: &[String]) -> Result<(), String> {
 
 /// Keeps resources on one node without making them depend on each other, by colocating each with a
 /// dummy resource.
-fn weak_bond(session: &mut Session, agents: &Installed, ids: &[String]) -> Result<String, String> {
+fn weak_bond(
+    session: &mut Session,
+    agents: &InstalledAgents,
+    ids: &[String],
+) -> Result<String, String> {
     are_primitives(session, ids)?;
-    let n = number(session, &["place-dummy", "place-constraint"]);
+    let n = free_suffix(session, &["place-dummy", "place-constraint"]);
     let (dummy, constraint) = (format!("place-dummy-{n}"), format!("place-constraint-{n}"));
     let lines = format!(
         "primitive {dummy} ocf:heartbeat:Dummy\ncolocation {constraint} inf: ( {} ) {dummy}\n",
@@ -83,7 +87,7 @@ fn template(session: &mut Session, ids: &[String]) -> Result<String, String> {
         return Err(format!("{other} has another agent than {}", ids[0]));
     }
     let base = format!("template-{}", kind.to_lowercase());
-    let id = format!("{base}-{}", number(session, &[&base]));
+    let id = format!("{base}-{}", free_suffix(session, &[&base]));
     let mut template = xml::Element::new("template").with("id", &id);
     for (name, value) in AGENT.iter().zip(&first) {
         value.iter().for_each(|value| template.set(name, value));

@@ -8,8 +8,8 @@ use agents::meta::{Metadata, Parameter};
 use base::interval;
 use xml::Element;
 
-use crate::ra::Installed;
-use crate::say;
+use crate::console;
+use crate::ra::InstalledAgents;
 use crate::session::{REFERENCES, Session, dangling};
 use crate::show;
 use crate::spelling;
@@ -26,7 +26,7 @@ pub(crate) fn agent_of(primitive: &Element) -> Option<String> {
     })
 }
 
-fn is_installed(agent: &str, agents: &Installed) -> bool {
+fn is_installed(agent: &str, agents: &InstalledAgents) -> bool {
     agents.name(agent).is_some_and(|name| agents.places().exists(&name))
 }
 
@@ -37,7 +37,7 @@ pub(crate) fn warn_about(element: &Element, members: &[String], session: &Sessio
         let pairs = sets.flat_map(|set| set.children_named("nvpair")).filter_map(|pair| {
             Some(format!("{}={} ", pair.get("name")?, crate::words::quote(pair.get("value")?)))
         });
-        say::warning(&format!(
+        console::warning(&format!(
             "\"ms\" is deprecated. Please use \"clone {} {} meta {}promotable=true\"",
             element.id().unwrap_or("ID"),
             members.join(" "),
@@ -49,20 +49,20 @@ pub(crate) fn warn_about(element: &Element, members: &[String], session: &Sessio
         && !session.node_names().contains(&node)
     {
         let id = element.id().unwrap_or("");
-        say::warning(&format!("{id}: referenced node {node} does not exist"));
+        console::warning(&format!("{id}: referenced node {node} does not exist"));
     }
 }
 
 /// Checks the whole edited configuration. Returns `false` if it has errors.
-pub(crate) fn semantic(session: &Session, agents: &Installed) -> bool {
+pub(crate) fn semantic(session: &Session, agents: &InstalledAgents) -> bool {
     let Some(configuration) = session.configuration() else { return true };
-    let mut sound = true;
+    let mut valid = true;
     let targets = Targets::of(session);
     for constraint in configuration.child("constraints").into_iter().flat_map(Element::children) {
-        references(constraint, &targets);
+        check_references(constraint, &targets);
     }
-    fencing_levels(session, &targets);
-    sound &= shared_parts(session, configuration);
+    check_fencing_levels(session, &targets);
+    valid &= check_id_refs(session, configuration);
     let before = session.original().at(&["configuration", "resources"]);
     let before: BTreeMap<&str, &Element> = before
         .into_iter()
@@ -73,7 +73,7 @@ pub(crate) fn semantic(session: &Session, agents: &Installed) -> bool {
     let resources = configuration.child("resources").into_iter().flat_map(Element::descendants);
     let before_all = session.original().child("configuration");
     for warning in spelling::unknown_names(before_all, configuration) {
-        say::warning(&warning);
+        console::warning(&warning);
     }
     // The agent of a bundled primitive is installed in the container, not on this host.
     let in_bundles: BTreeSet<&str> = (configuration.child("resources").into_iter())
@@ -82,7 +82,7 @@ pub(crate) fn semantic(session: &Session, agents: &Installed) -> bool {
         .filter_map(Element::id)
         .collect();
     // Reading metadata runs the agent, so cache the result.
-    let mut known = BTreeMap::new();
+    let mut cache = BTreeMap::new();
     for primitive in resources.filter(|element| element.name() == "primitive") {
         // Unchanged primitives were checked when they were added.
         if primitive.id().is_some_and(|id| before.get(id) == Some(&primitive)) {
@@ -93,29 +93,33 @@ pub(crate) fn semantic(session: &Session, agents: &Installed) -> bool {
             && !is_installed(&agent, agents)
         {
             let id = primitive.id().unwrap_or("");
-            say::error(&format!("{id}: {agent}: no such resource agent on this node"));
-            sound = false;
+            console::error(&format!("{id}: {agent}: no such resource agent on this node"));
+            valid = false;
         }
-        monitors(primitive);
-        sound &= parameters(primitive, configuration, agents, &mut known);
+        check_monitors(primitive);
+        valid &= check_parameters(primitive, configuration, agents, &mut cache);
     }
-    sound & uniqueness(session, agents, &mut known)
+    valid & check_uniqueness(session, agents, &mut cache)
 }
 
 /// Metadata by agent name; `None` if it could not be read.
-type Known = BTreeMap<String, Option<Metadata>>;
+type MetadataCache = BTreeMap<String, Option<Metadata>>;
 
 /// Returns an agent's metadata, running the agent only on the first call.
-fn metadata_of<'a>(text: &str, agents: &Installed, known: &'a mut Known) -> Option<&'a Metadata> {
-    let ask = || {
+fn metadata_of<'a>(
+    text: &str,
+    agents: &InstalledAgents,
+    cache: &'a mut MetadataCache,
+) -> Option<&'a Metadata> {
+    let read = || {
         let name = agents.name(text).filter(|name| agents.places().exists(name))?;
         agents.metadata(&name)
     };
-    known.entry(text.to_owned()).or_insert_with(ask).as_ref()
+    cache.entry(text.to_owned()).or_insert_with(read).as_ref()
 }
 
 /// Warns about fencing levels that refer to unknown nodes or devices.
-fn fencing_levels(session: &Session, targets: &Targets<'_>) {
+fn check_fencing_levels(session: &Session, targets: &Targets<'_>) {
     let levels = |cib: &Element| -> Vec<Element> {
         let all = cib.at(&["configuration", "fencing-topology"]);
         all.into_iter().flat_map(Element::children).cloned().collect()
@@ -126,41 +130,45 @@ fn fencing_levels(session: &Session, targets: &Targets<'_>) {
     }
     let names: BTreeSet<&str> = now.iter().filter_map(|level| level.get("target")).collect();
     for target in names.into_iter().filter(|name| !session.node_names().contains(name)) {
-        say::warning(&format!("fencing_topology: target {target} not a node"));
+        console::warning(&format!("fencing_topology: target {target} not a node"));
     }
     let devices = now.iter().filter_map(|level| level.get("devices"));
     let devices: BTreeSet<&str> = devices.flat_map(|all| all.split(',')).map(str::trim).collect();
     for device in devices.into_iter().filter(|device| !targets.all.contains(device)) {
-        say::warning(&format!("fencing_topology: resource {device} does not exist"));
+        console::warning(&format!("fencing_topology: resource {device} does not exist"));
     }
 }
 
 /// Reports new `id-ref` references whose target does not exist.
-fn shared_parts(session: &Session, configuration: &Element) -> bool {
+fn check_id_refs(session: &Session, configuration: &Element) -> bool {
     let before = session.original().child("configuration");
     let old = before.map(|before| dangling(before, before)).unwrap_or_default();
-    let mut sound = true;
+    let mut valid = true;
     for section in configuration.children() {
         for object in section.children() {
             for missing in dangling(object, configuration) {
                 if !old.contains(&missing) {
                     let id = object.id().unwrap_or("");
                     let (kind, reference) = missing;
-                    say::error(&format!(
+                    console::error(&format!(
                         "{id}: Reference not found: {reference} (no {kind} has that id, and \
                          nothing of that name has any)"
                     ));
-                    sound = false;
+                    valid = false;
                 }
             }
         }
     }
-    sound
+    valid
 }
 
 /// Checks that no two primitives share a value that their agent declares unique, such as an IP
 /// address.
-fn uniqueness(session: &Session, agents: &Installed, known: &mut Known) -> bool {
+fn check_uniqueness(
+    session: &Session,
+    agents: &InstalledAgents,
+    cache: &mut MetadataCache,
+) -> bool {
     let (before, now) = (primitives(session.original()), primitives(session.cib()));
     let mut by_agent: BTreeMap<String, Vec<&Element>> = BTreeMap::new();
     for primitive in now.values() {
@@ -172,12 +180,12 @@ fn uniqueness(session: &Session, agents: &Installed, known: &mut Known) -> bool 
         }
     }
     let is_new = |one: &&Element| one.id().is_none_or(|id| before.get(id) != Some(one));
-    let mut sound = true;
+    let mut valid = true;
     for (agent, all) in by_agent {
         if all.len() < 2 || !all.iter().any(is_new) {
             continue;
         }
-        let Some(metadata) = metadata_of(&agent, agents, known) else { continue };
+        let Some(metadata) = metadata_of(&agent, agents, cache) else { continue };
         // For a `unique-group`, only the combination of values must be unique.
         let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for parameter in &metadata.parameters {
@@ -204,16 +212,16 @@ fn uniqueness(session: &Session, agents: &Installed, known: &mut Known) -> bool 
                 let of =
                     names.iter().zip(&values).filter_map(|(name, value)| Some((name, (*value)?)));
                 for (name, value) in of {
-                    say::warning(&format!(
+                    console::warning(&format!(
                         "Resources {} violate uniqueness for parameter \"{name}\": \"{value}\"",
                         ids.join(",")
                     ));
                 }
-                sound = false;
+                valid = false;
             }
         }
     }
-    sound
+    valid
 }
 
 /// All primitives of a document by id.
@@ -237,16 +245,16 @@ pub(crate) fn parameters_of<'a>(
     let mut found: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     // The primitive's own values override the template's.
     for one in [Some(primitive), template_of(primitive, cib)].into_iter().flatten() {
-        let mut of_one: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        let mut own_values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for set in one.children_named("instance_attributes") {
             let shared = set.get("id-ref").and_then(|id| cib.child("configuration")?.find_id(id));
             for pair in shared.unwrap_or(set).children_named("nvpair") {
                 if let (Some(name), Some(value)) = (pair.get("name"), pair.get("value")) {
-                    of_one.entry(name).or_default().insert(value);
+                    own_values.entry(name).or_default().insert(value);
                 }
             }
         }
-        for (name, values) in of_one {
+        for (name, values) in own_values {
             found.entry(name).or_insert(values);
         }
     }
@@ -286,7 +294,7 @@ impl<'a> Targets<'a> {
 }
 
 /// Warns about references to unknown resources, and to a group member instead of its group.
-fn references(constraint: &Element, targets: &Targets<'_>) {
+fn check_references(constraint: &Element, targets: &Targets<'_>) {
     let id = constraint.id().unwrap_or("");
     let named: Vec<&str> = REFERENCES.iter().filter_map(|name| constraint.get(name)).collect();
     let in_sets = constraint
@@ -295,13 +303,13 @@ fn references(constraint: &Element, targets: &Targets<'_>) {
         .filter_map(Element::id);
     let all: BTreeSet<&str> = named.iter().copied().chain(in_sets).collect();
     for rsc in all.iter().filter(|rsc| !targets.all.contains(*rsc)) {
-        say::warning(&format!("{id}: resource {rsc} does not exist"));
+        console::warning(&format!("{id}: resource {rsc} does not exist"));
     }
     // Do not repeat the warning for unchanged constraints.
     let is_new = targets.before.get(id) != Some(&constraint);
     if is_new && constraint.name() != "rsc_ticket" {
         for rsc in all.iter().filter(|rsc| targets.grouped.contains(*rsc)) {
-            say::warning(&format!(
+            console::warning(&format!(
                 "{id}: resource {rsc} is grouped, constraints should apply to the group"
             ));
         }
@@ -310,7 +318,7 @@ fn references(constraint: &Element, targets: &Targets<'_>) {
 
 /// Warns about duplicate or zero monitor intervals. The cluster identifies a monitor by its
 /// interval, and does not repeat one whose interval is 0.
-fn monitors(primitive: &Element) {
+fn check_monitors(primitive: &Element) {
     let id = primitive.id().unwrap_or("");
     let mut seen = BTreeSet::new();
     for op in primitive.children_named("operations").flat_map(Element::children) {
@@ -320,10 +328,10 @@ fn monitors(primitive: &Element) {
             continue;
         }
         if ms == 0 {
-            say::warning(&format!("{id}: interval in monitor should be larger than 0"));
+            console::warning(&format!("{id}: interval in monitor should be larger than 0"));
         }
         if !seen.insert(ms) {
-            say::warning(&format!(
+            console::warning(&format!(
                 "{id}: monitor interval {interval} is used twice, the second is ignored: give each its own"
             ));
         }
@@ -331,11 +339,11 @@ fn monitors(primitive: &Element) {
 }
 
 /// Checks for missing and unknown parameters, and for timeouts below the advised ones.
-fn parameters(
+fn check_parameters(
     primitive: &Element,
     configuration: &Element,
-    agents: &Installed,
-    known: &mut Known,
+    agents: &InstalledAgents,
+    cache: &mut MetadataCache,
 ) -> bool {
     let (Some(id), Some(class), Some(text)) =
         (primitive.id(), primitive.get("class"), agent_of(primitive))
@@ -345,7 +353,7 @@ fn parameters(
     if !matches!(Class::parse(class), Some(Class::Ocf | Class::Stonith)) {
         return true;
     }
-    let Some(metadata) = metadata_of(&text, agents, known) else { return true };
+    let Some(metadata) = metadata_of(&text, agents, cache) else { return true };
     let sets: Vec<&Element> = primitive.children_named("instance_attributes").collect();
     if sets.iter().any(|set| set.has("id-ref")) {
         return true;
@@ -355,10 +363,10 @@ fn parameters(
         .flat_map(|set| set.children_named("nvpair"))
         .filter_map(|pair| pair.get("name"))
         .collect();
-    let mut sound = true;
+    let mut valid = true;
     for name in missing(metadata, &given, class == "stonith") {
-        say::error(&format!("{id}: required parameter {name} not defined"));
-        sound = false;
+        console::error(&format!("{id}: required parameter {name} not defined"));
+        valid = false;
     }
     for name in given {
         let is_common = name.starts_with("pcmk_")
@@ -367,12 +375,12 @@ fn parameters(
                 "trace_ra" | "trace_dir" | "provides" | "stonith-timeout" | "priority"
             );
         if metadata.parameter(name).is_none() && !is_common {
-            say::error(&format!("{id}: parameter {name} does not exist"));
-            sound = false;
+            console::error(&format!("{id}: parameter {name} does not exist"));
+            valid = false;
         }
     }
-    timeouts(primitive, configuration, metadata);
-    sound
+    check_timeouts(primitive, configuration, metadata);
+    valid
 }
 
 /// Required parameters that are not set under any of their names. A fence device's target is
@@ -389,7 +397,7 @@ fn missing<'a>(metadata: &'a Metadata, given: &[&str], is_fencing: bool) -> Vec<
     missing.map(|parameter| parameter.name.as_str()).collect()
 }
 
-fn timeouts(primitive: &Element, configuration: &Element, metadata: &Metadata) {
+fn check_timeouts(primitive: &Element, configuration: &Element, metadata: &Metadata) {
     let id = primitive.id().unwrap_or("");
     let general = configuration
         .child("op_defaults")
@@ -414,12 +422,12 @@ fn timeouts(primitive: &Element, configuration: &Element, metadata: &Metadata) {
         }
         let own = ops.iter().find_map(|op| op.get("timeout"));
         match own.and_then(|value| interval::parse(value).ok()) {
-            Some(span) if span < advised_span => say::warning(&format!(
+            Some(span) if span < advised_span => console::warning(&format!(
                 "{id}: specified timeout {} for {name} is smaller than the advised {advised}",
                 own.unwrap_or("")
             )),
             None if general.unwrap_or(DEFAULT_TIMEOUT) < advised_span => {
-                say::warning(&format!(
+                console::warning(&format!(
                     "{id}: default timeout {}s for {name} is smaller than the advised {advised}",
                     general.unwrap_or(DEFAULT_TIMEOUT).as_secs()
                 ));
@@ -434,7 +442,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_required_parameter_is_there_under_any_of_its_names() {
+    fn required_parameter_is_accepted_under_any_alias() {
         let metadata = Metadata::parse(
             "<resource-agent><parameters><parameter name='ip' required='1' obsoletes='ipaddr'/>\
              <parameter name='ipaddr' required='1' deprecated='1'/>\

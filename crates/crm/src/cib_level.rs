@@ -9,27 +9,27 @@ use admin::{plan, shadow};
 use xml::Element;
 
 use crate::commands::CibCmd as Cmd;
+use crate::console;
+use crate::outcome::Outcome;
 use crate::programs;
 use crate::ra;
-use crate::say;
-use crate::verdict::Verdict;
 
 /// Name prefix of shadow CIBs created without a name. They are deleted on commit.
-const TEMPORARY: &str = "crmsh_";
+const TEMPORARY_PREFIX: &str = "crmsh_";
 
 /// The name of the CIB in use, as shown in the prompt.
 pub(crate) fn in_use(location: &CibLocation) -> String {
     match location.shadow.clone() {
-        Some(name) if name.starts_with(TEMPORARY) => "@tmp@".to_owned(),
+        Some(name) if name.starts_with(TEMPORARY_PREFIX) => "@tmp@".to_owned(),
         Some(name) => name,
         None => location.file.clone().unwrap_or_else(|| "live".into()),
     }
 }
 
-pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     if plan::is_dry_run(location) && cmd != Cmd::List {
-        say::error(&format!("cib.{name}: --plan works on a copy of its own: type it without"));
-        return Verdict::Failed;
+        console::error(&format!("cib.{name}: --plan works on a copy of its own: type it without"));
+        return Outcome::Failed;
     }
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let done = match (cmd, &words[..]) {
@@ -47,15 +47,16 @@ pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[Stri
         (Cmd::Commit, [] | [_]) => commit(location, words.first().copied()),
         (Cmd::Diff, []) => {
             // Status 1 only means that there are differences.
-            return Verdict::of(matches!(
+            return Outcome::of(matches!(
                 programs::run_tool(location, &["crm_shadow", "--diff"]),
                 0 | 1
             ));
         }
         (Cmd::Reset, [name]) => {
-            let made =
+            let existing =
                 shadow::read(location, name).map_err(|_| format!("{name}: no such shadow CIB"));
-            made.and_then(|_| copy(location, name))
+            existing
+                .and_then(|_| copy(location, name))
                 .map(|()| Some(format!("copied live CIB to {name}")))
         }
         (Cmd::Delete, [name]) if location.shadow.as_deref() == Some(*name) => {
@@ -65,7 +66,7 @@ pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[Stri
             .map_err(|error| error.to_string())
             .map(|()| Some(format!("{name} shadow CIB deleted"))),
         (Cmd::List, []) => {
-            say::out(&ra::columns(&shadow::names(location), crate::terminal_width()));
+            console::out(&ra::columns(&shadow::names(location), crate::terminal_width()));
             Ok(None)
         }
         (Cmd::Import, [input] | [input, _]) => import(location, input, words.get(1).copied()),
@@ -75,20 +76,20 @@ pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[Stri
         ) => return crate::usage("cib", name),
     };
     match done {
-        Ok(told) => {
-            told.iter().for_each(|text| say::info(&format!("cib.{name}: {text}")));
-            Verdict::Done
+        Ok(message) => {
+            message.iter().for_each(|text| console::info(&format!("cib.{name}: {text}")));
+            Outcome::Done
         }
         Err(why) => {
-            say::error(&format!("cib.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("cib.{name}: {why}"));
+            Outcome::Failed
         }
     }
 }
 
-type Told = Result<Option<String>, String>;
+type CommandResult = Result<Option<String>, String>;
 
-fn new(location: &mut CibLocation, words: &[&str]) -> Told {
+fn new(location: &mut CibLocation, words: &[&str]) -> CommandResult {
     const OPTIONS: [&str; 3] = ["withstatus", "force", "empty"];
     // Some scripts write `--force` instead of `force`.
     let words: Vec<&str> =
@@ -96,7 +97,7 @@ fn new(location: &mut CibLocation, words: &[&str]) -> Told {
     let has = |option: &str| words.contains(&option);
     let names: Vec<&str> = words.iter().copied().filter(|word| !OPTIONS.contains(word)).collect();
     let name = match names[..] {
-        [] => format!("{TEMPORARY}{}", std::process::id()),
+        [] => format!("{TEMPORARY_PREFIX}{}", std::process::id()),
         ["live"] => return Err("Shadow name 'live' is not allowed".into()),
         [name] if is_name(name) => name.to_owned(),
         [name] => return Err(format!("`{name}` cannot be the name of a shadow CIB")),
@@ -133,14 +134,14 @@ fn copy(location: &CibLocation, name: &str) -> Result<(), String> {
     shadow::save(location, name, &document).map_err(|error| error.to_string())
 }
 
-fn commit(location: &mut CibLocation, name: Option<&str>) -> Told {
+fn commit(location: &mut CibLocation, name: Option<&str>) -> CommandResult {
     let in_use = location.shadow.clone();
     let Some(name) = name.map(str::to_owned).or_else(|| in_use.clone()) else {
         return Err("There is nothing to commit".into());
     };
     shadow::commit(location, "crm", &name, false)
         .map_err(|error| format!("failed to commit the {name} shadow CIB: {error}"))?;
-    if name.starts_with(TEMPORARY) {
+    if name.starts_with(TEMPORARY_PREFIX) {
         if in_use.as_ref() == Some(&name) {
             location.shadow = None;
         }
@@ -150,16 +151,16 @@ fn commit(location: &mut CibLocation, name: Option<&str>) -> Told {
 }
 
 /// Creates a shadow CIB from a scheduler input, including its status, and switches to it.
-fn import(location: &mut CibLocation, input: &str, name: Option<&str>) -> Told {
+fn import(location: &mut CibLocation, input: &str, name: Option<&str>) -> CommandResult {
     let path = match input.parse::<u64>() {
-        Ok(number) => numbered(number)?,
+        Ok(number) => input_by_number(number)?,
         Err(_) if Path::new(input).is_file() => PathBuf::from(input),
         Err(_) => return Err(format!("{input}: no such file")),
     };
     let document = read_input(&path)?;
     let file = path.file_name().unwrap_or_default().to_string_lossy();
     let name = name.unwrap_or_else(|| file.split('.').next().unwrap_or(&file));
-    keep(location, name, &document)?;
+    save_shadow(location, name, &document)?;
     location.shadow = Some(name.to_owned());
     Ok(Some(format!("{name} shadow CIB created from {}", path.display())))
 }
@@ -176,7 +177,11 @@ pub(crate) fn read_input(path: &Path) -> Result<Element, String> {
 }
 
 /// Saves a document as a shadow CIB.
-pub(crate) fn keep(location: &CibLocation, name: &str, document: &Element) -> Result<(), String> {
+pub(crate) fn save_shadow(
+    location: &CibLocation,
+    name: &str,
+    document: &Element,
+) -> Result<(), String> {
     if !is_name(name) || name == "live" {
         return Err(format!("`{name}` cannot be the name of a shadow CIB"));
     }
@@ -184,10 +189,10 @@ pub(crate) fn keep(location: &CibLocation, name: &str, document: &Element) -> Re
 }
 
 /// Finds the local scheduler input file with this sequence number.
-fn numbered(number: u64) -> Result<PathBuf, String> {
+fn input_by_number(number: u64) -> Result<PathBuf, String> {
     let all = Node::of_host(base::paths::root(), "").inputs;
-    let fits = |name: &str| admin::history::records::number_of(name) == Some(number);
-    let found: Vec<_> = all.into_iter().filter(|input| fits(&input.name)).collect();
+    let has_number = |name: &str| admin::history::records::number_of(name) == Some(number);
+    let found: Vec<_> = all.into_iter().filter(|input| has_number(&input.name)).collect();
     match &found[..] {
         [] => Err(format!("no {number} pe input file")),
         [one] => Ok(one.path.clone()),

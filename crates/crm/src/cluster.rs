@@ -14,49 +14,49 @@ use admin::source::CibLocation;
 use base::options::Opt;
 use status::{Sections, Show};
 
-use options::Wish;
+use options::Args;
 
 use crate::commands::ClusterCmd as Cmd;
 use crate::compare;
 use crate::conf_file;
+use crate::console;
 use crate::nodes::{self, Nodes, UNREACHABLE};
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
-use crate::verdict::Verdict;
 use corosync_conf::text::Conf;
 
 /// Default timeout of `wait_for_startup`.
-const STARTUP: Duration = Duration::from_secs(120);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(120);
 
-pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
-    let result = match (cmd, args) {
+pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, words: &[String]) -> Outcome {
+    let result = match (cmd, words) {
         (Cmd::Status, []) => {
             status();
             Ok(true)
         }
-        (Cmd::WaitForStartup, [] | [_]) => wait_for_startup(location, args.first()),
+        (Cmd::WaitForStartup, [] | [_]) => wait_for_startup(location, words.first()),
         (Cmd::Run, [line, named @ ..]) => run_line(location, line, named),
         (Cmd::Health, []) => health(location),
         (Cmd::Copy, [file, named @ ..]) => copy(location, file, named),
-        (Cmd::Diff, [_, ..]) => compare::run(location, args),
+        (Cmd::Diff, [_, ..]) => compare::run(location, words),
         (Cmd::Init, _) => {
-            return founding(name, options::INIT, args, |wish| init::run(location, wish));
+            return with_options(name, options::INIT, words, |args| init::run(location, args));
         }
-        (Cmd::Join, _) => return founding(name, options::JOIN, args, join::run),
-        (Cmd::Remove, _) => return founding(name, options::REMOVE, args, join::remove),
+        (Cmd::Join, _) => return with_options(name, options::JOIN, words, join::run),
+        (Cmd::Remove, _) => return with_options(name, options::REMOVE, words, join::remove),
         (Cmd::CrashTest, _) => {
-            return founding(name, options::CRASH_TEST, args, |wish| {
-                crash::run::run(location, wish)
+            return with_options(name, options::CRASH_TEST, words, |args| {
+                crash::run::run(location, args)
             });
         }
         (Cmd::GeoInit, _) => {
-            return founding(name, options::GEO_INIT, args, |wish| geo::init(location, wish));
+            return with_options(name, options::GEO_INIT, words, |args| geo::init(location, args));
         }
         (Cmd::GeoJoin, _) => {
-            return founding(name, options::GEO_JOIN, args, |wish| geo::join(location, wish));
+            return with_options(name, options::GEO_JOIN, words, |args| geo::join(location, args));
         }
         (Cmd::GeoInitArbitrator, _) => {
-            return founding(name, options::GEO_INIT_ARBITRATOR, args, geo::arbitrate);
+            return with_options(name, options::GEO_INIT_ARBITRATOR, words, geo::init_arbitrator);
         }
         (Cmd::Rename, [cluster]) => join::rename(location, cluster).map(|()| true),
         (
@@ -71,42 +71,42 @@ pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, args: &[String])
         ) => return crate::usage("cluster", name),
     };
     match result {
-        Ok(well) => Verdict::of(well),
+        Ok(ok) => Outcome::of(ok),
         Err(why) => {
-            say::error(&format!("cluster.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("cluster.{name}: {why}"));
+            Outcome::Failed
         }
     }
 }
 
 /// Parses a command's options and runs it. A usage error gives exit status 2, as in crmsh.
-fn founding(
+fn with_options(
     name: &str,
     table: &[Opt],
-    args: &[String],
-    deed: impl FnOnce(&Wish) -> Result<Result<(), String>, String>,
-) -> Verdict {
-    if args.iter().any(|arg| arg == "-h" || arg == "--help") {
-        say::out(
+    words: &[String],
+    handler: impl FnOnce(&Args) -> Result<Result<(), String>, String>,
+) -> Outcome {
+    if words.iter().any(|arg| arg == "-h" || arg == "--help") {
+        console::out(
             &crate::help::topic(&crate::levels::CLUSTER, &[name.to_owned()]).unwrap_or_default(),
         );
-        return Verdict::Done;
+        return Outcome::Done;
     }
-    let result = options::parse(table, args).and_then(|wish| {
-        say::hush(wish.quiet);
-        deed(&wish)
+    let result = options::parse(table, words).and_then(|args| {
+        console::set_quiet(args.quiet);
+        handler(&args)
     });
-    say::hush(false);
+    console::set_quiet(false);
     match result {
-        Ok(Ok(())) => Verdict::Done,
+        Ok(Ok(())) => Outcome::Done,
         Ok(Err(why)) => {
-            say::error(&format!("cluster.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("cluster.{name}: {why}"));
+            Outcome::Failed
         }
         Err(why) => {
             crate::usage("cluster", name);
-            say::error(&format!("cluster.{name}: {why}"));
-            Verdict::Misused
+            console::error(&format!("cluster.{name}: {why}"));
+            Outcome::UsageError
         }
     }
 }
@@ -114,11 +114,11 @@ fn founding(
 fn status() {
     let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
     let name = conf.and_then(|conf| conf.get("totem.cluster_name").ok()?.pop());
-    say::out(&format!("Name: {}\n\nServices:\n", name.as_deref().unwrap_or("")));
+    console::out(&format!("Name: {}\n\nServices:\n", name.as_deref().unwrap_or("")));
     for unit in ["corosync", "pacemaker"] {
-        say::out(&format!("{unit:<16} {}\n", state_of(unit)));
+        console::out(&format!("{unit:<16} {}\n", state_of(unit)));
     }
-    say::out("\n");
+    console::out("\n");
     programs::run_applet(&["corosync-cfgtool", "-s"]);
 }
 
@@ -128,7 +128,7 @@ fn state_of(unit: &str) -> String {
     let mut command = Command::new("systemctl");
     command.arg("show").args(PROPERTIES.map(|name| format!("--property={name}")));
     command.arg(format!("{unit}.service"));
-    let output = programs::said("systemctl", programs::gather(command, None));
+    let output = programs::decode("systemctl", programs::capture(command, None));
     let value = |name: &str| {
         let mut lines = output.stdout.lines();
         lines.find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).filter(|v| !v.is_empty())
@@ -141,14 +141,14 @@ fn state_of(unit: &str) -> String {
 fn wait_for_startup(location: &CibLocation, timeout: Option<&String>) -> Result<bool, String> {
     let wrong = |text: &String| format!("expected a number of seconds, found `{text}`");
     let timeout = match timeout {
-        None => STARTUP,
+        None => STARTUP_TIMEOUT,
         Some(text) => text
             .parse()
             .ok()
             .and_then(|seconds| Duration::try_from_secs_f64(seconds).ok())
             .ok_or_else(|| wrong(text))?,
     };
-    let begun = Instant::now();
+    let started = Instant::now();
     loop {
         let view = cluster_state(location, "crm_mon");
         if view.as_ref().is_ok_and(|view| view.takes_part(&crate::local_node())) {
@@ -156,7 +156,7 @@ fn wait_for_startup(location: &CibLocation, timeout: Option<&String>) -> Result<
             let show = Show { brief: true, sections, ..Show::default() };
             return Ok(crate::status::print_text(location, &show));
         }
-        let left = timeout.saturating_sub(begun.elapsed());
+        let left = timeout.saturating_sub(started.elapsed());
         if left.is_zero() {
             return Err(format!(
                 "this node was not online within {} s ({}); `crm cluster status` shows its services",
@@ -173,42 +173,42 @@ fn wait_for_startup(location: &CibLocation, timeout: Option<&String>) -> Result<
 fn run_line(location: &CibLocation, line: &str, named: &[String]) -> Result<bool, String> {
     let cluster = Nodes::new(location);
     let nodes = cluster.named_or_all(named)?;
-    let mut well = true;
+    let mut ok = true;
     for (node, output) in nodes::on_each(&nodes, |node| cluster.run(node, line)) {
         if output.is_ok() {
-            say::answer(&format!("[{node}]\n{}", output.stdout));
+            console::info_stdout(&format!("[{node}]\n{}", output.stdout));
         } else {
-            say::out(&output.stdout);
-            say::error(&format!("[{node}]: {}", nodes::failure(&output)));
-            well &= output.status != UNREACHABLE || node == cluster.here;
+            console::out(&output.stdout);
+            console::error(&format!("[{node}]: {}", nodes::describe_failure(&output)));
+            ok &= output.status != UNREACHABLE || node == cluster.here;
         }
     }
-    Ok(well)
+    Ok(ok)
 }
 
 /// Runs `quorate doctor` on every node.
 fn health(location: &CibLocation) -> Result<bool, String> {
     let cluster = Nodes::new(location);
     let nodes = cluster.all()?;
-    let mut well = true;
+    let mut ok = true;
     let answers = nodes::on_each(&nodes, |node| {
         (node != cluster.here).then(|| cluster.run(node, "quorate doctor"))
     });
     for (node, output) in answers {
         let Some(output) = output else {
-            say::answer(&format!("[{node}]"));
-            well &= programs::run_applet(&["doctor"]) == 0;
-            say::out("\n");
+            console::info_stdout(&format!("[{node}]"));
+            ok &= programs::run_applet(&["doctor"]) == 0;
+            console::out("\n");
             continue;
         };
-        well &= output.is_ok();
+        ok &= output.is_ok();
         if output.stdout.is_empty() {
-            say::error(&format!("[{node}]: {}", nodes::failure(&output)));
+            console::error(&format!("[{node}]: {}", nodes::describe_failure(&output)));
         } else {
-            say::answer(&format!("[{node}]\n{}", output.stdout));
+            console::info_stdout(&format!("[{node}]\n{}", output.stdout));
         }
     }
-    Ok(well)
+    Ok(ok)
 }
 
 /// Copies a file or directory to the same path on other nodes.
@@ -218,22 +218,22 @@ fn copy(location: &CibLocation, file: &str, named: &[String]) -> Result<bool, St
     let Some(dir) = path.parent() else { return Err("expected a file, found `/`".into()) };
     let cluster = Nodes::new(location);
     let nodes = cluster.named_or_others(named)?;
-    let mut well = true;
+    let mut ok = true;
     let answers = nodes::on_each(&nodes, |node| {
         let mut command = Command::new("scp");
         // Target the parent, or scp would nest the copy inside an existing directory.
         command.arg("-qr").args(nodes::SSH_OPTIONS).arg(&path);
         command.arg(format!("{node}:{}/", dir.display().to_string().trim_end_matches('/')));
-        programs::said("scp", programs::gather(command, None))
+        programs::decode("scp", programs::capture(command, None))
     });
     for (node, output) in answers {
         if output.is_ok() {
-            say::answer(node);
+            console::info_stdout(node);
         } else {
-            let why = nodes::failure(&output);
-            say::error(&format!("Failed to push {} to {node}: {why}", path.display()));
-            well = false;
+            let why = nodes::describe_failure(&output);
+            console::error(&format!("Failed to push {} to {node}: {why}", path.display()));
+            ok = false;
         }
     }
-    Ok(well)
+    Ok(ok)
 }

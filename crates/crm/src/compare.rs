@@ -4,9 +4,9 @@ use std::process::Command;
 
 use admin::source::CibLocation;
 
+use crate::console;
 use crate::nodes::{self, Nodes};
 use crate::programs;
-use crate::say;
 use corosync_conf::scratch::Scratch;
 
 /// `FILE [--checksum] [NODE...]`, on all nodes by default. As in crmsh, differences are not a
@@ -36,31 +36,33 @@ pub(crate) fn run(location: &CibLocation, args: &[String]) -> Result<bool, Strin
     for (node, file) in nodes::on_each(&all, |node| cluster.fetch(node, path)) {
         match file {
             Ok(file) => files.push((node, file)),
-            Err(why) => say::error(&format!("Failed on {node}: {why}")),
+            Err(why) => console::error(&format!("Failed on {node}: {why}")),
         }
     }
-    let well = files.len() == all.len();
-    let Some((last, others)) = files.split_last() else { return Ok(well) };
+    let ok = files.len() == all.len();
+    let Some((last, others)) = files.split_last() else { return Ok(ok) };
     for other in others {
-        say::out(&difference(other, last).map_err(|error| format!("cannot run diff: {error}"))?);
+        console::out(
+            &difference(other, last).map_err(|error| format!("cannot run diff: {error}"))?,
+        );
     }
-    Ok(well)
+    Ok(ok)
 }
 
 fn sums(cluster: &Nodes, path: &str, nodes: &[String]) -> Result<bool, String> {
-    say::out(&format!("{:<16}  SHA1 checksum of {path}\n", "Host"));
+    console::out(&format!("{:<16}  SHA1 checksum of {path}\n", "Host"));
     let line = format!("sha1sum < {}", nodes::quoted(path));
-    let mut well = true;
+    let mut ok = true;
     for (node, output) in nodes::on_each(nodes, |node| cluster.run(node, &line)) {
         match output.stdout.split_whitespace().next() {
-            Some(sum) if output.is_ok() => say::out(&format!("{node:<16}  {sum}\n")),
+            Some(sum) if output.is_ok() => console::out(&format!("{node:<16}  {sum}\n")),
             _ => {
-                say::error(&format!("[{node}]: {}", nodes::failure(&output)));
-                well = false;
+                console::error(&format!("[{node}]: {}", nodes::describe_failure(&output)));
+                ok = false;
             }
         }
     }
-    Ok(well)
+    Ok(ok)
 }
 
 /// The `diff` output for the files of two nodes; empty if they are equal.
@@ -71,7 +73,7 @@ fn difference(a: &(&str, Vec<u8>), b: &(&str, Vec<u8>)) -> std::io::Result<Strin
     let file = Scratch::new(&std::env::temp_dir(), "crm-diff", &a.1)?;
     let mut command = Command::new("diff");
     command.args(["-a", "-U0", "--label", a.0, "--label", b.0]).arg(file.path()).arg("-");
-    let output = programs::gather(command, Some(&b.1))?;
+    let output = programs::capture(command, Some(&b.1))?;
     match output.status.code() {
         Some(1) => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
         _ => Err(std::io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned())),
@@ -83,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn differences_are_named_after_the_nodes() {
+    fn diff_is_labelled_with_node_names() {
         let file = |node, text: &str| (node, text.as_bytes().to_vec());
         let (a, b) = (file("n2", "a\nc\n"), file("n1", "a\nb\n"));
         assert_eq!(difference(&a, &b).unwrap(), "--- n2\n+++ n1\n@@ -2 +2 @@\n-c\n+b\n");

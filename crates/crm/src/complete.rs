@@ -7,8 +7,8 @@ use agents::meta::{Action, Parameter};
 use cib::settings::{CLONE, FENCING, GROUP, OPERATION, PRIMITIVE, Setting};
 use xml::Element;
 
-use crate::levels::{self, Command, Completes, Found, Level};
-use crate::ra::Installed;
+use crate::levels::{self, Command, Completion, Found, Level};
+use crate::ra::InstalledAgents;
 use crate::session::Session;
 use crate::show::is_resource;
 use crate::words;
@@ -86,21 +86,21 @@ impl Key {
 
 /// An agent's parameters and operations, from its metadata.
 #[derive(Debug, Default, Clone)]
-pub(crate) struct Takes {
+pub(crate) struct AgentInfo {
     pub parameters: Vec<Key>,
     /// Each operation with its advised interval and timeout.
     pub operations: Vec<(String, Vec<(&'static str, String)>)>,
 }
 
-impl Takes {
+impl AgentInfo {
     /// Runs the agent to read its metadata.
-    pub(crate) fn of(agent: &str, installed: &Installed) -> Takes {
+    pub(crate) fn of(agent: &str, installed: &InstalledAgents) -> AgentInfo {
         let metadata = installed
             .name(agent)
             .and_then(|name| agents::run::metadata(&name, installed.places()).ok().zip(Some(name)));
-        let Some((metadata, name)) = metadata else { return Takes::default() };
+        let Some((metadata, name)) = metadata else { return AgentInfo::default() };
         let common: &[Setting] = if name.class == Class::Stonith { FENCING } else { &[] };
-        let is_ours = |action: &Action| {
+        let is_configurable = |action: &Action| {
             !matches!(action.name.as_str(), "meta-data" | "metadata" | "validate-all")
         };
         let operation = |action: Action| {
@@ -108,14 +108,19 @@ impl Takes {
             let times = times.into_iter().filter_map(|(name, time)| Some((name, time?)));
             (action.name, times.collect())
         };
-        Takes {
+        AgentInfo {
             parameters: metadata
                 .parameters
                 .into_iter()
                 .map(Key::from)
                 .chain(common.iter().map(Key::from))
                 .collect(),
-            operations: metadata.actions.into_iter().filter(is_ours).map(operation).collect(),
+            operations: metadata
+                .actions
+                .into_iter()
+                .filter(is_configurable)
+                .map(operation)
+                .collect(),
         }
     }
 }
@@ -137,15 +142,15 @@ pub(crate) struct Names {
 
 impl Names {
     /// Collects the installed agents and, if a CIB is given, the names in it.
-    pub(crate) fn of(installed: &Installed, cib: Option<Element>) -> Names {
+    pub(crate) fn of(installed: &InstalledAgents, cib: Option<Element>) -> Names {
         let mut names = Names { agents: agents_of(installed), ..Names::default() };
         if let Some(cib) = cib {
-            names.take(&Session::new(cib));
+            names.add_configured(&Session::new(cib));
         }
         names
     }
 
-    fn take(&mut self, session: &Session) {
+    fn add_configured(&mut self, session: &Session) {
         self.objects = session.object_ids();
         self.nodes = session.node_names().into_iter().map(str::to_owned).collect();
         let resources = session.cib().at(&["configuration", "resources"]);
@@ -168,7 +173,7 @@ fn names_in(object: &Element) -> BTreeSet<String> {
     pairs.filter_map(|pair| pair.get("name").map(str::to_owned)).collect()
 }
 
-fn agents_of(installed: &Installed) -> Vec<String> {
+fn agents_of(installed: &InstalledAgents) -> Vec<String> {
     let places = installed.places();
     let mut names: Vec<String> = places
         .providers()
@@ -192,7 +197,7 @@ pub(crate) fn candidates(
     level: &'static Level,
     line: &str,
     names: &Names,
-    takes: &dyn Fn(&str) -> Takes,
+    agent_info: &dyn Fn(&str) -> AgentInfo,
 ) -> Vec<Candidate> {
     let ends_blank = line.is_empty() || line.ends_with(char::is_whitespace);
     let mut words: Vec<&str> = line.split_whitespace().collect();
@@ -220,10 +225,10 @@ pub(crate) fn candidates(
         Some((command, _)) if command.name == "help" => all(&[]),
         Some((command, position)) if position >= 2 && has_lists(command.name) => {
             let rest = &words[words.len() - position..];
-            in_definition(command, rest, partial, takes)
+            in_definition(command, rest, partial, agent_info)
         }
         Some((command, position)) => {
-            let kind = command.completes.get(position).or(command.completes.last());
+            let kind = command.completions.get(position).or(command.completions.last());
             let first = words.get(words.len() - position).copied().unwrap_or("");
             kind.map_or_else(Vec::new, |kind| words_of(*kind, names, first, partial))
         }
@@ -244,13 +249,13 @@ fn in_definition(
     command: &Command,
     words: &[&str],
     partial: &str,
-    takes: &dyn Fn(&str) -> Takes,
+    agent_info: &dyn Fn(&str) -> AgentInfo,
 ) -> Vec<Candidate> {
     const LISTS: &[&str] = &["params", "meta", "op", "utilization"];
     let is_primitive = matches!(command.name, "primitive" | "rsc_template");
     let lists = if is_primitive { LISTS } else { &LISTS[..2] };
     let at = words.iter().rposition(|word| lists.contains(word));
-    let behind = at.map_or(0, |at| words.len() - at - 1);
+    let list_len = at.map_or(0, |at| words.len() - at - 1);
     let given = |name: &str| {
         let own = at.map_or(&[][..], |at| &words[at..]);
         own.iter().any(|word| word.strip_prefix(name).is_some_and(|rest| rest.starts_with('=')))
@@ -263,12 +268,12 @@ fn in_definition(
         tables.iter().flat_map(|table| table.iter()).map(Key::from).collect()
     };
     let mut found = match at.and_then(|at| words.get(at).copied()) {
-        Some("params") if is_primitive => pairs(takes(words[1]).parameters),
+        Some("params") if is_primitive => pairs(agent_info(words[1]).parameters),
         Some("meta") if is_primitive => pairs(of(&[PRIMITIVE])),
         Some("meta") if command.name == "group" => pairs(of(&[PRIMITIVE, GROUP])),
         Some("meta") => pairs(of(&[PRIMITIVE, CLONE])),
-        Some("op") if behind == 0 => {
-            let operations = takes(words[1]).operations.into_iter();
+        Some("op") if list_len == 0 => {
+            let operations = agent_info(words[1]).operations.into_iter();
             let about = |times: Vec<(&str, String)>| -> String {
                 let times = times.iter().map(|(name, time)| format!("{name}={time}"));
                 times.collect::<Vec<_>>().join(" ")
@@ -279,7 +284,7 @@ fn in_definition(
         }
         Some("op") => {
             let own = at.and_then(|at| words.get(at + 1)).copied().unwrap_or("");
-            let advised = takes(words[1]).operations.into_iter().find(|(name, _)| name == own);
+            let advised = agent_info(words[1]).operations.into_iter().find(|(name, _)| name == own);
             let advised = advised.map(|(_, times)| times).unwrap_or_default();
             // The first setting is the operation's name.
             let mut keys: Vec<Key> = OPERATION.iter().skip(1).map(Key::from).collect();
@@ -293,7 +298,7 @@ fn in_definition(
         _ => Vec::new(),
     };
     // Offer the next list only once the current one has a pair.
-    if at.is_none() || behind > 0 {
+    if at.is_none() || list_len > 0 {
         found.extend(lists.iter().map(|word| Candidate::from(*word)));
     }
     if at.is_none() {
@@ -303,27 +308,29 @@ fn in_definition(
 }
 
 /// `first` is the command's first argument.
-fn words_of(kind: Completes, names: &Names, first: &str, partial: &str) -> Vec<Candidate> {
+fn words_of(kind: Completion, names: &Names, first: &str, partial: &str) -> Vec<Candidate> {
     let plain = |words: &mut dyn Iterator<Item = &str>| words.map(Candidate::from).collect();
     let settings = |table: &[Setting]| -> Vec<Candidate> {
         let known = table.iter().filter(|setting| !setting.generated);
         known.flat_map(|setting| Key::from(setting).candidates(partial)).collect()
     };
     match kind {
-        Completes::Nothing => Vec::new(),
-        Completes::Resource => plain(&mut names.resources.iter().map(String::as_str)),
-        Completes::Node => plain(&mut names.nodes.iter().map(String::as_str)),
-        Completes::Object => plain(&mut names.objects.iter().map(String::as_str)),
-        Completes::Agent => plain(&mut names.agents.iter().map(String::as_str)),
-        Completes::Attribute => plain(&mut names.attributes.iter().map(String::as_str)),
-        Completes::Pair => {
+        Completion::Nothing => Vec::new(),
+        Completion::Resource => plain(&mut names.resources.iter().map(String::as_str)),
+        Completion::Node => plain(&mut names.nodes.iter().map(String::as_str)),
+        Completion::Object => plain(&mut names.objects.iter().map(String::as_str)),
+        Completion::Agent => plain(&mut names.agents.iter().map(String::as_str)),
+        Completion::Attribute => plain(&mut names.attributes.iter().map(String::as_str)),
+        Completion::Pair => {
             plain(&mut names.pairs.get(first).into_iter().flatten().map(String::as_str))
         }
-        Completes::Class => plain(&mut ["lsb", "ocf", "service", "stonith", "systemd"].into_iter()),
-        Completes::Property => settings(cib::settings::CLUSTER),
-        Completes::ResourceDefault => settings(PRIMITIVE),
-        Completes::OperationDefault => settings(&OPERATION[1..]),
-        Completes::Words(words) => plain(&mut words.iter().copied()),
+        Completion::Class => {
+            plain(&mut ["lsb", "ocf", "service", "stonith", "systemd"].into_iter())
+        }
+        Completion::Property => settings(cib::settings::CLUSTER),
+        Completion::ResourceDefault => settings(PRIMITIVE),
+        Completion::OperationDefault => settings(&OPERATION[1..]),
+        Completion::Words(words) => plain(&mut words.iter().copied()),
     }
 }
 
@@ -364,7 +371,7 @@ mod tests {
             (&levels::ROOT, "nosuch x", vec![]),
         ] {
             assert_eq!(
-                words(candidates(level, line, &names, &|_| Takes::default())),
+                words(candidates(level, line, &names, &|_| AgentInfo::default())),
                 found,
                 "{line}"
             );
@@ -372,8 +379,8 @@ mod tests {
     }
 
     #[test]
-    fn a_definition_goes_on_with_what_its_agent_takes() {
-        let takes = |agent: &str| {
+    fn definitions_are_completed_from_agent_metadata() {
+        let agent_info = |agent: &str| {
             assert_eq!(agent, "ocf:heartbeat:IPaddr2");
             let key = |name: &str, default: Option<&str>| Key {
                 name: name.into(),
@@ -381,7 +388,7 @@ mod tests {
                 ..Key::default()
             };
             let operation = |name: &str| (name.to_owned(), vec![("timeout", "20s".to_owned())]);
-            Takes {
+            AgentInfo {
                 parameters: vec![
                     key("ip", None),
                     key("iflabel", None),
@@ -404,11 +411,15 @@ mod tests {
             ("meta target-role=Sta", &["target-role=Started"]),
         ] {
             let line = format!("configure primitive x ocf:heartbeat:IPaddr2 {rest}");
-            assert_eq!(words(candidates(&levels::ROOT, &line, &names, &takes)), found, "{line}");
+            assert_eq!(
+                words(candidates(&levels::ROOT, &line, &names, &agent_info)),
+                found,
+                "{line}"
+            );
         }
         let line = "configure clone c x meta interl";
-        assert_eq!(words(candidates(&levels::ROOT, line, &names, &takes)), ["interleave="]);
+        assert_eq!(words(candidates(&levels::ROOT, line, &names, &agent_info)), ["interleave="]);
         let line = "configure primitive x ocf:heartbeat:IPaddr2 params cidr";
-        assert_eq!(candidates(&levels::ROOT, line, &names, &takes)[0].about, "[24]");
+        assert_eq!(candidates(&levels::ROOT, line, &names, &agent_info)[0].about, "[24]");
     }
 }

@@ -3,33 +3,33 @@
 use cib::settings::Values;
 use scheduler::rules::{self, RuleInput};
 
-use crate::by_hand;
 use crate::checks;
 use crate::commands::ConfigureCmd as Cmd;
+use crate::console;
 use crate::edit;
 use crate::grammar::{self, Definition, Keyword};
 use crate::graph;
 use crate::ids;
 use crate::live;
-use crate::ra::{self, Installed};
-use crate::rework;
-use crate::running::{self, Care};
-use crate::say;
+use crate::modify;
+use crate::outcome::Outcome;
+use crate::ra::{self, InstalledAgents};
+use crate::run_agent;
+use crate::running::{self, Management};
 use crate::secrets;
 use crate::session::{self, Scope, Session};
 use crate::shell::Shell;
 use crate::show as language;
 use crate::simulate::{self, Depth};
 use crate::text;
-use crate::verdict::Verdict;
 
-pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let location = &shell.location.clone();
     if shell.session().is_none() {
-        return Verdict::Failed;
+        return Outcome::Failed;
     }
-    if !matches!(cmd, Cmd::Define(_)) && catch_up(shell) != Verdict::Done {
-        return Verdict::Failed;
+    if !matches!(cmd, Cmd::Define(_)) && apply_deferred(shell) != Outcome::Done {
+        return Outcome::Failed;
     }
     match cmd {
         Cmd::Show => show(shell, args),
@@ -49,7 +49,7 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
                 let runs_itself = |one: &xml::Element| matches!(one.name(), "primitive" | "bundle");
                 if session.resource(old).is_some_and(runs_itself)
                     && running::state(location)
-                        .is_some_and(|state| running::care(&state, old).is_some())
+                        .is_some_and(|state| running::management(&state, old).is_some())
                 {
                     return Err(format!(
                         "cannot rename a running resource ({old}): stop it first (`crm resource \
@@ -63,30 +63,33 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
         Cmd::Modgroup => modgroup(shell, args),
         Cmd::Set => match args {
             [path, value] => {
-                with_session(shell, name, |session, _| rework::set(session, path, value))
+                with_session(shell, name, |session, _| modify::set(session, path, value))
             }
             _ => crate::usage("configure", name),
         },
         Cmd::Schema => match args {
             [] => with_session(shell, name, |session, _| {
-                say::out(&format!("{}\n", session.cib().get("validate-with").unwrap_or("none")));
+                console::out(&format!(
+                    "{}\n",
+                    session.cib().get("validate-with").unwrap_or("none")
+                ));
                 Ok(())
             }),
-            [schema] => with_session(shell, name, |session, _| rework::set_schema(session, schema)),
+            [schema] => with_session(shell, name, |session, _| modify::set_schema(session, schema)),
             _ => crate::usage("configure", name),
         },
         Cmd::Erase => erase(shell, args),
         Cmd::Filter => match args {
             [program, rest @ ..] => {
-                edit::change(shell, name, rest, &|text| rework::filtered(program, text))
+                edit::change(shell, name, rest, &|text| modify::filtered(program, text))
             }
             [] => crate::usage("configure", name),
         },
         Cmd::DefaultTimeouts if !args.is_empty() => with_session(shell, name, |session, agents| {
-            rework::default_timeouts(session, agents, args)
+            modify::default_timeouts(session, agents, args)
         }),
         Cmd::Upgrade => match args {
-            [] => Verdict::Done,
+            [] => Outcome::Done,
             [force] if force == "force" => with_session(shell, name, |session, _| {
                 session.upgrade().map_err(|error| error.to_string())
             }),
@@ -99,8 +102,8 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
         }),
         Cmd::ValidateAll => match args {
             [id] => with_session(shell, name, |session, agents| {
-                let primitive = by_hand::primitive(location, session.cib(), id)?;
-                match by_hand::run(&primitive, "validate-all", agents.places()) {
+                let primitive = run_agent::primitive(location, session.cib(), id)?;
+                match run_agent::run(&primitive, "validate-all", agents.places()) {
                     0 => Ok(()),
                     status => Err(format!("{id}: its agent ended with {status}")),
                 }
@@ -119,34 +122,34 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
 fn with_session(
     shell: &mut Shell,
     name: &str,
-    change: impl FnOnce(&mut Session, &Installed) -> Result<(), String>,
-) -> Verdict {
-    let Some((session, agents)) = shell.session_and_agents() else { return Verdict::Failed };
+    change: impl FnOnce(&mut Session, &InstalledAgents) -> Result<(), String>,
+) -> Outcome {
+    let Some((session, agents)) = shell.session_and_agents() else { return Outcome::Failed };
     let result = change(session, agents);
-    live::tell(session);
+    live::print_notes(session);
     match result {
-        Ok(()) => Verdict::Done,
+        Ok(()) => Outcome::Done,
         Err(error) => {
             // Syntax errors already include the command name.
             if error.starts_with("syntax in") || name.is_empty() {
-                say::error(&error);
+                console::error(&error);
             } else {
-                say::error(&format!("configure.{name}: {error}"));
+                console::error(&format!("configure.{name}: {error}"));
             }
-            Verdict::Failed
+            Outcome::Failed
         }
     }
 }
 
-fn define(shell: &mut Shell, keyword: Keyword, words: &[String]) -> Verdict {
+fn define(shell: &mut Shell, keyword: Keyword, words: &[String]) -> Outcome {
     let comments = std::mem::take(&mut shell.comments);
-    let waits = shell.is_batch;
-    let Some((session, agents)) = shell.session_and_agents() else { return Verdict::Failed };
+    let may_defer = shell.is_batch;
+    let Some((session, agents)) = shell.session_and_agents() else { return Outcome::Failed };
     let mut definition = match grammar::parse_as(keyword, words, agents) {
         Ok(definition) => definition,
         Err(error) => {
-            say::error(&error.to_string());
-            return Verdict::Failed;
+            console::error(&error.to_string());
+            return Outcome::Failed;
         }
     };
     // An unset variable in a script must not silently reset an option to its default.
@@ -155,55 +158,55 @@ fn define(shell: &mut Shell, keyword: Keyword, words: &[String]) -> Verdict {
     {
         let (keyword, name) = (kind.keyword(), pair.get("name").unwrap_or(""));
         let line = words.join(" ");
-        say::error(&format!(
+        console::error(&format!(
             "syntax in {keyword}: Empty value for {name} is not allowed parsing '{line}'"
         ));
-        return Verdict::Failed;
+        return Outcome::Failed;
     }
     text::add_comments(&mut definition, &comments);
     if let Definition::Object { element, members } = &definition {
         checks::warn_about(element, members, session);
     }
-    if waits && session.lacks(&definition) {
-        shell.waiting.push(definition);
-        return Verdict::Done;
+    if may_defer && session.has_forward_reference(&definition) {
+        shell.deferred.push(definition);
+        return Outcome::Done;
     }
-    take(session, definition)
+    apply(session, definition)
 }
 
-fn take(session: &mut Session, definition: Definition) -> Verdict {
+fn apply(session: &mut Session, definition: Definition) -> Outcome {
     let done = session.define(definition);
-    live::tell(session);
+    live::print_notes(session);
     match done {
-        Ok(()) => Verdict::Done,
+        Ok(()) => Outcome::Done,
         Err(error) => {
-            say::error(&error.to_string());
-            Verdict::Failed
+            console::error(&error.to_string());
+            Outcome::Failed
         }
     }
 }
 
 /// Applies the definitions from a file or pipe that were deferred because of forward references.
-pub(crate) fn catch_up(shell: &mut Shell) -> Verdict {
-    let mut waiting = std::mem::take(&mut shell.waiting);
-    let mut verdict = Verdict::Done;
-    while !waiting.is_empty() {
-        let Some(session) = shell.session() else { return Verdict::Failed };
-        let (still, ready): (Vec<_>, Vec<_>) =
-            waiting.into_iter().partition(|definition| session.lacks(definition));
+pub(crate) fn apply_deferred(shell: &mut Shell) -> Outcome {
+    let mut deferred = std::mem::take(&mut shell.deferred);
+    let mut outcome = Outcome::Done;
+    while !deferred.is_empty() {
+        let Some(session) = shell.session() else { return Outcome::Failed };
+        let (blocked, ready): (Vec<_>, Vec<_>) =
+            deferred.into_iter().partition(|definition| session.has_forward_reference(definition));
         // If none is ready, apply the rest anyway so that each reports its error.
-        let (now, later) = if ready.is_empty() { (still, Vec::new()) } else { (ready, still) };
+        let (now, later) = if ready.is_empty() { (blocked, Vec::new()) } else { (ready, blocked) };
         for definition in now {
-            if take(session, definition) != Verdict::Done {
-                verdict = Verdict::Failed;
+            if apply(session, definition) != Outcome::Done {
+                outcome = Outcome::Failed;
             }
         }
-        waiting = later;
+        deferred = later;
     }
-    verdict
+    outcome
 }
 
-fn show(shell: &mut Shell, args: &[String]) -> Verdict {
+fn show(shell: &mut Shell, args: &[String]) -> Outcome {
     with_session(shell, "", |session, agents| {
         let (as_xml, mut wanted) = match args.split_first() {
             Some((first, rest)) if first == "xml" => (true, rest.to_vec()),
@@ -223,12 +226,12 @@ fn show(shell: &mut Shell, args: &[String]) -> Verdict {
                 return Ok(());
             }
         }
-        let Some(wanted) = rework::selected(session, &wanted) else { return Ok(()) };
+        let Some(wanted) = modify::selected(session, &wanted) else { return Ok(()) };
         if let Some(missing) = wanted.iter().find(|id| !session.has(id)) {
             return Err(format!("object {missing} does not exist"));
         }
         let shown = secrets::masked(session, &hidden);
-        say::out(&if as_xml {
+        console::out(&if as_xml {
             xml_text(&shown, &wanted)
         } else {
             language::render(&shown, &wanted, agents).map_err(|error| error.to_string())?
@@ -296,7 +299,7 @@ fn changed(session: &Session) -> Vec<String> {
     ids
 }
 
-fn delete(shell: &mut Shell, args: &[String]) -> Verdict {
+fn delete(shell: &mut Shell, args: &[String]) -> Outcome {
     let location = &shell.location.clone();
     let is_force = |arg: &String| matches!(arg.as_str(), "--force" | "-f");
     let force = args.iter().any(is_force) || shell.options.force;
@@ -304,11 +307,11 @@ fn delete(shell: &mut Shell, args: &[String]) -> Verdict {
     if ids.is_empty() {
         return crate::usage("configure", "delete");
     }
-    let Some(session) = shell.session() else { return Verdict::Failed };
+    let Some(session) = shell.session() else { return Outcome::Failed };
     // Delete the existing objects even if others are missing: cleanup scripts rely on this.
     let (ids, missing): (Vec<String>, Vec<String>) =
         ids.into_iter().partition(|id| session.has(id) && !is_set_of_options(id));
-    missing.iter().for_each(|id| say::error(&format!("object {id} does not exist")));
+    missing.iter().for_each(|id| console::error(&format!("object {id} does not exist")));
     // Deleting a template also deletes the primitives that use it.
     let users = ids.iter().flat_map(|id| session.users_of(id));
     let resources: Vec<String> =
@@ -318,68 +321,72 @@ fn delete(shell: &mut Shell, args: &[String]) -> Verdict {
     {
         let mut running: Vec<&String> = Vec::new();
         for id in &resources {
-            match running::care(&cluster, id) {
+            match running::management(&cluster, id) {
                 None => {}
                 Some(_) if !force => {
-                    say::error(&format!("resource {id} is running, can't delete it"));
-                    return Verdict::Failed;
+                    console::error(&format!("resource {id} is running, can't delete it"));
+                    return Outcome::Failed;
                 }
-                Some(Care::Managed) => running.push(id),
-                Some(Care::LeftAlone | Care::Paused) => {
-                    say::error(&running::left_alone(id, "cannot be stopped, and was not deleted"));
-                    return Verdict::Failed;
+                Some(Management::Managed) => running.push(id),
+                Some(Management::Unmanaged | Management::ClusterOrNodeMaintenance) => {
+                    console::error(&running::unmanaged_error(
+                        id,
+                        "cannot be stopped, and was not deleted",
+                    ));
+                    return Outcome::Failed;
                 }
             }
         }
         for id in running {
-            say::info(&format!("stopping {id} first"));
+            console::info(&format!("stopping {id} first"));
             if let Err(why) = running::stop(location, &mut cluster, id) {
-                say::error(&format!(
+                console::error(&format!(
                     "resource {id} could not be stopped, it was not deleted: {why}"
                 ));
-                return Verdict::Failed;
+                return Outcome::Failed;
             }
             // Pick up the new target-role without committing the other pending changes.
             let now = live::read(location);
-            let Some(session) = shell.session() else { return Verdict::Failed };
-            if let Err(why) = now.and_then(|now| live::go_on(session, now)) {
-                say::error(&why);
-                return Verdict::Failed;
+            let Some(session) = shell.session() else { return Outcome::Failed };
+            if let Err(why) = now.and_then(|now| live::rebase(session, now)) {
+                console::error(&why);
+                return Outcome::Failed;
             }
         }
     }
     let done = with_session(shell, "", |session, _| {
         session.delete(&ids).map_err(|error| error.to_string())
     });
-    if missing.is_empty() { done } else { Verdict::Failed }
+    if missing.is_empty() { done } else { Outcome::Failed }
 }
 
-fn erase(shell: &mut Shell, args: &[String]) -> Verdict {
+fn erase(shell: &mut Shell, args: &[String]) -> Outcome {
     let location = &shell.location.clone();
     let only_nodes = match args {
         [] => false,
         [what] if what == "nodes" => true,
         [what, ..] => {
-            say::error(&format!("configure.erase: Expected 'nodes' (found '{what}')"));
-            return Verdict::Failed;
+            console::error(&format!("configure.erase: Expected 'nodes' (found '{what}')"));
+            return Outcome::Failed;
         }
     };
-    let Some(session) = shell.session() else { return Verdict::Failed };
+    let Some(session) = shell.session() else { return Outcome::Failed };
     let ids = session.object_ids();
     let resources = ids.iter().filter(|id| session.resource(id).is_some());
     let state = if only_nodes { None } else { running::state(location) };
-    let is_running =
-        |id: &&String| state.as_ref().is_some_and(|cluster| running::care(cluster, id).is_some());
+    let is_running = |id: &&String| {
+        state.as_ref().is_some_and(|cluster| running::management(cluster, id).is_some())
+    };
     let running: Vec<&String> = resources.filter(is_running).collect();
     if !running.is_empty() {
         for id in running {
-            say::warning(&format!("resource {id} is running, can't delete it"));
+            console::warning(&format!("resource {id} is running, can't delete it"));
         }
-        say::error("CIB erase aborted (nothing was deleted)");
-        return Verdict::Failed;
+        console::error("CIB erase aborted (nothing was deleted)");
+        return Outcome::Failed;
     }
     with_session(shell, "erase", |session, _| {
-        rework::erase(session, only_nodes);
+        modify::erase(session, only_nodes);
         Ok(())
     })
 }
@@ -389,70 +396,70 @@ fn is_set_of_options(word: &str) -> bool {
     is_section(word) && !session::is_topology(word)
 }
 
-fn verify(shell: &mut Shell) -> Verdict {
-    let Some((session, agents)) = shell.session_and_agents() else { return Verdict::Failed };
+fn verify(shell: &mut Shell) -> Outcome {
+    let Some((session, agents)) = shell.session_and_agents() else { return Outcome::Failed };
     session.resolve_all_shared();
     let valid = live::verify(session.cib());
     let sound = checks::semantic(session, agents);
-    Verdict::of(valid && sound)
+    Outcome::of(valid && sound)
 }
 
 /// Verifies and commits the pending changes. `force` overrides semantic errors.
-pub(crate) fn commit(shell: &mut Shell, force: bool) -> Verdict {
+pub(crate) fn commit(shell: &mut Shell, force: bool) -> Outcome {
     let location = &shell.location.clone();
-    let interactive = shell.interactive && !shell.options.never;
-    let Some((session, agents)) = shell.session_and_agents() else { return Verdict::Failed };
+    let interactive = shell.interactive && !shell.options.assume_no;
+    let Some((session, agents)) = shell.session_and_agents() else { return Outcome::Failed };
     if !session.is_changed() {
-        say::info("apparently there is nothing to commit");
-        say::info("try changing something first");
-        return Verdict::Done;
+        console::info("apparently there is nothing to commit");
+        console::info("try changing something first");
+        return Outcome::Done;
     }
     session.resolve_all_shared();
-    let valid = live::acceptable(session.cib()) & checks::semantic(session, agents);
+    let valid = live::verify_for_commit(session.cib()) & checks::semantic(session, agents);
     if !valid && !force {
-        let anyway = interactive && say::ask("Do you still want to commit", false);
+        let anyway = interactive && console::confirm("Do you still want to commit", false);
         if !anyway {
             if !interactive {
-                say::error("nothing was committed; mend the above, or `commit force`");
-                session.refuse();
+                console::error("nothing was committed; mend the above, or `commit force`");
+                session.mark_rejected();
             }
-            return Verdict::Failed;
+            return Outcome::Failed;
         }
     }
-    let taken_away = running::taken_away(location, session, agents);
-    if !taken_away.is_empty() {
-        taken_away.iter().for_each(|why| say::error(why));
-        say::error("nothing was committed");
-        session.refuse();
-        return Verdict::Failed;
+    let stops = running::unintended_stops(location, session, agents);
+    if !stops.is_empty() {
+        stops.iter().for_each(|why| console::error(why));
+        console::error("nothing was committed");
+        session.mark_rejected();
+        return Outcome::Failed;
     }
-    let verdict = match live::commit(location, session) {
+    let outcome = match live::commit(location, session) {
         Ok(()) => {
             if force && !valid {
-                say::info("commit forced");
+                console::info("commit forced");
             }
-            Verdict::Done
+            Outcome::Done
         }
         Err(why) => {
-            say::error(&why);
-            session.refuse();
-            Verdict::Failed
+            console::error(&why);
+            session.mark_rejected();
+            Outcome::Failed
         }
     };
-    crate::wait_if_wanted(shell, verdict)
+    crate::wait_if_requested(shell, outcome)
 }
 
-fn refresh(shell: &mut Shell) -> Verdict {
+fn refresh(shell: &mut Shell) -> Outcome {
     let drop_changes = !shell.has_pending_changes()
         || shell.options.force
-        || say::ask("All changes will be dropped. Do you want to proceed", true);
+        || console::confirm("All changes will be dropped. Do you want to proceed", true);
     if drop_changes {
-        shell.forget_session();
+        shell.discard_session();
     }
-    Verdict::of(shell.session().is_some())
+    Outcome::of(shell.session().is_some())
 }
 
-fn save(shell: &mut Shell, args: &[String]) -> Verdict {
+fn save(shell: &mut Shell, args: &[String]) -> Outcome {
     let (as_xml, rest) = match args.split_first() {
         Some((first, rest)) if first == "xml" => (true, rest),
         _ => (false, args),
@@ -466,18 +473,18 @@ fn save(shell: &mut Shell, args: &[String]) -> Verdict {
             language::render(session, ids, agents).map_err(|error| error.to_string())?
         };
         if file == "-" {
-            say::out(&text);
+            console::out(&text);
             return Ok(());
         }
         let exists = std::path::Path::new(file).exists();
-        if exists && !force && !say::ask(&format!("Overwrite {file}?"), true) {
+        if exists && !force && !console::confirm(&format!("Overwrite {file}?"), true) {
             return Ok(());
         }
         std::fs::write(file, text).map_err(|error| format!("cannot write {file}: {error}"))
     })
 }
 
-fn load(shell: &mut Shell, args: &[String]) -> Verdict {
+fn load(shell: &mut Shell, args: &[String]) -> Outcome {
     let (as_xml, rest) = match args.split_first() {
         Some((first, rest)) if first == "xml" => (true, rest),
         _ => (false, args),
@@ -494,8 +501,8 @@ fn load(shell: &mut Shell, args: &[String]) -> Verdict {
     let content = match read {
         Ok(content) => content,
         Err(error) => {
-            say::error(&format!("configure.load: cannot read {file}: {error}"));
-            return Verdict::Failed;
+            console::error(&format!("configure.load: cannot read {file}: {error}"));
+            return Outcome::Failed;
         }
     };
     with_session(shell, "load", |session, agents| {
@@ -509,7 +516,7 @@ fn load(shell: &mut Shell, args: &[String]) -> Verdict {
     })
 }
 
-fn modgroup(shell: &mut Shell, args: &[String]) -> Verdict {
+fn modgroup(shell: &mut Shell, args: &[String]) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let (group, member, anchor) = match words[..] {
         [group, "add", member] => (group, Some(member), None),
@@ -571,56 +578,61 @@ fn modgroup(shell: &mut Shell, args: &[String]) -> Verdict {
 }
 
 /// `[-t] [NAME…]`: prints each property's value or default; with `-t`, as `true` or `false`.
-fn get_property(shell: &mut Shell, args: &[String]) -> Verdict {
+fn get_property(shell: &mut Shell, args: &[String]) -> Outcome {
     let (options, names): (Vec<&String>, Vec<&String>) =
         args.iter().partition(|arg| arg.starts_with('-'));
-    let Some(session) = shell.session() else { return Verdict::Failed };
+    let Some(session) = shell.session() else { return Outcome::Failed };
     if names.is_empty() {
         let known = cib::settings::CLUSTER.iter().map(|setting| setting.name.to_owned());
-        say::out(&ra::columns(&known.collect::<Vec<_>>(), crate::terminal_width()));
-        return Verdict::Done;
+        console::out(&ra::columns(&known.collect::<Vec<_>>(), crate::terminal_width()));
+        return Outcome::Done;
     }
     let now = status::clock::now();
     let local_offset = status::clock::local_offset(now);
     let input = RuleInput { now, local_offset, ..RuleInput::default() };
     let values = Values::of(session.cib(), |rule| rules::passes(rule, &input));
     let pairs: Vec<(&str, &str)> = values.iter().collect();
-    let mut verdict = Verdict::Done;
+    let mut outcome = Outcome::Done;
     for name in names {
         let has_name = |setting: &&cib::settings::Setting| {
             setting.name == name || setting.aliases.contains(&name.as_str())
         };
         let setting = cib::settings::CLUSTER.iter().find(has_name);
-        let is_it = |other: &str| {
+        let is_match = |other: &str| {
             other == name
                 || setting.is_some_and(|one| one.name == other || one.aliases.contains(&other))
         };
-        let value = pairs.iter().find(|(name, _)| is_it(name)).map(|(_, value)| *value);
+        let value = pairs.iter().find(|(name, _)| is_match(name)).map(|(_, value)| *value);
         let value = value.or_else(|| setting.and_then(|setting| setting.default));
         if !options.is_empty() {
             let is_true = value.and_then(scheduler::text::parse_bool) == Some(true);
-            say::out(&format!("{is_true}\n"));
+            console::out(&format!("{is_true}\n"));
         } else if let Some(value) = value {
-            say::out(&format!("{value}\n"));
+            console::out(&format!("{value}\n"));
         } else {
-            say::error(&format!("configure.get_property: {name}: Property not set"));
-            verdict = Verdict::Failed;
+            console::error(&format!("configure.get_property: {name}: Property not set"));
+            outcome = Outcome::Failed;
         }
     }
-    verdict
+    outcome
 }
 
-fn ptest(shell: &mut Shell, args: &[String]) -> Verdict {
+fn ptest(shell: &mut Shell, args: &[String]) -> Outcome {
     if shell.session().is_none() {
-        return Verdict::Failed;
+        return Outcome::Failed;
     }
     // Use the simulated status from `cibstatus`, if any.
     let cib = shell.session().map(|session| session.cib().clone()).unwrap_or_default();
-    match simulate::document(&shell.location, &shell.stage.with(&cib), Depth::Execution, args) {
-        Ok(well) => Verdict::of(well),
+    match simulate::document(
+        &shell.location,
+        &shell.simulated_status.apply_to(&cib),
+        Depth::Execution,
+        args,
+    ) {
+        Ok(ok) => Outcome::of(ok),
         Err(why) => {
-            say::error(&format!("configure.ptest: {why}"));
-            Verdict::Failed
+            console::error(&format!("configure.ptest: {why}"));
+            Outcome::Failed
         }
     }
 }

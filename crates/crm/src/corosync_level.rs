@@ -9,11 +9,11 @@ use corosync_client::cfg::Cfg;
 use crate::commands::CorosyncCmd as Cmd;
 use crate::compare;
 use crate::conf_file;
+use crate::console;
 use crate::editor;
 use crate::nodes::{self, Nodes};
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
-use crate::verdict::Verdict;
 use corosync_conf::text::{Conf, EditError};
 
 /// Exit status of `corosync-quorumtool -s` without quorum.
@@ -25,7 +25,7 @@ pub(crate) fn run(
     name: &str,
     args: &[String],
     interactive: bool,
-) -> Verdict {
+) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let result = match (cmd, &words[..]) {
         (Cmd::Status, []) => status(location, "ring"),
@@ -57,10 +57,10 @@ pub(crate) fn run(
         ) => return crate::usage("corosync", name),
     };
     match result {
-        Ok(well) => Verdict::of(well),
+        Ok(ok) => Outcome::of(ok),
         Err(why) => {
-            say::error(&format!("corosync.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("corosync.{name}: {why}"));
+            Outcome::Failed
         }
     }
 }
@@ -99,7 +99,7 @@ fn status(location: &CibLocation, kind: &str) -> Result<bool, String> {
         "ring" => Ok(programs::run_applet(&["corosync-cfgtool", "-s"]) == 0),
         "quorum" => {
             programs::run_tool(location, &["crm_node", "-l"]);
-            say::out("\n");
+            console::out("\n");
             // The query succeeded even if the partition has no quorum.
             Ok(matches!(programs::run_applet(&["corosync-quorumtool", "-s"]), 0 | NO_QUORUM))
         }
@@ -123,9 +123,9 @@ fn device_status(location: &CibLocation, kind: &str) -> Result<bool, String> {
     };
     let output = cluster.run(&node, &line);
     if !output.is_ok() {
-        return Err(format!("`{line}` failed on {node}: {}", nodes::failure(&output)));
+        return Err(format!("`{line}` failed on {node}: {}", nodes::describe_failure(&output)));
     }
-    say::out(&output.stdout);
+    console::out(&output.stdout);
     Ok(true)
 }
 
@@ -135,7 +135,7 @@ fn get(path: &str) -> Result<bool, String> {
         return Ok(true);
     }
     for value in in_file(conf()?.get(path))? {
-        say::out(&format!("{value}\n"));
+        console::out(&format!("{value}\n"));
     }
     Ok(true)
 }
@@ -153,8 +153,8 @@ fn edit_file(interactive: bool) -> Result<bool, String> {
         if !interactive && !std::io::stdin().is_terminal() {
             return Err(why);
         }
-        say::error(&why);
-        if !say::ask("Edit again", true) {
+        console::error(&why);
+        if !console::confirm("Edit again", true) {
             return Ok(false);
         }
     }
@@ -165,13 +165,13 @@ fn add_node(address: &str, name: Option<&str>) -> Result<bool, String> {
     let mut conf = conf()?;
     let id = match conf.add_node(address, name) {
         Err(EditError::Known(word, _)) if word == address => {
-            say::warning(&format!("{address} already in corosync.conf"));
+            console::warning(&format!("{address} already in corosync.conf"));
             return Ok(true);
         }
         result => in_file(result)?,
     };
     conf_file::replace(&conf.text())?;
-    say::info(&format!(
+    console::info(&format!(
         "{} has node id {id}; next: crm corosync push, crm corosync reload, then crm cluster start \
          there",
         name.unwrap_or(address)
@@ -184,13 +184,13 @@ fn delete_node(node: &str) -> Result<bool, String> {
     let mut conf = conf()?;
     match conf.delete_node(node) {
         Err(error @ EditError::NoNode(..)) => {
-            say::warning(&error.to_string());
+            console::warning(&error.to_string());
             return Ok(true);
         }
         result => in_file(result)?,
     }
     conf_file::replace(&conf.text())?;
-    say::info(&format!(
+    console::info(&format!(
         "{node} is out of the file; next: crm corosync push, crm corosync reload, then crm_node \
          --remove NAME"
     ));
@@ -216,14 +216,14 @@ fn log() -> Result<bool, String> {
 }
 
 fn pull(location: &CibLocation, node: &str) -> Result<bool, String> {
-    nodes::checked(&[node.to_owned()])?;
+    nodes::validate_names(&[node.to_owned()])?;
     let path = &*conf_file::PATH;
-    say::out(&format!("Retrieving {node}:{path}...\n"));
+    console::out(&format!("Retrieving {node}:{path}...\n"));
     let text = Nodes::new(location)
         .fetch(node, path)
         .map_err(|why| format!("Failed to retrieve {path} from {node}: {why}"))?;
     if conf_file::read().is_ok_and(|old| old == text) {
-        say::out("No change.\n");
+        console::out("No change.\n");
     } else {
         conf_file::replace(&text)?;
     }
@@ -237,15 +237,15 @@ fn push(location: &CibLocation, named: &[String]) -> Result<bool, String> {
         .map_err(|why| format!("nothing was sent, the engine would not start with it: {why}"))?;
     let cluster = Nodes::new(location);
     let nodes = cluster.named_or_others(named)?;
-    let mut well = true;
+    let mut ok = true;
     for (node, done) in nodes::on_each(&nodes, |node| cluster.put(node, &conf_file::PATH, &text)) {
         match done {
-            Ok(()) => say::answer(node),
+            Ok(()) => console::info_stdout(node),
             Err(why) => {
-                say::error(&format!("Failed to push {} to {node}: {why}", conf_file::PATH));
-                well = false;
+                console::error(&format!("Failed to push {} to {node}: {why}", conf_file::PATH));
+                ok = false;
             }
         }
     }
-    Ok(well)
+    Ok(ok)
 }

@@ -3,19 +3,19 @@
 use xml::Element;
 
 use crate::configure::xml_text;
+use crate::console;
 use crate::editor;
 use crate::grammar::{DefaultsKind, Definition};
 use crate::live;
-use crate::say;
+use crate::outcome::Outcome;
 use crate::session::{Scope, Session};
 use crate::shell::Shell;
 use crate::show;
 use crate::text;
-use crate::verdict::Verdict;
 
 /// Opens the given objects (default: all) in an editor and loads the result. The session changes
 /// only if the whole text is valid.
-pub(crate) fn edit(shell: &mut Shell, args: &[String]) -> Verdict {
+pub(crate) fn edit(shell: &mut Shell, args: &[String]) -> Outcome {
     change(shell, "edit", args, &editor::change)
 }
 
@@ -24,17 +24,17 @@ pub(crate) fn change(
     shell: &mut Shell,
     name: &str,
     args: &[String],
-    by: &dyn Fn(&str) -> Result<String, String>,
-) -> Verdict {
+    transform: &dyn Fn(&str) -> Result<String, String>,
+) -> Outcome {
     let (as_xml, ids) = match args.split_first() {
         Some((first, rest)) if first == "xml" => (true, rest),
         _ => (false, args),
     };
     let interactive = shell.interactive;
-    let Some((session, agents)) = shell.session_and_agents() else { return Verdict::Failed };
+    let Some((session, agents)) = shell.session_and_agents() else { return Outcome::Failed };
     if let Some(missing) = ids.iter().find(|id| !session.has(id)) {
-        say::error(&format!("object {missing} does not exist"));
-        return Verdict::Failed;
+        console::error(&format!("object {missing} does not exist"));
+        return Outcome::Failed;
     }
     let before = if as_xml {
         xml_text(session, &[])
@@ -42,22 +42,22 @@ pub(crate) fn change(
         match show::render(session, ids, agents) {
             Ok(text) => text,
             Err(error) => {
-                say::error(&format!("configure.{name}: {error}"));
-                return Verdict::Failed;
+                console::error(&format!("configure.{name}: {error}"));
+                return Outcome::Failed;
             }
         }
     };
     let mut text = before.clone();
     loop {
-        text = match by(&text) {
+        text = match transform(&text) {
             Ok(text) => text,
             Err(why) => {
-                say::error(&format!("configure.{name}: {why}"));
-                return Verdict::Failed;
+                console::error(&format!("configure.{name}: {why}"));
+                return Outcome::Failed;
             }
         };
         if text == before {
-            return Verdict::Done;
+            return Outcome::Done;
         }
         let taken = if as_xml {
             xml::parse(&text)
@@ -69,13 +69,13 @@ pub(crate) fn change(
                 session.take(scope, definitions).map_err(|error| error.to_string())
             })
         };
-        live::tell(session);
+        live::print_notes(session);
         match taken {
-            Ok(()) => return Verdict::Done,
-            Err(why) => say::error(&why),
+            Ok(()) => return Outcome::Done,
+            Err(why) => console::error(&why),
         }
-        if !interactive || !say::ask("Edit again", true) {
-            return Verdict::Failed;
+        if !interactive || !console::confirm("Edit again", true) {
+            return Outcome::Failed;
         }
     }
 }

@@ -213,7 +213,7 @@ const EXAMPLES: &[&str] = &[
 
 /// The example for a command of a level.
 pub fn of(level: &str, command: &str) -> Option<&'static str> {
-    let is_it = |line: &&&str| {
+    let is_match = |line: &&&str| {
         let mut words = line.split(' ').take(3);
         if level.is_empty() {
             return words.next() == Some(command);
@@ -221,7 +221,7 @@ pub fn of(level: &str, command: &str) -> Option<&'static str> {
         words.any(|word| word == level)
             && line.split(' ').skip_while(|w| *w != level).nth(1) == Some(command)
     };
-    EXAMPLES.iter().find(is_it).copied()
+    EXAMPLES.iter().find(is_match).copied()
 }
 
 #[cfg(test)]
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn definitions_in_examples_are_understood() {
+    fn example_definitions_parse() {
         // Skip the `configure` commands that do not define an object.
         let is_definition = |word: &str| grammar::Keyword::parse(word).is_some();
         let mut tried = 0;

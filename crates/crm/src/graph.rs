@@ -7,8 +7,8 @@ use std::process::Command;
 
 use xml::Element;
 
+use crate::console;
 use crate::programs;
-use crate::say;
 use crate::session::Session;
 use crate::show::is_resource;
 
@@ -20,18 +20,18 @@ pub(crate) fn show(session: &Session, words: &[&str]) -> Result<bool, String> {
         ["dot", file, format] => (Some(*file), Some(*format)),
         [kind, ..] => return Err(format!("graph type {kind} is not supported, only dot")),
     };
-    let text = drawn(session);
+    let text = to_dot(session);
     match (file, format) {
-        (None, _) => say::out(&text),
+        (None, _) => console::out(&text),
         (Some(file), None) => {
             std::fs::write(file, text).map_err(|error| format!("cannot write {file}: {error}"))?;
         }
         (Some(file), Some(format)) => {
             let mut command = Command::new("dot");
             command.arg(format!("-T{format}")).arg("-o").arg(Path::new(file));
-            let said = programs::said("dot", programs::gather(command, Some(text.as_bytes())));
-            if !said.is_ok() {
-                return Err(format!("dot (of Graphviz) draws nothing: {}", said.stderr.trim()));
+            let output = programs::decode("dot", programs::capture(command, Some(text.as_bytes())));
+            if !output.is_ok() {
+                return Err(format!("dot (of Graphviz) draws nothing: {}", output.stderr.trim()));
             }
         }
     }
@@ -53,7 +53,7 @@ struct Drawing<'a> {
     ends: BTreeMap<&'a str, (&'a str, &'a str)>,
 }
 
-fn drawn(session: &Session) -> String {
+fn to_dot(session: &Session) -> String {
     let mut drawing = Drawing { text: String::new(), ends: BTreeMap::new() };
     drawing.line(0, "digraph cluster {");
     drawing.line(
@@ -128,48 +128,48 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    fn arrow(&mut self, from: &str, to: &str, look: &str) {
+    fn edge(&mut self, from: &str, to: &str, attributes: &str) {
         let from = self.ends.get(from).map_or(from, |ends| ends.1);
         let to = self.ends.get(to).map_or(to, |ends| ends.0);
-        let line = format!("{} -> {} [{look}];", quoted(from), quoted(to));
+        let line = format!("{} -> {} [{attributes}];", quoted(from), quoted(to));
         self.line(1, &line);
     }
 
     /// Draws edges from each set to the next, and between the members of a sequential set.
     fn order(&mut self, constraint: &Element) {
         let kind = constraint.get("kind").unwrap_or("Mandatory");
-        let look =
+        let attributes =
             if kind == "Mandatory" { String::new() } else { format!("label={}", quoted(kind)) };
         if let (Some(first), Some(then)) = (constraint.get("first"), constraint.get("then")) {
-            return self.arrow(first, then, &look);
+            return self.edge(first, then, &attributes);
         }
         let mut before: Vec<&str> = Vec::new();
         for set in constraint.children_named("resource_set") {
             let members: Vec<&str> = set.children().filter_map(Element::id).collect();
-            let one_by_one = set.get("sequential") != Some("false");
+            let sequential = set.get("sequential") != Some("false");
             for (n, member) in members.iter().enumerate() {
-                if n == 0 || !one_by_one {
-                    before.iter().for_each(|from| self.arrow(from, member, &look));
+                if n == 0 || !sequential {
+                    before.iter().for_each(|from| self.edge(from, member, &attributes));
                 } else {
-                    self.arrow(members[n - 1], member, &look);
+                    self.edge(members[n - 1], member, &attributes);
                 }
             }
             before =
-                if one_by_one { members.last().copied().into_iter().collect() } else { members };
+                if sequential { members.last().copied().into_iter().collect() } else { members };
         }
     }
 
     fn location(&mut self, constraint: &Element) {
         if let (Some(rsc), Some(node)) = (constraint.get("rsc"), constraint.get("node")) {
             let score = quoted(constraint.get("score").unwrap_or(""));
-            self.arrow(node, rsc, &format!("style=dashed, dir=none, label={score}"));
+            self.edge(node, rsc, &format!("style=dashed, dir=none, label={score}"));
         }
     }
 
     fn colocation(&mut self, constraint: &Element) {
         if let (Some(rsc), Some(with)) = (constraint.get("rsc"), constraint.get("with-rsc")) {
             let score = quoted(constraint.get("score").unwrap_or(""));
-            self.arrow(rsc, with, &format!("style=dotted, constraint=false, label={score}"));
+            self.edge(rsc, with, &format!("style=dotted, constraint=false, label={score}"));
         }
     }
 }
@@ -179,7 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_tied_together_is_drawn() {
+    fn groups_and_constraints_are_drawn() {
         let cib = xml::parse(
             "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources>\
              <primitive id='a' type='D'/><group id='g'><primitive id='b' type='D'/>\
@@ -190,7 +190,7 @@ mod tests {
              <resource_ref id='k'/></resource_set></rsc_order>\
              <rsc_location id='l' rsc='a' node='n1' score='5'/></constraints></configuration></cib>",
         );
-        let text = drawn(&Session::new(cib.unwrap()));
+        let text = to_dot(&Session::new(cib.unwrap()));
         for line in [
             "subgraph \"cluster_g\" {",
             "\"b\" -> \"c\";",

@@ -23,15 +23,15 @@ use xml::Element;
 
 use crate::cib_level;
 use crate::commands::HistoryCmd as Cmd;
+use crate::console;
 use crate::live;
-use crate::say;
-use crate::verdict::Verdict;
+use crate::outcome::Outcome;
 
 /// The default period to examine on a live cluster, in seconds.
-const USUAL: i64 = 86_400;
+const DEFAULT_PERIOD: i64 = 86_400;
 
 /// Maximum number of failures to list when no incident is found.
-const WRONG_MAX: usize = 6;
+const MAX_FAILURES: usize = 6;
 
 /// Where the history is read from.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -58,12 +58,12 @@ pub struct History {
     detail: bool,
     session: Option<String>,
     /// Cached until `refresh`, or until the source, period or nodes change.
-    record: Option<Record>,
+    record: Option<HistoryData>,
 }
 
 /// The data read from a source.
 #[derive(Debug)]
-struct Record {
+struct HistoryData {
     /// Whether the source is this cluster rather than a report.
     is_live: bool,
     /// The CIB that the shell uses.
@@ -73,26 +73,26 @@ struct Record {
     clock: Clock,
     transitions: Vec<Transition>,
     /// Members that did not answer.
-    silent: Vec<String>,
+    unresponsive: Vec<String>,
 }
 
-impl Record {
+impl HistoryData {
     fn new(
         location: &CibLocation,
         is_live: bool,
         nodes: Vec<Node>,
         span: Span,
         clock: Clock,
-    ) -> Record {
+    ) -> HistoryData {
         let transitions = transitions::of_all(&nodes, span, &clock);
-        Record {
+        HistoryData {
             is_live,
             location: location.clone(),
             nodes,
             span,
             clock,
             transitions,
-            silent: Vec::new(),
+            unresponsive: Vec::new(),
         }
     }
 
@@ -130,7 +130,7 @@ impl Record {
     }
 }
 
-impl Evidence for Record {
+impl Evidence for HistoryData {
     fn last_change(&self, cib: &Element) -> Option<Edit> {
         // The local journal applies neither to a report nor to a CIB file.
         let store = Store::new(DIRECTORY.path(), None);
@@ -156,7 +156,7 @@ impl Evidence for Record {
     }
 
     fn lines(&self, from: i64, to: i64) -> Vec<Line> {
-        Record::lines(self, Span { from: from.div_euclid(1000), to: to.div_euclid(1000) + 1 })
+        HistoryData::lines(self, Span { from: from.div_euclid(1000), to: to.div_euclid(1000) + 1 })
     }
 
     fn present(&self) -> Option<Element> {
@@ -166,17 +166,17 @@ impl Evidence for Record {
 
 impl History {
     /// Selects the source: the path of a report, or `live`.
-    pub fn look_at(&mut self, source: &str) -> Result<(), String> {
+    pub fn set_source(&mut self, source: &str) -> Result<(), String> {
         self.source = match source {
             "live" => Source::Live,
-            path => Source::Report(path.to_owned(), opened(Path::new(path))?),
+            path => Source::Report(path.to_owned(), open_report(Path::new(path))?),
         };
         self.record = None;
         Ok(())
     }
 
     /// Prints the last incident.
-    pub fn incident(&mut self, location: &CibLocation) -> Verdict {
+    pub fn incident(&mut self, location: &CibLocation) -> Outcome {
         self.run(location, Cmd::Incident, "incident", &[])
     }
 
@@ -186,13 +186,13 @@ impl History {
         cmd: Cmd,
         name: &str,
         args: &[String],
-    ) -> Verdict {
+    ) -> Outcome {
         match self.command(location, cmd, args) {
-            Ok(Some(well)) => Verdict::of(well),
+            Ok(Some(ok)) => Outcome::of(ok),
             Ok(None) => crate::usage("history", name),
             Err(why) => {
-                say::error(&format!("history.{name}: {why}"));
-                Verdict::Failed
+                console::error(&format!("history.{name}: {why}"));
+                Outcome::Failed
             }
         }
     }
@@ -205,15 +205,15 @@ impl History {
     ) -> Result<Option<bool>, String> {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
         match (cmd, &words[..]) {
-            (Cmd::Incident, []) => self.tell_incident(location)?,
-            (Cmd::Source, []) => say::out(&format!("Current source: {}\n", self.source_name())),
-            (Cmd::Source, [source]) => self.look_at(source)?,
+            (Cmd::Incident, []) => self.print_incident(location)?,
+            (Cmd::Source, []) => console::out(&format!("Current source: {}\n", self.source_name())),
+            (Cmd::Source, [source]) => self.set_source(source)?,
             (Cmd::Limit, []) => (self.from, self.to, self.record) = (None, None, None),
             (Cmd::Limit, [from]) => self.limit(from, None)?,
             (Cmd::Limit, [from, to]) => self.limit(from, Some(to))?,
             (Cmd::Refresh, [] | ["force"]) => {
                 self.record = None;
-                others::forget();
+                others::clear_cache();
                 self.record(location)?;
             }
             (Cmd::Setnodes, [_, ..]) => {
@@ -226,21 +226,21 @@ impl History {
                 self.detail = level > 0;
             }
             (Cmd::Exclude, []) => {
-                self.excludes.iter().for_each(|one| say::out(&format!("{one}\n")));
+                self.excludes.iter().for_each(|one| console::out(&format!("{one}\n")));
             }
             (Cmd::Exclude, ["clear"]) => self.excludes.clear(),
             (Cmd::Exclude, [pattern]) => {
                 lines::pattern(pattern)?;
                 self.excludes.push((*pattern).to_owned());
             }
-            (Cmd::Session, _) => return self.keep_session(&words),
-            (Cmd::Events, []) => self.log(location, &lines::Wanted::Events)?,
+            (Cmd::Session, _) => return self.run_session(&words),
+            (Cmd::Events, []) => self.log(location, &lines::Filter::Events)?,
             (Cmd::Log, nodes) => {
                 let nodes = nodes.iter().map(|node| (*node).to_owned()).collect();
-                self.log(location, &lines::Wanted::All(nodes))?;
+                self.log(location, &lines::Filter::All(nodes))?;
             }
-            (Cmd::Resource, [_, ..]) => self.log(location, &lines::Wanted::resources(&words)?)?,
-            (Cmd::Node, [_, ..]) => self.log(location, &lines::Wanted::nodes(&words)?)?,
+            (Cmd::Resource, [_, ..]) => self.log(location, &lines::Filter::resources(&words)?)?,
+            (Cmd::Node, [_, ..]) => self.log(location, &lines::Filter::nodes(&words)?)?,
             (
                 Cmd::Detail
                 | Cmd::Events
@@ -288,18 +288,18 @@ impl History {
         Ok(())
     }
 
-    fn log(&mut self, location: &CibLocation, wanted: &lines::Wanted) -> Result<(), String> {
+    fn log(&mut self, location: &CibLocation, wanted: &lines::Filter) -> Result<(), String> {
         let (detail, excludes) = (self.detail, self.excludes.clone());
         let record = self.record(location)?;
         for line in record.lines(record.span) {
             if wanted.has(&line, detail) && !lines::is_excluded(&line, &excludes) {
-                say::out(&format!("{}\n", line.text));
+                console::out(&format!("{}\n", line.text));
             }
         }
         Ok(())
     }
 
-    fn tell_incident(&mut self, location: &CibLocation) -> Result<(), String> {
+    fn print_incident(&mut self, location: &CibLocation) -> Result<(), String> {
         let is_limited = self.from.is_some();
         let now = clock::now() * 1000;
         let record = self.record(location)?;
@@ -312,39 +312,39 @@ impl History {
             let transitions = transitions::of_all(&inputs, all, &record.clock);
             found = incident::last(&transitions, record);
         }
-        let told = match found {
+        let text = match found {
             Some(incident) => incident.report(now),
-            None => nothing_told(record),
+            None => no_incident_text(record),
         };
-        say::page(&format!("{}\n", told.join("\n")));
+        console::out_escaped(&format!("{}\n", text.join("\n")));
         Ok(())
     }
 
     /// The source's data, read on first use.
-    fn record(&mut self, location: &CibLocation) -> Result<&Record, String> {
+    fn record(&mut self, location: &CibLocation) -> Result<&HistoryData, String> {
         let record = match self.record.take() {
-            Some(cached) => Record { location: location.clone(), ..cached },
+            Some(cached) => HistoryData { location: location.clone(), ..cached },
             None => self.read(location)?,
         };
         Ok(self.record.insert(record))
     }
 
-    fn read(&self, location: &CibLocation) -> Result<Record, String> {
+    fn read(&self, location: &CibLocation) -> Result<HistoryData, String> {
         let now = clock::now();
         let zone = TimeZone::system();
         let is_wanted = |node: &Node| self.nodes.is_empty() || self.nodes.contains(&node.name);
         match &self.source {
             Source::Live => {
                 let to = self.to.unwrap_or(now);
-                let span = Span { from: self.from.unwrap_or(to - USUAL), to };
+                let span = Span { from: self.from.unwrap_or(to - DEFAULT_PERIOD), to };
                 let here = crate::local_node();
                 let clock = Clock { now, zone };
                 let mut nodes = vec![Node::of_host(base::paths::root(), &here)];
                 let others = others::nodes(location, &here, &self.nodes, span, &clock);
                 nodes.extend(others.nodes);
                 nodes.retain(is_wanted);
-                let record = Record::new(location, true, nodes, span, clock);
-                Ok(Record { silent: others.silent, ..record })
+                let record = HistoryData::new(location, true, nodes, span, clock);
+                Ok(HistoryData { unresponsive: others.unresponsive, ..record })
             }
             Source::Report(_, folder) => {
                 let mut nodes = records::nodes_of_report(folder)?;
@@ -358,7 +358,7 @@ impl History {
                 });
                 let now = written.max().unwrap_or(now);
                 let span = Span { from: self.from.unwrap_or(0), to: self.to.unwrap_or(i64::MAX) };
-                Ok(Record::new(location, false, nodes, span, Clock { now, zone }))
+                Ok(HistoryData::new(location, false, nodes, span, Clock { now, zone }))
             }
         }
     }
@@ -366,35 +366,35 @@ impl History {
 
 /// The text to print when no transition shows a failure. It claims that nothing failed only if the
 /// CIB agrees and all nodes responded.
-fn nothing_told(record: &Record) -> Vec<String> {
-    let wrong = record.document().map(incident::current_problems).unwrap_or_default();
-    let silent = record.silent.join(", ");
-    let mut told = match (&wrong[..], &silent[..], record.transitions.first()) {
+fn no_incident_text(record: &HistoryData) -> Vec<String> {
+    let problems = record.document().map(incident::current_problems).unwrap_or_default();
+    let unresponsive = record.unresponsive.join(", ");
+    let mut text = match (&problems[..], &unresponsive[..], record.transitions.first()) {
         ([], "", Some(first)) => vec![format!(
             "Nothing has failed since {}, when the oldest transition was decided that is looked at.",
             clock::iso_local(first.begun / 1000)
         )],
         ([], "", None) => vec!["No transition is kept: the cluster was idle.".to_owned()],
-        ([], silent, _) => vec![format!(
-            "No failure is known here, but {silent} did not answer, and may know of one."
+        ([], unresponsive, _) => vec![format!(
+            "No failure is known here, but {unresponsive} did not answer, and may know of one."
         )],
         _ => vec![
             "These failures are recorded, and no transition that is looked at tells more:"
                 .to_owned(),
         ],
     };
-    told.extend(wrong.iter().take(WRONG_MAX).map(|line| format!("  {line}")));
-    if wrong.len() > WRONG_MAX {
-        told.push(format!("  and {} more: crm status", wrong.len() - WRONG_MAX));
+    text.extend(problems.iter().take(MAX_FAILURES).map(|line| format!("  {line}")));
+    if problems.len() > MAX_FAILURES {
+        text.push(format!("  and {} more: crm status", problems.len() - MAX_FAILURES));
     }
-    if !wrong.is_empty() && !silent.is_empty() {
-        told.push(format!("{silent} did not answer, and may know more."));
+    if !problems.is_empty() && !unresponsive.is_empty() {
+        text.push(format!("{unresponsive} did not answer, and may know more."));
     }
-    told
+    text
 }
 
 /// Returns a report's directory, unpacking it first if it is an archive.
-fn opened(path: &Path) -> Result<PathBuf, String> {
+fn open_report(path: &Path) -> Result<PathBuf, String> {
     let path = std::path::absolute(path).map_err(|error| format!("{}: {error}", path.display()))?;
     if path.is_dir() {
         records::nodes_of_report(&path)?;
@@ -412,7 +412,7 @@ fn opened(path: &Path) -> Result<PathBuf, String> {
         }
         _ => {}
     }
-    others::make_private(&folder)?;
+    others::create_private_dir(&folder)?;
     archive::unpack_report(&path, &folder)
         .map_err(|error| format!("{} cannot be unpacked: {error}", path.display()))?;
     records::nodes_of_report(&folder)?;

@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_read_as_editors_save_them() {
+    fn encodings_and_line_endings_are_accepted() {
         let read = |bytes: &[u8]| lines(bytes).collect::<Vec<_>>();
         let wide: Vec<u8> = "\u{feff}a é\r\nb".encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in ["a é\nb\n".as_bytes(), "\u{feff}a é\r\nb".as_bytes(), &wide] {

@@ -13,27 +13,27 @@ use rustyline::{CompletionType, Config, Context, Editor, Helper};
 use xml::Element;
 
 use crate::complete::{self, Candidate, Names};
+use crate::console;
 use crate::levels::Level;
 use crate::live;
-use crate::ra::Installed;
-use crate::say;
+use crate::outcome::Outcome;
+use crate::ra::InstalledAgents;
 use crate::shell::Shell;
-use crate::verdict::Verdict;
 
 /// At most this many lines are kept.
 const HISTORY_MAX: usize = 100;
 
 /// Provides completions to rustyline. Names come from the edited configuration or, without one,
 /// from the CIB, which is read when Tab is first pressed.
-struct Assistant {
+struct LineHelper {
     level: &'static Level,
     location: CibLocation,
     edited: Option<Element>,
     names: OnceCell<Names>,
-    agents: Installed,
+    agents: InstalledAgents,
 }
 
-impl Assistant {
+impl LineHelper {
     fn names(&self) -> &Names {
         self.names.get_or_init(|| {
             Names::of(&self.agents, self.edited.clone().or_else(|| live::read(&self.location).ok()))
@@ -41,7 +41,7 @@ impl Assistant {
     }
 }
 
-impl Completer for Assistant {
+impl Completer for LineHelper {
     type Candidate = Pair;
 
     fn complete(
@@ -53,7 +53,7 @@ impl Completer for Assistant {
         let line = &line[..at];
         let start = line.rfind(char::is_whitespace).map_or(0, |blank| blank + 1);
         let pairs = complete::candidates(self.level, line, self.names(), &|agent| {
-            complete::Takes::of(agent, &self.agents)
+            complete::AgentInfo::of(agent, &self.agents)
         })
         .into_iter()
         .map(|Candidate { word, about }| Pair {
@@ -65,21 +65,21 @@ impl Completer for Assistant {
     }
 }
 
-impl Hinter for Assistant {
+impl Hinter for LineHelper {
     type Hint = String;
 }
 
-impl Highlighter for Assistant {}
+impl Highlighter for LineHelper {}
 
-impl Validator for Assistant {
+impl Validator for LineHelper {
     /// A trailing backslash continues the line.
     fn validate(&self, context: &mut ValidationContext<'_>) -> rustyline::Result<ValidationResult> {
-        let goes_on = context.input().trim_end_matches(' ').ends_with('\\');
-        Ok(if goes_on { ValidationResult::Incomplete } else { ValidationResult::Valid(None) })
+        let continues = context.input().trim_end_matches(' ').ends_with('\\');
+        Ok(if continues { ValidationResult::Incomplete } else { ValidationResult::Valid(None) })
     }
 }
 
-impl Helper for Assistant {}
+impl Helper for LineHelper {}
 
 fn history_file() -> Option<PathBuf> {
     let cache = std::env::var_os("XDG_CACHE_HOME")
@@ -96,11 +96,11 @@ pub(crate) fn run(shell: &mut Shell) -> bool {
         .completion_type(CompletionType::List)
         .max_history_size(HISTORY_MAX)
         .map(rustyline::config::Builder::build);
-    let editor = config.and_then(Editor::<Assistant, _>::with_config);
+    let editor = config.and_then(Editor::<LineHelper, _>::with_config);
     let mut editor = match editor {
         Ok(editor) => editor,
         Err(error) => {
-            say::error(&format!("cannot use the terminal: {error}"));
+            console::error(&format!("cannot use the terminal: {error}"));
             return false;
         }
     };
@@ -109,10 +109,10 @@ pub(crate) fn run(shell: &mut Shell) -> bool {
         // The file does not exist on first use.
         let _ = editor.load_history(file);
     }
-    let mut well = true;
+    let mut ok = true;
     loop {
         let level = shell.level();
-        editor.set_helper(Some(Assistant {
+        editor.set_helper(Some(LineHelper {
             level,
             location: shell.location.clone(),
             edited: shell.edited().cloned(),
@@ -127,10 +127,10 @@ pub(crate) fn run(shell: &mut Shell) -> bool {
                     let _ = editor.add_history_entry(line.as_str());
                 }
                 match shell.line(&line) {
-                    Verdict::Done => well = true,
-                    Verdict::Failed | Verdict::Misused => well = false,
-                    Verdict::Quit { well: left } => {
-                        well &= left;
+                    Outcome::Done => ok = true,
+                    Outcome::Failed | Outcome::UsageError => ok = false,
+                    Outcome::Quit { ok: left } => {
+                        ok &= left;
                         break;
                     }
                 }
@@ -141,9 +141,9 @@ pub(crate) fn run(shell: &mut Shell) -> bool {
                 break;
             }
             Err(error) => {
-                say::error(&format!("cannot read from the terminal: {error}"));
+                console::error(&format!("cannot read from the terminal: {error}"));
                 shell.leave();
-                well = false;
+                ok = false;
                 break;
             }
         }
@@ -151,6 +151,6 @@ pub(crate) fn run(shell: &mut Shell) -> bool {
     if let Some(file) = &history {
         let _ = editor.save_history(file);
     }
-    say::out("bye\n");
-    well
+    console::out("bye\n");
+    ok
 }

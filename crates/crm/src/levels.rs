@@ -7,14 +7,14 @@
 mod cluster;
 mod corosync;
 mod history;
+mod shadow;
 mod small;
-mod trial;
 
 pub(crate) use cluster::CLUSTER;
 use corosync::COROSYNC;
 use history::HISTORY;
+use shadow::{CIB, CIBSTATUS};
 use small::{ASSIST, OPTIONS, SCRIPT, SITE, TEMPLATE};
-use trial::{CIB, CIBSTATUS};
 
 use crate::commands::{
     Action, CommonCmd, ConfigureCmd, MaintenanceCmd, NodeCmd, RaCmd, ResourceCmd, RootCmd,
@@ -35,12 +35,12 @@ pub struct Command {
     /// A one-line description.
     pub help: &'static str,
     /// How to complete each argument. The last entry applies to all further arguments.
-    pub completes: &'static [Completes],
+    pub completions: &'static [Completion],
 }
 
 /// What a word can be completed to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Completes {
+pub enum Completion {
     /// No completion.
     Nothing,
     /// A resource's id.
@@ -85,9 +85,9 @@ const fn definition(
     keyword: Keyword,
     usage: &'static str,
     help: &'static str,
-    completes: &'static [Completes],
+    completions: &'static [Completion],
 ) -> Command {
-    command(name, Action::Configure(ConfigureCmd::Define(keyword)), usage, help, completes)
+    command(name, Action::Configure(ConfigureCmd::Define(keyword)), usage, help, completions)
 }
 
 const fn command(
@@ -95,12 +95,12 @@ const fn command(
     action: Action,
     usage: &'static str,
     help: &'static str,
-    completes: &'static [Completes],
+    completions: &'static [Completion],
 ) -> Command {
-    Command { name, action, aliases: &[], deprecated: &[], usage, help, completes }
+    Command { name, action, aliases: &[], deprecated: &[], usage, help, completions }
 }
 
-use Completes::{
+use Completion::{
     Agent, Attribute, Class, Node, Nothing, Object, OperationDefault, Pair, Property, Resource,
     ResourceDefault, Words,
 };
@@ -879,8 +879,8 @@ pub fn level(name: &str) -> Option<&'static Level> {
 }
 
 /// The alternative to suggest for an unsupported crmsh command.
-pub fn instead(level: &Level, word: &str) -> Option<&'static str> {
-    if level.name == CLUSTER.name { cluster::instead(word) } else { None }
+pub fn alternative(level: &Level, word: &str) -> Option<&'static str> {
+    if level.name == CLUSTER.name { cluster::alternative(word) } else { None }
 }
 
 /// The result of looking up a word in a level.

@@ -8,18 +8,20 @@
 //! Source: `spec/crmsh.md`.
 
 mod assist;
-mod by_hand;
 mod checks;
 mod cib_level;
+mod cibstatus;
 mod cluster;
 mod commands;
 mod compare;
 mod complete;
 mod conf_file;
 mod configure;
+mod console;
 mod corosync_level;
 mod edit;
 mod editor;
+mod equivalence;
 pub mod examples;
 pub mod grammar;
 mod graph;
@@ -31,19 +33,19 @@ mod interactive;
 pub mod levels;
 mod live;
 mod maintenance;
+mod modify;
 mod node;
 mod nodes;
+mod outcome;
 mod preferences;
 mod programs;
 mod ra;
 mod ra_commands;
 mod report;
 mod resource;
-mod rework;
 mod rsctest;
+mod run_agent;
 mod running;
-mod same;
-mod say;
 mod script;
 mod secrets;
 mod services;
@@ -53,13 +55,11 @@ pub mod show;
 mod simulate;
 mod site;
 mod spelling;
-mod stage;
 mod status;
 mod template;
 mod text;
 mod topics;
 mod trace;
-mod verdict;
 pub mod words;
 
 use std::io::IsTerminal;
@@ -67,9 +67,9 @@ use std::io::IsTerminal;
 use admin::source::CibLocation;
 use base::Applet;
 
-pub use programs::know;
+use outcome::Outcome;
+pub use programs::register_commands;
 use shell::{Options, Shell};
-use verdict::Verdict;
 
 /// The commands this crate contributes to the `quorate` executable.
 pub fn applets() -> Vec<Applet> {
@@ -94,22 +94,22 @@ pub(crate) fn terminal_width() -> usize {
 }
 
 /// Reports invalid arguments and prints the command's usage.
-pub(crate) fn usage(level: &str, name: &str) -> Verdict {
+pub(crate) fn usage(level: &str, name: &str) -> Outcome {
     let command = levels::level(level)
         .and_then(|level| level.commands.iter().find(|command| command.name == name));
-    say::error(&format!("{level}.{name}: wrong number or kind of arguments"));
+    console::error(&format!("{level}.{name}: wrong number or kind of arguments"));
     if let Some(command) = command {
-        say::info(&format!("usage: {} {}", command.name, command.usage));
+        console::info(&format!("usage: {} {}", command.name, command.usage));
     }
-    Verdict::Failed
+    Outcome::Failed
 }
 
 /// With `-w`, waits after a successful change until the cluster is idle.
-pub(crate) fn wait_if_wanted(shell: &Shell, verdict: Verdict) -> Verdict {
-    if verdict == Verdict::Done && shell.options.wait && live::is_live(&shell.location) {
-        return Verdict::of(resource::wait(&shell.location));
+pub(crate) fn wait_if_requested(shell: &Shell, outcome: Outcome) -> Outcome {
+    if outcome == Outcome::Done && shell.options.wait && live::is_live(&shell.location) {
+        return Outcome::of(resource::wait(&shell.location));
     }
-    verdict
+    outcome
 }
 
 /// The command-line options and their descriptions.
@@ -142,7 +142,7 @@ fn usage_text() -> String {
 /// Runs the `crm` command line, starting on the given CIB. Returns the exit status.
 pub fn run(location: &CibLocation, args: &[String]) -> i32 {
     let is_dry_run = admin::plan::is_dry_run(location);
-    say::hush(is_dry_run);
+    console::set_quiet(is_dry_run);
     let mut location = location.clone();
     // The first `-c` wins, and none may redirect `--plan` from its private copy.
     let mut is_cib_chosen = is_dry_run;
@@ -162,11 +162,11 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
         let mut take = || value.clone().or_else(|| rest.next().cloned());
         match name {
             "-h" | "--help" => {
-                say::out(&usage_text());
+                console::out(&usage_text());
                 return 0;
             }
             "--version" => {
-                say::out(&format!("crm {} (Quorate)\n", env!("CARGO_PKG_VERSION")));
+                console::out(&format!("crm {} (Quorate)\n", env!("CARGO_PKG_VERSION")));
                 return 0;
             }
             "-f" | "--file" => file = take(),
@@ -176,11 +176,11 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
                     location.shadow = Some(cib);
                     is_cib_chosen = true;
                 }
-                None => say::error("--cib wants the name of a shadow CIB"),
+                None => console::error("--cib wants the name of a shadow CIB"),
             },
             "-F" | "--force" => options.force = true,
             "-w" | "--wait" => options.wait = true,
-            "-n" | "--no" => options.never = true,
+            "-n" | "--no" => options.assume_no = true,
             "-d" | "--debug" | "-R" | "--regression-tests" => {}
             "-H" | "--history" => report = take(),
             "--scriptdir" => folders = take(),
@@ -205,36 +205,36 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
     let on_terminal = std::io::stdin().is_terminal();
     let interactive = words.is_empty() && file.is_none() && on_terminal;
     let mut shell = Shell::new(&location, options, interactive);
-    shell.scripts = folders.as_deref().map(script::named).unwrap_or_default();
-    if let Some(Err(why)) = report.map(|report| shell.history.look_at(&report)) {
-        say::error(&why);
+    shell.scripts = folders.as_deref().map(script::parse_search_path).unwrap_or_default();
+    if let Some(Err(why)) = report.map(|report| shell.history.set_source(&report)) {
+        console::error(&why);
         return 1;
     }
-    let well = if !words.is_empty() {
-        let verdict = shell.words(&words);
-        if verdict == Verdict::Misused {
+    let ok = if !words.is_empty() {
+        let outcome = shell.words(&words);
+        if outcome == Outcome::UsageError {
             return 2;
         }
         // If the arguments only name a level, read commands for that level from stdin.
-        let is_open = verdict == Verdict::Done && !shell.level().name.is_empty();
-        let tells = is_open && shell.level().name == levels::HISTORY_NAME;
+        let is_open = outcome == Outcome::Done && !shell.level().name.is_empty();
+        let shows_incident = is_open && shell.level().name == levels::HISTORY_NAME;
         if is_open && on_terminal {
-            let told = !tells || shell.history.incident(&shell.location) == Verdict::Done;
+            let shown = !shows_incident || shell.history.incident(&shell.location) == Outcome::Done;
             // Do not open a prompt if the output is redirected.
-            if tells && !std::io::stdout().is_terminal() {
-                return i32::from(!told);
+            if shows_incident && !std::io::stdout().is_terminal() {
+                return i32::from(!shown);
             }
             shell.interactive = true;
             interactive::run(&mut shell)
         } else if is_open {
             let mut lines = input::lines(std::io::stdin().lock()).peekable();
-            if tells && lines.peek().is_none() {
-                shell.history.incident(&shell.location) == Verdict::Done
+            if shows_incident && lines.peek().is_none() {
+                shell.history.incident(&shell.location) == Outcome::Done
             } else {
                 shell.script(lines)
             }
         } else {
-            verdict != Verdict::Failed && shell.leave() != Verdict::Failed
+            outcome != Outcome::Failed && shell.leave() != Outcome::Failed
         }
     } else if interactive {
         interactive::run(&mut shell)
@@ -244,14 +244,14 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
             Some(path) => match std::fs::File::open(path).and_then(xml::read) {
                 Ok(text) => shell.script(text::lines(&text).map(|line| Ok(line.to_owned()))),
                 Err(error) => {
-                    say::error(&format!("cannot read {path}: {error}"));
-                    say::out(&usage_text());
+                    console::error(&format!("cannot read {path}: {error}"));
+                    console::out(&usage_text());
                     return 2;
                 }
             },
         }
     };
-    i32::from(!well)
+    i32::from(!ok)
 }
 
 /// `--compgen POINT LINE`: prints candidates for bash completion, one per line.
@@ -265,12 +265,12 @@ fn compgen(location: &CibLocation, args: &[String]) -> i32 {
         Some(levels::Found::Level(level)) => level,
         _ => &levels::ROOT,
     };
-    let agents = ra::Installed::system();
+    let agents = ra::InstalledAgents::system();
     let cib = live::read(location).ok().filter(|_| !matches!(level.name, "" | "ra"));
     let names = complete::Names::of(&agents, cib);
-    let takes = |agent: &str| complete::Takes::of(agent, &agents);
-    for candidate in complete::candidates(&levels::ROOT, line, &names, &takes) {
-        say::out(&format!("{}\n", candidate.word));
+    let agent_info = |agent: &str| complete::AgentInfo::of(agent, &agents);
+    for candidate in complete::candidates(&levels::ROOT, line, &names, &agent_info) {
+        console::out(&format!("{}\n", candidate.word));
     }
     0
 }

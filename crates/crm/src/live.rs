@@ -7,7 +7,7 @@ use scheduler::model::{Matter, Severity};
 use status::Words;
 use xml::Element;
 
-use crate::say;
+use crate::console;
 use crate::session::{Note, Session};
 
 fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, String> {
@@ -30,11 +30,11 @@ pub fn is_live(location: &CibLocation) -> bool {
 }
 
 /// Prints and clears the session's pending messages.
-pub fn tell(session: &mut Session) {
+pub fn print_notes(session: &mut Session) {
     for note in session.take_notes() {
         match note {
-            Note::Info(text) => say::info(&text),
-            Note::Warning(text) => say::warning(&text),
+            Note::Info(text) => console::info(&text),
+            Note::Warning(text) => console::warning(&text),
         }
     }
 }
@@ -45,12 +45,12 @@ pub fn verify(cib: &Element) -> bool {
         return false;
     }
     let (found, words) = findings(cib);
-    tell_findings(&found, words)
+    print_findings(&found, words)
 }
 
 /// Like [`verify`], but silent if the configuration is valid. Missing fencing is accepted as long
 /// as there are no resources.
-pub fn acceptable(cib: &Element) -> bool {
+pub fn verify_for_commit(cib: &Element) -> bool {
     if cannot_be_checked(cib) {
         return false;
     }
@@ -61,14 +61,14 @@ pub fn acceptable(cib: &Element) -> bool {
             message.matter != Matter::NoFencing && message.severity == Severity::ConfigError
         });
     }
-    found.is_clean() || tell_findings(&found, words)
+    found.is_clean() || print_findings(&found, words)
 }
 
 /// Prints an error and returns `true` if ACLs hide attributes that verification needs.
 fn cannot_be_checked(cib: &Element) -> bool {
     let is_hidden = source::hides_root(cib);
     if is_hidden {
-        say::error(
+        console::error(
             "your role does not let you read the attributes of `/cib`, which name the schema: the change \
              cannot be checked. The missing permission is `read xpath:/cib`, with `deny` for what is to \
              stay hidden",
@@ -90,8 +90,8 @@ fn findings(cib: &Element) -> (Findings, Words) {
 
 /// Prints the findings in the wording of the cluster's Pacemaker version. Returns whether the
 /// configuration is valid.
-fn tell_findings(found: &Findings, words: Words) -> bool {
-    found.problems.iter().for_each(|problem| say::error(&problem.to_string()));
+fn print_findings(found: &Findings, words: Words) -> bool {
+    found.problems.iter().for_each(|problem| console::error(&problem.to_string()));
     for message in &found.messages {
         let (text, severity) = (&message.text, message.severity);
         let is_config = matches!(severity, Severity::ConfigError | Severity::ConfigWarning);
@@ -100,9 +100,9 @@ fn tell_findings(found: &Findings, words: Words) -> bool {
             Words::Newest | Words::Pacemaker2 => format!("({}) \t{word}: {text}", message.source),
         };
         match severity {
-            Severity::ConfigError | Severity::Error => say::error(&named("error")),
+            Severity::ConfigError | Severity::Error => console::error(&named("error")),
             Severity::ConfigWarning | Severity::Warning | Severity::Caution => {
-                say::warning(&named("warning"));
+                console::warning(&named("warning"));
             }
             Severity::Notice => {}
         }
@@ -110,7 +110,7 @@ fn tell_findings(found: &Findings, words: Words) -> bool {
     if found.is_clean() {
         return true;
     }
-    say::error(match (words, found.errors()) {
+    console::error(match (words, found.errors()) {
         (Words::Newest, _) => "Configuration invalid",
         (Words::Pacemaker2, 0) => {
             "crm_verify: Warnings found during check: config may not be valid"
@@ -121,9 +121,9 @@ fn tell_findings(found: &Findings, words: Words) -> bool {
 }
 
 /// Reapplies the pending changes to another document. On conflict, the session is unchanged.
-pub fn go_on(session: &mut Session, now: Element) -> Result<(), String> {
-    session.go_on_with(now).map_err(|conflicts| {
-        conflicts.iter().for_each(|conflict| say::error(&conflict.to_string()));
+pub fn rebase(session: &mut Session, now: Element) -> Result<(), String> {
+    session.rebase(now).map_err(|conflicts| {
+        conflicts.iter().for_each(|conflict| console::error(&conflict.to_string()));
         "what is not committed yet cannot be changed there: `commit` or `refresh` first".to_owned()
     })
 }
@@ -131,11 +131,11 @@ pub fn go_on(session: &mut Session, now: Element) -> Result<(), String> {
 /// Writes the session's changes, preserving concurrent changes by others. On error, nothing is
 /// written and the session is unchanged.
 pub fn commit(location: &CibLocation, session: &mut Session) -> Result<(), String> {
-    let mut keeper = open(location, OpenMode::ReadWrite)?;
-    if let Err(error) = change::commit(&mut keeper, session.original(), session.cib()) {
+    let mut store = open(location, OpenMode::ReadWrite)?;
+    if let Err(error) = change::commit(&mut store, session.original(), session.cib()) {
         if let CommitError::Conflicts(conflicts) = &error {
             for conflict in conflicts {
-                say::error(&conflict.to_string());
+                console::error(&conflict.to_string());
             }
             return Err(
                 "somebody else changed the same since this was read; nothing was written. \
@@ -145,10 +145,10 @@ pub fn commit(location: &CibLocation, session: &mut Session) -> Result<(), Strin
         }
         return Err(error.to_string());
     }
-    match keeper.read() {
-        Ok(cib) => session.settle(cib),
+    match store.read() {
+        Ok(cib) => session.set_baseline(cib),
         // The commit succeeded. If reading keeps failing, the next command reports it.
-        Err(_) => session.settle(session.cib().clone()),
+        Err(_) => session.set_baseline(session.cib().clone()),
     }
     Ok(())
 }

@@ -4,32 +4,32 @@
 use admin::source::CibLocation;
 use status::{View, clock};
 
-use crate::by_hand;
 use crate::commands::MaintenanceCmd as Cmd;
+use crate::console;
 use crate::live;
 use crate::nodes::{self, Nodes};
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::ra::Installed;
-use crate::say;
-use crate::verdict::Verdict;
+use crate::ra::InstalledAgents;
+use crate::run_agent;
 
 pub(crate) fn run(
     location: &CibLocation,
     cmd: Cmd,
     name: &str,
     args: &[String],
-    agents: &Installed,
+    agents: &InstalledAgents,
     force: bool,
-) -> Verdict {
+) -> Outcome {
     let value = if cmd == Cmd::On { "true" } else { "false" };
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let line = match (cmd, &words[..]) {
         (Cmd::Action, [id, action] | [id, action, "ssh"]) => {
-            return match act(location, id, action, words.len() == 3, agents, force) {
-                Ok(well) => Verdict::of(well),
+            return match run_action(location, id, action, words.len() == 3, agents, force) {
+                Ok(ok) => Outcome::of(ok),
                 Err(why) => {
-                    say::error(&format!("maintenance.action: {why}"));
-                    Verdict::Failed
+                    console::error(&format!("maintenance.action: {why}"));
+                    Outcome::Failed
                 }
             };
         }
@@ -41,11 +41,11 @@ pub(crate) fn run(
         }
         (Cmd::Action | Cmd::Off | Cmd::On, _) => return crate::usage("maintenance", name),
     };
-    Verdict::of(programs::run_tool(location, &line) == 0)
+    Outcome::of(programs::run_tool(location, &line) == 0)
 }
 
 /// The `crm_resource` option that runs this action directly.
-fn forced(action: &str) -> Option<&'static str> {
+fn force_option(action: &str) -> Option<&'static str> {
     Some(match action {
         "monitor" => "--force-check",
         "start" => "--force-start",
@@ -57,20 +57,20 @@ fn forced(action: &str) -> Option<&'static str> {
 }
 
 /// Runs an agent action for a resource in maintenance mode.
-fn act(
+fn run_action(
     location: &CibLocation,
     id: &str,
     action: &str,
     everywhere: bool,
-    agents: &Installed,
+    agents: &InstalledAgents,
     force: bool,
 ) -> Result<bool, String> {
     let cib = live::read(location)?;
-    let primitive = by_hand::primitive(location, &cib, id)?;
+    let primitive = run_agent::primitive(location, &cib, id)?;
     let view = View::new(cib, clock::now(), None);
     let rsc = view.sched.find_resource(id).ok_or_else(|| format!("Not found: {id}"))?;
-    let is_left_alone = view.sched.rscs[rsc].maintenance;
-    if !is_left_alone && !force {
+    let in_maintenance = view.sched.rscs[rsc].maintenance;
+    if !in_maintenance && !force {
         return Err("Not in maintenance mode.".into());
     }
     let metadata = agents.metadata(&primitive.agent);
@@ -82,26 +82,26 @@ fn act(
     let runs_here =
         view.sched.rscs[rsc].active.iter().any(|node| view.sched.nodes[*node].name == here);
     if everywhere && !matches!(action, "start" | "promote" | "demote") {
-        let option = forced(action)
+        let option = force_option(action)
             .ok_or_else(|| format!("{action} is only run on this node: leave out `ssh`"))?;
         if !live::is_live(location) {
             return Err("a copy of the configuration has no nodes to run it on".into());
         }
         let line = format!("crm_resource {option} -r {}", nodes::quoted(id));
-        let mut well = true;
+        let mut ok = true;
         for (node, output) in nodes::on_each(&cluster.all()?, |node| cluster.run(node, &line)) {
-            output.stdout.lines().for_each(|line| say::info(&format!("[{node}] {line}")));
+            output.stdout.lines().for_each(|line| console::info(&format!("[{node}] {line}")));
             if !output.is_ok() {
-                say::error(&format!("{action} failed with rc={} on {node}", output.status));
-                well = false;
+                console::error(&format!("{action} failed with rc={} on {node}", output.status));
+                ok = false;
             }
         }
-        return Ok(well);
+        return Ok(ok);
     }
     if !everywhere && !runs_here && !matches!(action, "start" | "monitor") {
         return Err(format!("Resource {id} must be running on this node ({here})"));
     }
-    match by_hand::run(&primitive, action, agents.places()) {
+    match run_agent::run(&primitive, action, agents.places()) {
         0 => Ok(true),
         status => Err(format!("{action} failed with rc={status} on {here}")),
     }

@@ -7,16 +7,16 @@ use admin::source::CibLocation;
 use cib::presence::Place;
 
 use crate::commands::NodeCmd as Cmd;
+use crate::console;
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
 use crate::session::Session;
 use crate::shell::Shell;
-use crate::verdict::Verdict;
 
 /// The client name that is recorded with changes.
 const TOOL: &str = "crm_attribute";
 
-pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let is_lifetime = |word: &String| matches!(word.as_str(), "reboot" | "forever");
     // `standby [NODE] [LIFETIME]`: a lifetime may be given without a node.
     let (named, lifetime) = match args {
@@ -48,8 +48,10 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
                 finish(shell, &node, name, done)
             }
             Some(other) => {
-                say::error(&format!("node.standby: expected reboot or forever, found `{other}`"));
-                Verdict::Failed
+                console::error(&format!(
+                    "node.standby: expected reboot or forever, found `{other}`"
+                ));
+                Outcome::Failed
             }
         },
         Cmd::Online => {
@@ -87,19 +89,19 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
 }
 
 /// Reports the result of `standby`, `online`, `maintenance` or `ready`.
-fn finish(shell: &mut Shell, node: &str, verb: &str, done: Result<(), AttributeError>) -> Verdict {
+fn finish(shell: &mut Shell, node: &str, verb: &str, done: Result<(), AttributeError>) -> Outcome {
     if let Err(AttributeError::NoNode(_)) = done {
         let names = shell.session().map(|session| session.node_names().join(" "));
-        shell.forget_session();
+        shell.discard_session();
         let names = names.unwrap_or_default();
-        say::error(&format!("node.{verb}: {node} is no node of this cluster (nodes: {names})"));
-        return Verdict::Failed;
+        console::error(&format!("node.{verb}: {node} is no node of this cluster (nodes: {names})"));
+        return Outcome::Failed;
     }
-    let verdict = told(done);
-    if verdict == Verdict::Done {
-        say::info(&format!("{verb} node {node}"));
+    let outcome = report(done);
+    if outcome == Outcome::Done {
+        console::info(&format!("{verb} node {node}"));
     }
-    crate::wait_if_wanted(shell, verdict)
+    crate::wait_if_requested(shell, outcome)
 }
 
 /// A node's membership state.
@@ -110,12 +112,12 @@ enum Presence {
     /// A ring member without a controller.
     InRing,
     /// Not in the ring.
-    Away,
+    Offline,
 }
 
 /// Reads a node's state from the current CIB. Returns `None` for an unknown node.
 fn presence(shell: &mut Shell, node: &str) -> Option<Presence> {
-    shell.forget_session();
+    shell.discard_session();
     let session = shell.session()?;
     let known = session.node(node).is_some();
     let state = session.cib().child("status").and_then(|status| {
@@ -125,93 +127,93 @@ fn presence(shell: &mut Shell, node: &str) -> Option<Presence> {
     let presence = match (is_in(Place::Ring), is_in(Place::Controllers)) {
         (true, true) => Presence::Online,
         (true, false) => Presence::InRing,
-        (false, _) => Presence::Away,
+        (false, _) => Presence::Offline,
     };
     known.then_some(presence)
 }
 
 /// Prints the nodes' host names.
-fn server(shell: &mut Shell, wanted: &[String]) -> Verdict {
-    let Some(session) = shell.session() else { return Verdict::Failed };
+fn server(shell: &mut Shell, wanted: &[String]) -> Outcome {
+    let Some(session) = shell.session() else { return Outcome::Failed };
     let names: Vec<String> = session
         .node_names()
         .into_iter()
         .filter(|name| wanted.is_empty() || wanted.iter().any(|wanted| wanted == name))
         .map(str::to_owned)
         .collect();
-    shell.forget_session();
-    names.iter().for_each(|name| say::out(&format!("{name}\n")));
-    Verdict::of(wanted.is_empty() || names.len() == wanted.len())
+    shell.discard_session();
+    names.iter().for_each(|name| console::out(&format!("{name}\n")));
+    Outcome::of(wanted.is_empty() || names.len() == wanted.len())
 }
 
 /// Removes a node that has left the cluster permanently. Does not change `corosync.conf`.
-fn delete(shell: &mut Shell, node: &str) -> Verdict {
+fn delete(shell: &mut Shell, node: &str) -> Outcome {
     match presence(shell, node) {
         None => {
-            say::error(&format!("node {node} not found in the CIB"));
-            return Verdict::Failed;
+            console::error(&format!("node {node} not found in the CIB"));
+            return Outcome::Failed;
         }
         Some(Presence::Online | Presence::InRing) if !shell.options.force => {
-            say::error(&format!("node {node} is still active; stop its daemons first"));
-            return Verdict::Failed;
+            console::error(&format!("node {node} is still active; stop its daemons first"));
+            return Outcome::Failed;
         }
         Some(_) => {}
     }
-    shell.forget_session();
-    if let Err(trouble) = admin::nodes::purge(&shell.location, "crm_node", node) {
-        say::error(&format!("node {node} was not deleted: {}", trouble.report()));
-        return Verdict::Failed;
+    shell.discard_session();
+    if let Err(error) = admin::nodes::purge(&shell.location, "crm_node", node) {
+        console::error(&format!("node {node} was not deleted: {}", error.report()));
+        return Outcome::Failed;
     }
-    say::info(&format!("node {node} deleted"));
-    Verdict::Done
+    console::info(&format!("node {node} deleted"));
+    Outcome::Done
 }
 
 /// Cleans up the resources of an online node, or confirms that an offline node is powered off.
-fn clear_state(shell: &mut Shell, node: &str) -> Verdict {
+fn clear_state(shell: &mut Shell, node: &str) -> Outcome {
     let words = match presence(shell, node) {
         None => {
-            say::error(&format!("node {node} not found in the CIB"));
-            return Verdict::Failed;
+            console::error(&format!("node {node} not found in the CIB"));
+            return Outcome::Failed;
         }
         Some(Presence::Online) => ["crm_resource", "--cleanup", "--node", node],
         Some(Presence::InRing) => {
-            say::error(&format!(
+            console::error(&format!(
                 "node {node} is in the ring without Pacemaker: shut it down first"
             ));
-            return Verdict::Failed;
+            return Outcome::Failed;
         }
-        Some(Presence::Away) => ["stonith_admin", "--confirm", node, "--quiet"],
+        Some(Presence::Offline) => ["stonith_admin", "--confirm", node, "--quiet"],
     };
     let question = format!("Do you really want to drop state for node {node}");
-    if !shell.options.force && !say::ask(&question, false) {
-        say::error("nothing was done; with -F nobody is asked");
-        return Verdict::Failed;
+    if !shell.options.force && !console::confirm(&question, false) {
+        console::error("nothing was done; with -F nobody is asked");
+        return Outcome::Failed;
     }
-    Verdict::of(programs::run_tool(&shell.location, &words) == 0)
+    Outcome::of(programs::run_tool(&shell.location, &words) == 0)
 }
 
 /// Fences a node by rebooting it.
-fn fence(shell: &mut Shell, node: &str) -> Verdict {
+fn fence(shell: &mut Shell, node: &str) -> Outcome {
     let question = format!("Fencing {node} moves its resources. Do you really want to do that");
-    if !shell.options.force && !say::ask(&question, false) {
-        say::error("nothing was done; with -F nobody is asked");
-        return Verdict::Failed;
+    if !shell.options.force && !console::confirm(&question, false) {
+        console::error("nothing was done; with -F nobody is asked");
+        return Outcome::Failed;
     }
-    Verdict::of(programs::run_applet(&["stonith_admin", "--reboot", node]) == 0)
+    Outcome::of(programs::run_applet(&["stonith_admin", "--reboot", node]) == 0)
 }
 
-fn show(shell: &mut Shell, wanted: Option<&str>) -> Verdict {
-    let Some(session) = shell.session() else { return Verdict::Failed };
+fn show(shell: &mut Shell, wanted: Option<&str>) -> Outcome {
+    let Some(session) = shell.session() else { return Outcome::Failed };
     let text = describe(session, wanted);
-    shell.forget_session();
+    shell.discard_session();
     match text {
         Some(text) => {
-            say::out(&text);
-            Verdict::Done
+            console::out(&text);
+            Outcome::Done
         }
         None => {
-            say::error(&format!("node.show: node {} not found", wanted.unwrap_or("")));
-            Verdict::Failed
+            console::error(&format!("node.show: node {} not found", wanted.unwrap_or("")));
+            Outcome::Failed
         }
     }
 }
@@ -242,54 +244,55 @@ fn manage(
     location: &CibLocation,
     command: &str,
     args: &[String],
-    until: Lifetime,
+    lifetime: Lifetime,
     utilization: bool,
-) -> Verdict {
+) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let (node, deed): (&str, &dyn Fn(&mut Attributes) -> Result<(), AttributeError>) = match words[..]
+    let (node, action): (&str, &dyn Fn(&mut Attributes) -> Result<(), AttributeError>) = match words
+        [..]
     {
         [node, "set", name, value] => (node, &move |all| all.set(name, value)),
         [node, "show", name] => (node, &move |all| {
             let found = all.get(name)?;
             for pair in found {
-                say::page(&format!("{}\n", all.section().line(&pair.name, &pair.value)));
+                console::out_escaped(&format!("{}\n", all.section().line(&pair.name, &pair.value)));
             }
             Ok(())
         }),
         [node, "delete", name] => (node, &move |all| {
             for pair in all.delete(name)? {
                 let line = all.section().deleted_line(&pair, &Selector::default());
-                say::page(&format!("{line}\n"));
+                console::out_escaped(&format!("{line}\n"));
             }
             Ok(())
         }),
         _ => return crate::usage("node", command),
     };
-    with_attributes(location, node, until, utilization, deed)
+    with_attributes(location, node, lifetime, utilization, action)
 }
 
 /// Runs `action` on a node's attributes and reports any error.
 pub(crate) fn with_attributes(
     location: &CibLocation,
     node: &str,
-    until: Lifetime,
+    lifetime: Lifetime,
     utilization: bool,
-    deed: impl FnOnce(&mut Attributes) -> Result<(), AttributeError>,
-) -> Verdict {
-    told(
-        Attributes::open(location, TOOL, node, until, utilization)
-            .and_then(|mut all| deed(&mut all)),
+    action: impl FnOnce(&mut Attributes) -> Result<(), AttributeError>,
+) -> Outcome {
+    report(
+        Attributes::open(location, TOOL, node, lifetime, utilization)
+            .and_then(|mut all| action(&mut all)),
     )
 }
 
 /// Prints the error, if any, as `crm_attribute` does.
-fn told(result: Result<(), AttributeError>) -> Verdict {
-    let Err(trouble) = result else { return Verdict::Done };
-    log::print_error(&format!("{TOOL}: {trouble}"));
-    if let AttributeError::Several(found) = trouble {
+fn report(result: Result<(), AttributeError>) -> Outcome {
+    let Err(error) = result else { return Outcome::Done };
+    log::print_error(&format!("{TOOL}: {error}"));
+    if let AttributeError::Several(found) = error {
         for pair in found {
-            say::page(&format!("  Value: {} \t(id={})\n", pair.value, pair.id));
+            console::out_escaped(&format!("  Value: {} \t(id={})\n", pair.value, pair.id));
         }
     }
-    Verdict::Failed
+    Outcome::Failed
 }

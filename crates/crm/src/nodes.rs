@@ -41,7 +41,7 @@ impl Nodes {
         };
         let cib = live::read(&self.location).ok().or_else(stored);
         let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
-        let all = united(cib.as_ref(), conf.as_ref());
+        let all = merge_node_lists(cib.as_ref(), conf.as_ref());
         if all.is_empty() {
             return Err("no node list: the cluster is down, no CIB is stored on this node and \
                         corosync.conf names no nodes; name the nodes"
@@ -52,25 +52,25 @@ impl Nodes {
 
     /// The nodes that were named, or all.
     pub(crate) fn named_or_all(&self, named: &[String]) -> Result<Vec<String>, String> {
-        if named.is_empty() { self.all() } else { checked(named) }
+        if named.is_empty() { self.all() } else { validate_names(named) }
     }
 
     /// The nodes that were named, or all but this one.
     pub(crate) fn named_or_others(&self, named: &[String]) -> Result<Vec<String>, String> {
         if !named.is_empty() {
-            return checked(named);
+            return validate_names(named);
         }
         Ok(self.all()?.into_iter().filter(|name| *name != self.here).collect())
     }
 
     /// Runs a shell command on a node.
     pub(crate) fn run(&self, node: &str, line: &str) -> Output {
-        programs::said("ssh", programs::gather(self.command(node, line), None))
+        programs::decode("ssh", programs::capture(self.command(node, line), None))
     }
 
     /// Like [`Nodes::run`], with `input` on the command's stdin.
     pub(crate) fn feed(&self, node: &str, line: &str, input: &[u8]) -> Output {
-        programs::said("ssh", programs::gather(self.command(node, line), Some(input)))
+        programs::decode("ssh", programs::capture(self.command(node, line), Some(input)))
     }
 
     /// Reads a file from a node. Errors do not include the node's name.
@@ -80,27 +80,27 @@ impl Nodes {
 
     /// Returns the stdout of a shell command on a node. Errors do not include the node's name.
     pub(crate) fn read(&self, node: &str, line: &str) -> Result<Vec<u8>, String> {
-        let result = programs::gather(self.command(node, line), None);
+        let result = programs::capture(self.command(node, line), None);
         match result {
             Ok(output) if output.status.success() => Ok(output.stdout),
-            result => Err(failure(&programs::said("ssh", result))),
+            result => Err(describe_failure(&programs::decode("ssh", result))),
         }
     }
 
     /// Atomically replaces a file on a node, keeping its owner and mode. An incomplete transfer
     /// leaves the old file in place. Errors do not include the node's name.
     pub(crate) fn put(&self, node: &str, path: &str, bytes: &[u8]) -> Result<(), String> {
-        self.send(node, &receiver(path, bytes.len(), false), bytes)
+        self.send(node, &receive_script(path, bytes.len(), false), bytes)
     }
 
     /// Like [`Nodes::put`], but the new file always has mode 0600.
     pub(crate) fn put_secret(&self, node: &str, path: &str, bytes: &[u8]) -> Result<(), String> {
-        self.send(node, &receiver(path, bytes.len(), true), bytes)
+        self.send(node, &receive_script(path, bytes.len(), true), bytes)
     }
 
     fn send(&self, node: &str, line: &str, bytes: &[u8]) -> Result<(), String> {
         let output = self.feed(node, line, bytes);
-        if output.is_ok() { Ok(()) } else { Err(failure(&output)) }
+        if output.is_ok() { Ok(()) } else { Err(describe_failure(&output)) }
     }
 
     fn command(&self, node: &str, line: &str) -> Command {
@@ -134,21 +134,21 @@ pub(crate) fn on_each<T: Send>(
 }
 
 /// Describes a failed command in crmsh's wording.
-pub(crate) fn failure(output: &Output) -> String {
-    let said = output.stderr.trim();
-    match (output.status, said) {
+pub(crate) fn describe_failure(output: &Output) -> String {
+    let stderr = output.stderr.trim();
+    match (output.status, stderr) {
         (status, "") => format!("Exited with error code {status}"),
-        (UNREACHABLE, said) => format!(
-            "Exited with error code {UNREACHABLE}, Error output: {said} (ssh must get there \
+        (UNREACHABLE, stderr) => format!(
+            "Exited with error code {UNREACHABLE}, Error output: {stderr} (ssh must get there \
              without a password)"
         ),
-        (status, said) => format!("Exited with error code {status}, Error output: {said}"),
+        (status, stderr) => format!("Exited with error code {status}, Error output: {stderr}"),
     }
 }
 
 /// A shell command that replaces `path` with its stdin, provided that exactly `size` bytes arrive.
-fn receiver(path: &str, size: usize, is_secret: bool) -> String {
-    let (umask, like_the_old) = if is_secret {
+fn receive_script(path: &str, size: usize, is_secret: bool) -> String {
+    let (umask, copy_permissions) = if is_secret {
         ("077", "")
     } else {
         (
@@ -161,7 +161,7 @@ fn receiver(path: &str, size: usize, is_secret: bool) -> String {
         "f=$(readlink -f {path}) && n=$f.crm-$$ && trap 'rm -f \"$n\"' EXIT && umask {umask} && \
          cat >\"$n\" && if [ \"$(wc -c <\"$n\")\" -ne {size} ]; then \
          echo 'the file arrived incomplete, the old one stays' >&2; exit 1; fi && \
-         {like_the_old}sync \"$n\" && mv -f \"$n\" \"$f\"",
+         {copy_permissions}sync \"$n\" && mv -f \"$n\" \"$f\"",
         path = quoted(path)
     )
 }
@@ -172,7 +172,7 @@ pub(crate) fn quoted(word: &str) -> String {
 }
 
 /// Rejects empty names, and names that `ssh` would parse as options.
-pub(crate) fn checked(named: &[String]) -> Result<Vec<String>, String> {
+pub(crate) fn validate_names(named: &[String]) -> Result<Vec<String>, String> {
     match named.iter().find(|name| name.starts_with('-') || name.is_empty()) {
         Some(wrong) => Err(format!("expected the name of a node, found `{wrong}`")),
         None => Ok(named.to_vec()),
@@ -181,7 +181,7 @@ pub(crate) fn checked(named: &[String]) -> Result<Vec<String>, String> {
 
 /// The cluster nodes in the CIB, followed by those in `corosync.conf` whose id and name are both
 /// new. Remote nodes are skipped, because they run no cluster services.
-fn united(cib: Option<&Element>, conf: Option<&Conf>) -> Vec<String> {
+fn merge_node_lists(cib: Option<&Element>, conf: Option<&Conf>) -> Vec<String> {
     let nodes = cib.and_then(|cib| cib.at(&["configuration", "nodes"]));
     let known: Vec<&Element> =
         nodes.into_iter().flat_map(|nodes| nodes.children_named("node")).collect();
@@ -217,15 +217,15 @@ mod tests {
               name: c\nnodeid: 3\n}\nnode {\nring0_addr: x\n}\n}\n",
         )
         .unwrap();
-        assert_eq!(united(Some(&cib), Some(&conf)), ["a", "b", "c"]);
-        assert_eq!(united(None, Some(&conf)), ["a.example", "b", "c"]);
-        assert!(united(None, None).is_empty());
+        assert_eq!(merge_node_lists(Some(&cib), Some(&conf)), ["a", "b", "c"]);
+        assert_eq!(merge_node_lists(None, Some(&conf)), ["a.example", "b", "c"]);
+        assert!(merge_node_lists(None, None).is_empty());
     }
 
     #[test]
     fn names_that_ssh_would_take_for_options_are_refused() {
-        assert!(checked(&["-oProxyCommand=x".into()]).is_err());
-        assert_eq!(checked(&["a".into()]).unwrap(), ["a"]);
+        assert!(validate_names(&["-oProxyCommand=x".into()]).is_err());
+        assert_eq!(validate_names(&["a".into()]).unwrap(), ["a"]);
     }
 
     #[test]
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_whole_file_replaces_that_of_another_node() {
+    fn incomplete_upload_keeps_the_old_file() {
         let path = std::env::temp_dir().join(format!("crm-push-{}", std::process::id()));
         let mode = || std::os::unix::fs::MetadataExt::mode(&path.metadata().unwrap()) & 0o777;
         std::fs::write(&path, "old").unwrap();
@@ -245,7 +245,7 @@ mod tests {
             .unwrap();
         let (here, text) =
             (Nodes { here: "x".into(), location: CibLocation::local() }, path.to_str().unwrap());
-        let why = here.send("x", &receiver(text, 5, false), b"new!").unwrap_err();
+        let why = here.send("x", &receive_script(text, 5, false), b"new!").unwrap_err();
         assert!(why.contains("incomplete"), "{why}");
         assert_eq!(std::fs::read(&path).unwrap(), b"old");
         here.put("x", text, b"new!").unwrap();

@@ -4,14 +4,14 @@
 use std::path::{Path, PathBuf};
 
 use crate::commands::OptionsCmd as Cmd;
-use crate::say;
-use crate::verdict::Verdict;
+use crate::console;
+use crate::outcome::Outcome;
 
 #[derive(Debug, Clone, Copy)]
 enum Kind {
     Text,
     Boolean,
-    One(&'static [&'static str]),
+    OneOf(&'static [&'static str]),
 }
 
 struct Preference {
@@ -20,7 +20,7 @@ struct Preference {
     kind: Kind,
     default: &'static str,
     /// Whether this shell uses the preference. The others are only stored for crmsh.
-    counts: bool,
+    is_used: bool,
 }
 
 const fn preference(
@@ -28,12 +28,12 @@ const fn preference(
 
     kind: Kind,
     default: &'static str,
-    counts: bool,
+    is_used: bool,
 ) -> Preference {
-    Preference { name, kind, default, counts }
+    Preference { name, kind, default, is_used }
 }
 
-use Kind::{Boolean, One, Text};
+use Kind::{Boolean, OneOf, Text};
 
 const ALL: &[Preference] = &[
     preference("core.editor", Text, "", true),
@@ -41,17 +41,22 @@ const ALL: &[Preference] = &[
     preference("core.obscure_pattern", Text, "passw*", true),
     preference("core.pager", Text, "", false),
     preference("core.user", Text, "", false),
-    preference("core.skill_level", One(&["operator", "administrator", "expert"]), "expert", false),
+    preference(
+        "core.skill_level",
+        OneOf(&["operator", "administrator", "expert"]),
+        "expert",
+        false,
+    ),
     preference("core.sort_elements", Boolean, "yes", false),
     preference("core.add_quotes", Boolean, "yes", false),
-    preference("core.check_frequency", One(&["always", "on-verify", "never"]), "always", false),
-    preference("core.check_mode", One(&["strict", "relaxed"]), "strict", false),
-    preference("core.manage_children", One(&["ask", "never", "always"]), "ask", false),
+    preference("core.check_frequency", OneOf(&["always", "on-verify", "never"]), "always", false),
+    preference("core.check_mode", OneOf(&["strict", "relaxed"]), "strict", false),
+    preference("core.manage_children", OneOf(&["ask", "never", "always"]), "ask", false),
     preference("core.debug", Boolean, "no", false),
     preference("core.force", Boolean, "no", false),
     preference(
         "color.style",
-        One(&["plain", "color", "color-always", "uppercase"]),
+        OneOf(&["plain", "color", "color-always", "uppercase"]),
         "color",
         false,
     ),
@@ -66,13 +71,13 @@ pub(crate) fn folder() -> Option<PathBuf> {
     home.map(|home| home.join("crm"))
 }
 
-fn own_file() -> Option<PathBuf> {
+fn user_file() -> Option<PathBuf> {
     folder().map(|folder| folder.join("crm.conf"))
 }
 
 /// The value from the user's `crm.conf`, or else from the system-wide one.
 pub(crate) fn value(name: &str) -> Option<String> {
-    let files = own_file().into_iter().chain([base::paths::CRM_CONF.path().to_owned()]);
+    let files = user_file().into_iter().chain([base::paths::CRM_CONF.path().to_owned()]);
     files
         .filter_map(|file| std::fs::File::open(file).and_then(xml::read).ok())
         .find_map(|text| read(&text, name))
@@ -107,7 +112,7 @@ fn read(text: &str, name: &str) -> Option<String> {
 }
 
 /// Returns `text` with one preference set or removed. All other lines are preserved.
-fn with(text: &str, name: &str, value: Option<&str>) -> String {
+fn with_value(text: &str, name: &str, value: Option<&str>) -> String {
     let Some((section, key)) = name.split_once('.') else { return text.to_owned() };
     let new = value.map(|value| format!("{key} = {value}"));
     let mut lines: Vec<String> = Vec::new();
@@ -133,7 +138,7 @@ fn with(text: &str, name: &str, value: Option<&str>) -> String {
 }
 
 fn save(change: impl Fn(&str) -> String) -> Result<(), String> {
-    let file = own_file().ok_or("HOME is not set")?;
+    let file = user_file().ok_or("HOME is not set")?;
     let named = |error: std::io::Error| format!("{}: {error}", file.display());
     let text = match std::fs::read_to_string(&file) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
@@ -150,15 +155,18 @@ fn set(preference: &Preference, value: &str) -> Result<(), String> {
                 "Not a boolean: {value} (try one of: yes, true, on, 1, no, false, off, 0)"
             ));
         }
-        One(known) if !known.contains(&value) => {
+        OneOf(known) if !known.contains(&value) => {
             return Err(format!("{value} not in {}", known.join(", ")));
         }
         _ if value.contains('\n') => return Err("a value has one line".into()),
         _ => {}
     }
-    save(|text| with(text, preference.name, Some(value)))?;
-    if !preference.counts {
-        say::info(&format!("{} is kept for crmsh; this shell does not need it", preference.name));
+    save(|text| with_value(text, preference.name, Some(value)))?;
+    if !preference.is_used {
+        console::info(&format!(
+            "{} is kept for crmsh; this shell does not need it",
+            preference.name
+        ));
     }
     Ok(())
 }
@@ -170,10 +178,10 @@ fn named(name: &str) -> Result<&'static Preference, String> {
 
 fn show(preference: &Preference) {
     let value = value(preference.name).unwrap_or_else(|| preference.default.to_owned());
-    say::out(&format!("{} = {value}\n", preference.name));
+    console::out(&format!("{} = {value}\n", preference.name));
 }
 
-pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let done = match (cmd, &words[..]) {
         (Cmd::Show, []) => {
@@ -188,19 +196,19 @@ pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Verdict {
         (Cmd::Set, [name, value]) => named(name).and_then(|one| set(one, value)),
         // Each change was saved when it was made.
         (Cmd::Save, []) => Ok(()),
-        (Cmd::Reset, []) => {
-            save(|text| ALL.iter().fold(text.to_owned(), |text, one| with(&text, one.name, None)))
-        }
+        (Cmd::Reset, []) => save(|text| {
+            ALL.iter().fold(text.to_owned(), |text, one| with_value(&text, one.name, None))
+        }),
         (Cmd::Shortcut(name), [value]) => named(name).and_then(|one| set(one, value)),
         (Cmd::Reset | Cmd::Save | Cmd::Set | Cmd::Shortcut(_) | Cmd::Show, _) => {
             return crate::usage("options", name);
         }
     };
     if let Err(why) = done {
-        say::error(&format!("options.{name}: {why}"));
-        return Verdict::Failed;
+        console::error(&format!("options.{name}: {why}"));
+        return Outcome::Failed;
     }
-    Verdict::Done
+    Outcome::Done
 }
 
 #[cfg(test)]
@@ -217,22 +225,25 @@ mod tests {
     }
 
     #[test]
-    fn a_file_keeps_what_is_not_changed() {
+    fn setting_a_value_preserves_other_lines() {
         let text = "; mine\n[core]\neditor = vi\n\n[color]\nstyle: plain\n";
         assert_eq!(read(text, "core.editor").as_deref(), Some("vi"));
         assert_eq!(read(text, "color.style").as_deref(), Some("plain"));
         assert_eq!(read(text, "color.editor"), None);
-        let changed = with(text, "core.editor", Some("nano"));
+        let changed = with_value(text, "core.editor", Some("nano"));
         assert_eq!(changed, text.replace("vi", "nano"));
-        let added = with(text, "color.x", Some("1"));
+        let added = with_value(text, "color.x", Some("1"));
         assert_eq!(added, format!("{text}x = 1\n"));
-        assert_eq!(with("", "core.wait", Some("yes")), "[core]\nwait = yes\n");
-        assert_eq!(with(text, "core.editor", None), "; mine\n[core]\n\n[color]\nstyle: plain\n");
-        assert_eq!(with(text, "core.nosuch", None), text);
+        assert_eq!(with_value("", "core.wait", Some("yes")), "[core]\nwait = yes\n");
+        assert_eq!(
+            with_value(text, "core.editor", None),
+            "; mine\n[core]\n\n[color]\nstyle: plain\n"
+        );
+        assert_eq!(with_value(text, "core.nosuch", None), text);
     }
 
     #[test]
-    fn an_empty_value_is_one() {
+    fn empty_value_differs_from_unset() {
         assert_eq!(read("[core]\n; obscure_pattern = ip\n", "core.obscure_pattern"), None);
         assert_eq!(
             read("[core]\nobscure_pattern =\n", "core.obscure_pattern").as_deref(),

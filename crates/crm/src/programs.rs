@@ -34,7 +34,7 @@ static REGISTRY: OnceLock<Registry> = OnceLock::new();
 /// Registers the executable's other commands, so that the shell can run them without depending on
 /// their crates.
 /// `cib_command` looks up those that take a CIB.
-pub fn know(applets: &[Applet], cib_command: fn(&str) -> Option<CibCommand>) {
+pub fn register_commands(applets: &[Applet], cib_command: fn(&str) -> Option<CibCommand>) {
     // A repeated call passes the same list.
     let _ = REGISTRY.set(Registry { applets: applets.to_vec(), cib_command });
 }
@@ -54,7 +54,7 @@ pub(crate) fn run_applet(words: &[&str]) -> i32 {
         .get()
         .and_then(|registry| registry.applets.iter().find(|applet| applet.name == name));
     let Some(applet) = known else {
-        crate::say::error(&format!("this executable has no command `{name}`"));
+        crate::console::error(&format!("this executable has no command `{name}`"));
         return 1;
     };
     let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
@@ -67,7 +67,7 @@ fn status_of(status: std::process::ExitStatus) -> i32 {
 }
 
 /// Converts the result of [`capture`] to text. A failure to run the program becomes status 1.
-pub fn said(name: &str, result: std::io::Result<std::process::Output>) -> Output {
+pub fn decode(name: &str, result: std::io::Result<std::process::Output>) -> Output {
     match result {
         Ok(output) => Output {
             status: status_of(output.status),
@@ -81,7 +81,10 @@ pub fn said(name: &str, result: std::io::Result<std::process::Output>) -> Output
 }
 
 /// Runs a program with `input` on its stdin and captures its output.
-pub fn gather(mut command: Command, input: Option<&[u8]>) -> std::io::Result<std::process::Output> {
+pub fn capture(
+    mut command: Command,
+    input: Option<&[u8]>,
+) -> std::io::Result<std::process::Output> {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     command.stdin(if input.is_some() { Stdio::piped() } else { Stdio::null() });
     let mut child = command.spawn()?;

@@ -5,19 +5,19 @@ use agents::find::Places;
 use agents::meta::{Metadata, Parameter};
 use cib::settings::{CLUSTER, Daemon, FENCING, Setting};
 
+use crate::console;
 use crate::grammar::World;
-use crate::say;
 
 /// The agents installed on this host.
 #[derive(Debug, Clone)]
-pub struct Installed {
+pub struct InstalledAgents {
     places: Places,
 }
 
-impl Installed {
+impl InstalledAgents {
     /// Uses the system's default agent directories.
-    pub fn system() -> Installed {
-        Installed { places: Places::system() }
+    pub fn system() -> InstalledAgents {
+        InstalledAgents { places: Places::system() }
     }
 
     /// The directories that are searched.
@@ -61,9 +61,9 @@ impl Installed {
     }
 
     /// The agent to use for virtual IP addresses.
-    pub fn for_addresses(&self) -> &'static str {
-        const USUAL: &str = "ocf:heartbeat:IPaddr2";
-        if self.has(USUAL) { USUAL } else { "ocf:quorate:IPaddr" }
+    pub fn virtual_ip_agent(&self) -> &'static str {
+        const PREFERRED: &str = "ocf:heartbeat:IPaddr2";
+        if self.has(PREFERRED) { PREFERRED } else { "ocf:quorate:IPaddr" }
     }
 
     /// Reads an agent's metadata, or prints an error and returns `None`.
@@ -71,7 +71,7 @@ impl Installed {
         match agents::run::metadata(name, &self.places) {
             Ok(metadata) => Some(metadata),
             Err(error) => {
-                say::error(&format!("{name}: got no meta-data, does this RA exist?"));
+                console::error(&format!("{name}: got no meta-data, does this RA exist?"));
                 base::debug!("{name}: {error}");
                 None
             }
@@ -79,7 +79,7 @@ impl Installed {
     }
 }
 
-impl World for Installed {
+impl World for InstalledAgents {
     fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)> {
         let name = self.name(agent)?;
         Some((name.class.to_string(), name.provider, name.kind))
@@ -87,7 +87,7 @@ impl World for Installed {
 }
 
 /// `ra classes`: one class per line, OCF with its providers.
-pub fn classes(installed: &Installed) -> String {
+pub fn classes(installed: &InstalledAgents) -> String {
     let mut classes = installed.places.classes();
     classes.sort_by_key(|class| class.as_str());
     let mut text = String::new();
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn info_of_a_fence_device_has_what_the_cluster_reads() {
+    fn fence_agent_info_lists_common_parameters() {
         let metadata = Metadata::parse("<resource-agent name='f'/>").unwrap();
         let text = info(&metadata, &AgentName::new(Class::Stonith, None, "f"));
         assert!(text.contains("\npcmk_host_map (string): "), "{text}");

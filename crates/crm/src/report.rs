@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use base::options::{self, Arg, Opt, UsageError, flag, old, value};
 use jiff::Zoned;
 
+use crate::console;
+use crate::outcome::Outcome;
 use crate::preferences;
 use crate::programs;
-use crate::say;
-use crate::verdict::Verdict;
 
 /// The default start of the report period.
-const USUAL: &str = "-12H";
+const DEFAULT_FROM: &str = "-12H";
 
 /// crmsh's letters. Options that are passed on have `crm_report`'s long name.
 const OPTIONS: &[Opt] = &[
@@ -41,17 +41,17 @@ const OPTIONS: &[Opt] = &[
 ];
 
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Wish {
+struct Args {
     /// Options of `crm_report`.
     options: Vec<String>,
     from: Option<String>,
     dest: Option<String>,
     as_directory: bool,
-    overwrites: bool,
-    helps: bool,
+    overwrite: bool,
+    help: bool,
 }
 
-fn parse(words: &[String]) -> Result<Wish, String> {
+fn parse(words: &[String]) -> Result<Args, String> {
     let mut parsed = options::parse(OPTIONS, words).map_err(|error| match error {
         UsageError::Unknown(option) => format!("unknown option {option}; see `crm help report`"),
         error => error.to_string(),
@@ -59,74 +59,74 @@ fn parse(words: &[String]) -> Result<Wish, String> {
     if let [first, second, ..] = &parsed.rest[..] {
         return Err(format!("expected one report name, found {first} and {second}"));
     }
-    let mut wish = Wish {
+    let mut args = Args {
         dest: parsed.rest.pop(),
         as_directory: parsed.has("as-directory"),
-        overwrites: parsed.has("overwrite"),
-        helps: parsed.has("help"),
-        ..Wish::default()
+        overwrite: parsed.has("overwrite"),
+        help: parsed.has("help"),
+        ..Args::default()
     };
     for item in parsed.items {
         match (item.name, item.value) {
             ("ignored" | "overwrite" | "help", _) => {}
             ("from", Some(time)) => match time.strip_prefix("cts:") {
-                Some(test) => wish.options.push(format!("--cts={test}")),
-                None => wish.from = Some(time),
+                Some(test) => args.options.push(format!("--cts={test}")),
+                None => args.from = Some(time),
             },
-            (name, Some(value)) => wish.options.push(format!("--{name}={value}")),
-            (name, None) => wish.options.push(format!("--{name}")),
+            (name, Some(value)) => args.options.push(format!("--{name}={value}")),
+            (name, None) => args.options.push(format!("--{name}")),
         }
     }
-    Ok(wish)
+    Ok(args)
 }
 
-pub(crate) fn run(args: &[String]) -> Verdict {
-    match parse(args) {
-        Ok(Wish { helps: true, .. }) => {
+pub(crate) fn run(words: &[String]) -> Outcome {
+    match parse(words) {
+        Ok(Args { help: true, .. }) => {
             let topic = ["report".to_owned()];
-            say::out(&crate::help::topic(&crate::levels::ROOT, &topic).unwrap_or_default());
-            Verdict::Done
+            console::out(&crate::help::topic(&crate::levels::ROOT, &topic).unwrap_or_default());
+            Outcome::Done
         }
-        Ok(wish) => match make(wish) {
-            Ok(well) => Verdict::of(well),
+        Ok(args) => match create(args) {
+            Ok(ok) => Outcome::of(ok),
             Err(why) => {
-                say::error(&format!("report: {why}"));
-                Verdict::Failed
+                console::error(&format!("report: {why}"));
+                Outcome::Failed
             }
         },
         Err(why) => {
-            say::error(&format!("report: {why}"));
-            Verdict::Misused
+            console::error(&format!("report: {why}"));
+            Outcome::UsageError
         }
     }
 }
 
-fn make(wish: Wish) -> Result<bool, String> {
+fn create(args: Args) -> Result<bool, String> {
     let now = || Zoned::now().strftime("crm_report-%Y-%m-%d-%H%M%S").to_string();
-    let dest = wish.dest.unwrap_or_else(now);
+    let dest = args.dest.unwrap_or_else(now);
     let packed = format!("{}.tar.bz2", dest.strip_suffix(".tar.bz2").unwrap_or(&dest));
-    let result = PathBuf::from(if wish.as_directory { &dest } else { &packed });
-    if wish.overwrites {
+    let result = PathBuf::from(if args.as_directory { &dest } else { &packed });
+    if args.overwrite {
         remove(&result)?;
     }
     let mut line = vec!["crm_report".to_owned(), format!("--dest={dest}")];
-    if !wish.options.iter().any(|option| option.starts_with("--cts=")) {
-        let from = wish.from.or_else(|| preferences::value("report.from_time"));
-        line.push(format!("--from={}", from.unwrap_or_else(|| USUAL.into())));
+    if !args.options.iter().any(|option| option.starts_with("--cts=")) {
+        let from = args.from.or_else(|| preferences::value("report.from_time"));
+        line.push(format!("--from={}", from.unwrap_or_else(|| DEFAULT_FROM.into())));
     }
-    line.extend(wish.options);
+    line.extend(args.options);
     let words: Vec<&str> = line.iter().map(String::as_str).collect();
     if programs::run_applet(&words) != 0 {
         return Ok(false);
     }
     let path = std::path::absolute(&result).unwrap_or(result);
-    say::out(&format!("The report is saved in {}\n", path.display()));
+    console::out(&format!("The report is saved in {}\n", path.display()));
     Ok(true)
 }
 
 /// Removes an earlier report. Refuses to remove a directory that is not a report.
 fn remove(path: &Path) -> Result<(), String> {
-    let gone = if path.is_dir() {
+    let removed = if path.is_dir() {
         if !path.join("report.out").is_file() {
             return Err(format!("{} is no report: it stays", path.display()));
         }
@@ -136,7 +136,7 @@ fn remove(path: &Path) -> Result<(), String> {
     } else {
         Ok(())
     };
-    gone.map_err(|error| format!("{} cannot be removed: {error}", path.display()))
+    removed.map_err(|error| format!("{} cannot be removed: {error}", path.display()))
 }
 
 #[cfg(test)]
@@ -146,14 +146,14 @@ mod tests {
     #[test]
     fn options_are_those_of_crmsh() {
         let parsed = |line: &str| parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
-        let wish = parsed("-f 14:00 -SDd -n n1 -e vi -E/var/log/x /tmp/r").unwrap();
+        let args = parsed("-f 14:00 -SDd -n n1 -e vi -E/var/log/x /tmp/r").unwrap();
         assert_eq!(
-            wish.options,
+            args.options,
             ["--single-node", "--as-directory", "--nodes=n1", "--logfile=/var/log/x"]
         );
-        assert_eq!((wish.from.as_deref(), wish.dest.as_deref()), (Some("14:00"), Some("/tmp/r")));
+        assert_eq!((args.from.as_deref(), args.dest.as_deref()), (Some("14:00"), Some("/tmp/r")));
         assert_eq!(parsed("-f cts:3").unwrap().options, ["--cts=3"]);
-        assert!(parsed("-Z x").unwrap().overwrites && parsed("-h").unwrap().helps);
+        assert!(parsed("-Z x").unwrap().overwrite && parsed("-h").unwrap().help);
         for line in ["-f", "-w", "a b"] {
             assert!(parsed(line).is_err(), "{line}");
         }

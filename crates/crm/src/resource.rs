@@ -13,54 +13,54 @@ use admin::{log, wait_idle};
 use base::dates::Duration;
 
 use crate::commands::ResourceCmd as Cmd;
+use crate::console;
 use crate::live;
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
 use crate::session::Session;
 use crate::shell::Shell;
 use crate::trace;
-use crate::verdict::Verdict;
 
 /// The client name that is recorded with changes.
 const TOOL: &str = "crm_resource";
 
 /// Opens the CIB, runs `action` and prints any error.
-fn act(
+fn with_cluster(
     location: &CibLocation,
-    tell: OnProgress<'_>,
-    deed: impl FnOnce(&mut Cluster, OnProgress<'_>) -> Result<(), AdminError>,
-) -> Verdict {
-    let done = Cluster::open(location, TOOL).and_then(|mut cluster| deed(&mut cluster, tell));
+    progress: OnProgress<'_>,
+    action: impl FnOnce(&mut Cluster, OnProgress<'_>) -> Result<(), AdminError>,
+) -> Outcome {
+    let done = Cluster::open(location, TOOL).and_then(|mut cluster| action(&mut cluster, progress));
     match done {
-        Ok(()) => Verdict::Done,
-        Err(trouble) => {
-            log::print_error(&format!("{TOOL}: {}", trouble.report()));
-            Verdict::Failed
+        Ok(()) => Outcome::Done,
+        Err(error) => {
+            log::print_error(&format!("{TOOL}: {}", error.report()));
+            Outcome::Failed
         }
     }
 }
 
 /// Prints progress as `crm_resource` does.
-fn aloud(told: Progress) {
-    say::page(&format!("{told}\n"));
+fn print_progress(message: Progress) {
+    console::out_escaped(&format!("{message}\n"));
 }
 
 /// For commands that print their own messages.
-fn silently(_: Progress) {}
+fn ignore_progress(_: Progress) {}
 
-pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let location = &shell.location.clone();
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let page = |words: &[&str]| Verdict::of(programs::run_tool(location, words) == 0);
+    let tool = |words: &[&str]| Outcome::of(programs::run_tool(location, words) == 0);
     let set = |shell: &mut Shell, ids: &[&str], attribute, value| {
-        let verdict = set_meta(shell, name, ids, attribute, value);
-        crate::wait_if_wanted(shell, verdict)
+        let outcome = set_meta(shell, name, ids, attribute, value);
+        crate::wait_if_requested(shell, outcome)
     };
     match (cmd, &words[..]) {
         (Cmd::Status | Cmd::Locate, ids) if !ids.is_empty() => {
-            ids.iter().map(|id| locate(location, id)).fold(Verdict::Done, worse)
+            ids.iter().map(|id| locate(location, id)).fold(Outcome::Done, first_failure)
         }
-        (Cmd::Status | Cmd::Locate, _) => page(&["crm_resource", "--list"]),
+        (Cmd::Status | Cmd::Locate, _) => tool(&["crm_resource", "--list"]),
         (Cmd::Start, [_, ..]) => set(shell, &words, "target-role", "Started"),
         (Cmd::Stop, [_, ..]) => set(shell, &words, "target-role", "Stopped"),
         (Cmd::Promote, [_, ..]) => set(shell, &words, "target-role", "Promoted"),
@@ -76,12 +76,13 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
         (Cmd::Clear, [id, rest @ ..]) => {
             let node = rest.iter().copied().find(|word| *word != "force");
             let which = Clear { resource: Some(id), node, ..Clear::default() };
-            let verdict =
-                act(location, &mut silently, |cluster, tell| moves::clear(cluster, &which, tell));
-            if verdict == Verdict::Done {
-                say::info(&format!("Removed migration constraints for {id}"));
+            let outcome = with_cluster(location, &mut ignore_progress, |cluster, progress| {
+                moves::clear(cluster, &which, progress)
+            });
+            if outcome == Outcome::Done {
+                console::info(&format!("Removed migration constraints for {id}"));
             }
-            crate::wait_if_wanted(shell, verdict)
+            crate::wait_if_requested(shell, outcome)
         }
         (Cmd::Cleanup | Cmd::Refresh, rest) => {
             let (rest, force) = match rest {
@@ -91,7 +92,7 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
             if rest.len() > 2 {
                 return crate::usage("resource", name);
             }
-            forget(
+            clear_history(
                 location,
                 &Cleanup {
                     resource: rest.first().copied(),
@@ -103,9 +104,9 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
             )
         }
         (Cmd::Failcount, [id, "show", node]) => {
-            page(&["crm_failcount", "-G", "-r", id, "-N", node])
+            tool(&["crm_failcount", "-G", "-r", id, "-N", node])
         }
-        (Cmd::Failcount, [id, "delete", node]) => forget(
+        (Cmd::Failcount, [id, "delete", node]) => clear_history(
             location,
             &Cleanup {
                 resource: Some(id),
@@ -124,20 +125,20 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
                 |all: &mut Attributes| all.set(&name, value),
             )
         }
-        (Cmd::Constraints, [id]) => page(&["crm_resource", "-a", "-r", id]),
-        (Cmd::Operations, []) => page(&["crm_resource", "-O"]),
-        (Cmd::Operations, [id]) => page(&["crm_resource", "-O", "-r", id]),
-        (Cmd::Operations, [id, node]) => page(&["crm_resource", "-O", "-r", id, "-N", node]),
-        (Cmd::Scores, _) => page(&["crm_simulate", "-sUL"]),
+        (Cmd::Constraints, [id]) => tool(&["crm_resource", "-a", "-r", id]),
+        (Cmd::Operations, []) => tool(&["crm_resource", "-O"]),
+        (Cmd::Operations, [id]) => tool(&["crm_resource", "-O", "-r", id]),
+        (Cmd::Operations, [id, node]) => tool(&["crm_resource", "-O", "-r", id, "-N", node]),
+        (Cmd::Scores, _) => tool(&["crm_simulate", "-sUL"]),
         (Cmd::Secret, [id, "set", parameter, value]) => {
-            page(&["cibsecret", "set", id, parameter, value])
+            tool(&["cibsecret", "set", id, parameter, value])
         }
         (
             Cmd::Secret,
             [id, what @ ("stash" | "unstash" | "delete" | "show" | "check"), parameter],
         ) => {
             let what = if *what == "show" { "get" } else { what };
-            page(&["cibsecret", what, id, parameter])
+            tool(&["cibsecret", what, id, parameter])
         }
         (Cmd::Param | Cmd::Meta | Cmd::Utilization, [id, what, parameter, value @ ..]) => {
             let kind = match cmd {
@@ -147,13 +148,15 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
             };
             let wanted = Parameter { resource: id, kind, name: parameter, ..Parameter::default() };
             match (*what, value) {
-                ("set", [value]) => {
-                    act(location, &mut aloud, |c, tell| params::set(c, &wanted, value, tell))
+                ("set", [value]) => with_cluster(location, &mut print_progress, |c, progress| {
+                    params::set(c, &wanted, value, progress)
+                }),
+                ("delete", []) => with_cluster(location, &mut print_progress, |c, progress| {
+                    params::delete(c, &wanted, progress)
+                }),
+                ("show", []) => {
+                    with_cluster(location, &mut print_progress, |c, _| show(c, &wanted))
                 }
-                ("delete", []) => {
-                    act(location, &mut aloud, |c, tell| params::delete(c, &wanted, tell))
-                }
-                ("show", []) => act(location, &mut aloud, |c, _| show(c, &wanted)),
                 _ => crate::usage("resource", name),
             }
         }
@@ -185,7 +188,7 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> V
 
 fn show(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<(), AdminError> {
     match params::get(cluster, wanted)? {
-        Some(value) => say::out(&format!("{value}\n")),
+        Some(value) => console::out(&format!("{value}\n")),
         None => log::print_error(&format!(
             "Attribute '{}' not found for '{}'",
             wanted.name, wanted.resource
@@ -194,32 +197,34 @@ fn show(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<(), AdminError> {
     Ok(())
 }
 
-fn locate(location: &CibLocation, id: &str) -> Verdict {
-    act(location, &mut silently, |cluster, _| {
+fn locate(location: &CibLocation, id: &str) -> Outcome {
+    with_cluster(location, &mut ignore_progress, |cluster, _| {
         let places = cluster.running_on(id)?;
         if places.is_empty() {
             log::print_error(&format!("resource {id} is NOT running"));
         }
         for place in places {
-            say::page(&format!("resource {id} is running on: {place}\n"));
+            console::out_escaped(&format!("resource {id} is running on: {place}\n"));
         }
         Ok(())
     })
 }
 
 /// Clears failures or operation history.
-fn forget(location: &CibLocation, what: &Cleanup<'_>) -> Verdict {
-    act(location, &mut aloud, |cluster, tell| cleanup::clear_history(cluster, what, tell))
+fn clear_history(location: &CibLocation, what: &Cleanup<'_>) -> Outcome {
+    with_cluster(location, &mut print_progress, |cluster, progress| {
+        cleanup::clear_history(cluster, what, progress)
+    })
 }
 
-fn worse(a: Verdict, b: Verdict) -> Verdict {
-    if a == Verdict::Done { b } else { a }
+fn first_failure(a: Outcome, b: Outcome) -> Outcome {
+    if a == Outcome::Done { b } else { a }
 }
 
 /// Sets a meta-attribute of resources in one commit.
-fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &str) -> Verdict {
+fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &str) -> Outcome {
     let location = &shell.location.clone();
-    let Some(session) = shell.session() else { return Verdict::Failed };
+    let Some(session) = shell.session() else { return Outcome::Failed };
     let mut problem = None;
     for id in ids {
         if session.resource(id).is_none() {
@@ -234,12 +239,12 @@ fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &
         Some(problem) => Err(problem),
         None => live::commit(location, session),
     };
-    shell.forget_session();
+    shell.discard_session();
     match problem {
-        Ok(()) => Verdict::Done,
+        Ok(()) => Outcome::Done,
         Err(problem) => {
-            say::error(&format!("resource.{command}: {problem}"));
-            Verdict::Failed
+            console::error(&format!("resource.{command}: {problem}"));
+            Outcome::Failed
         }
     }
 }
@@ -250,64 +255,66 @@ fn is_promotable(session: &Session, id: &str) -> bool {
 }
 
 /// Enables or disables agent tracing.
-fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Verdict {
+fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Outcome {
     let location = &shell.location.clone();
-    let Some(session) = shell.session() else { return Verdict::Failed };
+    let Some(session) = shell.session() else { return Outcome::Failed };
     let change = if name == "trace" { trace::trace } else { trace::untrace };
     let done = match change(session, id, words) {
-        Ok(Some(told)) => live::commit(location, session).map(|()| told),
+        Ok(Some(message)) => live::commit(location, session).map(|()| message),
         Ok(None) => {
-            shell.forget_session();
+            shell.discard_session();
             return crate::usage("resource", name);
         }
         Err(why) => Err(why),
     };
-    shell.forget_session();
+    shell.discard_session();
     match done {
-        Ok(told) => {
-            told.iter().for_each(|line| say::info(line));
-            Verdict::Done
+        Ok(message) => {
+            message.iter().for_each(|line| console::info(line));
+            Outcome::Done
         }
         Err(why) => {
-            say::error(&format!("resource.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("resource.{name}: {why}"));
+            Outcome::Failed
         }
     }
 }
 
 /// Waits until the cluster is idle. On timeout, prints the pending actions.
 pub(crate) fn wait(location: &CibLocation) -> bool {
-    let Err(trouble) = wait_idle::wait(location, TOOL, wait_idle::DEFAULT_TIMEOUT) else {
+    let Err(error) = wait_idle::wait(location, TOOL, wait_idle::DEFAULT_TIMEOUT) else {
         return true;
     };
-    if let AdminError::Unsettled(pending) = &trouble
+    if let AdminError::Unsettled(pending) = &error
         && !pending.is_empty()
     {
-        say::page(&format!("Pending actions:\n{}\n", pending.join("\n")));
+        console::out_escaped(&format!("Pending actions:\n{}\n", pending.join("\n")));
     }
-    log::print_error(&format!("{TOOL}: {}", trouble.report()));
+    log::print_error(&format!("{TOOL}: {}", error.report()));
     false
 }
 
-fn restart(shell: &mut Shell, ids: &[&str]) -> Verdict {
-    say::info(&format!("ordering {} to stop", ids.join(", ")));
-    if set_meta(shell, "restart", ids, "target-role", "Stopped") != Verdict::Done {
-        return Verdict::Failed;
+fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
+    console::info(&format!("ordering {} to stop", ids.join(", ")));
+    if set_meta(shell, "restart", ids, "target-role", "Stopped") != Outcome::Done {
+        return Outcome::Failed;
     }
     let stopped = !live::is_live(&shell.location) || wait(&shell.location);
     if !stopped {
-        say::error("resource.restart: the cluster did not settle after the stop; starting again");
+        console::error(
+            "resource.restart: the cluster did not settle after the stop; starting again",
+        );
     }
-    say::info(&format!("ordering {} to start", ids.join(", ")));
+    console::info(&format!("ordering {} to start", ids.join(", ")));
     let started = set_meta(shell, "restart", ids, "target-role", "Started");
-    if started == Verdict::Done && stopped && live::is_live(&shell.location) {
-        return Verdict::of(wait(&shell.location));
+    if started == Outcome::Done && stopped && live::is_live(&shell.location) {
+        return Outcome::of(wait(&shell.location));
     }
-    worse(started, Verdict::of(stopped))
+    first_failure(started, Outcome::of(stopped))
 }
 
 /// Moves a resource, or bans it from a node.
-fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Verdict {
+fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Outcome {
     let force = rest.contains(&"force") || shell.options.force && moves && rest.is_empty();
     let rest: Vec<&str> = rest.iter().copied().filter(|word| *word != "force").collect();
     let is_lifetime = |word: &str| word.starts_with('P') && Duration::parse(word).is_some();
@@ -320,19 +327,22 @@ fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Verdict 
         _ => return crate::usage("resource", if moves { "move" } else { "ban" }),
     };
     if moves && node.is_none() && !force {
-        say::error("resource.move: No target node: Move requires either a target node or 'force'");
-        return Verdict::Failed;
+        console::error(
+            "resource.move: No target node: Move requires either a target node or 'force'",
+        );
+        return Outcome::Failed;
     }
-    let wish = Move { resource: id, node, lifetime, force, promoted: false };
-    let verdict = act(&shell.location, &mut silently, |cluster, tell| match moves {
-        true => moves::relocate(cluster, &wish, tell),
-        false => moves::ban(cluster, &wish, tell),
-    });
-    if verdict == Verdict::Done {
+    let request = Move { resource: id, node, lifetime, force, promoted: false };
+    let outcome =
+        with_cluster(&shell.location, &mut ignore_progress, |cluster, progress| match moves {
+            true => moves::relocate(cluster, &request, progress),
+            false => moves::ban(cluster, &request, progress),
+        });
+    if outcome == Outcome::Done {
         let (what, to) = if moves { ("Move", "to") } else { ("Ban", "on") };
         let target = node.map_or(String::new(), |node| format!(" {to} {node}"));
-        say::info(&format!("{what} constraint created for {id}{target}"));
-        say::info(&format!("Use `crm resource clear {id}` to remove this constraint"));
+        console::info(&format!("{what} constraint created for {id}{target}"));
+        console::info(&format!("Use `crm resource clear {id}` to remove this constraint"));
     }
-    crate::wait_if_wanted(shell, verdict)
+    crate::wait_if_requested(shell, outcome)
 }

@@ -4,22 +4,22 @@
 use admin::source::CibLocation;
 use status::{View, clock};
 
-use crate::by_hand;
+use crate::console;
 use crate::live;
 use crate::nodes::{self, Nodes};
-use crate::ra::Installed;
-use crate::say;
+use crate::ra::InstalledAgents;
+use crate::run_agent;
 use crate::session::Session;
 
 /// The `crm_resource` options that start and then check a resource.
-const UP: [&str; 2] = ["--force-start", "--force-check"];
-const DOWN: &str = "--force-stop";
+const START_OPTIONS: [&str; 2] = ["--force-start", "--force-check"];
+const STOP_OPTION: &str = "--force-stop";
 
 /// Starts the resources in the given order and stops them in reverse.
 pub(crate) fn run(
     location: &CibLocation,
     session: &Session,
-    agents: &Installed,
+    agents: &InstalledAgents,
     words: &[String],
 ) -> Result<(), String> {
     let (ids, named): (Vec<String>, Vec<String>) =
@@ -27,7 +27,7 @@ pub(crate) fn run(
     let view = View::new(session.original().clone(), clock::now(), None);
     let mut running = Vec::new();
     for id in &ids {
-        let primitive = by_hand::primitive(location, session.original(), id)?;
+        let primitive = run_agent::primitive(location, session.original(), id)?;
         if !agents.places().exists(&primitive.agent) {
             return Err(format!("{id}: {}: no such resource agent on this node", primitive.agent));
         }
@@ -46,21 +46,21 @@ pub(crate) fn run(
     let all = cluster.named_or_all(&named)?;
     let mut failures = Vec::new();
     for node in &all {
-        say::info(&format!("testing on {node}: {}", ids.join(" ")));
+        console::info(&format!("testing on {node}: {}", ids.join(" ")));
         let mut act = |id: &str, option: &str| {
             let output =
                 cluster.run(node, &format!("crm_resource {option} -r {}", nodes::quoted(id)));
             if !output.is_ok() {
-                let deed = option.trim_start_matches("--force-");
-                failures.push(format!("{deed} of {id} on {node} ended with {}", output.status));
+                let action = option.trim_start_matches("--force-");
+                failures.push(format!("{action} of {id} on {node} ended with {}", output.status));
             }
             output.is_ok()
         };
         // Also stop a resource that failed to start, since it may be partly running.
-        let tried = ids.iter().position(|id| !UP.iter().all(|option| act(id, option)));
+        let tried = ids.iter().position(|id| !START_OPTIONS.iter().all(|option| act(id, option)));
         let until = tried.map_or(ids.len(), |at| at + 1);
         for id in ids[..until].iter().rev() {
-            act(id, DOWN);
+            act(id, STOP_OPTION);
         }
     }
     if failures.is_empty() { Ok(()) } else { Err(failures.join("; ")) }

@@ -18,21 +18,21 @@ use xml::Element;
 
 use crate::checks::{agent_of, parameters_of, primitives, template_of};
 use crate::live;
-use crate::ra::Installed;
+use crate::ra::InstalledAgents;
 use crate::session::Session;
 
 /// Agents that store their state by resource id, so that a renamed resource is independent of the
 /// old one.
-const BY_ID: [&str; 3] = ["Delay", "Dummy", "Stateful"];
+const STATE_BY_ID: [&str; 3] = ["Delay", "Dummy", "Stateful"];
 
 /// Whether the cluster can stop a running resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Care {
+pub(crate) enum Management {
     Managed,
     /// The resource is unmanaged or in maintenance mode.
-    LeftAlone,
+    Unmanaged,
     /// The whole cluster, or the resource's node, is in maintenance mode.
-    Paused,
+    ClusterOrNodeMaintenance,
 }
 
 /// The live cluster's state. `None` for CIB files and shadow CIBs, where nothing runs.
@@ -41,36 +41,40 @@ pub(crate) fn state(location: &CibLocation) -> Option<Cluster> {
 }
 
 /// How a resource is managed, or `None` if it is not running.
-pub(crate) fn care(cluster: &Cluster, id: &str) -> Option<Care> {
+pub(crate) fn management(cluster: &Cluster, id: &str) -> Option<Management> {
     let rsc = cluster.find(id)?;
     if cluster.running_on(id).ok()?.is_empty() {
         return None;
     }
     let sched = &cluster.view.sched;
     let parts: Vec<RscIx> = cluster.view.parts_of(rsc);
-    let is_left_alone = |part: &RscIx| {
+    let is_unmanaged = |part: &RscIx| {
         let part = &sched.rscs[*part];
         !part.active.is_empty() && (!part.managed || part.maintenance)
     };
-    if !parts.iter().any(is_left_alone) {
-        return Some(Care::Managed);
+    if !parts.iter().any(is_unmanaged) {
+        return Some(Management::Managed);
     }
-    let is_paused = Values::without_rules(&cluster.view.cib).get(&MAINTENANCE_MODE)
+    let is_wide_maintenance = Values::without_rules(&cluster.view.cib).get(&MAINTENANCE_MODE)
         || parts
             .iter()
             .flat_map(|part| &sched.rscs[*part].active)
             .all(|node| sched.nodes[*node].maintenance);
-    Some(if is_paused { Care::Paused } else { Care::LeftAlone })
+    Some(if is_wide_maintenance {
+        Management::ClusterOrNodeMaintenance
+    } else {
+        Management::Unmanaged
+    })
 }
 
 /// Stops a resource and waits for it. On error, its target-role may remain `Stopped`.
 pub(crate) fn stop(location: &CibLocation, cluster: &mut Cluster, id: &str) -> Result<(), String> {
     let role =
         Parameter { resource: id, kind: Kind::Meta, name: "target-role", ..Parameter::default() };
-    params::set(cluster, &role, "Stopped", &mut |_| {}).map_err(|trouble| trouble.report())?;
+    params::set(cluster, &role, "Stopped", &mut |_| {}).map_err(|error| error.report())?;
     let is_settled = wait_idle::wait(location, "crm_resource", wait_idle::DEFAULT_TIMEOUT).is_ok();
-    cluster.refresh().map_err(|trouble| trouble.report())?;
-    match care(cluster, id) {
+    cluster.refresh().map_err(|error| error.report())?;
+    match management(cluster, id) {
         None => Ok(()),
         Some(_) if is_settled => Err("it still runs".to_owned()),
         Some(_) => Err("the cluster did not settle".to_owned()),
@@ -78,10 +82,10 @@ pub(crate) fn stop(location: &CibLocation, cluster: &mut Cluster, id: &str) -> R
 }
 
 /// One error message for each running service that a commit would unintentionally stop.
-pub(crate) fn taken_away(
+pub(crate) fn unintended_stops(
     location: &CibLocation,
     session: &Session,
-    agents: &Installed,
+    agents: &InstalledAgents,
 ) -> Vec<String> {
     let (before, after) = (primitives(session.original()), primitives(session.cib()));
     let gone: Vec<&str> = before.keys().filter(|id| !after.contains_key(*id)).copied().collect();
@@ -96,23 +100,23 @@ pub(crate) fn taken_away(
         .collect();
     let mut reasons = Vec::new();
     for id in gone {
-        let Some(care) = care(&cluster, id) else { continue };
+        let Some(management) = management(&cluster, id) else { continue };
         let old = Service::of(before[id], session.original());
-        if let Some(successor) = new.iter().find(|new| old.is_continued_by(new, agents)) {
+        if let Some(successor) = new.iter().find(|new| old.is_same_service(new, agents)) {
             reasons.push(format!(
                 "cannot rename a running resource ({id}): its stop would end {}, too; stop it \
                  first (`crm resource stop {id}`)",
                 successor.id
             ));
-        } else if care == Care::LeftAlone {
-            reasons.push(left_alone(id, "would be stopped without its entry"));
+        } else if management == Management::Unmanaged {
+            reasons.push(unmanaged_error(id, "would be stopped without its entry"));
         }
     }
     reasons
 }
 
 /// The error for an attempt to delete a running resource that the cluster does not manage.
-pub(crate) fn left_alone(id: &str, what: &str) -> String {
+pub(crate) fn unmanaged_error(id: &str, what: &str) -> String {
     format!(
         "resource {id} runs and is in maintenance or not managed: it {what}; have the cluster look \
          after it first (`crm resource maintenance {id} off`, `crm resource manage {id}`)"
@@ -136,13 +140,13 @@ impl<'a> Service<'a> {
     }
 
     /// Whether both primitives control the same service, so that stopping one stops the other.
-    fn is_continued_by(&self, other: &Service<'_>, agents: &Installed) -> bool {
+    fn is_same_service(&self, other: &Service<'_>, agents: &InstalledAgents) -> bool {
         let same_agent = agent_of(self.agent) == agent_of(other.agent);
         let kind = self.agent.get("type").unwrap_or("");
         match self.agent.get("class").and_then(Class::parse) {
             // Devices are registered under the id of their resource.
             None | Some(Class::Stonith) => false,
-            Some(Class::Ocf) if BY_ID.contains(&kind) => {
+            Some(Class::Ocf) if STATE_BY_ID.contains(&kind) => {
                 same_agent
                     && self
                         .parameters
@@ -150,7 +154,8 @@ impl<'a> Service<'a> {
                         .any(|pair| pair.0 == "state" && other.parameters.contains(pair))
             }
             Some(Class::Ocf) => {
-                same_agent && self.parameters == other.parameters || self.shares(other, agents)
+                same_agent && self.parameters == other.parameters
+                    || self.shares_unique_value(other, agents)
             }
             // For systemd and LSB, the name identifies the service.
             Some(_) => same_agent,
@@ -158,7 +163,7 @@ impl<'a> Service<'a> {
     }
 
     /// Whether both have the same value for a parameter that the agent declares unique.
-    fn shares(&self, other: &Service<'_>, agents: &Installed) -> bool {
+    fn shares_unique_value(&self, other: &Service<'_>, agents: &InstalledAgents) -> bool {
         let common: Vec<&str> =
             self.parameters.intersection(&other.parameters).map(|(name, _)| *name).collect();
         if common.is_empty() {
@@ -183,7 +188,7 @@ mod tests {
     fn service(cib: &Element, id: &str) -> bool {
         let all = primitives(cib);
         let (old, new) = (Service::of(all["old"], cib), Service::of(all[id], cib));
-        old.is_continued_by(&new, &Installed::system())
+        old.is_same_service(&new, &InstalledAgents::system())
     }
 
     fn cib(old: &str, new: &str) -> Element {
@@ -197,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_is_known_under_another_id() {
+    fn renamed_service_is_recognised() {
         let web = |port: &str| {
             format!(
                 "class='ocf' provider='x' type='Web'><instance_attributes id='i{port}'>\

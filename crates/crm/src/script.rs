@@ -14,31 +14,31 @@ use base::Json;
 use yaml_rust2::{Yaml, YamlLoader};
 
 use crate::commands::ScriptCmd as Cmd;
+use crate::console;
+use crate::outcome::Outcome;
 use crate::preferences;
-use crate::ra::Installed;
-use crate::say;
-use crate::verdict::Verdict;
-use fill::{Filled, Planned};
+use crate::ra::InstalledAgents;
+use fill::{FilledScript, PlannedAction};
 use model::{Parameter, Script, Step};
 use perform::Crm;
 
 /// The scripts that come with the shell.
-const OWN: &[(&str, &str)] = &[
+const BUILT_IN: &[(&str, &str)] = &[
     ("virtual-ip", include_str!("../scripts/virtual-ip.yml")),
     ("web-server", include_str!("../scripts/web-server.yml")),
 ];
 
 /// Maximum line length of descriptions.
-const PAGE: usize = 78;
+const LINE_WIDTH: usize = 78;
 
 /// The search path for scripts. The first match wins.
 #[derive(Debug, Clone, Default)]
-pub struct Places {
+pub struct SearchPath {
     /// The directories given with `--scriptdir`.
     pub named: Vec<PathBuf>,
 }
 
-impl Places {
+impl SearchPath {
     fn all(&self) -> Vec<PathBuf> {
         let usual = preferences::folder().map(|folder| folder.join("scripts"));
         let crmsh = PathBuf::from("/usr/share/crmsh/scripts");
@@ -56,13 +56,13 @@ impl Places {
             Some((xml::read(file).ok()?, Some(folder)))
         });
         found.or_else(|| {
-            let own = OWN.iter().find(|(known, _)| *known == name);
+            let own = BUILT_IN.iter().find(|(known, _)| *known == name);
             own.map(|(_, text)| ((*text).to_owned(), None))
         })
     }
 
     fn names(&self) -> Vec<String> {
-        let mut names: Vec<String> = OWN.iter().map(|(name, _)| (*name).to_owned()).collect();
+        let mut names: Vec<String> = BUILT_IN.iter().map(|(name, _)| (*name).to_owned()).collect();
         for folder in self.all() {
             let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
             let scripts = entries.filter(|entry| entry.path().join("main.yml").is_file());
@@ -75,36 +75,38 @@ impl Places {
 }
 
 /// The context needed to load and run scripts.
-pub(crate) struct Studio<'a> {
+pub(crate) struct ScriptRunner<'a> {
     pub(crate) location: &'a CibLocation,
-    pub(crate) places: &'a Places,
-    pub(crate) agents: &'a Installed,
+    pub(crate) search_path: &'a SearchPath,
+    pub(crate) agents: &'a InstalledAgents,
     /// Runs a crm command.
     pub(crate) crm: Crm<'a>,
 }
 
-impl Studio<'_> {
+impl ScriptRunner<'_> {
     fn load(&self, name: &str) -> Result<Script, String> {
-        model::load(name, &|name| self.places.find(name), self.agents)
+        model::load(name, &|name| self.search_path.find(name), self.agents)
     }
 
-    pub(crate) fn run(&mut self, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+    pub(crate) fn run(&mut self, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
         let done = match (cmd, &words[..]) {
             (Cmd::List, []) => Ok(self.list(false)),
             (Cmd::List, ["all"]) => Ok(self.list(true)),
             (Cmd::List, ["names"]) => {
-                self.places.names().iter().for_each(|name| say::out(&format!("{name}\n")));
+                self.search_path.names().iter().for_each(|name| console::out(&format!("{name}\n")));
                 Ok(true)
             }
-            (Cmd::Show, [script]) => self.load(script).map(|script| shown(&script, false)),
-            (Cmd::Show, [script, "all"]) => self.load(script).map(|script| shown(&script, true)),
+            (Cmd::Show, [script]) => self.load(script).map(|script| print_script(&script, false)),
+            (Cmd::Show, [script, "all"]) => {
+                self.load(script).map(|script| print_script(&script, true))
+            }
             (Cmd::Verify, [script, values @ ..]) => {
-                self.filled(script, values).map(|filled| verified(&filled))
+                self.filled(script, values).map(|filled| print_actions(&filled))
             }
             (Cmd::Run, [script, values @ ..]) => self.perform(script, values),
             (Cmd::Json, [request]) => {
-                self.answer(request).iter().for_each(|line| say::out(&format!("{line}\n")));
+                self.json_reply(request).iter().for_each(|line| console::out(&format!("{line}\n")));
                 Ok(true)
             }
             (Cmd::Json | Cmd::List | Cmd::Run | Cmd::Show | Cmd::Verify, _) => {
@@ -112,15 +114,15 @@ impl Studio<'_> {
             }
         };
         match done {
-            Ok(well) => Verdict::of(well),
+            Ok(ok) => Outcome::of(ok),
             Err(why) => {
-                say::error(&format!("script.{name}: {why}"));
-                Verdict::Failed
+                console::error(&format!("script.{name}: {why}"));
+                Outcome::Failed
             }
         }
     }
 
-    fn filled(&self, script: &str, values: &[&str]) -> Result<Filled, String> {
+    fn filled(&self, script: &str, values: &[&str]) -> Result<FilledScript, String> {
         let mut pairs = Vec::new();
         for word in values {
             let pair = word
@@ -134,16 +136,16 @@ impl Studio<'_> {
     fn perform(&mut self, script: &str, values: &[&str]) -> Result<bool, String> {
         let loaded = self.load(script)?;
         let filled = self.filled(script, values)?;
-        if filled.is_dry {
-            return Ok(verified(&filled));
+        if filled.dry_run {
+            return Ok(print_actions(&filled));
         }
-        say::info(&loaded.short);
-        perform::all(
+        console::info(&loaded.short);
+        perform::run_all(
             self.location,
             &filled,
             loaded.folder.as_deref(),
             &mut self.crm,
-            &mut |title, _| say::info(title),
+            &mut |title, _| console::info(title),
         )
         .map(|()| true)
     }
@@ -152,10 +154,10 @@ impl Studio<'_> {
     /// `all`.
     fn list(&self, all: bool) -> bool {
         let mut found: Vec<(String, String, String)> = Vec::new();
-        for name in self.places.names() {
+        for name in self.search_path.names() {
             match self.load(&name) {
                 Ok(script) => found.push((script.category, name, script.short)),
-                Err(why) => say::warning(&format!("{name}: {why}")),
+                Err(why) => console::warning(&format!("{name}: {why}")),
             }
         }
         found.sort();
@@ -165,16 +167,19 @@ impl Studio<'_> {
                 continue;
             }
             if category != last {
-                say::out(&format!("{}{category}:\n\n", if last.is_empty() { "" } else { "\n" }));
+                console::out(&format!(
+                    "{}{category}:\n\n",
+                    if last.is_empty() { "" } else { "\n" }
+                ));
                 last = category;
             }
-            say::out(&format!("{name:<16} {short}\n"));
+            console::out(&format!("{name:<16} {short}\n"));
         }
         true
     }
 
     /// Handles `script json`. The reply has one JSON object per line.
-    fn answer(&mut self, request: &str) -> Vec<String> {
+    fn json_reply(&mut self, request: &str) -> Vec<String> {
         let answers = self
             .objects(request)
             .unwrap_or_else(|why| vec![Json::Object(vec![("error", why.as_str().into())])]);
@@ -202,7 +207,7 @@ impl Studio<'_> {
         };
         match (word(0), word(1)) {
             (Some("list"), _) => Ok(self
-                .places
+                .search_path
                 .names()
                 .into_iter()
                 .map(|name| match self.load(&name) {
@@ -235,14 +240,14 @@ impl Studio<'_> {
             (Some("run"), Some(name)) => {
                 let script = self.load(name)?;
                 let filled = fill::fill(&script, &values())?;
-                let mut told = Vec::new();
-                let done = perform::all(
+                let mut replies = Vec::new();
+                let done = perform::run_all(
                     self.location,
                     &filled,
                     script.folder.as_deref(),
                     &mut self.crm,
                     &mut |title, output| {
-                        told.push(Json::Object(vec![
+                        replies.push(Json::Object(vec![
                             ("shortdesc", title.into()),
                             ("rc", true.into()),
                             ("output", output.into()),
@@ -250,9 +255,9 @@ impl Studio<'_> {
                     },
                 );
                 if let Err(why) = done {
-                    told.push(Json::Object(vec![("error", why.as_str().into())]));
+                    replies.push(Json::Object(vec![("error", why.as_str().into())]));
                 }
-                Ok(told)
+                Ok(replies)
             }
             (Some(other), _) => Err(format!("Unknown command: {other}")),
             (None, _) => Err("expected a list that begins with a command".into()),
@@ -286,7 +291,7 @@ fn step_json(step: &Step) -> Json {
     ])
 }
 
-fn action_json(action: &Planned) -> Json {
+fn action_json(action: &PlannedAction) -> Json {
     Json::Object(vec![
         ("shortdesc", action.title.as_str().into()),
         ("longdesc", action.long.as_str().into()),
@@ -296,32 +301,32 @@ fn action_json(action: &Planned) -> Json {
 }
 
 /// Prints a script's description and parameters.
-fn shown(script: &Script, all: bool) -> bool {
+fn print_script(script: &Script, all: bool) -> bool {
     let mut text = format!("{} ({})\n{}\n\n", script.name, script.category, script.short);
     if !script.long.is_empty() {
-        text.push_str(&format!("{}\n\n", folded(&script.long)));
+        text.push_str(&format!("{}\n\n", wrapped(&script.long)));
     }
     for (n, step) in script.steps.iter().enumerate() {
         show_step(&mut text, &format!("{}.", n + 1), step, all);
     }
-    say::out(&text);
+    console::out(&text);
     true
 }
 
 /// Wraps text at [`LINE_WIDTH`].
-fn folded(text: &str) -> String {
-    let mut folded = String::new();
+fn wrapped(text: &str) -> String {
+    let mut wrapped = String::new();
     let mut width = 0;
     for piece in text.split_inclusive([' ', '\n']) {
-        if width + piece.trim_end().chars().count() > PAGE {
-            folded.truncate(folded.trim_end_matches(' ').len());
-            folded.push('\n');
+        if width + piece.trim_end().chars().count() > LINE_WIDTH {
+            wrapped.truncate(wrapped.trim_end_matches(' ').len());
+            wrapped.push('\n');
             width = 0;
         }
-        folded.push_str(piece);
+        wrapped.push_str(piece);
         width = if piece.ends_with('\n') { 0 } else { width + piece.chars().count() };
     }
-    folded
+    wrapped
 }
 
 fn show_step(text: &mut String, number: &str, step: &Step, all: bool) {
@@ -349,21 +354,21 @@ fn show_step(text: &mut String, number: &str, step: &Step, all: bool) {
 }
 
 /// Prints the actions that a script would run.
-fn verified(filled: &Filled) -> bool {
+fn print_actions(filled: &FilledScript) -> bool {
     for (n, action) in filled.actions.iter().enumerate() {
         let mut page = format!("{}. {}\n\n", n + 1, action.title);
         for text in [&action.long, &action.text()].into_iter().filter(|text| !text.is_empty()) {
             page.extend(text.lines().map(|line| format!("\t{line}\n")));
             page.push('\n');
         }
-        say::out(&page);
+        console::out(&page);
     }
     true
 }
 
 /// Parses the argument of `--scriptdir`.
-pub(crate) fn named(list: &str) -> Places {
-    Places {
+pub(crate) fn parse_search_path(list: &str) -> SearchPath {
+    SearchPath {
         named: list
             .split(';')
             .filter(|name| !name.is_empty())

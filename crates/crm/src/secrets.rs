@@ -9,7 +9,7 @@ use crate::show::is_resource;
 
 const MASK: &str = "******";
 /// The attribute names to mask by default.
-const USUAL: &str = "passw*";
+const DEFAULT_PATTERN: &str = "passw*";
 
 /// The name patterns to mask: from `obscure:NAME` arguments, or else from `crm.conf`.
 pub(crate) fn patterns(words: &[String]) -> Vec<String> {
@@ -19,24 +19,25 @@ pub(crate) fn patterns(words: &[String]) -> Vec<String> {
         return typed;
     }
     // An empty pattern disables masking.
-    let list = preferences::value("core.obscure_pattern").unwrap_or_else(|| USUAL.to_owned());
+    let list =
+        preferences::value("core.obscure_pattern").unwrap_or_else(|| DEFAULT_PATTERN.to_owned());
     list.split('|').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect()
 }
 
 /// Whether a name matches a pattern with the wildcards `*` and `?`.
-pub(crate) fn fits(pattern: &str, name: &str) -> bool {
+pub(crate) fn glob_matches(pattern: &str, name: &str) -> bool {
     let mut rest = pattern.chars();
     match rest.next() {
         None => name.is_empty(),
         Some('*') => {
             let rest = rest.as_str();
             let ends = name.char_indices().map(|(at, _)| at).chain([name.len()]);
-            ends.into_iter().any(|at| fits(rest, &name[at..]))
+            ends.into_iter().any(|at| glob_matches(rest, &name[at..]))
         }
         Some(wanted) => {
             let mut name = name.chars();
             name.next().is_some_and(|c| wanted == '?' || wanted == c)
-                && fits(rest.as_str(), name.as_str())
+                && glob_matches(rest.as_str(), name.as_str())
         }
     }
 }
@@ -46,7 +47,7 @@ pub(crate) fn masked(session: &Session, patterns: &[String]) -> Session {
     let is_secret = |pair: &Element| {
         pair.name() == "nvpair"
             && pair.get("value").is_some_and(|value| !value.is_empty())
-            && pair.get("name").is_some_and(|name| patterns.iter().any(|p| fits(p, name)))
+            && pair.get("name").is_some_and(|name| patterns.iter().any(|p| glob_matches(p, name)))
     };
     let mut cib = session.cib().clone();
     if let Some(configuration) = cib.child_mut("configuration")
@@ -76,7 +77,7 @@ fn restore_below(element: &mut Element, owner: &str, session: &Session) -> Resul
         if child.name() == "nvpair" && child.get("value") == Some(MASK) {
             let name = child.get("name").unwrap_or("").to_owned();
             let Some(value) = session.object(owner).and_then(|owner| value_in(owner, &name)) else {
-                return Err(EditError::Hidden { id: owner.to_owned(), name });
+                return Err(EditError::Masked { id: owner.to_owned(), name });
             };
             child.set("value", value);
             continue;
@@ -91,8 +92,8 @@ fn restore_below(element: &mut Element, owner: &str, session: &Session) -> Resul
 /// Finds an attribute's value in an object, ignoring nested resources.
 fn value_in<'a>(element: &'a Element, name: &str) -> Option<&'a str> {
     element.children().filter(|child| !is_resource(child.name())).find_map(|child| {
-        let is_it = child.name() == "nvpair" && child.get("name") == Some(name);
-        if is_it { child.get("value") } else { value_in(child, name) }
+        let is_match = child.name() == "nvpair" && child.get("name") == Some(name);
+        if is_match { child.get("value") } else { value_in(child, name) }
     })
 }
 
@@ -101,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_fit_patterns() {
+    fn wildcards_match() {
         for (pattern, name, expected) in [
             ("passw*", "password", true),
             ("passw*", "passwd", true),
@@ -111,12 +112,12 @@ mod tests {
             ("i?", "ipaddr", false),
             ("", "", true),
         ] {
-            assert_eq!(fits(pattern, name), expected, "{pattern} {name}");
+            assert_eq!(glob_matches(pattern, name), expected, "{pattern} {name}");
         }
     }
 
     #[test]
-    fn stars_stand_for_the_value_that_is_there() {
+    fn masked_values_are_restored() {
         let cib = xml::parse(
             "<cib><configuration><resources><group id='g'><primitive id='f'>\
              <instance_attributes id='f-i'><nvpair id='f-p' name='password' value='x y'/>\

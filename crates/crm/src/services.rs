@@ -5,10 +5,10 @@ use admin::source::CibLocation;
 
 use crate::commands::ServicesCmd as Cmd;
 use crate::conf_file;
+use crate::console;
 use crate::nodes::{self, Nodes};
+use crate::outcome::Outcome;
 use crate::programs::Output;
-use crate::say;
-use crate::verdict::Verdict;
 use corosync_conf::text::Conf;
 
 /// Printed by the scripts below if the services are already in the requested state.
@@ -40,30 +40,30 @@ systemctl disable pacemaker.service && \
 if systemctl is-enabled --quiet corosync-qdevice.service 2>/dev/null; \
 then systemctl disable corosync-qdevice.service; fi";
 
-pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let cluster = Nodes::new(location);
-    let wanted = match chosen(&cluster, args) {
+    let wanted = match target_nodes(&cluster, args) {
         Ok(wanted) => wanted,
         Err(why) => {
-            say::error(&format!("cluster.{name}: {why}"));
-            return Verdict::Failed;
+            console::error(&format!("cluster.{name}: {why}"));
+            return Outcome::Failed;
         }
     };
-    let well = match cmd {
+    let ok = match cmd {
         Cmd::Start => start(&cluster, &wanted),
         Cmd::Stop => stop(&cluster, &wanted),
         Cmd::Restart => stop(&cluster, &wanted) && start(&cluster, &wanted),
         Cmd::Enable => {
             let line = if has_device() { ENABLE_WITH_DEVICE } else { ENABLE };
-            all_did(&cluster, &wanted, "enable", "enabled", line)
+            run_on_all(&cluster, &wanted, "enable", "enabled", line)
         }
-        Cmd::Disable => all_did(&cluster, &wanted, "disable", "disabled", DISABLE),
+        Cmd::Disable => run_on_all(&cluster, &wanted, "disable", "disabled", DISABLE),
     };
-    Verdict::of(well)
+    Outcome::of(ok)
 }
 
 /// The nodes to act on: those named, all with `--all`, or the local node by default.
-fn chosen(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String> {
+fn target_nodes(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String> {
     if args.is_empty() || args == [cluster.here.clone()] {
         return Ok(vec![cluster.here.clone()]);
     }
@@ -75,8 +75,8 @@ fn chosen(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String> {
         };
     }
     match args.iter().find(|arg| !all.contains(arg)) {
-        Some(stranger) => {
-            Err(format!("Node \"{stranger}\" is not a cluster node (nodes: {})", all.join(" ")))
+        Some(unknown) => {
+            Err(format!("Node \"{unknown}\" is not a cluster node (nodes: {})", all.join(" ")))
         }
         None => Ok(args.to_vec()),
     }
@@ -91,29 +91,29 @@ fn has_device() -> bool {
 
 fn start(cluster: &Nodes, nodes: &[String]) -> bool {
     let line = if has_device() { START_WITH_DEVICE } else { START };
-    all_did(cluster, nodes, "start", "started", line)
+    run_on_all(cluster, nodes, "start", "started", line)
 }
 
 /// Stops Pacemaker on all nodes before corosync on any. Otherwise a node could be fenced, or a node
 /// that still runs resources could lose quorum.
 fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
-    say::info(&format!("Stopping pacemaker on {} (resources leave first)", nodes.join(", ")));
+    console::info(&format!("Stopping pacemaker on {} (resources leave first)", nodes.join(", ")));
     let answers = nodes::on_each(nodes, |node| cluster.run(node, STOP_PACEMAKER));
     let mut rest = Vec::new();
-    let mut well = true;
+    let mut ok = true;
     for (node, output) in &answers {
         if !output.is_ok() {
             failed("stop", node, output);
-            well = false;
+            ok = false;
         } else if had_nothing_to_do(output) {
-            say::answer(&format!("Cluster services already stopped on {node}"));
+            console::info_stdout(&format!("Cluster services already stopped on {node}"));
         } else {
             rest.push((*node).to_owned());
         }
     }
-    if !well {
+    if !ok {
         if !rest.is_empty() {
-            say::info(&format!(
+            console::info(&format!(
                 "corosync was left running on {}: resources may still run where pacemaker did not \
                  stop; when you know that they do not, `crm cluster stop {}` goes on",
                 rest.join(", "),
@@ -122,23 +122,23 @@ fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
         }
         return false;
     }
-    all_did(cluster, &rest, "stop", "stopped", STOP_COROSYNC)
+    run_on_all(cluster, &rest, "stop", "stopped", STOP_COROSYNC)
 }
 
 /// Runs a shell command on the nodes and reports each result.
-fn all_did(cluster: &Nodes, nodes: &[String], name: &str, done: &str, line: &str) -> bool {
-    let mut well = true;
+fn run_on_all(cluster: &Nodes, nodes: &[String], name: &str, done: &str, line: &str) -> bool {
+    let mut ok = true;
     for (node, output) in nodes::on_each(nodes, |node| cluster.run(node, line)) {
         if !output.is_ok() {
             failed(name, node, &output);
-            well = false;
+            ok = false;
         } else if had_nothing_to_do(&output) {
-            say::answer(&format!("Cluster services already {done} on {node}"));
+            console::info_stdout(&format!("Cluster services already {done} on {node}"));
         } else {
-            say::answer(&format!("Cluster services {done} on {node}"));
+            console::info_stdout(&format!("Cluster services {done} on {node}"));
         }
     }
-    well
+    ok
 }
 
 /// Checks only the last line, to skip any output of login scripts.
@@ -147,5 +147,8 @@ fn had_nothing_to_do(output: &Output) -> bool {
 }
 
 fn failed(name: &str, node: &str, output: &Output) {
-    say::error(&format!("cluster.{name}: Failed on {node}: {}", nodes::failure(output)));
+    console::error(&format!(
+        "cluster.{name}: Failed on {node}: {}",
+        nodes::describe_failure(output)
+    ));
 }

@@ -1,28 +1,28 @@
 //! An editing session: holds the original and the edited CIB, and changes objects without leaving
 //! dangling references (`spec/crmsh.md` §5.1, §7).
 
-mod known;
-mod parts;
+mod flat;
+mod index;
+mod load;
 mod redirect;
 mod shared;
-mod take;
 
 use std::collections::BTreeSet;
 
 use cib::merge::Conflict;
 use xml::Element;
 
+use crate::equivalence::{is_equivalent, keep_ids};
 use crate::grammar::{DefaultsKind, Definition, FencingLevel};
 use crate::ids;
-use crate::same::{keep_ids, says_the_same};
 use crate::secrets;
 use crate::show;
 use crate::text;
-pub(crate) use known::REFERENCES;
-use known::{Document, Known};
+pub(crate) use index::REFERENCES;
+use index::{Document, Index};
+pub use load::Scope;
+pub(crate) use load::outer_comments;
 pub(crate) use shared::dangling;
-pub use take::Scope;
-pub(crate) use take::outer_comments;
 
 /// A message for the user about a side effect of an edit.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub enum EditError {
     MissingMember { container: String, member: String },
     /// A resource can be in one container only.
     #[error("Cannot create {kind}:{id}: Child {member_kind}:{member} already in {parent}")]
-    TakenMember {
+    MemberInUse {
         /// Kind of the container.
         kind: String,
         id: String,
@@ -60,15 +60,15 @@ pub enum EditError {
     },
     /// A container lists the same member twice.
     #[error("{member} is in {container} twice")]
-    Twice { container: String, member: String },
+    DuplicateMember { container: String, member: String },
     /// Containers contain each other.
     #[error("{0} is in a container that is in {0} itself")]
-    Ring(String),
+    Cycle(String),
     /// A value is masked, but the object has no existing value to restore.
     #[error(
         "{id}: the value of {name} is `******`, which `show` has for a hidden one; type the value itself"
     )]
-    Hidden { id: String, name: String },
+    Masked { id: String, name: String },
     #[error("the CIB has no configuration section")]
     NoConfiguration,
 }
@@ -107,7 +107,7 @@ pub fn keyword_of(name: &str) -> &str {
 pub struct Session {
     original: Element,
     cib: Document,
-    refused: Option<Element>,
+    rejected: Option<Element>,
     notes: Vec<Note>,
 }
 
@@ -115,7 +115,7 @@ impl Session {
     /// Starts editing the given `cib` element.
     pub fn new(cib: Element) -> Session {
         let original = cib.clone();
-        Session { original, cib: Document::new(cib), refused: None, notes: Vec::new() }
+        Session { original, cib: Document::new(cib), rejected: None, notes: Vec::new() }
     }
 
     /// The edited document.
@@ -139,13 +139,13 @@ impl Session {
     }
 
     /// Records that a commit of the current document was rejected.
-    pub fn refuse(&mut self) {
-        self.refused = Some(Element::clone(&self.cib));
+    pub fn mark_rejected(&mut self) {
+        self.rejected = Some(Element::clone(&self.cib));
     }
 
     /// Whether the document is unchanged since a commit was rejected.
-    pub fn is_refused(&self) -> bool {
-        self.refused.as_ref() == Some(&*self.cib)
+    pub fn is_rejected(&self) -> bool {
+        self.rejected.as_ref() == Some(&*self.cib)
     }
 
     /// Returns the messages added since the last call.
@@ -245,22 +245,22 @@ impl Session {
     }
 
     /// Whether a definition refers to a resource that is not defined yet.
-    pub(crate) fn lacks(&mut self, definition: &Definition) -> bool {
-        let known = self.cib.take_known();
-        let is_there =
-            |id: &String| known.object(id).is_some_and(|object| show::is_resource(object.name()));
-        let lacks = match definition {
-            Definition::Object { members, .. } => !members.iter().all(is_there),
-            Definition::Monitor { resource, .. } => !is_there(resource),
+    pub(crate) fn has_forward_reference(&mut self, definition: &Definition) -> bool {
+        let index = self.cib.take_index();
+        let is_present =
+            |id: &String| index.object(id).is_some_and(|object| show::is_resource(object.name()));
+        let has_forward_reference = match definition {
+            Definition::Object { members, .. } => !members.iter().all(is_present),
+            Definition::Monitor { resource, .. } => !is_present(resource),
             Definition::Defaults { .. } | Definition::Fencing { .. } => false,
         };
-        self.cib.keep_known(known);
-        lacks
+        self.cib.restore_index(index);
+        has_forward_reference
     }
 
     /// Applies one definition.
     pub fn define(&mut self, mut definition: Definition) -> Result<(), EditError> {
-        self.unhide(&mut definition)?;
+        self.unmask(&mut definition)?;
         self.resolve_shared(&mut definition);
         match definition {
             Definition::Object { element, members } => self.create(element, &members),
@@ -277,12 +277,12 @@ impl Session {
         if element.name() == "fencing-topology" {
             return self.put_topology(element);
         }
-        let mut known = self.cib.take_known();
+        let mut index = self.cib.take_index();
         let done = match element.name() {
-            "node" => self.take_object(self.with_old_attributes(element), &mut known),
-            _ => self.create_among(element, members, &mut known),
+            "node" => self.load_object(self.with_old_attributes(element), &mut index),
+            _ => self.create_indexed(element, members, &mut index),
         };
-        self.cib.keep_known(known);
+        self.cib.restore_index(index);
         done
     }
 
@@ -295,40 +295,41 @@ impl Session {
         for (name, value) in typed.attrs() {
             node.set(name, value);
         }
-        let known = text::comments_in(&node);
-        let new: Vec<String> = lines.into_iter().filter(|line| !known.contains(line)).collect();
+        let old_comments = text::comments_in(&node);
+        let new: Vec<String> =
+            lines.into_iter().filter(|line| !old_comments.contains(line)).collect();
         text::prepend(&mut node, &new);
         for set in typed.children_mut() {
             match node.child_mut(set.name()) {
-                Some(known) => set.children_named("nvpair").for_each(|pair| set_pair(known, pair)),
+                Some(old) => set.children_named("nvpair").for_each(|pair| set_pair(old, pair)),
                 None => node.push(set.clone()),
             }
         }
         node
     }
 
-    fn create_among(
+    fn create_indexed(
         &mut self,
         mut element: Element,
         members: &[String],
-        known: &mut Known,
+        index: &mut Index,
     ) -> Result<(), EditError> {
         let id = element.id().unwrap_or("").to_owned();
         let kind = keyword_of(element.name()).to_owned();
         // The index excludes nodes, because a remote node shares its name with its resource.
-        if let Some(existing) = known.object(&id).map(known::Object::name) {
+        if let Some(existing) = index.object(&id).map(index::Object::name) {
             let existing = keyword_of(existing).to_owned();
             return Err(EditError::Exists { kind, id, existing });
         }
         for member in members {
-            let Some(found) = known.object(member).filter(|found| show::is_resource(found.name()))
+            let Some(found) = index.object(member).filter(|found| show::is_resource(found.name()))
             else {
                 return Err(EditError::MissingMember { container: id, member: member.clone() });
             };
             if !found.is_top()
                 && let Some(parent) = self.parent_of(member)
             {
-                return Err(EditError::TakenMember {
+                return Err(EditError::MemberInUse {
                     kind,
                     id,
                     member_kind: keyword_of(found.name()).to_owned(),
@@ -337,26 +338,26 @@ impl Session {
                 });
             }
         }
-        ids::fill(&mut element, &mut known.ids);
+        ids::fill(&mut element, &mut index.ids);
         for member in members {
-            if let Some(resource) = self.take_top_resource(member, known) {
+            if let Some(resource) = self.take_top_resource(member, index) {
                 element.push(resource);
-                if known.is_constrained(member) {
+                if index.is_constrained(member) {
                     let container = [id.clone()];
                     self.redirect_constraints(member, &container, &BTreeSet::new());
                 }
-                known.put_into(member, &id);
+                index.record_move(member, &id);
             }
         }
         let section = self.section_mut(section_of(element.name()).unwrap_or("resources"))?;
-        known.add(&element, section.nodes().len());
+        index.add(&element, section.nodes().len());
         section.push(element);
         Ok(())
     }
 
-    fn take_top_resource(&mut self, id: &str, known: &Known) -> Option<Element> {
+    fn take_top_resource(&mut self, id: &str, index: &Index) -> Option<Element> {
         let resources = self.cib.at_mut(&["configuration", "resources"])?;
-        let at = known.place(resources, id)?;
+        let at = index.position_of(resources, id)?;
         match resources.nodes_mut().remove(at) {
             xml::Node::Element(taken) => Some(std::sync::Arc::unwrap_or_clone(taken)),
             // The index only returns positions of elements.
@@ -397,10 +398,10 @@ impl Session {
                 section.push(set);
             }
             Some(existing) => {
-                let known = text::comments_in(existing);
+                let old_comments = text::comments_in(existing);
                 let new: Vec<String> = text::comments_in(&set)
                     .into_iter()
-                    .filter(|line| !known.contains(line))
+                    .filter(|line| !old_comments.contains(line))
                     .collect();
                 text::prepend(existing, &new);
                 for (name, value) in set.attrs() {
@@ -483,7 +484,7 @@ impl Session {
     fn put_topology(&mut self, mut topology: Element) -> Result<(), EditError> {
         let old = self.cib.at(&["configuration", "fencing-topology"]).cloned();
         let old = old.unwrap_or_else(|| Element::new("fencing-topology"));
-        if says_the_same(&old, &topology) {
+        if is_equivalent(&old, &topology) {
             return Ok(());
         }
         keep_ids(&old, &mut topology);
@@ -635,17 +636,17 @@ impl Session {
         }
         let members: Vec<Element> =
             object.children().filter(|c| show::is_resource(c.name())).cloned().collect();
-        let heirs: Vec<String> =
+        let member_ids: Vec<String> =
             members.iter().filter_map(Element::id).map(str::to_owned).collect();
         match parent {
             None => {
                 let resources = self.section_mut("resources")?;
                 resources.retain_children(|c| c.id() != Some(id));
                 members.into_iter().for_each(|member| resources.push(member));
-                if heirs.is_empty() {
+                if member_ids.is_empty() {
                     self.drop_references(id);
                 } else {
-                    self.redirect_constraints(id, &heirs, &BTreeSet::new());
+                    self.redirect_constraints(id, &member_ids, &BTreeSet::new());
                 }
             }
             Some(parent) => {
@@ -656,10 +657,10 @@ impl Session {
                     members.into_iter().for_each(|member| container.push(member));
                     left = container.children().filter(|c| show::is_resource(c.name())).count();
                 }
-                if heirs.is_empty() {
+                if member_ids.is_empty() {
                     self.drop_references(id);
                 } else {
-                    self.redirect_constraints(id, &heirs, &BTreeSet::new());
+                    self.redirect_constraints(id, &member_ids, &BTreeSet::new());
                 }
                 // Delete the container if it is now empty.
                 if left == 0 {
@@ -780,7 +781,7 @@ impl Session {
     }
 
     /// Replaces masked values with the existing ones.
-    fn unhide(&self, definition: &mut Definition) -> Result<(), EditError> {
+    fn unmask(&self, definition: &mut Definition) -> Result<(), EditError> {
         match definition {
             Definition::Object { element, .. } => secrets::restore(element, self),
             Definition::Defaults { set, .. } => secrets::restore(set, self),
@@ -790,7 +791,7 @@ impl Session {
 
     /// Reapplies the pending changes to another or a newer document. On conflict, the session is
     /// unchanged.
-    pub fn go_on_with(&mut self, now: Element) -> Result<(), Vec<Conflict>> {
+    pub fn rebase(&mut self, now: Element) -> Result<(), Vec<Conflict>> {
         let merged = cib::merge::merge(&self.original, &self.cib, &now)?;
         self.original = now;
         *self.cib = merged;
@@ -798,7 +799,7 @@ impl Session {
     }
 
     /// Makes `cib` the new baseline, after a commit.
-    pub fn settle(&mut self, cib: Element) {
+    pub fn set_baseline(&mut self, cib: Element) {
         self.original = cib.clone();
         *self.cib = cib;
     }

@@ -4,20 +4,20 @@
 use admin::source::CibLocation;
 
 use crate::cib_level;
+use crate::cibstatus::SimulatedStatus;
 use crate::commands::{Action, CibCmd, CommonCmd, RootCmd, SiteCmd};
 use crate::configure;
+use crate::console;
 use crate::grammar::Definition;
 use crate::help;
 use crate::history::History;
 use crate::levels::{self, Command, Found, Level};
 use crate::live;
-use crate::ra::Installed;
-use crate::say;
-use crate::script::{Places, Studio};
+use crate::outcome::Outcome;
+use crate::ra::InstalledAgents;
+use crate::script::{ScriptRunner, SearchPath};
 use crate::session::Session;
-use crate::stage::Stage;
 use crate::text;
-use crate::verdict::Verdict;
 use crate::words;
 use crate::{node, resource, status};
 
@@ -29,7 +29,7 @@ pub struct Options {
     /// `-w`: after a change, wait until the cluster is idle.
     pub wait: bool,
     /// `-n`: the answer to every question is no.
-    pub never: bool,
+    pub assume_no: bool,
 }
 
 /// The shell's state.
@@ -41,21 +41,21 @@ pub struct Shell {
     /// Whether commands are entered at a terminal.
     pub interactive: bool,
     /// The agents of this host.
-    pub agents: Installed,
+    pub agents: InstalledAgents,
     /// Comment lines to attach to the next definition.
     pub comments: Vec<String>,
     /// Whether input comes from a file or pipe, where forward references are allowed.
     pub is_batch: bool,
     /// Definitions with unresolved forward references.
-    pub waiting: Vec<Definition>,
+    pub deferred: Vec<Definition>,
     /// The form that `configure template` works on.
     pub form: Option<String>,
     /// The state of the `history` level.
     pub history: History,
     /// The state of the `cibstatus` level.
-    pub stage: Stage,
+    pub simulated_status: SimulatedStatus,
     /// The search path of the `script` level.
-    pub scripts: Places,
+    pub scripts: SearchPath,
     /// The stack of entered levels, excluding the root.
     path: Vec<&'static Level>,
     /// The configuration being edited, once it has been read.
@@ -69,14 +69,14 @@ impl Shell {
             options,
             location: location.clone(),
             interactive,
-            agents: Installed::system(),
+            agents: InstalledAgents::system(),
             comments: Vec::new(),
             is_batch: false,
-            waiting: Vec::new(),
+            deferred: Vec::new(),
             form: None,
             history: History::default(),
-            stage: Stage::default(),
-            scripts: Places::default(),
+            simulated_status: SimulatedStatus::default(),
+            scripts: SearchPath::default(),
             path: Vec::new(),
             session: None,
         }
@@ -105,7 +105,7 @@ impl Shell {
             match live::read(&self.location) {
                 Ok(cib) => self.session = Some(Session::new(cib)),
                 Err(why) => {
-                    say::error(&why);
+                    console::error(&why);
                     return None;
                 }
             }
@@ -124,26 +124,26 @@ impl Shell {
     }
 
     /// Discards the session, so that the CIB is read again on next use.
-    pub fn forget_session(&mut self) {
+    pub fn discard_session(&mut self) {
         self.comments.clear();
         self.session = None;
     }
 
     /// The session together with the agents, for commands that need both.
-    pub fn session_and_agents(&mut self) -> Option<(&mut Session, &Installed)> {
+    pub fn session_and_agents(&mut self) -> Option<(&mut Session, &InstalledAgents)> {
         self.session()?;
         self.session.as_mut().map(|session| (session, &self.agents))
     }
 
     /// Runs one line in the current level.
-    pub fn line(&mut self, line: &str) -> Verdict {
+    pub fn line(&mut self, line: &str) -> Outcome {
         let trimmed = line.trim();
         let in_configure = self.level().name == "configure";
         if trimmed.starts_with('#') && in_configure {
             self.comments.push(trimmed.to_owned());
         }
         if trimmed.is_empty() || trimmed.starts_with('#') {
-            return Verdict::Done;
+            return Outcome::Done;
         }
         // Do not split raw XML, which would remove its quotes.
         let is_raw = |head: &str| head.eq_ignore_ascii_case("xml") && in_configure;
@@ -154,19 +154,19 @@ impl Shell {
         match split {
             Ok(words) => self.words(&words),
             Err(error) => {
-                say::error(&format!("{error} in `{trimmed}`"));
-                Verdict::Failed
+                console::error(&format!("{error} in `{trimmed}`"));
+                Outcome::Failed
             }
         }
     }
 
     /// Runs one command, which may be prefixed with level names. Returns to the current level
     /// afterwards, unless the words only name a level.
-    pub fn words(&mut self, words: &[String]) -> Verdict {
+    pub fn words(&mut self, words: &[String]) -> Outcome {
         let here = self.path.len();
         let mut rest = words;
         loop {
-            let Some(word) = rest.first() else { return Verdict::Done };
+            let Some(word) = rest.first() else { return Outcome::Done };
             match levels::find(self.level(), word) {
                 Some(Found::Level(below)) => {
                     self.path.push(below);
@@ -177,32 +177,32 @@ impl Shell {
                 }
                 Some(Found::Command(command, old)) => {
                     if let Some(old) = old {
-                        say::warning(&format!(
+                        console::warning(&format!(
                             "This command '{old}' is deprecated, please use '{}'",
                             command.name
                         ));
-                        say::info(&format!("\"{old}\" is accepted as \"{}\"", command.name));
+                        console::info(&format!("\"{old}\" is accepted as \"{}\"", command.name));
                     }
                     let depth = self.path.len();
-                    let verdict = self.run(command, &rest[1..]);
+                    let outcome = self.run(command, &rest[1..]);
                     if self.path.len() != depth || depth <= here {
-                        return verdict;
+                        return outcome;
                     }
                     // A one-line change is committed without confirmation.
                     let left = self.up_to(here, false);
-                    return if verdict == Verdict::Done { left } else { verdict };
+                    return if outcome == Outcome::Done { left } else { outcome };
                 }
                 None => {
                     let path = match self.level().name {
                         "" => word.clone(),
                         level => format!("{level}.{word}"),
                     };
-                    say::error(&format!("{path}: No such command"));
-                    if let Some(advice) = levels::instead(self.level(), word) {
-                        say::info(advice);
+                    console::error(&format!("{path}: No such command"));
+                    if let Some(advice) = levels::alternative(self.level(), word) {
+                        console::info(advice);
                     }
                     self.path.truncate(here);
-                    return Verdict::Failed;
+                    return Outcome::Failed;
                 }
             }
         }
@@ -210,83 +210,81 @@ impl Shell {
 
     /// Runs when a level is entered. `configure` reads the CIB immediately, so that a stopped
     /// cluster is reported before the user types anything.
-    fn enter(&mut self) -> Verdict {
+    fn enter(&mut self) -> Outcome {
         let edits = self.path.iter().position(|level| level.name == "configure");
         if let Some(at) = edits
             && self.session().is_none()
         {
             self.path.truncate(at);
-            return Verdict::Failed;
+            return Outcome::Failed;
         }
         if self.interactive && self.level().name == levels::HISTORY_NAME {
             return self.history.incident(&self.location);
         }
-        Verdict::Done
+        Outcome::Done
     }
 
     /// Leaves all levels, committing pending changes (after confirmation, if interactive). A commit
     /// that was already rejected is retried only interactively.
-    pub fn leave(&mut self) -> Verdict {
-        self.up_to(0, self.asks())
+    pub fn leave(&mut self) -> Outcome {
+        self.up_to(0, self.confirms())
     }
 
-    fn asks(&self) -> bool {
+    fn confirms(&self) -> bool {
         self.interactive && !self.options.force
     }
 
     /// Leaves levels until `depth` remain.
-    fn up_to(&mut self, depth: usize, asks: bool) -> Verdict {
-        let mut verdict = Verdict::Done;
+    fn up_to(&mut self, depth: usize, confirms: bool) -> Outcome {
+        let mut outcome = Outcome::Done;
         while self.path.len() > depth {
             if self.level().name == "configure" {
-                verdict = self.finish(asks);
+                outcome = self.finish(confirms);
             }
             self.path.pop();
         }
-        verdict
+        outcome
     }
 
     /// Commits pending changes unless the user declines, and discards the session.
-    fn finish(&mut self, asks: bool) -> Verdict {
-        let mut verdict = configure::catch_up(self);
-        if !asks && self.session.as_ref().is_some_and(Session::is_refused) {
-            verdict = Verdict::Failed;
+    fn finish(&mut self, confirms: bool) -> Outcome {
+        let mut outcome = configure::apply_deferred(self);
+        if !confirms && self.session.as_ref().is_some_and(Session::is_rejected) {
+            outcome = Outcome::Failed;
         } else if self.has_pending_changes() {
             let question = "There are changes pending. Do you want to commit them";
-            let wanted = !asks || (!self.options.never && say::ask(question, true));
-            if wanted && configure::commit(self, self.options.force) != Verdict::Done {
-                verdict = Verdict::Failed;
+            let wanted = !confirms || (!self.options.assume_no && console::confirm(question, true));
+            if wanted && configure::commit(self, self.options.force) != Outcome::Done {
+                outcome = Outcome::Failed;
             }
         }
-        self.forget_session();
-        verdict
+        self.discard_session();
+        outcome
     }
 
-    fn help(&self, args: &[String]) -> Verdict {
+    fn help(&self, args: &[String]) -> Outcome {
         let Some(text) = help::topic(self.level(), args) else {
-            say::error(&format!(
+            console::error(&format!(
                 "no help for `{}`; `help` lists the commands, `help topics` the topics",
                 args.join(" ")
             ));
-            return Verdict::Failed;
+            return Outcome::Failed;
         };
-        say::out(&text);
-        Verdict::Done
+        console::out(&text);
+        Outcome::Done
     }
 
-    fn run(&mut self, command: &Command, args: &[String]) -> Verdict {
+    fn run(&mut self, command: &Command, args: &[String]) -> Outcome {
         let name = command.name;
         match command.action {
-            Action::Common(CommonCmd::Quit) => {
-                Verdict::Quit { well: self.leave() == Verdict::Done }
-            }
+            Action::Common(CommonCmd::Quit) => Outcome::Quit { ok: self.leave() == Outcome::Done },
             Action::Common(CommonCmd::Up) => {
-                self.up_to(self.path.len().saturating_sub(1), self.asks())
+                self.up_to(self.path.len().saturating_sub(1), self.confirms())
             }
             Action::Common(CommonCmd::Cd) => self.cd(args),
             Action::Common(CommonCmd::Ls) => {
-                say::out(&help::listing(self.level()));
-                Verdict::Done
+                console::out(&help::listing(self.level()));
+                Outcome::Done
             }
             Action::Common(CommonCmd::Help) => self.help(args),
             Action::Root(RootCmd::Status) => status::run(&self.location, args),
@@ -296,23 +294,23 @@ impl Shell {
             Action::Cluster(cmd) => crate::cluster::run(&self.location, cmd, name, args),
             Action::Template(cmd) => {
                 let mut form = self.form.take();
-                let verdict = match self.session_and_agents() {
+                let outcome = match self.session_and_agents() {
                     Some((session, agents)) => {
                         crate::template::run(&mut form, session, agents, cmd, name, args)
                     }
-                    None => Verdict::Failed,
+                    None => Outcome::Failed,
                 };
                 self.form = form;
-                verdict
+                outcome
             }
             Action::Assist(cmd) => match self.session_and_agents() {
                 Some((session, agents)) => crate::assist::run(session, agents, cmd, name, args),
-                None => Verdict::Failed,
+                None => Outcome::Failed,
             },
             Action::Cib(cmd) => self.cib(cmd, name, args),
             Action::Cibstatus(cmd) => {
                 let configuration = self.session.as_ref().map(Session::cib);
-                self.stage.run(&self.location, cmd, name, args, configuration)
+                self.simulated_status.run(&self.location, cmd, name, args, configuration)
             }
             Action::Configure(cmd) => configure::run(self, cmd, name, args),
             Action::Corosync(cmd) => {
@@ -335,11 +333,16 @@ impl Shell {
                 let options = self.options;
                 let mut crm = |words: &[String]| {
                     let mut shell = Shell::new(&self.location, options, false);
-                    shell.words(words) == Verdict::Done && shell.leave() == Verdict::Done
+                    shell.words(words) == Outcome::Done && shell.leave() == Outcome::Done
                 };
-                let places = &self.scripts;
-                Studio { location: &self.location, places, agents: &self.agents, crm: &mut crm }
-                    .run(cmd, name, args)
+                let search_path = &self.scripts;
+                ScriptRunner {
+                    location: &self.location,
+                    search_path,
+                    agents: &self.agents,
+                    crm: &mut crm,
+                }
+                .run(cmd, name, args)
             }
             Action::Site(SiteCmd::Ticket) => {
                 crate::site::run(&self.location, args, self.options.force)
@@ -350,45 +353,47 @@ impl Shell {
     /// Runs a `cib` command. Changes pending on a shadow CIB are committed to it first. Changes
     /// pending on the live CIB move to the newly selected shadow, so that switching never changes
     /// the cluster.
-    fn cib(&mut self, cmd: CibCmd, name: &str, args: &[String]) -> Verdict {
+    fn cib(&mut self, cmd: CibCmd, name: &str, args: &[String]) -> Outcome {
         let before = self.location.shadow.clone();
         let is_ready = match before {
-            Some(_) => self.finish(self.asks()),
-            None => configure::catch_up(self),
+            Some(_) => self.finish(self.confirms()),
+            None => configure::apply_deferred(self),
         };
-        if is_ready != Verdict::Done {
-            return Verdict::Failed;
+        if is_ready != Outcome::Done {
+            return Outcome::Failed;
         }
-        self.stage.forget();
-        let verdict = cib_level::run(&mut self.location, cmd, name, args);
+        self.simulated_status.reset();
+        let outcome = cib_level::run(&mut self.location, cmd, name, args);
         if !self.has_pending_changes() {
             self.session = None;
-            return verdict;
+            return outcome;
         }
         let now = self.location.shadow.clone();
         if now == before {
-            return verdict;
+            return outcome;
         }
-        let gone_along = match (live::read(&self.location), &mut self.session) {
-            (Ok(document), Some(session)) => live::go_on(session, document),
+        let rebased = match (live::read(&self.location), &mut self.session) {
+            (Ok(document), Some(session)) => live::rebase(session, document),
             (Err(why), _) => Err(why),
             (Ok(_), None) => Ok(()),
         };
-        match gone_along {
+        match rebased {
             Ok(()) => {
                 let copy = now.as_deref().unwrap_or("live");
-                say::info(&format!("changes that are not committed yet are pending in {copy} now"));
-                verdict
+                console::info(&format!(
+                    "changes that are not committed yet are pending in {copy} now"
+                ));
+                outcome
             }
             Err(why) => {
                 self.location.shadow = before;
-                say::error(&why);
-                Verdict::Failed
+                console::error(&why);
+                Outcome::Failed
             }
         }
     }
 
-    fn cd(&mut self, args: &[String]) -> Verdict {
+    fn cd(&mut self, args: &[String]) -> Outcome {
         let target = args.first().map_or("", String::as_str);
         let is_from_root = target.is_empty() || target.starts_with('/');
         let mut path = if is_from_root { Vec::new() } else { self.path.clone() };
@@ -401,27 +406,27 @@ impl Shell {
             } else if levels::ROOT.levels.contains(&name) {
                 path = levels::level(name).into_iter().collect();
             } else {
-                say::error(&format!("cd: no level `{name}`"));
-                return Verdict::Failed;
+                console::error(&format!("cd: no level `{name}`"));
+                return Outcome::Failed;
             }
         }
         let same = self.path.iter().zip(&path).take_while(|(a, b)| a.name == b.name).count();
-        let verdict = self.up_to(same, self.asks());
+        let outcome = self.up_to(same, self.confirms());
         self.path = path;
-        if verdict == Verdict::Done { self.enter() } else { verdict }
+        if outcome == Outcome::Done { self.enter() } else { outcome }
     }
 
     /// Runs all lines of a file or pipe, continuing after errors. Returns whether all succeeded.
     pub fn script(&mut self, lines: impl Iterator<Item = Result<String, String>>) -> bool {
         self.is_batch = true;
-        let mut all_well = true;
+        let mut all_ok = true;
         let mut pending = String::new();
         for line in lines {
             let line = match line {
                 Ok(line) => line,
                 Err(why) => {
-                    say::error(&why);
-                    all_well = false;
+                    console::error(&why);
+                    all_ok = false;
                     continue;
                 }
             };
@@ -437,15 +442,15 @@ impl Shell {
             }
             for line in whole {
                 match self.line(&line) {
-                    Verdict::Done => {}
-                    Verdict::Failed | Verdict::Misused => all_well = false,
-                    Verdict::Quit { well } => return all_well && well,
+                    Outcome::Done => {}
+                    Outcome::Failed | Outcome::UsageError => all_ok = false,
+                    Outcome::Quit { ok } => return all_ok && ok,
                 }
             }
         }
-        if !pending.is_empty() && self.line(&pending) == Verdict::Failed {
-            all_well = false;
+        if !pending.is_empty() && self.line(&pending) == Outcome::Failed {
+            all_ok = false;
         }
-        all_well & (self.leave() != Verdict::Failed)
+        all_ok & (self.leave() != Outcome::Failed)
     }
 }

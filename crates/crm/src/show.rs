@@ -11,9 +11,9 @@ use std::collections::BTreeSet;
 
 use xml::{Element, Node};
 
+use crate::equivalence::{is_empty_set, is_equivalent, placeholder, with_placeholders};
 use crate::grammar::{DefaultsKind, Definition, World};
 use crate::ids;
-use crate::same::{apart, is_hollow, mark, says_the_same};
 use crate::text;
 use crate::words::quote;
 pub use render::render;
@@ -26,12 +26,12 @@ pub const BREAK: &str = " \\\n\t";
 pub fn object(element: &Element, referenced: &BTreeSet<&str>, world: &dyn World) -> String {
     let typed = |definition| match definition {
         Definition::Object { mut element, members } => {
-            members.iter().for_each(|member| element.push(mark(member)));
+            members.iter().for_each(|member| element.push(placeholder(member)));
             Some(element)
         }
         _ => None,
     };
-    as_text(written(&without_ids(element, referenced)), element, world, typed)
+    as_text(to_crm_syntax(&without_ids(element, referenced)), element, world, typed)
         .unwrap_or_else(|| as_xml(element))
 }
 
@@ -55,7 +55,8 @@ fn without_ids(element: &Element, referenced: &BTreeSet<&str>) -> Element {
             }
         });
     }
-    let is_seen = |node: &Node| !matches!(node, Node::Element(e) if is_hollow(e) && !e.has("id"));
+    let is_seen =
+        |node: &Node| !matches!(node, Node::Element(e) if is_empty_set(e) && !e.has("id"));
     copy.for_each_mut(&mut |part| part.nodes_mut().retain(is_seen));
     copy
 }
@@ -69,17 +70,18 @@ fn as_text(
     typed: impl Fn(Definition) -> Option<Element>,
 ) -> Option<String> {
     let comments = text::comments_in(element);
-    let text = text.filter(|_| !has_controls(element)).map(|text| below(&comments, &text));
+    let text =
+        text.filter(|_| !has_controls(element)).map(|text| prepend_comments(&comments, &text));
     let reads_back = |text: &String| {
         let definitions = text::definitions(text, world).ok();
         let one = definitions.filter(|all| all.len() == 1).and_then(|mut all| all.pop());
-        one.and_then(&typed).is_some_and(|typed| says_the_same(&apart(element), &typed))
+        one.and_then(&typed).is_some_and(|typed| is_equivalent(&with_placeholders(element), &typed))
     };
     text.filter(reads_back)
 }
 
 /// Prepends comment lines to `text`.
-fn below(comments: &[String], text: &str) -> String {
+fn prepend_comments(comments: &[String], text: &str) -> String {
     let mut lines = comments.join("\n");
     if !lines.is_empty() {
         lines.push('\n');
@@ -92,7 +94,7 @@ fn has_controls(element: &Element) -> bool {
     element.descendants().any(|e| e.attrs().any(|(_, value)| value.chars().any(char::is_control)))
 }
 
-fn written(element: &Element) -> Option<String> {
+fn to_crm_syntax(element: &Element) -> Option<String> {
     match element.name() {
         "primitive" | "template" => primitive(element),
         "group" => container(element, "group"),
@@ -141,7 +143,7 @@ fn as_xml(element: &Element) -> String {
     });
     let text = element.to_pretty();
     let lines: Vec<&str> = text.trim_end().lines().collect();
-    below(&comments, &format!("xml {}", lines.join(" \\\n")))
+    prepend_comments(&comments, &format!("xml {}", lines.join(" \\\n")))
 }
 
 /// Renders a set of defaults: `property ID: \`, then one pair per line.

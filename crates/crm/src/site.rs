@@ -2,14 +2,14 @@
 
 use admin::source::CibLocation;
 
+use crate::console;
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
-use crate::verdict::Verdict;
 
 /// `ticket ACTION TICKET`. Actions that could start resources at two sites require `force`.
-pub(crate) fn run(location: &CibLocation, args: &[String], force: bool) -> Verdict {
-    let [deed, ticket] = args else { return crate::usage("site", "ticket") };
-    let deed: &[&str] = match deed.as_str() {
+pub(crate) fn run(location: &CibLocation, args: &[String], force: bool) -> Outcome {
+    let [action, ticket] = args else { return crate::usage("site", "ticket") };
+    let action: &[&str] = match action.as_str() {
         "grant" => &["-g"],
         "revoke" => &["-r"],
         "standby" => &["-s"],
@@ -18,31 +18,31 @@ pub(crate) fn run(location: &CibLocation, args: &[String], force: bool) -> Verdi
         "show" => return show(location, ticket, "granted"),
         "time" => return show(location, ticket, "last-granted"),
         _ => {
-            say::error(
+            console::error(
                 "site.ticket: Expected one of grant|revoke|delete|standby|activate|show|time",
             );
-            return Verdict::Failed;
+            return Outcome::Failed;
         }
     };
     let mut line = vec!["crm_ticket", "-t", ticket];
-    line.extend(deed);
+    line.extend(action);
     if force {
         line.push("--force");
     }
-    Verdict::of(programs::run_tool(location, &line) == 0)
+    Outcome::of(programs::run_tool(location, &line) == 0)
 }
 
-fn show(location: &CibLocation, ticket: &str, attribute: &str) -> Verdict {
+fn show(location: &CibLocation, ticket: &str, attribute: &str) -> Outcome {
     let cib = match crate::live::read(location) {
         Ok(cib) => cib,
         Err(why) => {
-            say::error(&why);
-            return Verdict::Failed;
+            console::error(&why);
+            return Outcome::Failed;
         }
     };
     let state = cib.at(&["status", "tickets"]).and_then(|all| all.find_id(ticket));
     let value = state.and_then(|state| state.get(attribute));
-    let told = match (attribute, value) {
+    let message = match (attribute, value) {
         ("granted", Some(value)) => {
             let is_granted = scheduler::text::parse_bool(value) == Some(true);
             format!("ticket {ticket} is {}", if is_granted { "granted" } else { "revoked" })
@@ -52,10 +52,10 @@ fn show(location: &CibLocation, ticket: &str, attribute: &str) -> Verdict {
             format!("ticket {ticket} last time granted on {time}")
         }
         (_, None) => {
-            say::error(&format!("site.ticket: apparently nothing to show for ticket {ticket}"));
-            return Verdict::Failed;
+            console::error(&format!("site.ticket: apparently nothing to show for ticket {ticket}"));
+            return Outcome::Failed;
         }
     };
-    say::page(&format!("{told}\n"));
-    Verdict::Done
+    console::out_escaped(&format!("{message}\n"));
+    Outcome::Done
 }

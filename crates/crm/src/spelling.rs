@@ -9,7 +9,7 @@ use xml::Element;
 use crate::grammar::DefaultsKind;
 
 /// Names in common use that are not in the settings tables.
-const ALSO: &[&str] = &[
+const EXTRA_NAMES: &[&str] = &[
     "last-lrm-refresh",
     "master-max",
     "master-node-max",
@@ -50,12 +50,12 @@ pub(crate) fn unknown_names(before: Option<&Element>, now: &Element) -> Vec<Stri
 struct Finding {
     owner: String,
     word: String,
-    what: What,
+    what: Problem,
     nearest: Option<&'static str>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum What {
+enum Problem {
     Attribute,
     Operation,
     /// The invalid value (`None` if missing), and a description of the valid ones.
@@ -65,10 +65,12 @@ enum What {
 impl std::fmt::Display for Finding {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let what = match &self.what {
-            What::Attribute => "attribute",
-            What::Operation => "operation",
-            What::Value(None, _) => return write!(f, "{}: {} has no value", self.owner, self.word),
-            What::Value(Some(value), expected) => {
+            Problem::Attribute => "attribute",
+            Problem::Operation => "operation",
+            Problem::Value(None, _) => {
+                return write!(f, "{}: {} has no value", self.owner, self.word);
+            }
+            Problem::Value(Some(value), expected) => {
                 return write!(
                     f,
                     "{}: '{value}' is not a valid {}: expected {expected}",
@@ -122,11 +124,11 @@ fn findings(configuration: &Element) -> Vec<Finding> {
 fn attributes(owner: &str, set: &Element, tables: &[&'static [Setting]], found: &mut Vec<Finding>) {
     let known = || tables.iter().flat_map(|table| table.iter()).map(|setting| setting.name);
     for name in set.children_named("nvpair").filter_map(|pair| pair.get("name")) {
-        if !known().chain(ALSO.iter().copied()).any(|known| known == name) {
+        if !known().chain(EXTRA_NAMES.iter().copied()).any(|known| known == name) {
             found.push(Finding {
                 owner: owner.to_owned(),
                 word: name.to_owned(),
-                what: What::Attribute,
+                what: Problem::Attribute,
                 nearest: nearest(name, known()),
             });
         }
@@ -144,7 +146,7 @@ fn attributes(owner: &str, set: &Element, tables: &[&'static [Setting]], found: 
 
 /// Returns a finding if the value is missing or invalid for the setting.
 fn value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding> {
-    let is_understood = |value: &str| match setting.kind {
+    let is_valid = |value: &str| match setting.kind {
         // Be strict: the cluster would read `1h30m` as one hour.
         Kind::Duration | Kind::Timeout => {
             base::interval::parse(value).is_ok() || value.starts_with('P') && setting.accepts(value)
@@ -155,7 +157,7 @@ fn value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding>
         }
         _ => setting.accepts(value),
     };
-    if value.is_some_and(is_understood) {
+    if value.is_some_and(is_valid) {
         return None;
     }
     let expected = match setting.kind {
@@ -167,7 +169,7 @@ fn value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding>
     Some(Finding {
         owner: owner.to_owned(),
         word: setting.name.to_owned(),
-        what: What::Value(value.map(str::to_owned), expected),
+        what: Problem::Value(value.map(str::to_owned), expected),
         nearest: None,
     })
 }
@@ -179,7 +181,7 @@ fn operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
         && let Some(nearest) = nearest(name, OPERATIONS.iter().copied())
     {
         let (owner, word) = (owner.to_owned(), name.to_owned());
-        found.push(Finding { owner, word, what: What::Operation, nearest: Some(nearest) });
+        found.push(Finding { owner, word, what: Problem::Operation, nearest: Some(nearest) });
     }
     for setting in OPERATION {
         let is_time = matches!(setting.kind, Kind::Duration | Kind::Timeout);
@@ -193,7 +195,7 @@ fn operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
         if let Some(nearest) = nearest(name, OPERATION.iter().map(|setting| setting.name)) {
             let (owner, word) =
                 (format!("{owner}: op {}", op.get("name").unwrap_or("")), name.to_owned());
-            found.push(Finding { owner, word, what: What::Attribute, nearest: Some(nearest) });
+            found.push(Finding { owner, word, what: Problem::Attribute, nearest: Some(nearest) });
         }
     }
 }
@@ -228,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn misspelt_words_are_named_with_the_right_one() {
+    fn misspelt_names_get_a_suggestion() {
         let good = configuration(
             "<nvpair id='1' name='stonith-enabled' value='true'/>\
              <nvpair id='2' name='fencing-enabled' value='true'/>",
@@ -262,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_mean_nothing_are_named() {
+    fn invalid_values_are_reported() {
         let of = |value: &str, interval: &str| {
             let text = format!(
                 "<meta_attributes id='m'><nvpair id='1' name='target-role' value='{value}'/>\
@@ -275,9 +277,12 @@ mod tests {
             assert_eq!(of(role, interval), [""; 0], "{role} {interval}");
         }
         for interval in ["1d", "1h30m", "often"] {
-            let said = of("Started", interval);
-            assert!(said.len() == 1 && said[0].contains(&format!("'{interval}'")), "{said:?}");
-            assert!(said[0].starts_with("a: op monitor: "), "{said:?}");
+            let warnings = of("Started", interval);
+            assert!(
+                warnings.len() == 1 && warnings[0].contains(&format!("'{interval}'")),
+                "{warnings:?}"
+            );
+            assert!(warnings[0].starts_with("a: op monitor: "), "{warnings:?}");
         }
         assert!(of("Stopped ", "1s")[0].contains("'Stopped ' is not a valid target-role"));
     }

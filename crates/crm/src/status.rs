@@ -5,13 +5,13 @@ use admin::{log, query};
 use status::html::{self, Page};
 use status::{OneLine, Sections, Show, document, text};
 
+use crate::console;
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
-use crate::verdict::Verdict;
 
 /// The output format.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum Format {
     Text,
     Html,
     Xml,
@@ -21,7 +21,7 @@ enum Form {
 /// The effect of an argument of `status`.
 #[derive(Clone, Copy)]
 enum Word {
-    Form(Form),
+    Format(Format),
     Show(fn(&mut Show)),
     /// Also print the scheduler's messages.
     Verbose,
@@ -36,9 +36,9 @@ const STATUS: &[(&str, Word)] = &[
     ("verbose", Word::Verbose),
     // Accepted for compatibility; has no effect.
     ("quiet", Word::Show(|_| {})),
-    ("html", Word::Form(Form::Html)),
-    ("xml", Word::Form(Form::Xml)),
-    ("simple", Word::Form(Form::OneLine)),
+    ("html", Word::Format(Format::Html)),
+    ("xml", Word::Format(Format::Xml)),
+    ("simple", Word::Format(Format::OneLine)),
     ("tickets", Word::Show(|show| add(show, Sections::TICKETS))),
     ("noheaders", Word::Show(|show| show.sections = show.sections.without(Sections::SUMMARY))),
     ("detail", Word::Show(|show| show.detail = true)),
@@ -63,54 +63,57 @@ fn full(show: &mut Show) {
     timing(show);
 }
 
-pub(crate) fn run(location: &CibLocation, args: &[String]) -> Verdict {
+pub(crate) fn run(location: &CibLocation, args: &[String]) -> Outcome {
     let mut words = Vec::new();
     for arg in args {
         match STATUS.iter().find(|(word, _)| word.starts_with(arg.as_str())) {
             Some((_, word)) => words.push(*word),
             None => {
                 let known: Vec<&str> = STATUS.iter().map(|(word, _)| *word).collect();
-                say::error(&format!("status: expected one of {}, found `{arg}`", known.join(", ")));
-                return Verdict::Failed;
+                console::error(&format!(
+                    "status: expected one of {}, found `{arg}`",
+                    known.join(", ")
+                ));
+                return Outcome::Failed;
             }
         }
     }
-    let form = |word: &Word| match word {
-        Word::Form(form) => Some(*form),
+    let output_format = |word: &Word| match word {
+        Word::Format(output_format) => Some(*output_format),
         Word::Show(_) | Word::Verbose => None,
     };
-    let form = words.iter().rev().find_map(form).unwrap_or(Form::Text);
-    let mut show = if form == Form::Xml { Show::everything() } else { Show::default() };
+    let output_format = words.iter().rev().find_map(output_format).unwrap_or(Format::Text);
+    let mut show = if output_format == Format::Xml { Show::everything() } else { Show::default() };
     // Text output with arguments lists inactive resources only on request.
-    show.inactive = words.is_empty() || form != Form::Text;
+    show.inactive = words.is_empty() || output_format != Format::Text;
     for word in &words {
         if let Word::Show(change) = word {
             change(&mut show);
         }
     }
     log::start(words.iter().filter(|word| matches!(word, Word::Verbose)).count());
-    Verdict::of(print(location, form, &show))
+    Outcome::of(print(location, output_format, &show))
 }
 
 /// Prints the status as text. Returns `false` if the cluster is unreachable.
 pub(crate) fn print_text(location: &CibLocation, show: &Show) -> bool {
-    print(location, Form::Text, show)
+    print(location, Format::Text, show)
 }
 
-fn print(location: &CibLocation, form: Form, show: &Show) -> bool {
+fn print(location: &CibLocation, output_format: Format, show: &Show) -> bool {
     let view = query::cluster_state(location, "crm_mon");
-    if form == Form::OneLine {
+    if output_format == Format::OneLine {
         let line = view.map_or_else(|rc| OneLine::unreachable(&rc), |view| view.one_line());
-        say::page(&format!("{line}\n"));
+        console::out_escaped(&format!("{line}\n"));
         return matches!(line, OneLine::Ok(_));
     }
     let mut view = match view {
         Ok(view) => view,
         Err(rc) => {
             let why = format!("crm_mon: Connection to cluster failed: {rc}");
-            if form == Form::Xml {
+            if output_format == Format::Xml {
                 let request = "crm_mon -1 -r --as-xml --output-as=xml";
-                say::out(&document::result(request, &[], rc.exit(), &[why]));
+                console::out(&document::result(request, &[], rc.exit(), &[why]));
             } else {
                 log::print_error(&why);
             }
@@ -118,20 +121,20 @@ fn print(location: &CibLocation, form: Form, show: &Show) -> bool {
         }
     };
     log::scheduler_messages(&view);
-    match form {
-        Form::Html => say::out(&html::page(&mut view, show, &Page::default())),
-        Form::Xml => say::out(&document::old_status(view.elements(show))),
-        Form::Text | Form::OneLine => say::page(&text::render(&view.blocks(show))),
+    match output_format {
+        Format::Html => console::out(&html::page(&mut view, show, &Page::default())),
+        Format::Xml => console::out(&document::old_status(view.elements(show))),
+        Format::Text | Format::OneLine => console::out_escaped(&text::render(&view.blocks(show))),
     }
     true
 }
 
-pub(crate) fn verify(location: &CibLocation, args: &[String]) -> Verdict {
+pub(crate) fn verify(location: &CibLocation, args: &[String]) -> Outcome {
     let verified = programs::run_tool(location, &["crm_verify", "-LVVV"]);
     let mut simulate = vec!["crm_simulate", "-L", "-S"];
     if args.iter().any(|arg| arg == "scores") {
         simulate.push("-s");
     }
     let simulated = programs::run_tool(location, &simulate);
-    Verdict::of(verified == 0 && simulated == 0)
+    Outcome::of(verified == 0 && simulated == 0)
 }

@@ -7,24 +7,24 @@ mod form;
 use std::path::{Path, PathBuf};
 
 use crate::commands::TemplateCmd as Cmd;
+use crate::console;
 use crate::editor;
 use crate::live;
+use crate::outcome::Outcome;
 use crate::preferences;
-use crate::ra::{self, Installed};
-use crate::say;
+use crate::ra::{self, InstalledAgents};
 use crate::session::{Scope, Session};
 use crate::text;
-use crate::verdict::Verdict;
 
 /// The templates that come with the shell.
-const OWN: &[(&str, &str)] = &[
+const BUILT_IN: &[(&str, &str)] = &[
     ("apache", include_str!("../templates/apache")),
     ("filesystem", include_str!("../templates/filesystem")),
     ("virtual-ip", include_str!("../templates/virtual-ip")),
 ];
 
 /// The directory of crmsh's templates.
-const OTHERS: &str = "/usr/share/crmsh/templates";
+const CRMSH_TEMPLATES: &str = "/usr/share/crmsh/templates";
 
 /// Where forms are kept.
 fn folder() -> Result<PathBuf, String> {
@@ -49,9 +49,11 @@ fn names_in(folder: &Path) -> Vec<String> {
 }
 
 fn template(name: &str) -> Option<String> {
-    let own = OWN.iter().find(|(known, _)| *known == name).map(|(_, text)| (*text).to_owned());
+    let own = BUILT_IN.iter().find(|(known, _)| *known == name).map(|(_, text)| (*text).to_owned());
     let is_plain = !name.contains('/') && !name.starts_with('.');
-    own.or_else(|| std::fs::read_to_string(Path::new(OTHERS).join(name)).ok().filter(|_| is_plain))
+    own.or_else(|| {
+        std::fs::read_to_string(Path::new(CRMSH_TEMPLATES).join(name)).ok().filter(|_| is_plain)
+    })
 }
 
 fn read(name: &str) -> Result<String, String> {
@@ -68,11 +70,11 @@ fn read(name: &str) -> Result<String, String> {
 pub(crate) fn run(
     current: &mut Option<String>,
     session: &mut Session,
-    agents: &Installed,
+    agents: &InstalledAgents,
     cmd: Cmd,
     name: &str,
     args: &[String],
-) -> Verdict {
+) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let named = |words: &[&str]| -> Result<String, String> {
         let name = words.first().map(|name| (*name).to_owned()).or_else(|| current.clone());
@@ -91,9 +93,9 @@ pub(crate) fn run(
             let text = editor::change(&read(&name)?)?;
             std::fs::write(file(&name)?, text).map_err(|error| format!("{name}: {error}"))
         }),
-        (Cmd::Show, [] | [_]) => {
-            named(&words).and_then(|name| form::filled(&read(&name)?)).map(|text| say::out(&text))
-        }
+        (Cmd::Show, [] | [_]) => named(&words)
+            .and_then(|name| form::filled(&read(&name)?))
+            .map(|text| console::out(&text)),
         (Cmd::Apply, words) if words.len() <= 2 => {
             let (scope, rest) = match words {
                 ["replace", rest @ ..] => (Scope::All, rest),
@@ -104,7 +106,7 @@ pub(crate) fn run(
                 let definitions = text::definitions(&text, agents)?;
                 session.take(scope, definitions).map_err(|error| error.to_string())
             });
-            live::tell(session);
+            live::print_notes(session);
             done
         }
         (
@@ -113,25 +115,25 @@ pub(crate) fn run(
         ) => return crate::usage("template", name),
     };
     if let Err(why) = done {
-        why.lines().for_each(|line| say::error(&format!("configure.template.{name}: {line}")));
-        return Verdict::Failed;
+        why.lines().for_each(|line| console::error(&format!("configure.template.{name}: {line}")));
+        return Outcome::Failed;
     }
-    Verdict::Done
+    Outcome::Done
 }
 
 fn list(only: Option<&str>) -> Result<(), String> {
     let width = crate::terminal_width();
     if only != Some("configs") {
-        let mut names = names_in(Path::new(OTHERS));
-        names.extend(OWN.iter().map(|(name, _)| (*name).to_owned()));
+        let mut names = names_in(Path::new(CRMSH_TEMPLATES));
+        names.extend(BUILT_IN.iter().map(|(name, _)| (*name).to_owned()));
         names.sort();
         names.dedup();
         let title = if only.is_none() { "Templates:\n" } else { "" };
-        say::out(&format!("{title}{}", ra::columns(&names, width)));
+        console::out(&format!("{title}{}", ra::columns(&names, width)));
     }
     if only != Some("templates") {
         let title = if only.is_none() { "\nConfigurations:\n" } else { "" };
-        say::out(&format!("{title}{}", ra::columns(&names_in(&folder()?), width)));
+        console::out(&format!("{title}{}", ra::columns(&names_in(&folder()?), width)));
     }
     Ok(())
 }
@@ -169,7 +171,7 @@ fn pull(name: &str, parts: &mut Vec<(String, String)>) -> Result<(), String> {
     }
     let text = template(name)
         .ok_or_else(|| format!("there is no template {name}; `list templates` has them"))?;
-    say::info(&format!("pulling in template {name}"));
+    console::info(&format!("pulling in template {name}"));
     // Add it before recursing, so that circular dependencies terminate.
     parts.push((name.to_owned(), text.clone()));
     for line in text.lines().filter_map(|line| line.strip_prefix("%depends_on")) {

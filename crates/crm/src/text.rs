@@ -9,7 +9,7 @@ use crate::words;
 /// Parses all definitions. The error lists every syntax error, each prefixed with its line number.
 pub(crate) fn definitions(text: &str, world: &dyn World) -> Result<Vec<Definition>, String> {
     let mut definitions = Vec::new();
-    let mut mistakes: Vec<String> = Vec::new();
+    let mut errors: Vec<String> = Vec::new();
     let mut comments: Vec<String> = Vec::new();
     let mut pending = String::new();
     let mut first_line = 0;
@@ -41,14 +41,14 @@ pub(crate) fn definitions(text: &str, world: &dyn World) -> Result<Vec<Definitio
                     add_comments(&mut definition, &own);
                     definitions.push(definition);
                 }
-                Err(error) => mistakes.push(format!("{first_line}: {error}")),
+                Err(error) => errors.push(format!("{first_line}: {error}")),
             }
         }
     }
     if !pending.trim().is_empty() {
-        mistakes.push(format!("{first_line}: the text ends behind a `\\`"));
+        errors.push(format!("{first_line}: the text ends behind a `\\`"));
     }
-    if mistakes.is_empty() { Ok(definitions) } else { Err(mistakes.join("\n")) }
+    if errors.is_empty() { Ok(definitions) } else { Err(errors.join("\n")) }
 }
 
 /// Splits text at LF, CRLF or a bare CR.

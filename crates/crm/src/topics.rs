@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn topics_are_found_however_they_are_written() {
+    fn topic_lookup_ignores_case() {
         let list = text("Topics").unwrap();
         for (name, ..) in TOPICS {
             assert!(list.contains(name) && text(&name.to_lowercase()).is_some(), "{name}");

@@ -8,40 +8,40 @@ use xml::Element;
 use crate::session::Session;
 
 /// The operation parameters that enable tracing and set its directory.
-const SWITCHES: [&str; 2] = ["trace_ra", "trace_dir"];
+const TRACE_PARAMETERS: [&str; 2] = ["trace_ra", "trace_dir"];
 
 /// The optional arguments after the resource. Each is recognised by its first character.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Which<'a> {
+struct Selection<'a> {
     operation: Option<&'a str>,
     interval: Option<&'a str>,
     folder: Option<&'a str>,
 }
 
-fn which<'a>(words: &[&'a str]) -> Option<Which<'a>> {
-    let mut which = Which::default();
+fn parse_selection<'a>(words: &[&'a str]) -> Option<Selection<'a>> {
+    let mut selection = Selection::default();
     for word in words {
         let place = match word.chars().next()? {
-            '/' => &mut which.folder,
-            first if first.is_ascii_digit() => &mut which.interval,
-            _ => &mut which.operation,
+            '/' => &mut selection.folder,
+            first if first.is_ascii_digit() => &mut selection.interval,
+            _ => &mut selection.operation,
         };
         if place.replace(word).is_some() {
             return None;
         }
     }
-    Some(which)
+    Some(selection)
 }
 
 /// The selected operation and interval. `probe` means a monitor with interval 0.
-fn meant<'a>(which: &Which<'a>) -> (Option<&'a str>, Option<&'a str>) {
-    match which.operation {
+fn selected<'a>(selection: &Selection<'a>) -> (Option<&'a str>, Option<&'a str>) {
+    match selection.operation {
         Some("probe") => (Some("monitor"), Some("0")),
-        operation => (operation, which.interval),
+        operation => (operation, selection.interval),
     }
 }
 
-fn is_meant(op: &Element, operation: Option<&str>, interval: Option<&str>) -> bool {
+fn is_selected(op: &Element, operation: Option<&str>, interval: Option<&str>) -> bool {
     let ms = |text: &str| parse_ms(text).ok();
     operation.is_none_or(|name| op.get("name") == Some(name))
         && interval.is_none_or(|wanted| ms(op.get("interval").unwrap_or("0")) == ms(wanted))
@@ -61,8 +61,8 @@ pub(crate) fn trace(
     id: &str,
     words: &[&str],
 ) -> Result<Option<Vec<String>>, String> {
-    let Some(which) = which(words) else { return Ok(None) };
-    let (operation, interval) = meant(&which);
+    let Some(selection) = parse_selection(words) else { return Ok(None) };
+    let (operation, interval) = selected(&selection);
     let element = primitive(session, id)?;
     let kind = element.get("type").map(str::to_owned).or_else(|| {
         let template = session.object(element.get("template")?)?;
@@ -70,17 +70,17 @@ pub(crate) fn trace(
     });
     let ops: Vec<&Element> =
         element.children_named("operations").flat_map(Element::children).collect();
-    let is_there = |name: &str| ops.iter().any(|op| op.get("name") == Some(name));
+    let is_present = |name: &str| ops.iter().any(|op| op.get("name") == Some(name));
     let missing: Vec<&str> = match operation {
         None if session.promotable(id).is_some() => vec!["start", "stop", "promote", "demote"],
         None => vec!["start", "stop"],
-        Some("monitor") if which.operation == Some("monitor") && !is_there("monitor") => {
+        Some("monitor") if selection.operation == Some("monitor") && !is_present("monitor") => {
             return Err(format!("No monitor operation configured for {id}"));
         }
         Some(name) => {
-            let found = ops.iter().any(|op| is_meant(op, operation, interval));
-            let is_usual = interval.is_none_or(|interval| parse_ms(interval) == Ok(0));
-            if !found && !is_usual {
+            let found = ops.iter().any(|op| is_selected(op, operation, interval));
+            let is_one_shot = interval.is_none_or(|interval| parse_ms(interval) == Ok(0));
+            if !found && !is_one_shot {
                 let interval = interval.unwrap_or("0");
                 return Err(format!("Operation {name} with interval {interval} not found in {id}"));
             }
@@ -88,7 +88,7 @@ pub(crate) fn trace(
         }
     };
     let missing: Vec<&str> =
-        missing.into_iter().filter(|name| operation.is_some() || !is_there(name)).collect();
+        missing.into_iter().filter(|name| operation.is_some() || !is_present(name)).collect();
     session.change_resource(id, |element| {
         let operations = element.child_or_new("operations");
         for name in &missing {
@@ -99,26 +99,30 @@ pub(crate) fn trace(
                     .with("id", format!("{id}-{name}-0")),
             );
         }
-        for op in operations.children_mut().filter(|op| is_meant(op, operation, interval)) {
+        for op in operations.children_mut().filter(|op| is_selected(op, operation, interval)) {
             let set = op.child_or_new("instance_attributes");
-            set.retain_children(|pair| !pair.get("name").is_some_and(|n| SWITCHES.contains(&n)));
+            set.retain_children(|pair| {
+                !pair.get("name").is_some_and(|n| TRACE_PARAMETERS.contains(&n))
+            });
             let pair = |name: &str, value: &str| {
                 Element::new("nvpair").with("name", name).with("value", value)
             };
             set.push(pair("trace_ra", "1"));
-            which.folder.iter().for_each(|folder| set.push(pair("trace_dir", folder)));
+            selection.folder.iter().for_each(|folder| set.push(pair("trace_dir", folder)));
         }
     });
     let what = operation.map_or_else(|| id.to_owned(), |name| format!("{id}:{name}"));
-    let folder = which.folder.unwrap_or(&AGENT_TRACES);
-    let mut told =
+    let folder = selection.folder.unwrap_or(&AGENT_TRACES);
+    let mut messages =
         vec![format!("Trace for {what} is written to {folder}/{}", kind.unwrap_or_default())];
     match operation {
-        None => told.push(format!("Trace set, restart {id} to trace non-monitor operations")),
+        None => messages.push(format!("Trace set, restart {id} to trace non-monitor operations")),
         Some("monitor") => {}
-        Some(name) => told.push(format!("Trace set, restart {id} to trace the {name} operation")),
+        Some(name) => {
+            messages.push(format!("Trace set, restart {id} to trace the {name} operation"))
+        }
     }
-    Ok(Some(told))
+    Ok(Some(messages))
 }
 
 /// Disables tracing. Returns the messages to print, or `None` for invalid arguments.
@@ -127,15 +131,18 @@ pub(crate) fn untrace(
     id: &str,
     words: &[&str],
 ) -> Result<Option<Vec<String>>, String> {
-    let Some(which) = which(words).filter(|which| which.folder.is_none()) else { return Ok(None) };
-    let (operation, interval) = meant(&which);
+    let Some(selection) = parse_selection(words).filter(|selection| selection.folder.is_none())
+    else {
+        return Ok(None);
+    };
+    let (operation, interval) = selected(&selection);
     primitive(session, id)?;
     session.change_resource(id, |element| {
         for operations in element.children_mut().filter(|child| child.name() == "operations") {
-            for op in operations.children_mut().filter(|op| is_meant(op, operation, interval)) {
+            for op in operations.children_mut().filter(|op| is_selected(op, operation, interval)) {
                 for set in op.children_mut() {
                     set.retain_children(|pair| {
-                        !pair.get("name").is_some_and(|name| SWITCHES.contains(&name))
+                        !pair.get("name").is_some_and(|name| TRACE_PARAMETERS.contains(&name))
                     });
                 }
                 op.retain_children(|set| !set.is_leaf() || set.has("id-ref"));
@@ -146,7 +153,7 @@ pub(crate) fn untrace(
                     && parse_ms(op.get("interval").unwrap_or("0")) == Ok(0)
                     && op.attrs().all(|(name, _)| ["id", "name", "interval"].contains(&name))
             };
-            operations.retain_children(|op| !(is_meant(op, operation, interval) && is_bare(op)));
+            operations.retain_children(|op| !(is_selected(op, operation, interval) && is_bare(op)));
         }
         element.retain_children(|child| child.name() != "operations" || !child.is_leaf());
     });
@@ -168,8 +175,8 @@ mod tests {
         )
         .unwrap();
         let mut session = Session::new(cib.clone());
-        let told = trace(&mut session, "a", &[]).unwrap().unwrap();
-        assert_eq!(told[0], "Trace for a is written to /var/lib/heartbeat/trace_ra/D");
+        let messages = trace(&mut session, "a", &[]).unwrap().unwrap();
+        assert_eq!(messages[0], "Trace for a is written to /var/lib/heartbeat/trace_ra/D");
         let text = session.cib().to_text();
         assert_eq!(text.matches("name=\"trace_ra\" value=\"1\"").count(), 3, "{text}");
         trace(&mut session, "b", &["start", "/tmp/x"]).unwrap().unwrap();

@@ -3,16 +3,16 @@
 //!
 //! Source: `spec/crmsh.md` §10.3.
 
+mod firewall;
 mod record;
 pub(super) mod run;
-mod wall;
 
 use std::time::Duration;
 
-use super::options::{Blow, Daemon};
+use super::options::{Daemon, Fault};
 
 /// Time allowed, on top of the fencing timeout, to detect the failure and decide to fence.
-const NOTICE: Duration = Duration::from_secs(30);
+const DETECTION_MARGIN: Duration = Duration::from_secs(30);
 
 /// The cluster before the test.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -21,7 +21,7 @@ struct Cluster {
     /// The name of each node, and whether it is online.
     nodes: Vec<(String, bool)>,
     /// The `stonith-enabled` cluster option.
-    wants_fencing: bool,
+    fencing_enabled: bool,
     /// Whether a fence device or a watchdog is configured.
     has_device: bool,
     /// `reboot` or `off`.
@@ -37,12 +37,12 @@ impl Cluster {
 }
 
 /// Checks the test's preconditions. `process` is the PID of the daemon to kill.
-fn check(blow: &Blow, cluster: &Cluster, process: Option<u32>) -> Result<(), String> {
+fn check(fault: &Fault, cluster: &Cluster, process: Option<u32>) -> Result<(), String> {
     let here = &cluster.here;
     if cluster.is_online(here) != Some(true) {
         return Err(format!("Cluster not running: {here} is not online (`crm cluster start`)"));
     }
-    if !cluster.wants_fencing {
+    if !cluster.fencing_enabled {
         return Err("Require stonith enabled: `crm configure property stonith-enabled=true`".into());
     }
     if !cluster.has_device {
@@ -50,11 +50,11 @@ fn check(blow: &Blow, cluster: &Cluster, process: Option<u32>) -> Result<(), Str
             "stonith is enabled, but nothing can fence: `quorate cluster add-fence` helps".into()
         );
     }
-    match blow {
-        Blow::Kill(daemon) if process.is_none() => {
+    match fault {
+        Fault::Kill(daemon) if process.is_none() => {
             Err(format!("Process {} is not running!", daemon.process()))
         }
-        Blow::Fence(node) => match cluster.is_online(node) {
+        Fault::Fence(node) => match cluster.is_online(node) {
             None => {
                 let names: Vec<&str> =
                     cluster.nodes.iter().map(|(name, _)| name.as_str()).collect();
@@ -63,38 +63,38 @@ fn check(blow: &Blow, cluster: &Cluster, process: Option<u32>) -> Result<(), Str
             Some(false) => Err(format!("Node \"{node}\" is offline: what is off cannot be fenced")),
             Some(true) => Ok(()),
         },
-        Blow::Split if !cluster.nodes.iter().any(|(name, online)| *online && name != here) => {
+        Fault::Split if !cluster.nodes.iter().any(|(name, online)| *online && name != here) => {
             Err("At least two nodes online are needed to split a cluster".into())
         }
-        Blow::Kill(_) | Blow::Split => Ok(()),
+        Fault::Kill(_) | Fault::Split => Ok(()),
     }
 }
 
-fn title(blow: &Blow) -> String {
-    match blow {
-        Blow::Kill(daemon) => format!("Force kill {}", daemon.process()),
-        Blow::Fence(node) => format!("Fence node {node}"),
-        Blow::Split => "Simulate split brain by blocking corosync ports".into(),
+fn title(fault: &Fault) -> String {
+    match fault {
+        Fault::Kill(daemon) => format!("Force kill {}", daemon.process()),
+        Fault::Fence(node) => format!("Fence node {node}"),
+        Fault::Split => "Simulate split brain by blocking corosync ports".into(),
     }
 }
 
 /// Describes how a healthy cluster reacts to the fault.
-fn expected(blow: &Blow, again_and_again: bool) -> String {
-    match blow {
-        Blow::Kill(_) if again_and_again => "This node fenced".into(),
-        Blow::Kill(Daemon::Pacemakerd) => "pacemakerd process restarted".into(),
-        Blow::Kill(daemon) => format!(
+fn expected(fault: &Fault, kill_loop: bool) -> String {
+    match fault {
+        Fault::Kill(_) if kill_loop => "This node fenced".into(),
+        Fault::Kill(Daemon::Pacemakerd) => "pacemakerd process restarted".into(),
+        Fault::Kill(daemon) => format!(
             "a) {} process restarted\n                   b) Or, this node fenced.",
             daemon.process()
         ),
-        Blow::Fence(node) => format!("{node} fenced"),
-        Blow::Split => "One of nodes get fenced".into(),
+        Fault::Fence(node) => format!("{node} fenced"),
+        Fault::Split => "One of nodes get fenced".into(),
     }
 }
 
 /// The state observed in one poll after the fault.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Sight {
+struct Observation {
     /// The daemon's PID.
     process: Option<u32>,
     /// Whether the local node is online.
@@ -115,9 +115,9 @@ enum Step {
 
 /// The state of a running test.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Watch {
-    blow: Blow,
-    again_and_again: bool,
+struct CrashTest {
+    fault: Fault,
+    kill_loop: bool,
     /// The process that was killed last.
     killed: Option<u32>,
     kills: u32,
@@ -126,37 +126,37 @@ struct Watch {
     limit: Duration,
 }
 
-impl Watch {
+impl CrashTest {
     /// `process` is the PID of the daemon to kill.
-    fn new(blow: &Blow, again_and_again: bool, cluster: &Cluster, process: Option<u32>) -> Watch {
-        Watch {
-            blow: blow.clone(),
-            again_and_again,
+    fn new(fault: &Fault, kill_loop: bool, cluster: &Cluster, process: Option<u32>) -> CrashTest {
+        CrashTest {
+            fault: fault.clone(),
+            kill_loop,
             killed: process,
             kills: 1,
             restarted: None,
-            limit: cluster.timeout + NOTICE,
+            limit: cluster.timeout + DETECTION_MARGIN,
         }
     }
 
     /// Evaluates an observation. `after` is the time since the fault.
-    fn see(&mut self, after: Duration, sight: &Sight) -> Step {
-        if let Some(node) = &sight.fenced {
+    fn observe(&mut self, after: Duration, observation: &Observation) -> Step {
+        if let Some(node) = &observation.fenced {
             return Step::End(Ok(format!("Node \"{node}\" was fenced after {}", seconds(after))));
         }
         let is_over = after >= self.limit;
-        let Blow::Kill(daemon) = self.blow else {
-            return if is_over { Step::End(Err(self.disappointment())) } else { Step::Wait };
+        let Fault::Kill(daemon) = self.fault else {
+            return if is_over { Step::End(Err(self.timeout_message())) } else { Step::Wait };
         };
         let name = daemon.process();
-        if let Some(new) = sight.process.filter(|new| Some(*new) != self.killed) {
-            if self.again_and_again && !is_over {
+        if let Some(new) = observation.process.filter(|new| Some(*new) != self.killed) {
+            if self.kill_loop && !is_over {
                 (self.killed, self.restarted) = (Some(new), None);
                 self.kills += 1;
                 return Step::KillAgain;
             }
             let (_, since) = *self.restarted.get_or_insert((new, after));
-            if sight.is_online && !self.again_and_again {
+            if observation.is_online && !self.kill_loop {
                 return Step::End(Ok(format!(
                     "Process {name}({new}) is restarted after {}, and this node was online after {}",
                     seconds(since),
@@ -164,32 +164,32 @@ impl Watch {
                 )));
             }
         }
-        if is_over { Step::End(Err(self.disappointment())) } else { Step::Wait }
+        if is_over { Step::End(Err(self.timeout_message())) } else { Step::Wait }
     }
 
     /// The error message for a cluster that did not recover in time.
-    fn disappointment(&self) -> String {
+    fn timeout_message(&self) -> String {
         let limit = seconds(self.limit);
-        match (&self.blow, self.restarted) {
-            (Blow::Kill(daemon), Some(_)) if self.again_and_again => format!(
+        match (&self.fault, self.restarted) {
+            (Fault::Kill(daemon), Some(_)) if self.kill_loop => format!(
                 "Process {} was killed {} times and came back each time, so this node was not \
                  fenced within {limit}",
                 daemon.process(),
                 self.kills
             ),
-            (Blow::Kill(daemon), None) => format!(
+            (Fault::Kill(daemon), None) => format!(
                 "Process {} did not come back within {limit}, and this node was not fenced: \
                  `crm_mon -1rf` on another node, `systemctl status {}` here",
                 daemon.process(),
                 daemon.unit()
             ),
-            (Blow::Kill(daemon), Some((new, after))) => format!(
+            (Fault::Kill(daemon), Some((new, after))) => format!(
                 "Process {}({new}) is restarted after {}, but this node was neither online nor \
                  fenced within {limit}: `crm_mon -1rf` says more",
                 daemon.process(),
                 seconds(after)
             ),
-            (Blow::Fence(_) | Blow::Split, _) => format!(
+            (Fault::Fence(_) | Fault::Split, _) => format!(
                 "No node was fenced within {limit}, so both parts may have run the same resources: \
                  `stonith_admin --history '*'` says what was tried"
             ),
@@ -206,13 +206,13 @@ fn seconds(time: Duration) -> String {
 mod tests {
     use super::*;
 
-    const CORE: Blow = Blow::Kill(Daemon::Corosync);
+    const KILL_COROSYNC: Fault = Fault::Kill(Daemon::Corosync);
 
     fn cluster() -> Cluster {
         Cluster {
             here: "n1".into(),
             nodes: vec![("n1".into(), true), ("n2".into(), true), ("n3".into(), false)],
-            wants_fencing: true,
+            fencing_enabled: true,
             has_device: true,
             action: "reboot".into(),
             timeout: Duration::from_secs(60),
@@ -220,72 +220,78 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_broken_that_would_say_nothing() {
-        assert_eq!(check(&CORE, &cluster(), Some(1)), Ok(()));
-        assert_eq!(check(&Blow::Split, &cluster(), None), Ok(()));
+    fn preconditions_are_checked() {
+        assert_eq!(check(&KILL_COROSYNC, &cluster(), Some(1)), Ok(()));
+        assert_eq!(check(&Fault::Split, &cluster(), None), Ok(()));
         let offline = Cluster { nodes: vec![("n1".into(), false)], ..cluster() };
         let alone = Cluster { nodes: vec![("n1".into(), true)], ..cluster() };
-        let unfenced = Cluster { wants_fencing: false, ..cluster() };
+        let unfenced = Cluster { fencing_enabled: false, ..cluster() };
         let bare = Cluster { has_device: false, ..cluster() };
-        for (blow, cluster, why) in [
-            (CORE, &offline, "Cluster not running"),
-            (CORE, &unfenced, "Require stonith enabled"),
-            (CORE, &bare, "stonith is enabled, but nothing can fence"),
-            (CORE, &cluster(), "Process corosync is not running!"),
-            (Blow::Fence("n4".into()), &cluster(), "Node \"n4\" not in cluster! It has n1, n2, n3"),
-            (Blow::Fence("n3".into()), &cluster(), "Node \"n3\" is offline"),
-            (Blow::Split, &alone, "At least two nodes online"),
+        for (fault, cluster, why) in [
+            (KILL_COROSYNC, &offline, "Cluster not running"),
+            (KILL_COROSYNC, &unfenced, "Require stonith enabled"),
+            (KILL_COROSYNC, &bare, "stonith is enabled, but nothing can fence"),
+            (KILL_COROSYNC, &cluster(), "Process corosync is not running!"),
+            (
+                Fault::Fence("n4".into()),
+                &cluster(),
+                "Node \"n4\" not in cluster! It has n1, n2, n3",
+            ),
+            (Fault::Fence("n3".into()), &cluster(), "Node \"n3\" is offline"),
+            (Fault::Split, &alone, "At least two nodes online"),
         ] {
-            let error = check(&blow, cluster, None).unwrap_err();
+            let error = check(&fault, cluster, None).unwrap_err();
             assert!(error.starts_with(why), "{error}");
         }
     }
 
-    fn sight(process: u32, is_online: bool) -> Sight {
-        Sight { process: Some(process), is_online, fenced: None }
+    fn observation(process: u32, is_online: bool) -> Observation {
+        Observation { process: Some(process), is_online, fenced: None }
     }
 
-    fn at(watch: &mut Watch, tenths: u64, sight: &Sight) -> Step {
-        watch.see(Duration::from_millis(100 * tenths), sight)
+    fn at(test: &mut CrashTest, tenths: u64, observation: &Observation) -> Step {
+        test.observe(Duration::from_millis(100 * tenths), observation)
     }
 
     #[test]
-    fn a_daemon_is_back_when_its_node_is() {
-        let mut watch = Watch::new(&CORE, false, &cluster(), Some(7));
+    fn kill_test_passes_once_the_node_is_online() {
+        let mut test = CrashTest::new(&KILL_COROSYNC, false, &cluster(), Some(7));
         // The killed process has not exited yet.
-        assert_eq!(at(&mut watch, 1, &sight(7, true)), Step::Wait);
-        assert_eq!(at(&mut watch, 2, &Sight::default()), Step::Wait);
-        assert_eq!(at(&mut watch, 13, &sight(8, false)), Step::Wait);
-        let Step::End(Ok(text)) = at(&mut watch, 42, &sight(8, true)) else { panic!("{watch:?}") };
+        assert_eq!(at(&mut test, 1, &observation(7, true)), Step::Wait);
+        assert_eq!(at(&mut test, 2, &Observation::default()), Step::Wait);
+        assert_eq!(at(&mut test, 13, &observation(8, false)), Step::Wait);
+        let Step::End(Ok(text)) = at(&mut test, 42, &observation(8, true)) else {
+            panic!("{test:?}")
+        };
         assert_eq!(
             text,
             "Process corosync(8) is restarted after 1.3 s, and this node was online after 4.2 s"
         );
-        let mut watch = Watch::new(&CORE, false, &cluster(), Some(7));
-        assert_eq!(at(&mut watch, 899, &Sight::default()), Step::Wait);
-        let Step::End(Err(text)) = at(&mut watch, 900, &Sight::default()) else { panic!() };
+        let mut test = CrashTest::new(&KILL_COROSYNC, false, &cluster(), Some(7));
+        assert_eq!(at(&mut test, 899, &Observation::default()), Step::Wait);
+        let Step::End(Err(text)) = at(&mut test, 900, &Observation::default()) else { panic!() };
         assert!(text.starts_with("Process corosync did not come back within 90.0 s"), "{text}");
     }
 
     #[test]
-    fn a_loop_ends_with_its_time_or_with_a_fencing() {
-        let mut watch = Watch::new(&CORE, true, &cluster(), Some(7));
-        assert_eq!(at(&mut watch, 10, &sight(8, false)), Step::KillAgain);
-        assert_eq!(at(&mut watch, 11, &sight(8, false)), Step::Wait);
-        assert_eq!(at(&mut watch, 20, &sight(9, true)), Step::KillAgain);
-        let mut fenced = watch.clone();
-        let Step::End(Err(text)) = at(&mut watch, 900, &sight(10, true)) else { panic!() };
+    fn kill_loop_ends_on_timeout_or_fencing() {
+        let mut test = CrashTest::new(&KILL_COROSYNC, true, &cluster(), Some(7));
+        assert_eq!(at(&mut test, 10, &observation(8, false)), Step::KillAgain);
+        assert_eq!(at(&mut test, 11, &observation(8, false)), Step::Wait);
+        assert_eq!(at(&mut test, 20, &observation(9, true)), Step::KillAgain);
+        let mut fenced = test.clone();
+        let Step::End(Err(text)) = at(&mut test, 900, &observation(10, true)) else { panic!() };
         assert!(text.starts_with("Process corosync was killed 3 times and came back"), "{text}");
-        let seen = Sight { fenced: Some("n1".into()), ..Sight::default() };
+        let seen = Observation { fenced: Some("n1".into()), ..Observation::default() };
         let Step::End(Ok(text)) = at(&mut fenced, 31, &seen) else { panic!() };
         assert_eq!(text, "Node \"n1\" was fenced after 3.1 s");
     }
 
     #[test]
-    fn a_split_ends_with_a_fencing_alone() {
-        let mut watch = Watch::new(&Blow::Split, false, &cluster(), None);
-        assert_eq!(at(&mut watch, 10, &sight(8, true)), Step::Wait);
-        let Step::End(Err(text)) = at(&mut watch, 900, &sight(8, true)) else { panic!() };
+    fn split_test_fails_without_fencing() {
+        let mut test = CrashTest::new(&Fault::Split, false, &cluster(), None);
+        assert_eq!(at(&mut test, 10, &observation(8, true)), Step::Wait);
+        let Step::End(Err(text)) = at(&mut test, 900, &observation(8, true)) else { panic!() };
         assert!(text.starts_with("No node was fenced within 90.0 s"), "{text}");
     }
 }

@@ -11,16 +11,16 @@ use setup::booth::{self, CONF, KEY, Members, Site};
 use xml::Element;
 
 use super::join;
-use super::options::Wish;
+use super::options::Args;
 use crate::configure;
+use crate::console;
 use crate::live;
 use crate::nodes::{self, Nodes};
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
 use crate::session::Scope;
 use crate::shell::{Options, Shell};
 use crate::text;
-use crate::verdict::Verdict;
 
 /// The agent that runs booth in a cluster.
 const AGENT: &str = "ocf:pacemaker:booth-site";
@@ -34,10 +34,10 @@ const SEND: &str = "if ! [ -e /etc/booth/booth.conf ]; then \
                     if [ -e /etc/booth/authkey ]; then cat /etc/booth/authkey; fi";
 
 /// `geo_init`. The outer `Err` is a usage error.
-pub(super) fn init(location: &CibLocation, wish: &Wish) -> Result<Result<(), String>, String> {
-    no_words(wish)?;
-    let sites = sites(wish)?;
-    let arbitrator = wish.arbitrator.as_deref().map(booth::address).transpose();
+pub(super) fn init(location: &CibLocation, args: &Args) -> Result<Result<(), String>, String> {
+    reject_positional(args)?;
+    let sites = sites(args)?;
+    let arbitrator = args.arbitrator.as_deref().map(booth::address).transpose();
     let arbitrator = arbitrator.map_err(|why| format!("-a: {why}"))?;
     if let Some(site) = sites.iter().find(|site| Some(site.address) == arbitrator) {
         return Err(format!(
@@ -45,86 +45,86 @@ pub(super) fn init(location: &CibLocation, wish: &Wish) -> Result<Result<(), Str
             site.address, site.name
         ));
     }
-    let tickets = booth::tickets(wish.tickets.as_deref().unwrap_or(""));
+    let tickets = booth::tickets(args.tickets.as_deref().unwrap_or(""));
     let tickets = tickets.map_err(|why| format!("-t: {why}"))?;
-    Ok(found(location, wish, &sites, arbitrator, &tickets))
+    Ok(init_site(location, args, &sites, arbitrator, &tickets))
 }
 
-fn found(
+fn init_site(
     location: &CibLocation,
-    wish: &Wish,
+    args: &Args,
     sites: &[Site],
     arbitrator: Option<IpAddr>,
     tickets: &[String],
 ) -> Result<(), String> {
-    let (mut shell, _) = look(location, sites)?;
-    may_overwrite(wish, shell.edited())?;
+    let (mut shell, _) = check_prerequisites(location, sites)?;
+    confirm_overwrite(args, shell.edited())?;
     if let Some(weakness) = booth::weakness(sites, arbitrator) {
-        say::warning(&weakness);
+        console::warning(&weakness);
     }
-    say::info("Create authentication key for booth");
+    console::info("Create authentication key for booth");
     let conf = booth::conf(sites, arbitrator, tickets).into_bytes();
     let files = Files { conf, key: Some(here::new_key()?) };
-    say::info("Configure booth");
+    console::info("Configure booth");
     here::with(&files, || configure(&mut shell, sites))?;
-    spread(location, &files);
+    sync_files(location, &files);
     let own = setup::create::own_address();
-    let all = wish.clusters.as_deref().unwrap_or_default();
-    say::info(&format!(
+    let all = args.clusters.as_deref().unwrap_or_default();
+    console::info(&format!(
         "Done; on the other clusters, `crm cluster geo_join -c {own} -s \"{all}\"` comes next{}",
         match arbitrator {
             Some(ip) => format!(", and on {ip} `crm cluster geo_init_arbitrator -c {own}`"),
             None => String::new(),
         }
     ));
-    starts_with();
+    print_start_hint();
     Ok(())
 }
 
-fn starts_with() {
-    say::info(&format!("`crm resource start {GROUP}` starts booth in this cluster"));
+fn print_start_hint() {
+    console::info(&format!("`crm resource start {GROUP}` starts booth in this cluster"));
 }
 
 /// `geo_join`. The outer `Err` is a usage error.
-pub(super) fn join(location: &CibLocation, wish: &Wish) -> Result<Result<(), String>, String> {
-    no_words(wish)?;
-    let host = host(wish)?;
-    let sites = sites(wish)?;
-    Ok(take_part(location, wish, host, &sites))
+pub(super) fn join(location: &CibLocation, args: &Args) -> Result<Result<(), String>, String> {
+    reject_positional(args)?;
+    let host = host(args)?;
+    let sites = sites(args)?;
+    Ok(join_site(location, args, host, &sites))
 }
 
-fn take_part(
+fn join_site(
     location: &CibLocation,
-    wish: &Wish,
+    args: &Args,
     host: &str,
     sites: &[Site],
 ) -> Result<(), String> {
-    let (mut shell, own) = look(location, sites)?;
-    may_overwrite(wish, shell.edited())?;
+    let (mut shell, own) = check_prerequisites(location, sites)?;
+    confirm_overwrite(args, shell.edited())?;
     let (files, members) = fetch(host)?;
     members.check_site(own).map_err(|why| format!("{host}: {why}"))?;
     here::with(&files, || configure(&mut shell, sites))?;
-    spread(location, &files);
-    say::info("Done");
-    starts_with();
+    sync_files(location, &files);
+    console::info("Done");
+    print_start_hint();
     Ok(())
 }
 
 /// `geo_init_arbitrator`. The outer `Err` is a usage error.
-pub(super) fn arbitrate(wish: &Wish) -> Result<Result<(), String>, String> {
-    no_words(wish)?;
-    let host = host(wish)?;
-    Ok(here::check_installed().and_then(|()| may_overwrite(wish, None)).and_then(|()| {
+pub(super) fn init_arbitrator(args: &Args) -> Result<Result<(), String>, String> {
+    reject_positional(args)?;
+    let host = host(args)?;
+    Ok(here::check_installed().and_then(|()| confirm_overwrite(args, None)).and_then(|()| {
         let (files, members) = fetch(host)?;
         let checked = members.check_arbitrator(&here::addresses());
         checked.map_err(|why| format!("{host}: {why}"))?;
-        say::info("Enabling and starting the booth arbitrator service");
+        console::info("Enabling and starting the booth arbitrator service");
         here::with(&files, here::serve)
     }))
 }
 
-fn no_words(wish: &Wish) -> Result<(), String> {
-    match wish.words.first() {
+fn reject_positional(args: &Args) -> Result<(), String> {
+    match args.words.first() {
         Some(word) => {
             Err(format!("unrecognized arguments: {word} (lists are quoted: -s \"A=IP B=IP\")"))
         }
@@ -132,20 +132,23 @@ fn no_words(wish: &Wish) -> Result<(), String> {
     }
 }
 
-fn sites(wish: &Wish) -> Result<Vec<Site>, String> {
-    let text = wish.clusters.as_deref().ok_or("-s \"NAME=IP NAME=IP\" is missing: all clusters")?;
+fn sites(args: &Args) -> Result<Vec<Site>, String> {
+    let text = args.clusters.as_deref().ok_or("-s \"NAME=IP NAME=IP\" is missing: all clusters")?;
     booth::sites(text).map_err(|why| format!("-s: {why}"))
 }
 
-fn host(wish: &Wish) -> Result<&str, String> {
-    let host = wish.host.as_deref();
+fn host(args: &Args) -> Result<&str, String> {
+    let host = args.host.as_deref();
     let host = host.ok_or("-c IP is missing: a node of a cluster that has done `geo_init`")?;
-    nodes::checked(&[host.to_owned()])?;
+    nodes::validate_names(&[host.to_owned()])?;
     Ok(host)
 }
 
 /// Checks that booth is installed, and that the cluster is running and is one of `sites`.
-fn look<'a>(location: &CibLocation, sites: &'a [Site]) -> Result<(Shell, &'a Site), String> {
+fn check_prerequisites<'a>(
+    location: &CibLocation,
+    sites: &'a [Site],
+) -> Result<(Shell, &'a Site), String> {
     here::check_installed()?;
     let mut shell = Shell::new(location, Options::default(), false);
     if !shell.agents.has(AGENT) {
@@ -177,21 +180,21 @@ fn own_site<'a>(sites: &'a [Site], name: Option<&str>) -> Result<&'a Site, Strin
 }
 
 /// Asks for confirmation before existing files or resources are replaced.
-fn may_overwrite(wish: &Wish, cib: Option<&Element>) -> Result<(), String> {
-    let mut there = here::present();
+fn confirm_overwrite(args: &Args, cib: Option<&Element>) -> Result<(), String> {
+    let mut existing = here::present();
     let resources = cib.and_then(|cib| cib.at(&["configuration", "resources"]));
     if resources.is_some_and(|all| all.find_id(GROUP).is_some()) {
-        there.push(GROUP);
+        existing.push(GROUP);
     }
-    if there.is_empty() || wish.yes {
+    if existing.is_empty() || args.yes {
         return Ok(());
     }
-    let there = there.join(", ");
-    if say::ask(&format!("This will overwrite {there} - continue"), false) {
+    let existing = existing.join(", ");
+    if console::confirm(&format!("This will overwrite {existing} - continue"), false) {
         return Ok(());
     }
     Err(format!(
-        "{there}: there already, and nothing was changed; -y overwrites without a question"
+        "{existing}: there already, and nothing was changed; -y overwrites without a question"
     ))
 }
 
@@ -199,20 +202,20 @@ fn may_overwrite(wish: &Wish, cib: Option<&Element>) -> Result<(), String> {
 fn fetch(host: &str) -> Result<(Files, Members), String> {
     let asks =
         if std::io::stdin().is_terminal() { " - This may prompt for a password" } else { "" };
-    say::info(&format!("Retrieving configuration from {host}{asks}"));
-    let result = programs::gather(join::command(host, SEND), None);
+    console::info(&format!("Retrieving configuration from {host}{asks}"));
+    let result = programs::capture(join::command(host, SEND), None);
     let bytes = match result {
         Ok(output) if output.status.success() => output.stdout,
         result => {
-            let why = nodes::failure(&programs::said("ssh", result));
+            let why = nodes::describe_failure(&programs::decode("ssh", result));
             return Err(format!("no /etc/booth from {host}: {why}"));
         }
     };
-    received(&bytes).map_err(|why| format!("{host}: {why}"))
+    parse_files(&bytes).map_err(|why| format!("{host}: {why}"))
 }
 
 /// Parses the output of [`SEND`].
-fn received(bytes: &[u8]) -> Result<(Files, Members), String> {
+fn parse_files(bytes: &[u8]) -> Result<(Files, Members), String> {
     let mut parts = bytes.splitn(3, |byte| *byte == 0).skip(1);
     let (Some(conf), Some(key)) = (parts.next(), parts.next()) else {
         return Err("its files arrived incomplete".into());
@@ -225,18 +228,18 @@ fn received(bytes: &[u8]) -> Result<(Files, Members), String> {
 
 /// Creates booth's resources in a single commit.
 fn configure(shell: &mut Shell, sites: &[Site]) -> Result<(), String> {
-    say::info("Configure cluster resources for booth");
-    let ip = shell.agents.for_addresses();
+    console::info("Configure cluster resources for booth");
+    let ip = shell.agents.virtual_ip_agent();
     let text = definitions(sites, ip);
     let Some((session, agents)) = shell.session_and_agents() else {
         return Err("the configuration cannot be read".into());
     };
     let definitions = text::definitions(&text, agents)?;
     let taken = session.take(Scope::Update, definitions);
-    live::tell(session);
+    live::print_notes(session);
     taken.map_err(|error| error.to_string())?;
     // Identical resources may already exist.
-    if session.is_changed() && configure::commit(shell, false) != Verdict::Done {
+    if session.is_changed() && configure::commit(shell, false) != Outcome::Done {
         return Err("the resources were refused, and /etc/booth is as it was".into());
     }
     Ok(())
@@ -257,21 +260,21 @@ fn definitions(sites: &[Site], ip: &str) -> String {
 }
 
 /// Copies the files to all other nodes, because booth may run on any of them.
-fn spread(location: &CibLocation, files: &Files) {
+fn sync_files(location: &CibLocation, files: &Files) {
     let cluster = Nodes::new(location);
     let others = match cluster.named_or_others(&[]) {
         Ok(others) if others.is_empty() => return,
         Ok(others) => others,
-        Err(why) => return say::warning(&format!("/etc/booth was not synced: {why}")),
+        Err(why) => return console::warning(&format!("/etc/booth was not synced: {why}")),
     };
-    say::info("Sync booth configuration across cluster");
+    console::info("Sync booth configuration across cluster");
     let put = |node: &str| {
         let key = files.key.as_ref().map(|key| cluster.put_secret(node, &KEY, key));
         key.unwrap_or(Ok(())).and_then(|()| cluster.put(node, &CONF, &files.conf))
     };
     for (node, done) in nodes::on_each(&others, put) {
         if let Err(why) = done {
-            say::warning(&format!(
+            console::warning(&format!(
                 "/etc/booth was not synced to {node}: {why}; `crm cluster copy /etc/booth {node}` \
                  does it later"
             ));
@@ -282,7 +285,7 @@ fn spread(location: &CibLocation, files: &Files) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ra::Installed;
+    use crate::ra::InstalledAgents;
 
     #[test]
     fn a_cluster_has_to_be_one_of_the_sites() {
@@ -298,10 +301,10 @@ mod tests {
     }
 
     #[test]
-    fn files_arrive_whole_or_not_at_all() {
+    fn incomplete_transfers_are_rejected() {
         let conf = "site=\"10.1.0.9\"\nauthfile=\"/etc/booth/authkey\"\n";
         let sent = [b"Welcome!\n\0", conf.as_bytes(), b"\0k\0e\ny"].concat();
-        let (files, _) = received(&sent).unwrap();
+        let (files, _) = parse_files(&sent).unwrap();
         assert_eq!(files, Files { conf: conf.into(), key: Some(b"k\0e\ny".to_vec()) });
         for (sent, why) in [
             (&b""[..], "incomplete"),
@@ -309,15 +312,15 @@ mod tests {
             (b"\0\0", "names no site"),
             (b"\0site=10.1.0.9\nauthfile=/etc/booth/authkey\n\0", "is not there"),
         ] {
-            let error = received(sent).unwrap_err();
+            let error = parse_files(sent).unwrap_err();
             assert!(error.contains(why), "{error}");
         }
     }
 
     #[test]
-    fn what_is_defined_is_understood() {
+    fn booth_definitions_parse() {
         let sites = booth::sites("paris=10.1.0.9 rome=fd00::9").unwrap();
         let text = definitions(&sites, "ocf:heartbeat:IPaddr2");
-        assert_eq!(text::definitions(&text, &Installed::system()).unwrap().len(), 3);
+        assert_eq!(text::definitions(&text, &InstalledAgents::system()).unwrap().len(), 3);
     }
 }

@@ -34,7 +34,7 @@ impl Daemon {
 
 /// The fault that a crash test injects.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Blow {
+pub(super) enum Fault {
     /// Kills a daemon of this node.
     Kill(Daemon),
     /// Fences a node.
@@ -141,7 +141,7 @@ pub(super) const CRASH_TEST: &[Opt] = &[
 
 /// The parsed command line.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct Wish {
+pub(super) struct Args {
     pub(super) yes: bool,
     pub(super) quiet: bool,
     pub(super) force: bool,
@@ -159,8 +159,8 @@ pub(super) struct Wish {
     pub(super) arbitrator: Option<String>,
     pub(super) clusters: Option<String>,
     pub(super) tickets: Option<String>,
-    pub(super) blow: Option<Blow>,
-    pub(super) again_and_again: bool,
+    pub(super) fault: Option<Fault>,
+    pub(super) kill_loop: bool,
     /// Positional arguments: stages or node names.
     pub(super) words: Vec<String>,
 }
@@ -176,15 +176,15 @@ fn selected_transport(items: &[Item]) -> Result<Transport, String> {
 }
 
 /// The fault to inject. Only one is allowed, so that the result has a single cause.
-fn selected_fault(items: &[Item]) -> Result<Option<Blow>, String> {
+fn selected_fault(items: &[Item]) -> Result<Option<Fault>, String> {
     let mut selected = None;
     for item in items {
         let fault = match item.name {
-            "kill-sbd" => Blow::Kill(Daemon::Sbd),
-            "kill-corosync" => Blow::Kill(Daemon::Corosync),
-            "kill-pacemakerd" => Blow::Kill(Daemon::Pacemakerd),
-            "fence-node" => Blow::Fence(item.value.clone().unwrap_or_default()),
-            "split-brain-iptables" => Blow::Split,
+            "kill-sbd" => Fault::Kill(Daemon::Sbd),
+            "kill-corosync" => Fault::Kill(Daemon::Corosync),
+            "kill-pacemakerd" => Fault::Kill(Daemon::Pacemakerd),
+            "fence-node" => Fault::Fence(item.value.clone().unwrap_or_default()),
+            "split-brain-iptables" => Fault::Split,
             _ => continue,
         };
         if selected.is_some_and(|other| other != fault) {
@@ -203,7 +203,7 @@ fn strip_flag_value<'a>(table: &[Opt], word: &'a str) -> &'a str {
 }
 
 /// Parses a command's arguments with one of the tables above.
-pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Wish, String> {
+pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Args, String> {
     let words: Vec<&str> = words.iter().map(|word| strip_flag_value(table, word)).collect();
     let parsed = options::parse(table, &words).map_err(|error| match error {
         UsageError::Unknown(option) => format!("unrecognized arguments: {option}"),
@@ -223,7 +223,7 @@ pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Wish, String> {
         let values = parsed.values(name).flat_map(|text| text.split([';', ' ']));
         values.filter(|word| !word.is_empty()).map(str::to_owned).collect()
     };
-    let wish = Wish {
+    let args = Args {
         yes: parsed.has("yes"),
         quiet: parsed.has("quiet"),
         force: parsed.has("force"),
@@ -241,60 +241,60 @@ pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Wish, String> {
         arbitrator: last("arbitrator"),
         clusters: last("clusters"),
         tickets: last("tickets"),
-        blow: selected_fault(&parsed.items)?,
-        again_and_again: parsed.has("kill-loop"),
+        fault: selected_fault(&parsed.items)?,
+        kill_loop: parsed.has("kill-loop"),
         words: parsed.rest,
     };
-    if wish.sbd_diskless && !wish.sbd_devices.is_empty() {
+    if args.sbd_diskless && !args.sbd_devices.is_empty() {
         return Err("-s and -S exclude each other".into());
     }
-    Ok(wish)
+    Ok(args)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn parsed(table: &[Opt], line: &str) -> Result<Wish, String> {
+    fn parsed(table: &[Opt], line: &str) -> Result<Args, String> {
         parse(table, &line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
     }
 
     #[test]
-    fn lines_of_guides_are_understood() {
-        let wish = parsed(INIT, "-y -n mycl -i eth0 --interface=eth1 -N n2;n3 -A 10.0.0.9");
-        let expected = Wish {
+    fn command_lines_from_guides_parse() {
+        let args = parsed(INIT, "-y -n mycl -i eth0 --interface=eth1 -N n2;n3 -A 10.0.0.9");
+        let expected = Args {
             yes: true,
             name: Some("mycl".into()),
             interfaces: vec!["eth0".into(), "eth1".into()],
             nodes: vec!["n2".into(), "n3".into()],
             admin_ip: Some("10.0.0.9".into()),
-            ..Wish::default()
+            ..Args::default()
         };
-        assert_eq!(wish, Ok(expected));
-        let wish = parsed(JOIN, "-y -c root@n1 -i eth1 cluster").unwrap();
+        assert_eq!(args, Ok(expected));
+        let args = parsed(JOIN, "-y -c root@n1 -i eth1 cluster").unwrap();
         assert_eq!(
-            (wish.host.as_deref(), &wish.words[..]),
+            (args.host.as_deref(), &args.words[..]),
             (Some("root@n1"), &["cluster".into()][..])
         );
         assert_eq!(parsed(REMOVE, "-F n2 n3").unwrap().words, ["n2", "n3"]);
         assert!(parsed(INIT, "--yes=1 -uxF --nodes n2").unwrap().yes);
-        let wish = parsed(INIT, "-qynweb").unwrap();
-        assert_eq!((wish.quiet, wish.yes, wish.name.as_deref()), (true, true, Some("web")));
+        let args = parsed(INIT, "-qynweb").unwrap();
+        assert_eq!((args.quiet, args.yes, args.name.as_deref()), (true, true, Some("web")));
     }
 
     #[test]
-    fn a_test_does_one_thing() {
-        let wish = parsed(CRASH_TEST, "--kill-corosync -lf").unwrap();
-        assert_eq!(wish.blow, Some(Blow::Kill(Daemon::Corosync)));
-        assert!(wish.again_and_again && wish.force);
-        let wish = parsed(CRASH_TEST, "--fence-node=n2").unwrap();
-        assert_eq!(wish.blow, Some(Blow::Fence("n2".into())));
+    fn crash_test_accepts_only_one_fault() {
+        let args = parsed(CRASH_TEST, "--kill-corosync -lf").unwrap();
+        assert_eq!(args.fault, Some(Fault::Kill(Daemon::Corosync)));
+        assert!(args.kill_loop && args.force);
+        let args = parsed(CRASH_TEST, "--fence-node=n2").unwrap();
+        assert_eq!(args.fault, Some(Fault::Fence("n2".into())));
         let error = parsed(CRASH_TEST, "--kill-sbd --split-brain-iptables").unwrap_err();
         assert!(error.starts_with("--split-brain-iptables goes with no other test"), "{error}");
     }
 
     #[test]
-    fn what_is_not_done_is_said_before_anything_is() {
+    fn invalid_and_unsupported_options_are_rejected() {
         for (line, why) in [
             ("--qnetd-hostname q", "--qnetd-hostname is not done by this command"),
             ("-t tcp", "-t: expected knet, udpu or udp, found tcp"),

@@ -6,7 +6,7 @@ use super::attrs::{attr_list, description};
 use super::{Cursor, Definition, SyntaxError, object};
 
 pub(super) fn alert(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("alert").with("id", id);
     element.set("path", cursor.expect("the program's path")?);

@@ -9,7 +9,7 @@ use super::{Cursor, Definition, SyntaxError};
 pub(crate) const CONTAINERS: &[&str] = &["docker", "podman", "rkt"];
 
 pub(super) fn bundle(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("bundle").with("id", id);
     let (mut container, mut network, mut storage) = (None, None, None);

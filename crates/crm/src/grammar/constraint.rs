@@ -7,7 +7,7 @@ use super::set::{self, Member, Resources, resources};
 use super::{Cursor, Definition, SyntaxError, object, rule};
 
 pub(super) fn location(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("rsc_location").with("id", id);
     let resource = cursor.expect("resource")?;
@@ -89,7 +89,7 @@ fn check_role(cursor: &Cursor<'_>, member: &Member) -> Result<(), SyntaxError> {
 }
 
 pub(super) fn colocation(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("rsc_colocation").with("id", id);
     let Some(score) = cursor.peek().and_then(|word| word.strip_suffix(':')) else {
@@ -118,7 +118,7 @@ pub(super) fn colocation(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxEr
 }
 
 pub(super) fn order(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("rsc_order").with("id", id);
     if let Some(kind) = cursor.peek().and_then(|word| word.strip_suffix(':')) {
@@ -160,7 +160,7 @@ fn too_few(cursor: &Cursor<'_>, qualifier: &str) -> SyntaxError {
 }
 
 pub(super) fn ticket(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(3)?;
+    cursor.require_args(3)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("rsc_ticket").with("id", id);
     let Some(ticket) = cursor.peek().and_then(|word| word.strip_suffix(':')) else {

@@ -50,9 +50,9 @@ impl<'a> Cursor<'a> {
 
     /// Consumes the next word if it is `keyword`, ignoring case.
     pub fn eat(&mut self, keyword: &str) -> bool {
-        let is_it = self.peek().is_some_and(|word| word.eq_ignore_ascii_case(keyword));
-        self.at += usize::from(is_it);
-        is_it
+        let is_match = self.peek().is_some_and(|word| word.eq_ignore_ascii_case(keyword));
+        self.at += usize::from(is_match);
+        is_match
     }
 
     /// Consumes the next word if it starts with one of `prefixes`, ignoring case. Returns the rest
@@ -82,7 +82,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Skips the keyword. Fails unless at least `n` words follow it.
-    pub fn need(&mut self, n: usize) -> Result<(), SyntaxError> {
+    pub fn require_args(&mut self, n: usize) -> Result<(), SyntaxError> {
         if self.words.len() <= n {
             return Err(self.fail_at(0, format!("Expected at least {n} arguments")));
         }

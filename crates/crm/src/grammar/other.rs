@@ -6,7 +6,7 @@ use super::attrs::{attr_list, description, nvpair, starts_implicit_list};
 use super::{Cursor, DefaultsKind, Definition, FencingLevel, SyntaxError, object, rule};
 
 pub(super) fn node(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(1)?;
+    cursor.require_args(1)?;
     let mut element = Element::new("node");
     if let Some(id) = cursor.eat_prefix(&["$id="]) {
         element.set("id", id.trim_end_matches(':'));
@@ -48,7 +48,7 @@ pub(super) fn defaults(
     cursor: &mut Cursor<'_>,
     kind: DefaultsKind,
 ) -> Result<Definition, SyntaxError> {
-    cursor.need(1)?;
+    cursor.require_args(1)?;
     let mut set = Element::new(kind.set_name());
     if let Some(id) = cursor.eat_prefix(&["$id="]) {
         set.set("id", id.trim_end_matches(':'));
@@ -88,7 +88,7 @@ pub(super) fn defaults(
 }
 
 pub(super) fn tag(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?.trim_end_matches(':');
     let mut element = Element::new("tag").with("id", id);
     while let Some(word) = cursor.take() {
@@ -98,7 +98,7 @@ pub(super) fn tag(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
 }
 
 pub(super) fn fencing(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(1)?;
+    cursor.require_args(1)?;
     let mut levels: Vec<FencingLevel> = Vec::new();
     let mut target: Vec<(String, String)> = Vec::new();
     let mut index = 0;
@@ -127,7 +127,7 @@ pub(super) fn fencing(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError
 }
 
 pub(super) fn acl_subject(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new(cursor.keyword().to_ascii_lowercase()).with("id", id);
     while let Some(role) = cursor.take() {
@@ -137,7 +137,7 @@ pub(super) fn acl_subject(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxE
 }
 
 pub(super) fn acl_role(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("acl_role").with("id", id);
     description(cursor, &mut element);
@@ -235,7 +235,7 @@ fn acl_spec(word: &str, permission: &mut Element) -> Result<(), String> {
 /// Parses `xml <element …>`. The words are rejoined; quotes removed by splitting were not part of
 /// the XML.
 pub(super) fn raw_xml(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(1)?;
+    cursor.require_args(1)?;
     let mut text = String::new();
     while let Some(word) = cursor.take() {
         if !text.is_empty() {

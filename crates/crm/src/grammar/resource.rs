@@ -24,7 +24,7 @@ pub(super) fn primitive(
     cursor: &mut Cursor<'_>,
     world: &dyn World,
 ) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let is_template = cursor.keyword().eq_ignore_ascii_case("rsc_template");
     let id = cursor.expect_id()?;
     let mut element =
@@ -144,7 +144,7 @@ fn op(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
 }
 
 pub(super) fn group(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("group").with("id", id);
     let mut members: Vec<String> = Vec::new();
@@ -162,7 +162,7 @@ pub(super) fn group(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> 
 }
 
 pub(super) fn clone(cursor: &mut Cursor<'_>, tag: &str) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new(tag).with("id", id);
     let member = cursor.expect_id()?.to_owned();
@@ -204,7 +204,7 @@ fn container_lists(cursor: &mut Cursor<'_>, element: &mut Element) -> Result<(),
 }
 
 pub(super) fn monitor(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let target = cursor.expect_id()?;
     let (resource, role) = match target.split_once(':') {
         Some((resource, role)) => (resource, Some(role)),

@@ -132,7 +132,7 @@ fn lines_become_the_elements_crmsh_makes() {
 }
 
 #[test]
-fn what_is_shown_reads_back_as_the_same() {
+fn show_output_round_trips() {
     let mut lines = BASE.to_vec();
     lines.extend([
         "node 2: n2 attributes standby=on",
@@ -181,7 +181,7 @@ fn what_is_shown_reads_back_as_the_same() {
 }
 
 #[test]
-fn mistakes_are_named() {
+fn syntax_errors_are_reported() {
     for (line, message) in [
         (
             "primitive p9",

@@ -6,7 +6,7 @@ use base::log::Priority;
 use regex_lite::Regex;
 
 #[derive(Debug)]
-pub(super) enum Wanted {
+pub(super) enum Filter {
     /// All lines of these nodes, or of all nodes if the list is empty.
     All(Vec<String>),
     /// Errors.
@@ -18,7 +18,7 @@ pub(super) enum Wanted {
 }
 
 /// Substrings that identify messages about a node's state.
-const OF_NODES: &[&str] = &[
+const NODE_PHRASES: &[&str] = &[
     "state is now",
     "encing",
     "targeting",
@@ -36,47 +36,47 @@ pub(super) fn pattern(text: &str) -> Result<Regex, String> {
     Regex::new(text).map_err(|error| format!("`{text}` is no regular expression: {error}"))
 }
 
-impl Wanted {
+impl Filter {
     /// A filter for these resources. The names may be regular expressions.
-    pub(super) fn resources(names: &[&str]) -> Result<Wanted, String> {
+    pub(super) fn resources(names: &[&str]) -> Result<Filter, String> {
         // A name may be followed by a clone instance number or by the rest of an operation key.
         let tail =
             r"(:\d+)?([^\w.:-]|_(start|stop|promote|demote|monitor|notify|migrate_\w+)_\d|$)";
-        pattern(&format!(r"(^|[^\w.-])({}){tail}", names.join("|"))).map(Wanted::Resources)
+        pattern(&format!(r"(^|[^\w.-])({}){tail}", names.join("|"))).map(Filter::Resources)
     }
 
     /// A filter for these nodes. The names may be regular expressions.
-    pub(super) fn nodes(names: &[&str]) -> Result<Wanted, String> {
-        pattern(&format!(r"(^|[^\w.-])({})([^\w.-]|$)", names.join("|"))).map(Wanted::Nodes)
+    pub(super) fn nodes(names: &[&str]) -> Result<Filter, String> {
+        pattern(&format!(r"(^|[^\w.-])({})([^\w.-]|$)", names.join("|"))).map(Filter::Nodes)
     }
 
     /// Whether a line passes the filter. `detail` admits less important lines.
     pub(super) fn has(&self, line: &Line, detail: bool) -> bool {
         let (priority, message) = lines::split(&line.text);
-        let is_loud = |most: Priority| priority.is_some_and(|priority| priority <= most);
+        let is_at_least = |most: Priority| priority.is_some_and(|priority| priority <= most);
         match self {
-            Wanted::All(nodes) => nodes.is_empty() || nodes.contains(&line.node),
-            Wanted::Events => is_loud(if detail { Priority::Warning } else { Priority::Error }),
-            Wanted::Resources(names) => {
+            Filter::All(nodes) => nodes.is_empty() || nodes.contains(&line.node),
+            Filter::Events => is_at_least(if detail { Priority::Warning } else { Priority::Error }),
+            Filter::Resources(names) => {
                 names.is_match(message)
                     && match lines::event(message) {
                         // Successful monitors are routine.
                         Some(Event::Operation { task: "monitor", expected: true, .. }) => detail,
                         Some(_) => message.starts_with("Result of ") || detail,
                         None => {
-                            is_loud(if detail { Priority::Info } else { Priority::Warning })
+                            is_at_least(if detail { Priority::Info } else { Priority::Warning })
                                 || message.starts_with("Actions: ")
                         }
                     }
             }
-            Wanted::Nodes(names) => {
+            Filter::Nodes(names) => {
                 let is_own = names.is_match(&line.node)
                     && ["Starting Pacemaker ", "Shutting down Pacemaker", "A processor failed"]
                         .iter()
                         .any(|words| message.contains(words));
                 let is_about = names.is_match(message)
-                    && OF_NODES.iter().any(|words| message.contains(words))
-                    && is_loud(if detail { Priority::Info } else { Priority::Notice });
+                    && NODE_PHRASES.iter().any(|words| message.contains(words))
+                    && is_at_least(if detail { Priority::Info } else { Priority::Notice });
                 is_own || is_about
             }
         }
@@ -105,9 +105,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_found_by_what_they_are_about() {
+    fn lines_are_filtered_by_resource_and_node() {
         let line = |text: &str| Line { at: 0, node: "n2".into(), text: format!("x {text}") };
-        let web = Wanted::resources(&["web"]).unwrap();
+        let web = Filter::resources(&["web"]).unwrap();
         for (text, plain, detailed) in [
             ("notice: Result of start operation for web on n1: ok | x", true, true),
             ("info: Result of monitor operation for web on n1: ok | x", false, true),
@@ -124,7 +124,7 @@ mod tests {
             let line = line(text);
             assert_eq!((web.has(&line, false), web.has(&line, true)), (plain, detailed), "{text}");
         }
-        let node = Wanted::nodes(&["n1"]).unwrap();
+        let node = Filter::nodes(&["n1"]).unwrap();
         for (text, expected) in [
             ("notice: Node n1 state is now lost | nodeid=1", true),
             ("notice: Operation 'reboot' targeting n1 by n2 for x: OK", true),

@@ -9,12 +9,12 @@ use admin::history::records::{Clock, Node, Span};
 use admin::source::CibLocation;
 use xml::Element;
 
+use crate::console;
 use crate::live;
 use crate::nodes;
-use crate::say;
 
 /// How long fetched data stays valid.
-const FRESH: Duration = Duration::from_secs(60);
+const CACHE_TTL: Duration = Duration::from_secs(60);
 /// A file next to the nodes' directories, with one warning per line.
 const NOTES: &str = "notes.txt";
 
@@ -27,7 +27,7 @@ pub(super) fn cache() -> Result<PathBuf, String> {
 }
 
 /// Creates a directory with mode 0700, because logs contain sensitive information.
-pub(super) fn make_private(folder: &Path) -> Result<(), String> {
+pub(super) fn create_private_dir(folder: &Path) -> Result<(), String> {
     std::fs::DirBuilder::new()
         .recursive(true)
         .mode(0o700)
@@ -36,7 +36,7 @@ pub(super) fn make_private(folder: &Path) -> Result<(), String> {
 }
 
 /// Clears the cache of fetched data.
-pub(super) fn forget() {
+pub(super) fn clear_cache() {
     if let Ok(cache) = cache() {
         // The directory may not exist.
         let _ = std::fs::remove_dir_all(cache.join("live"));
@@ -45,11 +45,11 @@ pub(super) fn forget() {
 
 /// The history of the other nodes.
 #[derive(Debug, Default)]
-pub(super) struct Others {
+pub(super) struct PeerHistory {
     /// Nodes that responded.
     pub(super) nodes: Vec<Node>,
     /// Nodes that did not respond.
-    pub(super) silent: Vec<String>,
+    pub(super) unresponsive: Vec<String>,
 }
 
 /// The other members' history for `span`. Warns about unresponsive nodes, even on a cache hit.
@@ -59,31 +59,31 @@ pub(super) fn nodes(
     wanted: &[String],
     span: Span,
     clock: &Clock,
-) -> Others {
+) -> PeerHistory {
     let others: Vec<String> = members(location)
         .into_iter()
         .filter(|name| name != here && (wanted.is_empty() || wanted.contains(name)))
         .collect();
     if others.is_empty() {
-        return Others::default();
+        return PeerHistory::default();
     }
-    let folder = match fetched(&others, span, clock) {
+    let folder = match fetch_cached(&others, span, clock) {
         Ok(folder) => folder,
         Err(why) => {
-            say::warning(&format!("only this node is looked at: {why}"));
-            return Others { nodes: Vec::new(), silent: others };
+            console::warning(&format!("only this node is looked at: {why}"));
+            return PeerHistory { nodes: Vec::new(), unresponsive: others };
         }
     };
     let notes = std::fs::read_to_string(folder.join(NOTES)).unwrap_or_default();
-    notes.lines().for_each(say::warning);
-    let (mut nodes, mut silent) = (Vec::new(), Vec::new());
+    notes.lines().for_each(console::warning);
+    let (mut nodes, mut unresponsive) = (Vec::new(), Vec::new());
     for name in others {
         match Node::of_report(&folder.join(&name)) {
             Some(node) => nodes.push(node),
-            None => silent.push(name),
+            None => unresponsive.push(name),
         }
     }
-    Others { nodes, silent }
+    PeerHistory { nodes, unresponsive }
 }
 
 /// The online cluster nodes. Empty when working on a CIB file or a shadow CIB.
@@ -92,29 +92,29 @@ fn members(location: &CibLocation) -> Vec<String> {
         return Vec::new();
     };
     let states = cib.child("status").into_iter().flat_map(|all| all.children_named("node_state"));
-    let is_there = |state: &&Element| {
+    let is_present = |state: &&Element| {
         state.get("crmd").is_some_and(|word| !matches!(word, "offline" | "0"))
             && state.get("remote_node").is_none()
     };
     // The names are used as directory names.
     let is_plain = |name: &&str| !name.starts_with('.') && !name.contains('/');
-    let names = states.filter(is_there).filter_map(|state| state.get("uname"));
+    let names = states.filter(is_present).filter_map(|state| state.get("uname"));
     names.filter(is_plain).map(str::to_owned).collect()
 }
 
 /// Fetches these nodes' history unless it is cached, and returns its directory.
-fn fetched(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf, String> {
+fn fetch_cached(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf, String> {
     // Round to the hour, or a span that ends now would never hit the cache.
     let place = format!("{}-{}", others.join("-"), span.from / 3600);
     let folder = cache()?.join("live").join(place.replace('/', "_"));
     let is_fresh = std::fs::metadata(folder.join(NOTES))
         .and_then(|meta| meta.modified())
-        .is_ok_and(|made| made.elapsed().is_ok_and(|age| age < FRESH));
+        .is_ok_and(|made| made.elapsed().is_ok_and(|age| age < CACHE_TTL));
     if is_fresh {
         return Ok(folder);
     }
-    forget();
-    make_private(&folder)?;
+    clear_cache();
+    create_private_dir(&folder)?;
     let parts = nodes::on_each(others, |node| {
         let own = folder.join(node);
         let fetched = peers::fetch(node, &own, span, clock);

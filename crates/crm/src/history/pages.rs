@@ -9,28 +9,28 @@ use similar::{ChangeTag, DiffTag, TextDiff};
 use status::{Sections, Show, View, clock, text};
 use xml::Element;
 
-use super::Record;
+use super::HistoryData;
 use crate::cib_level;
 use crate::commands::HistoryPage as Cmd;
+use crate::console;
 use crate::graph;
 use crate::live;
 use crate::programs;
-use crate::ra::Installed;
-use crate::say;
+use crate::ra::InstalledAgents;
 use crate::secrets;
 use crate::session::Session;
 use crate::show as language;
 use crate::simulate::{self, Depth};
 
 /// Selects the log lines to print with a transition.
-type Shown<'a> = &'a dyn Fn(&Line) -> bool;
+type LineFilter<'a> = &'a dyn Fn(&Line) -> bool;
 
 pub(super) fn show(
-    record: &Record,
+    record: &HistoryData,
     cmd: Cmd,
     words: &[&str],
     source: &str,
-    shown: Shown<'_>,
+    shown: LineFilter<'_>,
 ) -> Result<Option<bool>, String> {
     let page = match (cmd, words) {
         (Cmd::Info, []) => info(record, source),
@@ -47,13 +47,13 @@ pub(super) fn show(
                     "crm_resource",
                     admin::wait_idle::DEFAULT_TIMEOUT,
                 )
-                .map_err(|trouble| trouble.report())?;
+                .map_err(|error| error.report())?;
             }
-            return transition(record, &[], shown).map(Some);
+            return show_transition(record, &[], shown).map(Some);
         }
         (Cmd::Transition, ["log", word]) => {
-            let of = record.transition(word)?;
-            lines(record, of, &|_| true)
+            let transition = record.transition(word)?;
+            lines(record, transition, &|_| true)
         }
         (Cmd::Transition, ["tags", word]) => {
             let tags = &record.transition(word)?.tags;
@@ -65,22 +65,22 @@ pub(super) fn show(
             return Ok(Some(programs::run_tool(&record.location, &words) == 0));
         }
         (Cmd::Transition, ["save", word, more @ ..]) if more.len() < 2 => {
-            let of = record.transition(word)?;
-            let name = more.first().copied().unwrap_or(&of.name);
-            cib_level::keep(&record.location, name, &record.input(of)?)?;
-            format!("transition {} saved to shadow {name}\n", of.title())
+            let transition = record.transition(word)?;
+            let name = more.first().copied().unwrap_or(&transition.name);
+            cib_level::save_shadow(&record.location, name, &record.input(transition)?)?;
+            format!("transition {} saved to shadow {name}\n", transition.title())
         }
-        (Cmd::Transition, words) => return transition(record, words, shown).map(Some),
+        (Cmd::Transition, words) => return show_transition(record, words, shown).map(Some),
         (Cmd::Show, [word]) => configuration(&document(record, word)?)?,
         (Cmd::Show, [word, "status"]) => state(document(record, word)?),
         (Cmd::Diff, [old, new, how @ ..])
             if how.iter().all(|how| ["status", "html"].contains(how)) =>
         {
-            let texts = both(record, old, new, how.contains(&"status"))?;
+            let texts = render_pair(record, old, new, how.contains(&"status"))?;
             difference(&texts, (old, new), how.contains(&"html"))
         }
         (Cmd::Wdiff, [old, new, how @ ..]) if how.iter().all(|how| *how == "status") => {
-            words_changed(&both(record, old, new, !how.is_empty())?)
+            word_diff(&render_pair(record, old, new, !how.is_empty())?)
         }
         (Cmd::Graph, [word, how @ ..]) if how.len() <= 3 => {
             return graph::show(&Session::new(document(record, word)?), how).map(Some);
@@ -96,7 +96,7 @@ pub(super) fn show(
             _,
         ) => return Ok(None),
     };
-    say::page(&page);
+    console::out_escaped(&page);
     Ok(Some(true))
 }
 
@@ -115,17 +115,19 @@ fn end(transition: &Transition) -> String {
     transition.ended.map_or_else(|| "--:--:--".to_owned(), |at| time(at, CLOCK))
 }
 
-fn row(of: &Transition) -> String {
-    let tags: Vec<&str> = of.tags.iter().map(String::as_str).collect();
-    let when = format!("{} - {}:", time(of.begun, DAY), end(of));
-    format!("{when:<45} {:<15} {:<15} {}", of.name, of.node, tags.join(" ")).trim_end().to_owned()
+fn row(transition: &Transition) -> String {
+    let tags: Vec<&str> = transition.tags.iter().map(String::as_str).collect();
+    let when = format!("{} - {}:", time(transition.begun, DAY), end(transition));
+    format!("{when:<45} {:<15} {:<15} {}", transition.name, transition.node, tags.join(" "))
+        .trim_end()
+        .to_owned()
         + "\n"
 }
 
-fn info(record: &Record, source: &str) -> String {
+fn info(record: &HistoryData, source: &str) -> String {
     let mut text = format!("Source: {source}\n");
     let period = |at: i64| time(at.saturating_mul(1000), DAY);
-    let first = record.transitions.first().map(|of| of.begun / 1000);
+    let first = record.transitions.first().map(|transition| transition.begun / 1000);
     let from = if record.span.from == 0 { first.unwrap_or(0) } else { record.span.from };
     let to = record.span.to.min(record.clock.now);
     text.push_str(&format!("Period: {} - {}\n", period(from), period(to)));
@@ -137,24 +139,25 @@ fn info(record: &Record, source: &str) -> String {
     let document = record.document().unwrap_or_default();
     let resources = document.at(&["configuration", "resources"]);
     let all: Vec<&Element> = resources.into_iter().flat_map(Element::descendants).collect();
-    let of = |kinds: &[&str]| -> Vec<String> {
+    let ids_of = |kinds: &[&str]| -> Vec<String> {
         let found = all.iter().filter(|element| kinds.contains(&element.name()));
         found.filter_map(|element| element.id().map(str::to_owned)).collect()
     };
-    list("Groups", of(&["group"]));
-    list("Clones", of(&["clone", "master", "bundle"]));
-    list("Resources", of(&["primitive"]));
+    list("Groups", ids_of(&["group"]));
+    list("Clones", ids_of(&["clone", "master", "bundle"]));
+    list("Resources", ids_of(&["primitive"]));
     // An asterisk marks transitions that had actions.
-    let number = |of: &Transition| {
-        let number = number_of(&of.name).map_or_else(|| of.name.clone(), |n| n.to_string());
-        if of.tags.is_empty() { number } else { number + "*" }
+    let number = |transition: &Transition| {
+        let number =
+            number_of(&transition.name).map_or_else(|| transition.name.clone(), |n| n.to_string());
+        if transition.tags.is_empty() { number } else { number + "*" }
     };
     list("Transitions", record.transitions.iter().map(number).collect());
     text
 }
 
 /// `[N|FROM:TO…] [v]`
-fn inputs(record: &Record, words: &[&str]) -> Result<String, String> {
+fn inputs(record: &HistoryData, words: &[&str]) -> Result<String, String> {
     let is_long = words.last() == Some(&"v");
     let mut ranges = Vec::new();
     for word in words.iter().filter(|word| **word != "v") {
@@ -170,8 +173,10 @@ fn inputs(record: &Record, words: &[&str]) -> Result<String, String> {
             "Date       Start    End       Filename             Client  User    Origin  Tags\n",
         );
     }
-    for of in &record.transitions {
-        let (Some(path), Some(number)) = (&of.file, number_of(&of.name)) else { continue };
+    for transition in &record.transitions {
+        let (Some(path), Some(number)) = (&transition.file, number_of(&transition.name)) else {
+            continue;
+        };
         if !ranges.is_empty() && !ranges.iter().any(|range| range.contains(&number)) {
             continue;
         }
@@ -179,15 +184,15 @@ fn inputs(record: &Record, words: &[&str]) -> Result<String, String> {
             text.push_str(&format!("{}\n", path.display()));
             continue;
         }
-        let document = record.input(of).unwrap_or_default();
+        let document = record.input(transition).unwrap_or_default();
         let by = |name: &str| document.get(name).unwrap_or("-").to_owned();
-        let tags: Vec<&str> = of.tags.iter().map(String::as_str).collect();
+        let tags: Vec<&str> = transition.tags.iter().map(String::as_str).collect();
         let line = format!(
             "{} {} {}  {:<20} {:<7} {:<7} {:<7} {}",
-            time(of.begun, "%Y-%m-%d"),
-            time(of.begun, CLOCK),
-            end(of),
-            of.name,
+            time(transition.begun, "%Y-%m-%d"),
+            time(transition.begun, CLOCK),
+            end(transition),
+            transition.name,
             by("update-client"),
             by("update-user"),
             by("update-origin"),
@@ -200,7 +205,11 @@ fn inputs(record: &Record, words: &[&str]) -> Result<String, String> {
 }
 
 /// `[PE] [nograph] [v…] [scores] [actions] [utilization]`
-fn transition(record: &Record, words: &[&str], shown: Shown<'_>) -> Result<bool, String> {
+fn show_transition(
+    record: &HistoryData,
+    words: &[&str],
+    shown: LineFilter<'_>,
+) -> Result<bool, String> {
     let is_option = |word: &&str| {
         matches!(*word, "nograph" | "scores" | "actions" | "utilization")
             || word.bytes().all(|byte| byte == b'v')
@@ -209,24 +218,28 @@ fn transition(record: &Record, words: &[&str], shown: Shown<'_>) -> Result<bool,
         [word, options @ ..] if !is_option(word) => (*word, options),
         options => ("0", options),
     };
-    let of = record.transition(word)?;
+    let transition = record.transition(word)?;
     let options: Vec<String> = options.iter().map(|word| (*word).to_owned()).collect();
-    let well = match &of.file {
+    let ok = match &transition.file {
         Some(file) => {
             simulate::input(&record.location, &file.to_string_lossy(), Depth::Plan, &options)?
         }
         None => {
-            say::warning(&format!("the input of {} is not kept any more", of.title()));
+            console::warning(&format!("the input of {} is not kept any more", transition.title()));
             true
         }
     };
-    let mut text =
-        format!("\nTransition {} ({} - {}):\n", of.title(), time(of.begun, CLOCK), end(of));
-    if let Some((counts, how)) = &of.outcome {
+    let mut text = format!(
+        "\nTransition {} ({} - {}):\n",
+        transition.title(),
+        time(transition.begun, CLOCK),
+        end(transition)
+    );
+    if let Some((counts, how)) = &transition.outcome {
         text.push_str(&format!("{}, {how}\n", totals(counts)));
     }
-    say::page(&(text + &lines(record, of, shown)));
-    Ok(well)
+    console::out_escaped(&(text + &lines(record, transition, shown)));
+    Ok(ok)
 }
 
 /// `total 4 actions: 1 Complete, 3 Skipped`
@@ -244,16 +257,17 @@ fn totals(counts: &Counts) -> String {
 }
 
 /// The log lines of all nodes from the start to the end of a transition.
-fn lines(record: &Record, of: &Transition, shown: Shown<'_>) -> String {
-    let until = of.ended.unwrap_or(of.begun);
-    let span = Span { from: of.begun / 1000, to: until / 1000 + 1 };
+fn lines(record: &HistoryData, transition: &Transition, shown: LineFilter<'_>) -> String {
+    let until = transition.ended.unwrap_or(transition.begun);
+    let span = Span { from: transition.begun / 1000, to: until / 1000 + 1 };
     let lines = record.lines(span);
-    let own = lines.iter().filter(|line| (of.begun..=until).contains(&line.at) && shown(line));
+    let own =
+        lines.iter().filter(|line| (transition.begun..=until).contains(&line.at) && shown(line));
     own.map(|line| format!("{}\n", line.text)).collect()
 }
 
 /// The scheduler input that `word` names, or the current CIB for `live`.
-fn document(record: &Record, word: &str) -> Result<Element, String> {
+fn document(record: &HistoryData, word: &str) -> Result<Element, String> {
     if word == "live" {
         return live::read(&record.location);
     }
@@ -264,7 +278,7 @@ fn document(record: &Record, word: &str) -> Result<Element, String> {
 fn configuration(document: &Element) -> Result<String, String> {
     let session = Session::new(document.clone());
     let session = secrets::masked(&session, &secrets::patterns(&[]));
-    language::render(&session, &[], &Installed::system()).map_err(|error| error.to_string())
+    language::render(&session, &[], &InstalledAgents::system()).map_err(|error| error.to_string())
 }
 
 /// Formats the status of nodes and resources.
@@ -277,7 +291,12 @@ fn state(document: Element) -> String {
     text::render(&view.blocks(&show))
 }
 
-fn both(record: &Record, old: &str, new: &str, status: bool) -> Result<(String, String), String> {
+fn render_pair(
+    record: &HistoryData,
+    old: &str,
+    new: &str,
+    status: bool,
+) -> Result<(String, String), String> {
     let text = |word: &str| {
         let document = document(record, word)?;
         if status { Ok(state(document)) } else { configuration(&document) }
@@ -303,7 +322,7 @@ fn difference(texts: &(String, String), names: (&str, &str), html: bool) -> Stri
 }
 
 /// A word diff that marks changes as `[-old-]` and `{+new+}`.
-fn words_changed(texts: &(String, String)) -> String {
+fn word_diff(texts: &(String, String)) -> String {
     let diff = TextDiff::from_lines(&texts.0, &texts.1);
     let mut text = String::new();
     let lines = |all: &str, range: std::ops::Range<usize>| -> String {
@@ -328,17 +347,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn differences_are_told_by_line_and_by_word() {
+    fn line_and_word_diffs() {
         let texts = ("a 1\nb 2\nc 3\n".to_owned(), "a 1\nb 5\nc 3\n".to_owned());
         let lines = difference(&texts, ("x", "y"), false);
         assert_eq!(lines, "--- x\n+++ y\n@@ -2 +2 @@\n-b 2\n+b 5\n");
-        assert_eq!(words_changed(&texts), "b [-2-]{+5+}\n");
+        assert_eq!(word_diff(&texts), "b [-2-]{+5+}\n");
         assert!(difference(&texts, ("x", "y"), true).contains("<del>b 2</del>"));
         let same = (texts.0.clone(), texts.0);
-        assert_eq!(
-            (difference(&same, ("x", "y"), false), words_changed(&same)),
-            Default::default()
-        );
+        assert_eq!((difference(&same, ("x", "y"), false), word_diff(&same)), Default::default());
     }
 
     #[test]

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use admin::history::archive;
 
 use super::{History, Source, others};
+use crate::console;
 use crate::programs;
 use crate::ra;
-use crate::say;
 
 fn folder() -> Result<PathBuf, String> {
     Ok(others::cache()?.join("sessions"))
@@ -22,17 +22,17 @@ fn file(name: &str) -> Result<PathBuf, String> {
 
 impl History {
     /// Runs `history session`.
-    pub(super) fn keep_session(&mut self, words: &[&str]) -> Result<Option<bool>, String> {
+    pub(super) fn run_session(&mut self, words: &[&str]) -> Result<Option<bool>, String> {
         let current = self.session.clone();
         match (words, current) {
-            ([], Some(name)) => say::out(&format!("current session: {name}\n")),
-            ([], None) => say::out("current session: none\n"),
+            ([], Some(name)) => console::out(&format!("current session: {name}\n")),
+            ([], None) => console::out("current session: none\n"),
             (["list"], _) => {
                 let names = std::fs::read_dir(folder()?).into_iter().flatten().flatten();
                 let mut names: Vec<String> =
                     names.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
                 names.sort();
-                say::out(&ra::columns(&names, crate::terminal_width()));
+                console::out(&ra::columns(&names, crate::terminal_width()));
             }
             (["save", name], _) => self.save_session(name)?,
             (["update"], Some(name)) => self.save_session(&name)?,
@@ -68,7 +68,7 @@ impl History {
         if self.detail {
             add("detail", "1".into());
         }
-        others::make_private(&folder()?)?;
+        others::create_private_dir(&folder()?)?;
         std::fs::write(&file, text).map_err(|error| format!("{}: {error}", file.display()))?;
         self.session = Some(name.to_owned());
         Ok(())
@@ -80,7 +80,7 @@ impl History {
         for line in text.lines() {
             let (key, value) = line.split_once(' ').unwrap_or((line, ""));
             match key {
-                "source" => loaded.look_at(value)?,
+                "source" => loaded.set_source(value)?,
                 "from" => loaded.from = value.parse().ok(),
                 "to" => loaded.to = value.parse().ok(),
                 "node" => loaded.nodes.push(value.to_owned()),
@@ -103,7 +103,7 @@ impl History {
             }
             Source::Live => {
                 let time = |at: i64| format!("@{at}");
-                let from = time(self.from.unwrap_or(status::clock::now() - super::USUAL));
+                let from = time(self.from.unwrap_or(status::clock::now() - super::DEFAULT_PERIOD));
                 let mut words = vec!["crm_report", "-f", &from, "--dest", name];
                 let to = self.to.map(time);
                 to.iter().for_each(|to| words.extend(["-t", to]));
@@ -112,7 +112,7 @@ impl History {
                 }
             }
         }
-        say::info(&format!("history.session: everything is in {target}"));
+        console::info(&format!("history.session: everything is in {target}"));
         Ok(())
     }
 }

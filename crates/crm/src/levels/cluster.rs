@@ -1,6 +1,6 @@
 //! The command table of the `cluster` level.
 
-use super::Completes::{Node, Nothing, Words};
+use super::Completion::{Node, Nothing, Words};
 use super::{Command, Level, command};
 use crate::commands::{Action, ClusterCmd, ServicesCmd};
 
@@ -128,6 +128,6 @@ pub(crate) const CLUSTER: Level = Level {
 };
 
 /// The alternative to suggest for an unsupported crmsh command.
-pub(super) fn instead(word: &str) -> Option<&'static str> {
+pub(super) fn alternative(word: &str) -> Option<&'static str> {
     (word == "add").then_some("to add a machine, run `crm cluster join -c HOST` on it")
 }

@@ -1,6 +1,6 @@
 //! The command table of the `corosync` level.
 
-use super::Completes::{Node, Nothing, Words};
+use super::Completion::{Node, Nothing, Words};
 use super::{Command, Level, command};
 use crate::commands::{Action, CorosyncCmd};
 

@@ -1,6 +1,6 @@
 //! The command table of the `history` level.
 
-use super::Completes::{Node, Nothing, Resource, Words};
+use super::Completion::{Node, Nothing, Resource, Words};
 use super::{Command, Level, command};
 use crate::commands::{Action, HistoryCmd, HistoryPage};
 

@@ -1,6 +1,6 @@
 //! The command tables of the `assist`, `options`, `script`, `site` and `template` levels.
 
-use super::Completes::{Nothing, Resource, Words};
+use super::Completion::{Nothing, Resource, Words};
 use super::{Level, command};
 use crate::commands::{Action, AssistCmd, OptionsCmd, ScriptCmd, SiteCmd, TemplateCmd};
 

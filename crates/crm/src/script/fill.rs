@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::model::{Action, Deed, Parameter, Script, Step};
+use super::model::{Action, ActionKind, Parameter, Script, Step};
 use super::when;
 
 /// Maximum nesting of defaults that refer to other defaults. It breaks cycles.
-const DEPTH: usize = 8;
+const MAX_DEPTH: usize = 8;
 
 /// Parameters that every script accepts without declaring them.
 const COMMON: &[&str] =
@@ -14,52 +14,53 @@ const COMMON: &[&str] =
 
 /// An action with all values substituted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Planned {
+pub struct PlannedAction {
     pub title: String,
     pub long: String,
     /// The nodes to run on: a list of names, or `local`.
     pub nodes: Option<String>,
-    pub deed: Deed,
+    pub kind: ActionKind,
 }
 
-impl Planned {
+impl PlannedAction {
     /// Describes the action for `script verify`.
     pub fn text(&self) -> String {
-        match &self.deed {
-            Deed::Cib(text) | Deed::Crm(text) | Deed::Call(text) | Deed::Install(text) => {
-                text.clone()
-            }
-            Deed::Service(services) => {
+        match &self.kind {
+            ActionKind::Cib(text)
+            | ActionKind::Crm(text)
+            | ActionKind::Call(text)
+            | ActionKind::Install(text) => text.clone(),
+            ActionKind::Service(services) => {
                 let lines = services.iter().map(|(name, verb)| format!("{name} -> {verb}"));
                 lines.collect::<Vec<_>>().join("\n")
             }
-            Deed::Copy { from, to, .. } => format!("{from} -> {to}"),
+            ActionKind::Copy { from, to, .. } => format!("{from} -> {to}"),
             // `Agent` actions have already been converted to `Cib` actions.
-            Deed::Program(_) | Deed::Agent { .. } => String::new(),
+            ActionKind::Program(_) | ActionKind::Agent { .. } => String::new(),
         }
     }
 
-    fn usual_title(&self) -> &'static str {
-        match self.deed {
-            Deed::Cib(_) | Deed::Agent { .. } => "Configure cluster resources",
-            Deed::Crm(_) => "Run crm command",
-            Deed::Call(_) => "Run shell command",
-            Deed::Install(_) => "Install packages",
-            Deed::Service(_) => "Manage system services",
-            Deed::Copy { .. } => "Install file on nodes",
-            Deed::Program(_) => "Run program of the script",
+    fn default_title(&self) -> &'static str {
+        match self.kind {
+            ActionKind::Cib(_) | ActionKind::Agent { .. } => "Configure cluster resources",
+            ActionKind::Crm(_) => "Run crm command",
+            ActionKind::Call(_) => "Run shell command",
+            ActionKind::Install(_) => "Install packages",
+            ActionKind::Service(_) => "Manage system services",
+            ActionKind::Copy { .. } => "Install file on nodes",
+            ActionKind::Program(_) => "Run program of the script",
         }
     }
 }
 
 /// A script with all values substituted.
 #[derive(Debug, Clone, Default)]
-pub struct Filled {
-    pub actions: Vec<Planned>,
+pub struct FilledScript {
+    pub actions: Vec<PlannedAction>,
     /// The values to substitute into the script's template files.
     pub values: BTreeMap<String, String>,
     /// Whether `dry_run` is set.
-    pub is_dry: bool,
+    pub dry_run: bool,
 }
 
 /// Resolves parameter names to values.
@@ -72,7 +73,7 @@ struct Values<'a> {
 }
 
 /// Substitutes values into a script. Fails if a parameter is missing, unknown or of the wrong type.
-pub fn fill(script: &Script, pairs: &[(String, String)]) -> Result<Filled, String> {
+pub fn fill(script: &Script, pairs: &[(String, String)]) -> Result<FilledScript, String> {
     let mut parameters = Vec::new();
     script.steps.iter().for_each(|step| gather(step, &mut parameters));
     let mut given = BTreeMap::new();
@@ -85,7 +86,7 @@ pub fn fill(script: &Script, pairs: &[(String, String)]) -> Result<Filled, Strin
         }
     }
     let mut absent = Vec::new();
-    script.steps.iter().for_each(|step| left_out(step, &given, &mut absent));
+    script.steps.iter().for_each(|step| collect_omitted(step, &given, &mut absent));
     let values = Values { parameters, agents: &script.agents, given, absent };
     let is_wanted = |one: &&&Parameter| one.required && !values.is_absent(&one.path);
     let missing: Vec<&str> = values
@@ -112,17 +113,17 @@ pub fn fill(script: &Script, pairs: &[(String, String)]) -> Result<Filled, Strin
             continue;
         }
         if let Some(condition) = &action.when
-            && !when::holds(condition, &|name| values.find(&action.scope, name))?
+            && !when::evaluate(condition, &|name| values.find(&action.scope, name))?
         {
             continue;
         }
         let planned = values.planned(action, nodes.as_deref());
-        if planned.deed != Deed::Cib(String::new()) {
+        if planned.kind != ActionKind::Cib(String::new()) {
             actions.push(planned);
         }
     }
-    let is_dry = common.get("dry_run").and_then(|value| scheduler::text::parse_bool(value));
-    Ok(Filled { actions: joined(actions), values: all, is_dry: is_dry.unwrap_or(false) })
+    let dry_run = common.get("dry_run").and_then(|value| scheduler::text::parse_bool(value));
+    Ok(FilledScript { actions: joined(actions), values: all, dry_run: dry_run.unwrap_or(false) })
 }
 
 /// Substitutes values into one of the script's template files.
@@ -151,7 +152,7 @@ fn is_short_for(name: &str, path: &str) -> bool {
     is_last_same && name.split(':').all(|wanted| parts.any(|part| part == wanted))
 }
 
-fn left_out(step: &Step, given: &BTreeMap<String, String>, absent: &mut Vec<String>) {
+fn collect_omitted(step: &Step, given: &BTreeMap<String, String>, absent: &mut Vec<String>) {
     let start = format!("{}:", step.prefix);
     if !step.required
         && !step.prefix.is_empty()
@@ -159,7 +160,7 @@ fn left_out(step: &Step, given: &BTreeMap<String, String>, absent: &mut Vec<Stri
     {
         absent.push(start);
     } else {
-        step.steps.iter().for_each(|inner| left_out(inner, given, absent));
+        step.steps.iter().for_each(|inner| collect_omitted(inner, given, absent));
     }
 }
 
@@ -187,7 +188,7 @@ impl Values<'_> {
     }
 
     fn of(&self, parameter: &Parameter, depth: usize) -> Option<String> {
-        if self.is_absent(&parameter.path) || depth == DEPTH {
+        if self.is_absent(&parameter.path) || depth == MAX_DEPTH {
             return None;
         }
         let given = self.given.get(&parameter.path).cloned();
@@ -231,7 +232,7 @@ impl Values<'_> {
 
     /// The primitive definition for an included agent, with all parameters that have a value.
     fn definition(&self, action: &Action) -> String {
-        let Deed::Agent { agent, ops } = &action.deed else { return String::new() };
+        let ActionKind::Agent { agent, ops } = &action.kind else { return String::new() };
         let start =
             if action.scope.is_empty() { String::new() } else { format!("{}:", action.scope) };
         let mut id = String::new();
@@ -241,7 +242,7 @@ impl Values<'_> {
             let Some(value) = self.of(parameter, 0) else { continue };
             if name == "id" {
                 id = value;
-            } else if parameter.is_agents && !name.contains(':') {
+            } else if parameter.is_agent_parameter && !name.contains(':') {
                 text.push_str(&format!("\n\t{name}={}", quoted(&value)));
             }
         }
@@ -251,27 +252,27 @@ impl Values<'_> {
         format!("primitive {id} {agent}{text}")
     }
 
-    fn planned(&self, action: &Action, nodes: Option<&str>) -> Planned {
+    fn planned(&self, action: &Action, nodes: Option<&str>) -> PlannedAction {
         let fill = |text: &str| render(text, &|name| self.find(&action.scope, name));
-        let deed = match &action.deed {
-            Deed::Agent { .. } => Deed::Cib(self.definition(action)),
-            Deed::Cib(text) => Deed::Cib(tidy(&fill(text))),
-            Deed::Crm(line) => Deed::Crm(fill(line).trim().to_owned()),
-            Deed::Call(text) => Deed::Call(fill(text).trim().to_owned()),
-            Deed::Install(names) => Deed::Install(fill(names)),
-            Deed::Service(all) => {
-                Deed::Service(all.iter().map(|(name, verb)| (fill(name), fill(verb))).collect())
+        let kind = match &action.kind {
+            ActionKind::Agent { .. } => ActionKind::Cib(self.definition(action)),
+            ActionKind::Cib(text) => ActionKind::Cib(tidy(&fill(text))),
+            ActionKind::Crm(line) => ActionKind::Crm(fill(line).trim().to_owned()),
+            ActionKind::Call(text) => ActionKind::Call(fill(text).trim().to_owned()),
+            ActionKind::Install(names) => ActionKind::Install(fill(names)),
+            ActionKind::Service(all) => ActionKind::Service(
+                all.iter().map(|(name, verb)| (fill(name), fill(verb))).collect(),
+            ),
+            ActionKind::Copy { from, to, template } => {
+                ActionKind::Copy { from: fill(from), to: fill(to), template: *template }
             }
-            Deed::Copy { from, to, template } => {
-                Deed::Copy { from: fill(from), to: fill(to), template: *template }
-            }
-            Deed::Program(name) => Deed::Program(name.clone()),
+            ActionKind::Program(name) => ActionKind::Program(name.clone()),
         };
-        Planned {
+        PlannedAction {
             title: fill(&action.short),
             long: fill(&action.long),
             nodes: action.nodes.as_deref().map(fill).or_else(|| nodes.map(str::to_owned)),
-            deed,
+            kind,
         }
     }
 }
@@ -285,9 +286,9 @@ fn quoted(value: &str) -> String {
 fn tidy(text: &str) -> String {
     let mut tidy = String::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
-        let goes_on = line.starts_with(char::is_whitespace);
+        let continues = line.starts_with(char::is_whitespace);
         if !tidy.is_empty() {
-            tidy.push_str(if goes_on { "\n\t" } else { "\n\n" });
+            tidy.push_str(if continues { "\n\t" } else { "\n\n" });
         }
         tidy.push_str(line.trim());
     }
@@ -295,11 +296,14 @@ fn tidy(text: &str) -> String {
 }
 
 /// Merges consecutive `cib` actions into one, which gets the last non-empty title.
-fn joined(actions: Vec<Planned>) -> Vec<Planned> {
-    let mut all: Vec<Planned> = Vec::new();
+fn joined(actions: Vec<PlannedAction>) -> Vec<PlannedAction> {
+    let mut all: Vec<PlannedAction> = Vec::new();
     for action in actions {
-        match (all.last_mut(), &action.deed) {
-            (Some(Planned { title, long, deed: Deed::Cib(text), .. }), Deed::Cib(more)) => {
+        match (all.last_mut(), &action.kind) {
+            (
+                Some(PlannedAction { title, long, kind: ActionKind::Cib(text), .. }),
+                ActionKind::Cib(more),
+            ) => {
                 text.push_str(&format!("\n\n{more}"));
                 if !action.title.is_empty() {
                     *title = action.title;
@@ -310,7 +314,7 @@ fn joined(actions: Vec<Planned>) -> Vec<Planned> {
         }
     }
     for action in all.iter_mut().filter(|action| action.title.is_empty()) {
-        action.title = action.usual_title().to_owned();
+        action.title = action.default_title().to_owned();
     }
     all
 }

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use yaml_rust2::{Yaml, YamlLoader};
 
-use crate::ra::Installed;
+use crate::ra::InstalledAgents;
 
 /// Maximum nesting of includes. It breaks cycles.
-const DEPTH: usize = 8;
+const MAX_DEPTH: usize = 8;
 
 /// A value that the user can pass to a script.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct Parameter {
     pub scope: String,
     pub example: Option<String>,
     /// Whether the parameter is passed to the resource agent.
-    pub is_agents: bool,
+    pub is_agent_parameter: bool,
 }
 
 /// A group of related parameters.
@@ -44,7 +44,7 @@ pub struct Step {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Deed {
+pub enum ActionKind {
     /// Loads definitions into the configuration.
     Cib(String),
     /// Defines a primitive with the parameters in the action's scope.
@@ -71,7 +71,7 @@ pub struct Action {
     pub scope: String,
     pub when: Option<String>,
     pub nodes: Option<String>,
-    pub deed: Deed,
+    pub kind: ActionKind,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -109,9 +109,9 @@ fn list<'a>(yaml: &'a Yaml, key: &str) -> &'a [Yaml] {
     yaml[key].as_vec().map_or(&[], Vec::as_slice)
 }
 
-fn is_true(yaml: &Yaml, key: &str, usual: bool) -> bool {
+fn is_true(yaml: &Yaml, key: &str, default: bool) -> bool {
     let value = scalar(&yaml[key]);
-    value.map_or(usual, |value| scheduler::text::parse_bool(&value).unwrap_or(usual))
+    value.map_or(default, |value| scheduler::text::parse_bool(&value).unwrap_or(default))
 }
 
 fn below(scope: &str, name: &str) -> String {
@@ -119,15 +119,15 @@ fn below(scope: &str, name: &str) -> String {
 }
 
 /// Loads a script with its includes.
-pub fn load(name: &str, find: Find<'_>, agents: &Installed) -> Result<Script, String> {
-    part(name, "", find, agents, DEPTH)
+pub fn load(name: &str, find: Find<'_>, agents: &InstalledAgents) -> Result<Script, String> {
+    load_scoped(name, "", find, agents, MAX_DEPTH)
 }
 
-fn part(
+fn load_scoped(
     name: &str,
     scope: &str,
     find: Find<'_>,
-    agents: &Installed,
+    agents: &InstalledAgents,
     depth: usize,
 ) -> Result<Script, String> {
     let (text_of, folder) = find(name).ok_or_else(|| format!("Script not found: {name}"))?;
@@ -166,15 +166,15 @@ fn part(
             included(include, name, scope, find, agents, depth).map_err(&wrong)?;
         includes.push((key, actions));
         script.agents.extend(agents);
-        let is_about = step.prefix == scope;
-        if script.long.is_empty() && (is_about || script.steps.is_empty()) {
+        let is_main_agent = step.prefix == scope;
+        if script.long.is_empty() && (is_main_agent || script.steps.is_empty()) {
             script.long = long;
             if script.short.is_empty() {
                 script.short.clone_from(&step.title);
             }
         }
         match script.steps.first_mut() {
-            Some(own) if is_about && own.prefix == scope => united(own, step),
+            Some(own) if is_main_agent && own.prefix == scope => merge_steps(own, step),
             _ => script.steps.push(step),
         }
     }
@@ -217,7 +217,7 @@ fn parameter(yaml: &Yaml, scope: &str) -> Parameter {
         default: default.filter(|value| !(kind == "boolean" && value == "false")),
         scope: scope.to_owned(),
         example: scalar(&yaml["example"]),
-        is_agents: false,
+        is_agent_parameter: false,
         kind,
     }
 }
@@ -233,10 +233,11 @@ struct Included {
 }
 
 /// Merges the main agent's parameters into the script's own, which take precedence.
-fn united(own: &mut Step, mut agents: Step) {
+fn merge_steps(own: &mut Step, mut agents: Step) {
     for one in &mut own.parameters {
         let same = agents.parameters.iter().position(|agents| agents.path == one.path);
-        one.is_agents = same.is_some_and(|at| agents.parameters.remove(at).is_agents);
+        one.is_agent_parameter =
+            same.is_some_and(|at| agents.parameters.remove(at).is_agent_parameter);
     }
     own.parameters.append(&mut agents.parameters);
     own.title = agents.title;
@@ -247,7 +248,7 @@ fn included(
     script_name: &str,
     scope: &str,
     find: Find<'_>,
-    agents: &Installed,
+    agents: &InstalledAgents,
     depth: usize,
 ) -> Result<Included, String> {
     let named = yaml["name"].as_str().map(str::to_owned);
@@ -258,14 +259,14 @@ fn included(
         // An agent with the same name as the script shares the script's scope.
         let own_scope = if key == script_name { scope.to_owned() } else { below(scope, &key) };
         let (step, long) = of_agent(yaml, agent, &own_scope, scope, agents)?;
-        let deed = Deed::Agent { agent: agent.to_owned(), ops: text(yaml, "ops") };
+        let kind = ActionKind::Agent { agent: agent.to_owned(), ops: text(yaml, "ops") };
         let action = Action {
             short: String::new(),
             long: String::new(),
             scope: own_scope,
             when: None,
             nodes: None,
-            deed,
+            kind,
         };
         return Ok(Included {
             agents: vec![(below(scope, &key), action.clone())],
@@ -278,10 +279,10 @@ fn included(
     let script = yaml["script"].as_str().ok_or("an include is an agent or a script")?;
     let key = named.unwrap_or_else(|| script.to_owned());
     let inner_scope = below(scope, &key);
-    let mut inner = part(script, &inner_scope, find, agents, depth - 1)?;
+    let mut inner = load_scoped(script, &inner_scope, find, agents, depth - 1)?;
     for change in list(yaml, "parameters") {
         let name = text(change, "name");
-        inner.steps.iter_mut().for_each(|step| overridden(step, &name, change, scope));
+        inner.steps.iter_mut().for_each(|step| apply_override(step, &name, change, scope));
     }
     let step = Step {
         title: inner.short,
@@ -295,7 +296,7 @@ fn included(
 
 /// Applies the including script's settings to a parameter. Its value is resolved in that script's
 /// scope.
-fn overridden(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
+fn apply_override(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
     for parameter in &mut step.parameters {
         if parameter.path.rsplit(':').next() != Some(name) {
             continue;
@@ -310,7 +311,7 @@ fn overridden(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
             scope.clone_into(&mut parameter.scope);
         }
     }
-    step.steps.iter_mut().for_each(|inner| overridden(inner, name, change, scope));
+    step.steps.iter_mut().for_each(|inner| apply_override(inner, name, change, scope));
 }
 
 /// Builds the step for an included agent. Optional parameters that the script does not list are
@@ -320,7 +321,7 @@ fn of_agent(
     agent: &str,
     own_scope: &str,
     scope: &str,
-    agents: &Installed,
+    agents: &InstalledAgents,
 ) -> Result<(Step, String), String> {
     let name = agents.name(agent).filter(|name| agents.places().exists(name));
     let metadata = name.and_then(|name| agents::run::metadata(&name, agents.places()).ok());
@@ -343,24 +344,24 @@ fn of_agent(
         required: one.required,
         unique: one.unique,
         advanced: !one.required,
-        is_agents: true,
+        is_agent_parameter: true,
         scope: scope.to_owned(),
         ..Parameter::default()
     });
     parameters.extend(known);
     for one in list(yaml, "parameters") {
-        let mut told = parameter(one, own_scope);
-        scope.clone_into(&mut told.scope);
-        match parameters.iter_mut().find(|known| known.path == told.path) {
+        let mut declared = parameter(one, own_scope);
+        scope.clone_into(&mut declared.scope);
+        match parameters.iter_mut().find(|known| known.path == declared.path) {
             Some(known) => {
-                known.advanced = told.advanced;
+                known.advanced = declared.advanced;
                 known.required = is_true(one, "required", known.required);
-                known.default = told.default;
-                if !told.short.is_empty() {
-                    known.short = told.short;
+                known.default = declared.default;
+                if !declared.short.is_empty() {
+                    known.short = declared.short;
                 }
             }
-            None => parameters.push(told),
+            None => parameters.push(declared),
         }
     }
     let step = Step {
@@ -376,23 +377,23 @@ fn of_agent(
 fn action(yaml: &Yaml, scope: &str) -> Result<Action, String> {
     let of = |key: &str| scalar(&yaml[key]);
     let programs = ["collect", "validate", "apply", "apply_local", "report"];
-    let deed = if let Some(text) = of("cib") {
-        Deed::Cib(text)
+    let kind = if let Some(text) = of("cib") {
+        ActionKind::Cib(text)
     } else if let Some(line) = of("crm") {
-        Deed::Crm(line)
+        ActionKind::Crm(line)
     } else if let Some(line) = of("call") {
-        Deed::Call(line)
+        ActionKind::Call(line)
     } else if let Some(from) = of("copy") {
-        Deed::Copy { from, to: text(yaml, "to"), template: is_true(yaml, "template", false) }
+        ActionKind::Copy { from, to: text(yaml, "to"), template: is_true(yaml, "template", false) }
     } else if !yaml["install"].is_badvalue() {
-        Deed::Install(packages(&yaml["install"]))
+        ActionKind::Install(packages(&yaml["install"]))
     } else if !yaml["service"].is_badvalue() {
         let services = list(yaml, "service").iter().filter_map(Yaml::as_hash).flatten();
-        Deed::Service(
-            services.filter_map(|(name, deed)| Some((scalar(name)?, scalar(deed)?))).collect(),
+        ActionKind::Service(
+            services.filter_map(|(name, kind)| Some((scalar(name)?, scalar(kind)?))).collect(),
         )
     } else if let Some(program) = programs.iter().find_map(|key| of(key)) {
-        Deed::Program(program)
+        ActionKind::Program(program)
     } else {
         let keys = yaml.as_hash().into_iter().flatten().filter_map(|(key, _)| key.as_str());
         let keys: Vec<&str> = keys.collect();
@@ -404,7 +405,7 @@ fn action(yaml: &Yaml, scope: &str) -> Result<Action, String> {
         scope: scope.to_owned(),
         when: of("when"),
         nodes: of("nodes"),
-        deed,
+        kind,
     })
 }
 

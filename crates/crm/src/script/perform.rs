@@ -5,8 +5,8 @@ use std::path::Path;
 use admin::source::CibLocation;
 use corosync_conf::scratch::Scratch;
 
-use super::fill::{self, Filled, Planned};
-use super::model::Deed;
+use super::fill::{self, FilledScript, PlannedAction};
+use super::model::ActionKind;
 use crate::live;
 use crate::nodes::{self, Nodes, quoted};
 
@@ -20,44 +20,47 @@ const INSTALL: &str = "if command -v zypper >/dev/null; then zypper -n install $
 
 /// Runs the actions in order, stopping at the first failure. Calls `progress` with the title and
 /// output of each successful action. If any action is unsupported, none is run.
-pub fn all(
+pub fn run_all(
     location: &CibLocation,
-    filled: &Filled,
+    filled: &FilledScript,
     folder: Option<&Path>,
     crm: &mut dyn FnMut(&[String]) -> bool,
-    told: &mut dyn FnMut(&str, &str),
+    progress: &mut dyn FnMut(&str, &str),
 ) -> Result<(), String> {
     for action in &filled.actions {
-        let on_nodes = match &action.deed {
-            Deed::Cib(_) | Deed::Crm(_) | Deed::Agent { .. } => false,
-            Deed::Program(name) => {
+        let on_nodes = match &action.kind {
+            ActionKind::Cib(_) | ActionKind::Crm(_) | ActionKind::Agent { .. } => false,
+            ActionKind::Program(name) => {
                 return Err(format!(
                     "{name} is a program for crmsh's own library, which is not here"
                 ));
             }
-            Deed::Call(_) | Deed::Install(_) | Deed::Service(_) | Deed::Copy { .. } => true,
+            ActionKind::Call(_)
+            | ActionKind::Install(_)
+            | ActionKind::Service(_)
+            | ActionKind::Copy { .. } => true,
         };
         if on_nodes && !live::is_live(location) {
             return Err(format!("{}: this is done on nodes, not in a copy", action.title));
         }
     }
     for action in &filled.actions {
-        let said = one(location, action, filled, folder, crm)
+        let stdout = run_action(location, action, filled, folder, crm)
             .map_err(|why| format!("{}: {why}", action.title))?;
-        told(&action.title, &said);
+        progress(&action.title, &stdout);
     }
     Ok(())
 }
 
-fn one(
+fn run_action(
     location: &CibLocation,
-    action: &Planned,
-    filled: &Filled,
+    action: &PlannedAction,
+    filled: &FilledScript,
     folder: Option<&Path>,
     crm: &mut dyn FnMut(&[String]) -> bool,
 ) -> Result<String, String> {
-    match &action.deed {
-        Deed::Cib(text) => {
+    match &action.kind {
+        ActionKind::Cib(text) => {
             let file =
                 Scratch::new(&std::env::temp_dir(), "crm-script", continued(text).as_bytes())
                     .map_err(|error| format!("cannot write a file: {error}"))?;
@@ -69,12 +72,12 @@ fn one(
                 Err("the configuration was not changed".into())
             }
         }
-        Deed::Crm(line) => {
+        ActionKind::Crm(line) => {
             let words = crate::words::split(line).map_err(|error| error.to_string())?;
             if crm(&words) { Ok(String::new()) } else { Err(format!("`crm {line}` failed")) }
         }
-        Deed::Call(text) => on_nodes(location, action, text, None),
-        Deed::Install(names) => {
+        ActionKind::Call(text) => on_nodes(location, action, text, None),
+        ActionKind::Install(names) => {
             let names: Vec<String> = names.split_whitespace().map(quoted).collect();
             on_nodes(
                 location,
@@ -83,13 +86,13 @@ fn one(
                 None,
             )
         }
-        Deed::Service(all) => {
+        ActionKind::Service(all) => {
             let lines = all
                 .iter()
                 .map(|(name, verb)| format!("systemctl {} {}", quoted(verb), quoted(name)));
             on_nodes(location, action, &lines.collect::<Vec<_>>().join(" && "), None)
         }
-        Deed::Copy { from, to, template } => {
+        ActionKind::Copy { from, to, template } => {
             let folder = folder.ok_or("the script has no folder")?;
             let mut content =
                 std::fs::read(folder.join(from)).map_err(|error| format!("{from}: {error}"))?;
@@ -104,7 +107,7 @@ fn one(
             }
             on_nodes(location, action, &format!("cat > {}", quoted(to)), Some(&content))
         }
-        Deed::Agent { .. } | Deed::Program(_) => Ok(String::new()),
+        ActionKind::Agent { .. } | ActionKind::Program(_) => Ok(String::new()),
     }
 }
 
@@ -123,7 +126,7 @@ fn continued(text: &str) -> String {
 /// Runs a shell command on the action's nodes (default: all) and returns their output.
 fn on_nodes(
     location: &CibLocation,
-    action: &Planned,
+    action: &PlannedAction,
     line: &str,
     input: Option<&[u8]>,
 ) -> Result<String, String> {
@@ -142,13 +145,14 @@ fn on_nodes(
         None => cluster.run(node, line),
     });
     let failed = results.iter().filter(|(_, output)| !output.is_ok());
-    let failed: Vec<String> =
-        failed.map(|(node, output)| format!("{node}: {}", nodes::failure(output))).collect();
+    let failed: Vec<String> = failed
+        .map(|(node, output)| format!("{node}: {}", nodes::describe_failure(output)))
+        .collect();
     if !failed.is_empty() {
         return Err(failed.join("; "));
     }
-    let said = results.iter().filter(|(_, output)| !output.stdout.trim().is_empty());
-    Ok(said
+    let stdout = results.iter().filter(|(_, output)| !output.stdout.trim().is_empty());
+    Ok(stdout
         .map(|(node, output)| format!("{node}: {}", output.stdout.trim()))
         .collect::<Vec<_>>()
         .join("\n"))
@@ -164,32 +168,32 @@ mod tests {
         assert_eq!(continued(text), "primitive a Dummy \\\n\tfake=\"1\"\ngroup g \\\n  a\n");
     }
 
-    fn here(deed: Deed) -> Planned {
-        Planned { title: "t".into(), long: String::new(), nodes: Some("local".into()), deed }
+    fn here(kind: ActionKind) -> PlannedAction {
+        PlannedAction { title: "t".into(), long: String::new(), nodes: Some("local".into()), kind }
     }
 
     #[test]
-    fn what_is_for_this_node_is_done_here() {
+    fn local_actions_run_locally() {
         let dir = std::env::temp_dir().join(format!("crm-perform-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         std::fs::write(dir.join("web.conf"), "port {{port}}\n").unwrap();
-        let mut filled = Filled::default();
+        let mut filled = FilledScript::default();
         filled.values.insert("port".into(), "80".into());
         let mut crm = |_: &[String]| false;
         let mut done =
-            |deed| one(&CibLocation::local(), &here(deed), &filled, Some(&dir), &mut crm);
+            |kind| run_action(&CibLocation::local(), &here(kind), &filled, Some(&dir), &mut crm);
         let to = dir.join("it's here").to_string_lossy().into_owned();
-        let copy = Deed::Copy { from: "web.conf".into(), to: to.clone(), template: true };
+        let copy = ActionKind::Copy { from: "web.conf".into(), to: to.clone(), template: true };
         assert_eq!(done(copy).unwrap(), "");
         assert_eq!(std::fs::read_to_string(&to).unwrap(), "port 80\n");
         std::fs::write(dir.join("old.conf"), b"caf\xe9 {{port}}\n").unwrap();
-        let copy = Deed::Copy { from: "old.conf".into(), to: to.clone(), template: true };
+        let copy = ActionKind::Copy { from: "old.conf".into(), to: to.clone(), template: true };
         assert!(done(copy).unwrap_err().ends_with("byte 4 is not"));
         assert_eq!(std::fs::read_to_string(&to).unwrap(), "port 80\n");
-        assert!(done(Deed::Call("echo said".into())).unwrap().ends_with(": said"));
-        let failed = done(Deed::Call("echo why >&2; exit 3".into())).unwrap_err();
+        assert!(done(ActionKind::Call("echo said".into())).unwrap().ends_with(": said"));
+        let failed = done(ActionKind::Call("echo why >&2; exit 3".into())).unwrap_err();
         assert!(failed.contains("error code 3") && failed.contains("why"), "{failed}");
-        assert!(done(Deed::Crm("resource stop a".into())).is_err());
+        assert!(done(ActionKind::Crm("resource stop a".into())).is_err());
         std::fs::remove_dir_all(&dir).unwrap();
     }
 }

@@ -1,12 +1,12 @@
 //! Evaluates the `when` conditions of actions, such as `mode == "fast" and not dry`.
 
 /// Evaluates a condition, resolving names with `find`. Fails on a syntax error.
-pub fn holds(condition: &str, find: &dyn Fn(&str) -> Option<String>) -> Result<bool, String> {
+pub fn evaluate(condition: &str, find: &dyn Fn(&str) -> Option<String>) -> Result<bool, String> {
     let words = words(condition);
-    let mut reader = Reader { words: &words, find };
-    let held = reader.either();
-    match held {
-        Some(held) if reader.words.is_empty() => Ok(held),
+    let mut reader = Parser { words: &words, find };
+    let result = reader.or_expression();
+    match result {
+        Some(result) if reader.words.is_empty() => Ok(result),
         _ => Err(format!("cannot read the condition `{condition}`")),
     }
 }
@@ -29,40 +29,40 @@ fn words(text: &str) -> Vec<String> {
     words
 }
 
-struct Reader<'a> {
+struct Parser<'a> {
     words: &'a [String],
     find: &'a dyn Fn(&str) -> Option<String>,
 }
 
-impl Reader<'_> {
+impl Parser<'_> {
     fn next_is(&mut self, wanted: &str) -> bool {
         let is_next = self.words.first().is_some_and(|word| word == wanted);
         self.words = &self.words[usize::from(is_next)..];
         is_next
     }
 
-    fn either(&mut self) -> Option<bool> {
-        let mut held = self.both()?;
+    fn or_expression(&mut self) -> Option<bool> {
+        let mut result = self.and_expression()?;
         while self.next_is("or") {
-            held |= self.both()?;
+            result |= self.and_expression()?;
         }
-        Some(held)
+        Some(result)
     }
 
-    fn both(&mut self) -> Option<bool> {
-        let mut held = self.one()?;
+    fn and_expression(&mut self) -> Option<bool> {
+        let mut result = self.operand()?;
         while self.next_is("and") {
-            held &= self.one()?;
+            result &= self.operand()?;
         }
-        Some(held)
+        Some(result)
     }
 
-    fn one(&mut self) -> Option<bool> {
+    fn operand(&mut self) -> Option<bool> {
         if self.next_is("not") {
-            return self.one().map(|held| !held);
+            return self.operand().map(|result| !result);
         }
         if self.next_is("(") {
-            return self.either().filter(|_| self.next_is(")"));
+            return self.or_expression().filter(|_| self.next_is(")"));
         }
         let value = self.value()?;
         if self.next_is("==") {
@@ -96,14 +96,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn conditions_hold_or_do_not() {
+    fn conditions_are_evaluated() {
         let find = |name: &str| match name {
             "mode" => Some("fast".to_owned()),
             "on" => Some("yes".to_owned()),
             "off" => Some("false".to_owned()),
             _ => None,
         };
-        for held in [
+        for result in [
             "on",
             "not off",
             "mode == \"fast\"",
@@ -111,13 +111,13 @@ mod tests {
             "none or (on and mode != 'slow')",
             "not vip:id",
         ] {
-            assert_eq!(holds(held, &find), Ok(true), "{held}");
+            assert_eq!(evaluate(result, &find), Ok(true), "{result}");
         }
         for not in ["off", "none", "mode == slow", "on and off", "not (on or off)"] {
-            assert_eq!(holds(not, &find), Ok(false), "{not}");
+            assert_eq!(evaluate(not, &find), Ok(false), "{not}");
         }
         for wrong in ["", "on and", "(on", "on off", "== 1"] {
-            assert!(holds(wrong, &find).is_err(), "{wrong}");
+            assert!(evaluate(wrong, &find).is_err(), "{wrong}");
         }
     }
 }

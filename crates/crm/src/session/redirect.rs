@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use xml::{Element, Node};
 
+use super::index::REFERENCES;
 use super::keyword_of;
-use super::known::REFERENCES;
 
 /// Makes the constraints on `from` refer to `to`. Returns one message per change.
 pub(super) fn redirect(
@@ -15,24 +15,24 @@ pub(super) fn redirect(
     defined: &BTreeSet<String>,
 ) -> Vec<String> {
     let mut notes = Vec::new();
-    let mut void: BTreeSet<String> = BTreeSet::new();
+    let mut redundant: BTreeSet<String> = BTreeSet::new();
     for constraint in constraints.children_mut() {
         let id = constraint.id().unwrap_or("").to_owned();
         if defined.contains(&id) || !follow(constraint, from, to) {
             continue;
         }
         let keyword = keyword_of(constraint.name());
-        if is_void(constraint) {
+        if is_redundant(constraint) {
             // The container itself orders its members and keeps them together.
             notes.push(format!("hanging {keyword}:{id} deleted"));
-            void.insert(id);
+            redundant.insert(id);
         } else {
             let has_sets = constraint.child("resource_set").is_some();
             let named = if has_sets { to } else { &to[..to.len().min(1)] };
             notes.push(format!("modified {keyword}:{id} from {from} to {}", named.join(" ")));
         }
     }
-    constraints.retain_children(|one| !one.id().is_some_and(|id| void.contains(id)));
+    constraints.retain_children(|one| !one.id().is_some_and(|id| redundant.contains(id)));
     notes
 }
 
@@ -78,7 +78,7 @@ fn follow(constraint: &mut Element, from: &str, to: &[String]) -> bool {
 }
 
 /// Whether a constraint is between a resource and itself.
-fn is_void(constraint: &Element) -> bool {
+fn is_redundant(constraint: &Element) -> bool {
     if !matches!(constraint.name(), "rsc_order" | "rsc_colocation") {
         return false;
     }

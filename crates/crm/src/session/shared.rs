@@ -31,21 +31,21 @@ impl Session {
             resolve(&mut configuration, &mut self.cib);
             // Resolving may have added ids to `self.cib`, so copy back only the references.
             let mut now = self.cib.child("configuration").cloned().unwrap_or_default();
-            take_references(&configuration, &mut now);
+            copy_references(&configuration, &mut now);
             *self.cib.child_or_new("configuration") = now;
         }
     }
 }
 
 /// Copies the `id-ref` attributes between two trees of the same shape.
-fn take_references(from: &Element, to: &mut Element) {
+fn copy_references(from: &Element, to: &mut Element) {
     if let Some(id) = from.get("id-ref")
         && to.get("id-ref") != Some(id)
     {
         to.set("id-ref", id);
     }
     for (from, to) in from.children().zip(to.children_mut()) {
-        take_references(from, to);
+        copy_references(from, to);
     }
 }
 
@@ -94,8 +94,9 @@ pub(crate) fn dangling(object: &Element, configuration: &Element) -> Vec<(String
     let mut found = Vec::new();
     for part in object.descendants() {
         let Some(reference) = part.get("id-ref") else { continue };
-        let is_it = |other: &Element| other.name() == part.name() && other.id() == Some(reference);
-        if !configuration.descendants().any(is_it) {
+        let is_match =
+            |other: &Element| other.name() == part.name() && other.id() == Some(reference);
+        if !configuration.descendants().any(is_match) {
             found.push((part.name().to_owned(), reference.to_owned()));
         }
     }

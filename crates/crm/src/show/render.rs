@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use xml::{Element, Node};
 
-use super::{as_xml, below, defaults, levels, object, referenced};
+use super::{as_xml, defaults, levels, object, prepend_comments, referenced};
+use crate::equivalence::is_equivalent;
 use crate::grammar::{DefaultsKind, World};
-use crate::same::says_the_same;
 use crate::session::{EditError, Session, outer_comments};
 use crate::text;
 
@@ -24,7 +24,7 @@ pub fn render(
     let outer = comments_between(configuration);
     let with_comments = |element: &Element, text: String| {
         let comments = element.id().and_then(|id| outer.get(id));
-        comments.map_or(text.clone(), |comments| below(comments, &text))
+        comments.map_or(text.clone(), |comments| prepend_comments(comments, &text))
     };
     let one = |element: &Element| {
         let names = [element.id(), element.get("uname").filter(|_| element.name() == "node")];
@@ -64,10 +64,10 @@ pub fn render(
 /// Renders the fencing topology, as XML if the crm syntax would lose information.
 fn fencing(session: &Session, topology: &Element, world: &dyn World) -> String {
     let text = levels(topology, &session.node_names());
-    let text = below(&text::comments_in(topology), &text);
+    let text = prepend_comments(&text::comments_in(topology), &text);
     let again = text::definitions(&text, world).ok().and_then(|mut all| all.pop());
     match again.map(|definition| session.topology_of(definition)) {
-        Some(Some(again)) if says_the_same(topology, &again) => text,
+        Some(Some(again)) if is_equivalent(topology, &again) => text,
         _ => as_xml(topology),
     }
 }

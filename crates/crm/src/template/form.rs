@@ -19,10 +19,10 @@ pub(super) fn new(
     let (mut form, mut generate) = (format!("# Configuration: {name}\n{HEAD}"), String::new());
     let mut used = vec![false; values.len()];
     for (at, (template, text)) in parts.iter().enumerate() {
-        let (questions, made) = text.split_once("\n%generate").unwrap_or((text, ""));
-        let prefix = prefix_of(questions).unwrap_or(template);
+        let (fields, body) = text.split_once("\n%generate").unwrap_or((text, ""));
+        let prefix = prefix_of(fields).unwrap_or(template);
         form.push('\n');
-        for line in questions.lines() {
+        for line in fields.lines() {
             let key = line.strip_prefix("%%").and_then(|rest| rest.split_whitespace().next());
             let value = key.and_then(|key| {
                 let given = values.iter().position(|(name, _)| *name == key);
@@ -36,10 +36,10 @@ pub(super) fn new(
                 None => form.push_str(&format!("{line}\n")),
             }
         }
-        if prefix_of(questions).is_none() {
+        if prefix_of(fields).is_none() {
             form.push_str(&format!("%pfx {prefix}\n"));
         }
-        generate.push_str(&made.replace("%_", &format!("%{prefix}")));
+        generate.push_str(&body.replace("%_", &format!("%{prefix}")));
     }
     match used.iter().position(|used| !used) {
         Some(at) => Err(format!("the templates have no parameter {}", values[at].0)),
@@ -58,11 +58,11 @@ type Values<'a> = BTreeMap<(&'a str, &'a str), &'a str>;
 
 /// Generates a form's definitions. The error has one line per missing required value.
 pub(super) fn filled(form: &str) -> Result<String, String> {
-    let (questions, made) = form.split_once("\n%generate").unwrap_or((form, ""));
+    let (fields, body) = form.split_once("\n%generate").unwrap_or((form, ""));
     let mut values = Values::new();
     let (mut prefix, mut required, mut missing) = ("", false, Vec::new());
     let mut prefixes: Vec<&str> = Vec::new();
-    for (n, line) in questions.lines().enumerate() {
+    for (n, line) in fields.lines().enumerate() {
         if let Some(name) = line.strip_prefix("%pfx ").or(line.strip_prefix("%name ")) {
             prefix = name.trim();
             prefixes.push(prefix);
@@ -87,15 +87,15 @@ pub(super) fn filled(form: &str) -> Result<String, String> {
     }
     // Try longer prefixes first, since one may start with another.
     prefixes.sort_by_key(|prefix| std::cmp::Reverse(prefix.len()));
-    Ok(generated(made, &prefixes, &values))
+    Ok(generated(body, &prefixes, &values))
 }
 
-fn generated(made: &str, prefixes: &[&str], values: &Values<'_>) -> String {
+fn generated(body: &str, prefixes: &[&str], values: &Values<'_>) -> String {
     let mut text = String::new();
     // For each open `%if`, whether the current branch is active.
     let mut conditions: Vec<bool> = Vec::new();
     let mut is_open = false;
-    for line in made.lines() {
+    for line in body.lines() {
         let bare = line.trim();
         if let Some(condition) = bare.strip_prefix("%if ") {
             conditions.push(holds(condition.trim(), prefixes, values));
@@ -109,7 +109,9 @@ fn generated(made: &str, prefixes: &[&str], values: &Values<'_>) -> String {
             is_open &= !bare.is_empty();
         } else {
             let optional = bare.strip_prefix("opt ");
-            let Some(done) = put(optional.unwrap_or(bare), prefixes, values) else { continue };
+            let Some(done) = substitute(optional.unwrap_or(bare), prefixes, values) else {
+                continue;
+            };
             // An indented line continues the previous definition.
             if line.starts_with(char::is_whitespace) && is_open {
                 text.push_str(" \\\n\t");
@@ -136,17 +138,17 @@ fn holds(condition: &str, prefixes: &[&str], values: &Values<'_>) -> bool {
 }
 
 /// Substitutes values into a line. Returns `None` if one of them is unset.
-fn put(line: &str, prefixes: &[&str], values: &Values<'_>) -> Option<String> {
+fn substitute(line: &str, prefixes: &[&str], values: &Values<'_>) -> Option<String> {
     let mut out = String::new();
     let mut rest = line;
-    while let Some((before, behind)) = rest.split_once('%') {
+    while let Some((before, after)) = rest.split_once('%') {
         out.push_str(before);
-        let Some(prefix) = prefixes.iter().find(|prefix| behind.starts_with(**prefix)) else {
+        let Some(prefix) = prefixes.iter().find(|prefix| after.starts_with(**prefix)) else {
             out.push('%');
-            rest = behind;
+            rest = after;
             continue;
         };
-        rest = &behind[prefix.len()..];
+        rest = &after[prefix.len()..];
         let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
         let key = rest
             .strip_prefix(':')
@@ -170,10 +172,10 @@ fn put(line: &str, prefixes: &[&str], values: &Values<'_>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::template::OWN;
+    use crate::template::BUILT_IN;
 
     fn parts(names: &[&str]) -> Vec<(String, String)> {
-        let of = |name: &&str| OWN.iter().find(|(known, _)| known == name).copied().unwrap();
+        let of = |name: &&str| BUILT_IN.iter().find(|(known, _)| known == name).copied().unwrap();
         names.iter().map(of).map(|(name, text)| (name.to_owned(), text.to_owned())).collect()
     }
 

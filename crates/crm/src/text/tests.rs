@@ -1,4 +1,4 @@
-mod made_up;
+mod random;
 
 use xml::{Element, Node};
 
@@ -56,7 +56,7 @@ fn check(name: &str, document: &Element) {
 }
 
 #[test]
-fn values_of_every_kind_survive() {
+fn special_values_round_trip() {
     let values = [
         "",
         " ",
@@ -110,7 +110,7 @@ fn values_of_every_kind_survive() {
 }
 
 #[test]
-fn documents_of_every_shape_survive() {
+fn unusual_documents_round_trip() {
     const P: &str = "class='ocf' provider='heartbeat' type='Dummy'";
     let resources = |inside: &str| {
         cib(&format!(
@@ -216,7 +216,7 @@ fn documents_of_every_shape_survive() {
 }
 
 #[test]
-fn made_up_clusters_survive() {
+fn random_clusters_round_trip() {
     for seed in 0..150 {
         let document = scheduler::synthetic::random(&mut scheduler::synthetic::Dice::new(seed));
         check(&format!("seed {seed}"), &document);
@@ -295,7 +295,7 @@ fn an_update_keeps_the_options_it_does_not_name() {
 }
 
 #[test]
-fn comments_belong_to_what_is_below_them() {
+fn comments_attach_to_the_next_definition() {
     let text = "# the first node\nnode 1: n1\nnode 2: n2\n# the drbd device\n# under the volume\n\
                 primitive p Dummy\n# both - - of them\ngroup g p\n# never without\nproperty \
                 cib-bootstrap-options: \\\n\tstonith-enabled=true\n";
@@ -312,7 +312,7 @@ fn comments_belong_to_what_is_below_them() {
 /// Run manually: `QUORATE_DOCUMENTS=FOLDER cargo test -p crm -- --ignored every_document`.
 #[test]
 #[ignore = "wants a folder of documents in QUORATE_DOCUMENTS"]
-fn every_document_of_a_folder_survives() {
+fn every_document_of_a_folder_round_trips() {
     let folder = std::env::var("QUORATE_DOCUMENTS").expect("QUORATE_DOCUMENTS names a folder");
     let mut failed = Vec::new();
     let mut documents = 0;
@@ -349,7 +349,7 @@ fn loading(count: usize) -> [std::time::Duration; 2] {
 }
 
 #[test]
-fn many_definitions_take_time_by_their_number() {
+fn load_time_grows_linearly() {
     // Take the minimum of several runs to reduce noise.
     let least = |count| {
         let runs = [loading(count), loading(count), loading(count)];

@@ -3,40 +3,40 @@
 use base::json::Json;
 
 use super::{Cluster, expected, title};
-use crate::cluster::options::Blow;
+use crate::cluster::options::Fault;
 
 /// A test and its messages so far.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Record {
     title: String,
-    begun: String,
+    started: String,
     messages: Vec<String>,
     /// Additional fields, which depend on the fault.
-    facts: Vec<(&'static str, Json)>,
+    fields: Vec<(&'static str, Json)>,
 }
 
 impl Record {
     /// `started` is a timestamp in crmsh's format.
-    pub(super) fn new(blow: &Blow, loops: bool, cluster: &Cluster, begun: &str) -> Record {
+    pub(super) fn new(fault: &Fault, loops: bool, cluster: &Cluster, started: &str) -> Record {
         let fencing = [
             ("Fence action", Json::from(cluster.action.as_str())),
             // crmsh writes this number as a string.
             ("Fence timeout", Json::from(cluster.timeout.as_secs().to_string())),
         ];
-        let facts = match blow {
-            Blow::Kill(_) => {
+        let fields = match fault {
+            Fault::Kill(_) => {
                 vec![
                     ("Looping Kill", loops.into()),
-                    ("Expected State", expected(blow, loops).into()),
+                    ("Expected State", expected(fault, loops).into()),
                 ]
             }
-            Blow::Fence(_) => fencing.into(),
-            Blow::Split => [("Expected Result", expected(blow, loops).into())]
+            Fault::Fence(_) => fencing.into(),
+            Fault::Split => [("Expected Result", expected(fault, loops).into())]
                 .into_iter()
                 .chain(fencing)
                 .collect(),
         };
-        Record { title: title(blow), begun: begun.to_owned(), messages: Vec::new(), facts }
+        Record { title: title(fault), started: started.to_owned(), messages: Vec::new(), fields }
     }
 
     /// Appends a message with its time and severity (`INFO`, `ERROR`).
@@ -47,7 +47,7 @@ impl Record {
     /// The header that is printed before the test.
     pub(super) fn head(&self) -> String {
         let mut text = format!("\n{}\n{:<19}{}\n", "=".repeat(46), "Testcase:", self.title);
-        for (name, value) in &self.facts {
+        for (name, value) in &self.fields {
             let value = match value {
                 Json::Text(value) => value.clone(),
                 Json::Bool(true) => "True".into(),
@@ -62,11 +62,11 @@ impl Record {
     /// The contents of the report file: a list with this test as its only entry.
     pub(super) fn json(&self) -> String {
         let mut members = vec![
-            ("Timestamp", Json::from(self.begun.as_str())),
+            ("Timestamp", Json::from(self.started.as_str())),
             ("Description", Json::from(self.title.as_str())),
             ("Messages", Json::from(self.messages.clone())),
         ];
-        members.extend(self.facts.iter().cloned());
+        members.extend(self.fields.iter().cloned());
         format!("{}\n", Json::List(vec![Json::Object(members)]))
     }
 }
@@ -79,17 +79,17 @@ mod tests {
     use crate::cluster::options::Daemon;
 
     #[test]
-    fn it_reads_as_crmsh_writes_it() {
+    fn report_matches_crmsh_format() {
         let cluster = Cluster {
             here: "n1".into(),
             nodes: Vec::new(),
-            wants_fencing: true,
+            fencing_enabled: true,
             has_device: true,
             action: "reboot".into(),
             timeout: Duration::from_secs(60),
         };
-        let blow = Blow::Kill(Daemon::Pacemakerd);
-        let mut record = Record::new(&blow, false, &cluster, "2026/01/02 03:04:05");
+        let fault = Fault::Kill(Daemon::Pacemakerd);
+        let mut record = Record::new(&fault, false, &cluster, "2026/01/02 03:04:05");
         record.add("2026/01/02 03:04:06", "INFO", "Process pacemakerd(7) is running...");
         assert_eq!(
             record.head(),
@@ -113,7 +113,7 @@ mod tests {
 ]
 "#
         );
-        let record = Record::new(&Blow::Fence("n2".into()), false, &cluster, "");
+        let record = Record::new(&Fault::Fence("n2".into()), false, &cluster, "");
         assert!(
             record.json().contains("\"Fence action\": \"reboot\",\n    \"Fence timeout\": \"60\"")
         );

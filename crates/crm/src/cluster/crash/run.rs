@@ -12,108 +12,109 @@ use jiff::Zoned;
 use status::FenceState;
 use status::clock::now;
 
+use super::firewall::Firewall;
 use super::record::Record;
-use super::wall::Wall;
-use super::{Cluster, Sight, Step, Watch, check};
-use crate::cluster::options::{Blow, Daemon, Wish};
+use super::{Cluster, CrashTest, Observation, Step, check};
+use crate::cluster::options::{Args, Daemon, Fault};
+use crate::console;
 use crate::live;
 use crate::programs;
-use crate::say;
 
 /// Time between two status queries.
-const PAUSE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Runs a test. The outer `Err` is a usage error.
 pub(in crate::cluster) fn run(
     location: &CibLocation,
-    wish: &Wish,
+    args: &Args,
 ) -> Result<Result<(), String>, String> {
-    if let Some(word) = wish.words.first() {
+    if let Some(word) = args.words.first() {
         return Err(format!("unrecognized arguments: {word}"));
     }
-    let Some(blow) = &wish.blow else {
+    let Some(fault) = &args.fault else {
         // crmsh does not treat this as a usage error either.
         return Ok(Err("expected one of --kill-sbd, --kill-corosync, --kill-pacemakerd, \
                        --fence-node NODE and --split-brain-iptables"
             .into()));
     };
-    if wish.again_and_again && !matches!(blow, Blow::Kill(_)) {
+    if args.kill_loop && !matches!(fault, Fault::Kill(_)) {
         return Err("-l goes with --kill-sbd, --kill-corosync or --kill-pacemakerd".into());
     }
-    Ok(test(location, blow, wish))
+    Ok(run_test(location, fault, args))
 }
 
-fn test(location: &CibLocation, blow: &Blow, wish: &Wish) -> Result<(), String> {
+fn run_test(location: &CibLocation, fault: &Fault, args: &Args) -> Result<(), String> {
     if !live::is_live(location) {
         return Err("expected a running cluster, found a CIB in a file or a shadow copy".into());
     }
     let cluster = cluster(location)?;
-    let process = if let Blow::Kill(daemon) = blow { process_of(*daemon) } else { None };
-    check(blow, &cluster, process)?;
-    let wall = if *blow == Blow::Split { Some(Wall::plan()?) } else { None };
-    let mut story = Story {
-        record: Record::new(blow, wish.again_and_again, &cluster, &time()),
+    let process = if let Fault::Kill(daemon) = fault { process_of(*daemon) } else { None };
+    check(fault, &cluster, process)?;
+    let firewall = if *fault == Fault::Split { Some(Firewall::plan()?) } else { None };
+    let mut log = TestLog {
+        record: Record::new(fault, args.kill_loop, &cluster, &time()),
         path: CRASH_TEST.path(),
     };
-    say::out(&story.record.head());
-    if !wish.force {
-        say::warning("This test may lead to a node being fenced");
-        if !say::ask("Do you want to continue", false) {
+    console::out(&log.record.head());
+    if !args.force {
+        console::warning("This test may lead to a node being fenced");
+        if !console::confirm("Do you want to continue", false) {
             return Err("Testcase cancelled, nothing was done; -f asks nothing".into());
         }
     }
-    story.save()?;
-    let ended = match blow {
-        Blow::Fence(node) => fence(node, &cluster, &mut story)?,
-        Blow::Split => {
-            let wall = wall.map(Wall::raise).transpose()?;
-            story.tell("Blocking the ring's ports on this node");
-            let ended = watch(location, Watch::new(blow, false, &cluster, None), None, &mut story);
-            drop(wall);
-            story.tell("The ring's ports are open again");
+    log.save()?;
+    let ended = match fault {
+        Fault::Fence(node) => fence(node, &cluster, &mut log)?,
+        Fault::Split => {
+            let firewall = firewall.map(Firewall::block).transpose()?;
+            log.info("Blocking the ring's ports on this node");
+            let ended =
+                poll(location, CrashTest::new(fault, false, &cluster, None), None, &mut log);
+            drop(firewall);
+            log.info("The ring's ports are open again");
             ended
         }
-        Blow::Kill(daemon) => {
+        Fault::Kill(daemon) => {
             let name = daemon.process();
-            story.tell(&format!("Process {name}({}) is running...", process.unwrap_or(0)));
-            let watched = Watch::new(blow, wish.again_and_again, &cluster, process);
-            story.tell(&format!(
+            log.info(&format!("Process {name}({}) is running...", process.unwrap_or(0)));
+            let test = CrashTest::new(fault, args.kill_loop, &cluster, process);
+            log.info(&format!(
                 "If this node is fenced, `stonith_admin --history {}` on another one tells when",
                 cluster.here
             ));
-            story.tell(&format!("Trying to run \"systemctl {}\"", kill_words(*daemon).join(" ")));
+            log.info(&format!("Trying to run \"systemctl {}\"", kill_args(*daemon).join(" ")));
             kill(*daemon)?;
-            watch(location, watched, Some(*daemon), &mut story)
+            poll(location, test, Some(*daemon), &mut log)
         }
     };
     match ended {
         Ok(text) => {
-            story.tell(&text);
+            log.info(&text);
             Ok(())
         }
         Err(why) => {
-            story.note("ERROR", &why);
+            log.note("ERROR", &why);
             Err(why)
         }
     }
 }
 
 /// The test's messages. They are saved to disk so that they survive if this node is fenced.
-struct Story {
+struct TestLog {
     record: Record,
     path: &'static Path,
 }
 
-impl Story {
-    fn tell(&mut self, text: &str) {
-        say::info(text);
+impl TestLog {
+    fn info(&mut self, text: &str) {
+        console::info(text);
         self.note("INFO", text);
     }
 
     fn note(&mut self, kind: &str, text: &str) {
         self.record.add(&time(), kind, text);
         if let Err(why) = self.save() {
-            say::warning(&why);
+            console::warning(&why);
         }
     }
 
@@ -143,7 +144,7 @@ fn cluster(location: &CibLocation) -> Result<Cluster, String> {
     Ok(Cluster {
         here: crate::local_node(),
         nodes: nodes.map(|name| (name.clone(), view.takes_part(&name))).collect(),
-        wants_fencing: view.sched.options.fencing,
+        fencing_enabled: view.sched.options.fencing,
         has_device: view.sched.have_fencing,
         action: view.sched.options.fencing_action.to_string(),
         timeout: values.get(&settings::FENCING_TIMEOUT),
@@ -154,51 +155,51 @@ fn cluster(location: &CibLocation) -> Result<Cluster, String> {
 fn process_of(daemon: Daemon) -> Option<u32> {
     let mut command = Command::new("systemctl");
     command.args(["show", "--property=MainPID", "--value", daemon.unit()]);
-    let said = programs::said("systemctl", programs::gather(command, None)).stdout;
-    said.trim().parse().ok().filter(|pid| *pid > 0)
+    let output = programs::decode("systemctl", programs::capture(command, None)).stdout;
+    output.trim().parse().ok().filter(|pid| *pid > 0)
 }
 
 /// Arguments for `systemctl`. sbd has one process per disk, and all of them must be killed.
-fn kill_words(daemon: Daemon) -> [&'static str; 4] {
+fn kill_args(daemon: Daemon) -> [&'static str; 4] {
     let who = if daemon == Daemon::Sbd { "--kill-who=all" } else { "--kill-who=main" };
     ["kill", "--signal=SIGKILL", who, daemon.unit()]
 }
 
 fn kill(daemon: Daemon) -> Result<(), String> {
     let mut command = Command::new("systemctl");
-    command.args(kill_words(daemon));
-    let output = programs::said("systemctl", programs::gather(command, None));
-    if output.is_ok() { Ok(()) } else { Err(crate::nodes::failure(&output)) }
+    command.args(kill_args(daemon));
+    let output = programs::decode("systemctl", programs::capture(command, None));
+    if output.is_ok() { Ok(()) } else { Err(crate::nodes::describe_failure(&output)) }
 }
 
 /// Polls the cluster until the test ends.
-fn watch(
+fn poll(
     location: &CibLocation,
-    mut watch: Watch,
+    mut test: CrashTest,
     daemon: Option<Daemon>,
-    story: &mut Story,
+    log: &mut TestLog,
 ) -> Result<String, String> {
-    let (begun, since) = (Instant::now(), now());
+    let (started, since) = (Instant::now(), now());
     let here = crate::local_node();
     loop {
         let view = cluster_state(location, "crm").ok();
-        let sight = Sight {
+        let observation = Observation {
             process: daemon.and_then(process_of),
             is_online: view.as_ref().is_some_and(|view| view.takes_part(&here)),
             fenced: view.and_then(|view| fenced_since(view.live?.fencing.ok()?, since)),
         };
-        match watch.see(begun.elapsed(), &sight) {
+        match test.observe(started.elapsed(), &observation) {
             Step::Wait => {}
             Step::End(result) => return result,
             Step::KillAgain => {
                 if let Some(daemon) = daemon {
-                    let process = sight.process.unwrap_or(0);
-                    story.tell(&format!("Process {}({process}) is killed again", daemon.process()));
+                    let process = observation.process.unwrap_or(0);
+                    log.info(&format!("Process {}({process}) is killed again", daemon.process()));
                     kill(daemon)?;
                 }
             }
         }
-        std::thread::sleep(PAUSE);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 
@@ -212,16 +213,16 @@ fn fenced_since(events: Vec<status::FenceEvent>, since: i64) -> Option<String> {
 fn fence(
     node: &str,
     cluster: &Cluster,
-    story: &mut Story,
+    log: &mut TestLog,
 ) -> Result<Result<String, String>, String> {
     let limit = cluster.timeout.as_secs().max(1);
-    story.tell(&format!("Trying to fence node \"{node}\""));
-    story.tell(&format!("Waiting {limit}s for node \"{node}\" {}...", cluster.action));
-    let deed = if cluster.action == "off" { "--fence" } else { "--reboot" };
-    let begun = Instant::now();
+    log.info(&format!("Trying to fence node \"{node}\""));
+    log.info(&format!("Waiting {limit}s for node \"{node}\" {}...", cluster.action));
+    let option = if cluster.action == "off" { "--fence" } else { "--reboot" };
+    let started = Instant::now();
     let status =
-        programs::run_applet(&["stonith_admin", deed, node, "--timeout", &limit.to_string()]);
-    let took = super::seconds(begun.elapsed());
+        programs::run_applet(&["stonith_admin", option, node, "--timeout", &limit.to_string()]);
+    let took = super::seconds(started.elapsed());
     Ok(if status == 0 {
         Ok(format!("Node \"{node}\" was fenced after {took}"))
     } else {

@@ -1,6 +1,6 @@
 //! The command tables of the `cib` and `cibstatus` levels.
 
-use super::Completes::{Node, Nothing, Resource, Words};
+use super::Completion::{Node, Nothing, Resource, Words};
 use super::{Level, command};
 use crate::commands::{Action, CibCmd, CibstatusCmd};
 

@@ -11,7 +11,7 @@ use agents::find::Places;
 use status::{View, clock};
 use xml::Element;
 
-use crate::say;
+use crate::console;
 
 /// How long one action may take.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -59,8 +59,8 @@ pub(crate) fn run(primitive: &Primitive, action: &str, places: &Places) -> i32 {
         params,
         timeout: TIMEOUT,
     };
-    let ran = agents::run::call(&call, places);
-    let said = ran.stdout.lines().chain(ran.stderr.lines());
-    said.filter(|line| !line.trim().is_empty()).for_each(say::info);
-    ran.outcome.rc
+    let result = agents::run::call(&call, places);
+    let lines = result.stdout.lines().chain(result.stderr.lines());
+    lines.filter(|line| !line.trim().is_empty()).for_each(console::info);
+    result.outcome.rc
 }

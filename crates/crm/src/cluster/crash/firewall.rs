@@ -11,49 +11,55 @@ use crate::conf_file;
 
 /// A port that carries ring traffic.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Gate {
+struct RingPort {
     is_v6: bool,
     protocol: &'static str,
     port: u16,
 }
 
 /// The ports that the ring uses. They are the same on all nodes.
-fn gates(config: &TotemConfig) -> Vec<Gate> {
+fn ring_ports(config: &TotemConfig) -> Vec<RingPort> {
     let Some(knet) = &config.knet else {
-        return vec![Gate { is_v6: config.bind.is_ipv6(), protocol: "udp", port: config.port }];
+        return vec![RingPort { is_v6: config.bind.is_ipv6(), protocol: "udp", port: config.port }];
     };
-    let gate = |link: &corosync_conf::knet::Link| Gate {
+    let ring_port = |link: &corosync_conf::knet::Link| RingPort {
         is_v6: link.local.is_ipv6(),
         protocol: if link.carrier == Default::default() { "udp" } else { "sctp" },
         port: link.port,
     };
-    knet.links.iter().map(gate).collect()
+    knet.links.iter().map(ring_port).collect()
 }
 
 /// Shell commands that insert (`-I`) or delete (`-D`) the rules.
-fn rules(gates: &[Gate], deed: &str) -> Vec<String> {
-    let rule = |gate: &Gate, chain: &str| {
-        let program = if gate.is_v6 { "ip6tables" } else { "iptables" };
-        format!("{program} -w {deed} {chain} -p {} --dport {} -j DROP", gate.protocol, gate.port)
+fn rules(ring_ports: &[RingPort], option: &str) -> Vec<String> {
+    let rule = |ring_port: &RingPort, chain: &str| {
+        let program = if ring_port.is_v6 { "ip6tables" } else { "iptables" };
+        format!(
+            "{program} -w {option} {chain} -p {} --dport {} -j DROP",
+            ring_port.protocol, ring_port.port
+        )
     };
-    gates.iter().flat_map(|gate| ["INPUT", "OUTPUT"].map(|chain| rule(gate, chain))).collect()
+    ring_ports
+        .iter()
+        .flat_map(|ring_port| ["INPUT", "OUTPUT"].map(|chain| rule(ring_port, chain)))
+        .collect()
 }
 
 /// A shell script that inserts the rules, prints `blocked`, and deletes them when its stdin closes.
 /// The rules are therefore removed even if this process is killed.
-fn guard(gates: &[Gate]) -> String {
+fn guard(ring_ports: &[RingPort]) -> String {
     format!(
         "trap '' INT HUP TERM; {}; {} && echo blocked && read -r _; open",
-        format_args!("open() {{ {}; }}", rules(gates, "-D").join("; ")),
-        rules(gates, "-I").join(" && ")
+        format_args!("open() {{ {}; }}", rules(ring_ports, "-D").join("; ")),
+        rules(ring_ports, "-I").join(" && ")
     )
 }
 
 /// Active firewall rules. Dropping this value removes them.
 #[derive(Debug)]
-pub(super) struct Wall(Child);
+pub(super) struct Firewall(Child);
 
-impl Wall {
+impl Firewall {
     /// Builds the script for [`Firewall::block`] from `corosync.conf`.
     pub(super) fn plan() -> Result<String, String> {
         let parsed = corosync::daemon::read_config(conf_file::PATH.path())?;
@@ -62,30 +68,30 @@ impl Wall {
             map.put(&key, value);
         }
         let config = totem::read(&mut map, &corosync::daemon::Machine, &mut Vec::new())?;
-        let gates = gates(&config);
-        Ok(guard(&gates))
+        let ring_ports = ring_ports(&config);
+        Ok(guard(&ring_ports))
     }
 
-    pub(super) fn raise(line: String) -> Result<Wall, String> {
+    pub(super) fn block(line: String) -> Result<Firewall, String> {
         let mut command = Command::new("/bin/sh");
         command.args(["-c", &line]).stdin(Stdio::piped()).stdout(Stdio::piped());
         // The script must survive a signal to our process group, such as `timeout` sends.
         command.process_group(0);
         let mut child = command.spawn().map_err(|error| format!("cannot run /bin/sh: {error}"))?;
-        let mut said = String::new();
+        let mut output = String::new();
         if let Some(stdout) = child.stdout.take() {
             // A read error leaves the line empty, which is handled below.
-            let _ = BufReader::new(stdout).read_line(&mut said);
+            let _ = BufReader::new(stdout).read_line(&mut output);
         }
-        let wall = Wall(child);
-        if said.trim() == "blocked" {
-            return Ok(wall);
+        let firewall = Firewall(child);
+        if output.trim() == "blocked" {
+            return Ok(firewall);
         }
         Err("the ring's ports could not be blocked: is the package iptables installed?".into())
     }
 }
 
-impl Drop for Wall {
+impl Drop for Firewall {
     fn drop(&mut self) {
         drop(self.0.stdin.take());
         // There is no way to recover if the script fails.
@@ -100,38 +106,38 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_blocked_is_opened_again() {
+    fn rules_are_always_removed() {
         let dir = std::env::temp_dir().join(format!("crm-wall-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         let (log, program) = (dir.join("log"), dir.join("iptables"));
-        let gate = |port| Gate { is_v6: false, protocol: "udp", port };
+        let ring_port = |port| RingPort { is_v6: false, protocol: "udp", port };
         // Only the fake iptables is on the PATH, so the host's firewall is never changed.
         let line = |ports: &[u16]| {
-            let gates: Vec<Gate> = ports.iter().map(|port| gate(*port)).collect();
-            format!("PATH={}; {}", dir.display(), guard(&gates))
+            let ring_ports: Vec<RingPort> = ports.iter().map(|port| ring_port(*port)).collect();
+            format!("PATH={}; {}", dir.display(), guard(&ring_ports))
         };
         let text = format!("#!/bin/sh\necho \"$*\" >>{}\n[ \"$7\" != 1 ]\n", log.display());
         std::fs::write(&program, text).unwrap();
         std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
-        let said = || {
+        let output = || {
             let text = std::fs::read_to_string(&log).unwrap_or_default();
             std::fs::write(&log, "").unwrap();
             text
         };
-        let wall = Wall::raise(line(&[5405])).unwrap();
-        let rules = |deed: &str| {
+        let firewall = Firewall::block(line(&[5405])).unwrap();
+        let rules = |option: &str| {
             format!(
-                "-w {deed} INPUT -p udp --dport 5405 -j DROP\n\
-                 -w {deed} OUTPUT -p udp --dport 5405 -j DROP\n"
+                "-w {option} INPUT -p udp --dport 5405 -j DROP\n\
+                 -w {option} OUTPUT -p udp --dport 5405 -j DROP\n"
             )
         };
-        assert_eq!(said(), rules("-I"));
-        drop(wall);
-        assert_eq!(said(), rules("-D"));
+        assert_eq!(output(), rules("-I"));
+        drop(firewall);
+        assert_eq!(output(), rules("-D"));
         // Blocking the second port fails, so the first must be unblocked.
-        let why = Wall::raise(line(&[5405, 1])).unwrap_err();
+        let why = Firewall::block(line(&[5405, 1])).unwrap_err();
         assert!(why.starts_with("the ring's ports could not be blocked"), "{why}");
-        assert!(said().contains(&rules("-D")));
+        assert!(output().contains(&rules("-D")));
         std::fs::remove_dir_all(&dir).unwrap();
     }
 }

@@ -12,19 +12,19 @@ use xml::Element;
 
 use crate::cib_level;
 use crate::commands::CibstatusCmd as Cmd;
+use crate::console;
 use crate::live;
-use crate::say;
+use crate::outcome::Outcome;
 use crate::simulate::{self, Depth};
-use crate::verdict::Verdict;
 
 /// The simulated status, loaded on first use.
 #[derive(Debug, Default)]
-pub struct Stage {
-    scene: Option<Scene>,
+pub struct SimulatedStatus {
+    snapshot: Option<Snapshot>,
 }
 
 #[derive(Debug)]
-struct Scene {
+struct Snapshot {
     /// The CIB that holds the status.
     cib: Arc<Element>,
     /// Where it came from: `live`, `shadow:NAME` or a file.
@@ -69,26 +69,26 @@ fn number(word: &str, known: &[(&str, i32)]) -> Result<i32, String> {
     })
 }
 
-impl Scene {
-    fn new(cib: Element, origin: &str) -> Scene {
-        Scene { cib: Arc::new(cib), origin: origin.to_owned(), changes: Vec::new() }
+impl Snapshot {
+    fn new(cib: Element, origin: &str) -> Snapshot {
+        Snapshot { cib: Arc::new(cib), origin: origin.to_owned(), changes: Vec::new() }
     }
 
     /// Loads the status of the CIB in use.
-    fn in_use(location: &CibLocation) -> Result<Scene, String> {
+    fn in_use(location: &CibLocation) -> Result<Snapshot, String> {
         let origin =
             location.shadow.as_ref().map_or("live".to_owned(), |name| format!("shadow:{name}"));
-        Ok(Scene::new(live::read(location)?, &origin))
+        Ok(Snapshot::new(live::read(location)?, &origin))
     }
 
     fn view(&self) -> View {
         View::new(Element::clone(&self.cib), clock::now(), None)
     }
 
-    fn inject(&mut self, what: &Injections, told: String) {
+    fn inject(&mut self, what: &Injections, description: String) {
         let sched = self.view().sched;
         inject(&mut self.cib, what, &sched, clock::now());
-        self.changes.push(told);
+        self.changes.push(description);
     }
 
     fn node(&mut self, name: &str, state: &str) -> Result<(), String> {
@@ -185,31 +185,31 @@ fn set_state(cib: &mut Element, node: &str, key: &str, state: i32) {
     }
 }
 
-impl Stage {
+impl SimulatedStatus {
     /// Discards the simulated status, for when the CIB in use changes.
-    pub fn forget(&mut self) {
-        self.scene = None;
+    pub fn reset(&mut self) {
+        self.snapshot = None;
     }
 
     /// A copy of `configuration` with the simulated status, if there is one.
-    pub fn with(&self, configuration: &Element) -> Element {
+    pub fn apply_to(&self, configuration: &Element) -> Element {
         let mut cib = configuration.clone();
-        if let Some(scene) = &self.scene {
-            let made_up = scene.cib.child("status").cloned();
-            *cib.child_or_new("status") = made_up.unwrap_or_else(|| Element::new("status"));
-            if let Some(quorum) = scene.cib.get("have-quorum") {
+        if let Some(snapshot) = &self.snapshot {
+            let simulated = snapshot.cib.child("status").cloned();
+            *cib.child_or_new("status") = simulated.unwrap_or_else(|| Element::new("status"));
+            if let Some(quorum) = snapshot.cib.get("have-quorum") {
                 cib.set("have-quorum", quorum);
             }
         }
         cib
     }
 
-    fn scene(&mut self, location: &CibLocation) -> Result<&mut Scene, String> {
-        let scene = match self.scene.take() {
-            Some(scene) => scene,
-            None => Scene::in_use(location)?,
+    fn snapshot(&mut self, location: &CibLocation) -> Result<&mut Snapshot, String> {
+        let snapshot = match self.snapshot.take() {
+            Some(snapshot) => snapshot,
+            None => Snapshot::in_use(location)?,
         };
-        Ok(self.scene.insert(scene))
+        Ok(self.snapshot.insert(snapshot))
     }
 
     /// Runs a command. `configuration` is the edited CIB, if a session is open.
@@ -220,13 +220,13 @@ impl Stage {
         name: &str,
         args: &[String],
         configuration: Option<&Element>,
-    ) -> Verdict {
+    ) -> Outcome {
         match self.command(location, cmd, args, configuration) {
-            Ok(Some(well)) => Verdict::of(well),
+            Ok(Some(ok)) => Outcome::of(ok),
             Ok(None) => crate::usage("cibstatus", name),
             Err(why) => {
-                say::error(&format!("cibstatus.{name}: {why}"));
-                Verdict::Failed
+                console::error(&format!("cibstatus.{name}: {why}"));
+                Outcome::Failed
             }
         }
     }
@@ -241,7 +241,7 @@ impl Stage {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
         match (cmd, &words[..]) {
             (Cmd::Load, ["live"]) => {
-                self.scene = Some(Scene::in_use(location)?);
+                self.snapshot = Some(Snapshot::in_use(location)?);
             }
             (Cmd::Load, [from]) => {
                 let document = match from.strip_prefix("shadow:") {
@@ -250,52 +250,53 @@ impl Stage {
                     }
                     None => cib_level::read_input(from.as_ref())?,
                 };
-                self.scene = Some(Scene::new(document, from));
+                self.snapshot = Some(Snapshot::new(document, from));
             }
             (Cmd::Origin, []) => {
-                let scene = self.scene(location)?;
-                let modified = if scene.changes.is_empty() { "" } else { " (modified)" };
-                say::out(&format!("{}{modified}\n", scene.origin));
+                let snapshot = self.snapshot(location)?;
+                let modified = if snapshot.changes.is_empty() { "" } else { " (modified)" };
+                console::out(&format!("{}{modified}\n", snapshot.origin));
             }
             (Cmd::Show, []) => {
-                let scene = self.scene(location)?;
-                let status = scene.cib.child("status").map_or_else(String::new, Element::to_pretty);
-                say::out(&status);
+                let snapshot = self.snapshot(location)?;
+                let status =
+                    snapshot.cib.child("status").map_or_else(String::new, Element::to_pretty);
+                console::out(&status);
             }
             (Cmd::Show, ["changed"]) => {
-                self.scene(location)?
+                self.snapshot(location)?
                     .changes
                     .iter()
-                    .for_each(|line| say::out(&format!("{line}\n")));
+                    .for_each(|line| console::out(&format!("{line}\n")));
             }
             (Cmd::Save, [] | [_]) => self.save(location, words.first().copied())?,
-            (Cmd::Node, [node, state]) => self.scene(location)?.node(node, state)?,
-            (Cmd::Op, [_, _, _, ..]) => self.scene(location)?.operation(&words)?,
+            (Cmd::Node, [node, state]) => self.snapshot(location)?.node(node, state)?,
+            (Cmd::Op, [_, _, _, ..]) => self.snapshot(location)?.operation(&words)?,
             (Cmd::Quorum, [value]) => {
                 let has = scheduler::text::parse_bool(value)
                     .ok_or_else(|| format!("expected true or false, found `{value}`"))?;
                 let quorum = Some(has.to_string().into());
                 let what = Injections { quorum, ..Injections::default() };
-                self.scene(location)?.inject(&what, format!("quorum: {has}"));
+                self.snapshot(location)?.inject(&what, format!("quorum: {has}"));
             }
-            (Cmd::Ticket, [ticket, deed]) => {
+            (Cmd::Ticket, [ticket, action]) => {
                 let list = vec![(*ticket).into()];
-                let what = match *deed {
+                let what = match *action {
                     "grant" => Injections { ticket_grant: list, ..Injections::default() },
                     "revoke" => Injections { ticket_revoke: list, ..Injections::default() },
                     "standby" => Injections { ticket_standby: list, ..Injections::default() },
                     "activate" => Injections { ticket_activate: list, ..Injections::default() },
                     _ => {
                         return Err(format!(
-                            "expected grant, revoke, standby or activate, found `{deed}`"
+                            "expected grant, revoke, standby or activate, found `{action}`"
                         ));
                     }
                 };
-                self.scene(location)?.inject(&what, format!("{ticket} {deed}"));
+                self.snapshot(location)?.inject(&what, format!("{ticket} {action}"));
             }
             (Cmd::Run | Cmd::Simulate, _) => {
-                let own = Element::clone(&self.scene(location)?.cib);
-                let cib = self.with(configuration.unwrap_or(&own));
+                let own = Element::clone(&self.snapshot(location)?.cib);
+                let cib = self.apply_to(configuration.unwrap_or(&own));
                 let depth = if cmd == Cmd::Run { Depth::Plan } else { Depth::Execution };
                 return simulate::document(location, &cib, depth, args).map(Some);
             }
@@ -316,18 +317,18 @@ impl Stage {
 
     /// Saves the simulated status to a file or shadow CIB.
     fn save(&mut self, location: &CibLocation, to: Option<&str>) -> Result<(), String> {
-        let scene = self.scene(location)?;
-        if scene.changes.is_empty() {
-            say::info("apparently you didn't modify status");
+        let snapshot = self.snapshot(location)?;
+        if snapshot.changes.is_empty() {
+            console::info("apparently you didn't modify status");
             return Ok(());
         }
-        let to = to.unwrap_or(&scene.origin);
+        let to = to.unwrap_or(&snapshot.origin);
         match to.strip_prefix("shadow:") {
-            Some(name) => cib_level::keep(location, name, &scene.cib),
+            Some(name) => cib_level::save_shadow(location, name, &snapshot.cib),
             None if to == "live" => {
                 Err("the cluster's own state cannot be made up: name a file, or shadow:NAME".into())
             }
-            None => std::fs::write(to, scene.cib.to_pretty())
+            None => std::fs::write(to, snapshot.cib.to_pretty())
                 .map_err(|error| format!("cannot write {to}: {error}")),
         }
     }

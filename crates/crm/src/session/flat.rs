@@ -5,51 +5,51 @@ use std::collections::{BTreeMap, BTreeSet};
 use xml::{Element, Node};
 
 use super::{EditError, keyword_of, outer_comments};
-use crate::same::{apart, mark, marked};
+use crate::equivalence::{placeholder, placeholder_id, with_placeholders};
 use crate::show::is_resource;
 
 /// All resources by id. Containers hold placeholders instead of their members.
-pub(super) struct Parts {
+pub(super) struct FlatResources {
     pub(super) by_id: BTreeMap<String, Element>,
     section: Element,
     /// The positions of the top-level placeholders, valid until
     /// [`assign_parents`](Self::assign_parents).
-    places: BTreeMap<String, usize>,
+    positions: BTreeMap<String, usize>,
 }
 
-impl Parts {
-    pub(super) fn of(section: &Element) -> Parts {
+impl FlatResources {
+    pub(super) fn of(section: &Element) -> FlatResources {
         fn add(element: &Element, by_id: &mut BTreeMap<String, Element>) {
             for child in element.children().filter(|child| is_resource(child.name())) {
-                by_id.insert(child.id().unwrap_or("").to_owned(), apart(child));
+                by_id.insert(child.id().unwrap_or("").to_owned(), with_placeholders(child));
                 add(child, by_id);
             }
         }
         let mut by_id = BTreeMap::new();
         add(section, &mut by_id);
-        let mut own = apart(section);
+        let mut own = with_placeholders(section);
         for child in own.nodes_mut() {
             if let Node::Element(template) = child
                 && template.name() == "template"
             {
                 let id = template.id().unwrap_or("").to_owned();
                 by_id.insert(id.clone(), Element::clone(template));
-                *child = Node::Element(mark(&id).into());
+                *child = Node::Element(placeholder(&id).into());
             }
         }
-        let mut places = BTreeMap::new();
+        let mut positions = BTreeMap::new();
         for (at, node) in own.nodes().iter().enumerate().rev() {
             if let Node::Element(child) = node
                 && let Some(id) = child.id()
             {
-                places.insert(id.to_owned(), at);
+                positions.insert(id.to_owned(), at);
             }
         }
-        Parts { by_id, section: own, places }
+        FlatResources { by_id, section: own, positions }
     }
 
     pub(super) fn comments_before(&self, id: &str) -> Vec<String> {
-        self.places.get(id).map_or(Vec::new(), |at| outer_comments(&self.section, *at))
+        self.positions.get(id).map_or(Vec::new(), |at| outer_comments(&self.section, *at))
     }
 
     /// `(member, container)` of all containers.
@@ -59,7 +59,7 @@ impl Parts {
     }
 
     /// Ensures that each resource is in exactly one container or at the top level.
-    pub(super) fn settle(
+    pub(super) fn assign_parents(
         &mut self,
         defined: &[String],
         containers: &[String],
@@ -69,11 +69,11 @@ impl Parts {
             let Some(part) = self.by_id.get(container) else { continue };
             let kind = keyword_of(part.name()).to_owned();
             let members: Vec<String> =
-                part.children().filter_map(marked).map(str::to_owned).collect();
+                part.children().filter_map(placeholder_id).map(str::to_owned).collect();
             for (at, member) in members.iter().enumerate() {
                 if members[..at].contains(member) {
                     let (container, member) = (container.clone(), member.clone());
-                    return Err(EditError::Twice { container, member });
+                    return Err(EditError::DuplicateMember { container, member });
                 }
             }
             for member in members {
@@ -87,7 +87,7 @@ impl Parts {
                     .find(|parent| parent != container);
                 if let Some(parent) = others {
                     let of = self.by_id.get(&parent).map_or("", |parent| keyword_of(parent.name()));
-                    return Err(EditError::TakenMember {
+                    return Err(EditError::MemberInUse {
                         kind,
                         id: container.clone(),
                         member_kind: keyword_of(found.name()).to_owned(),
@@ -101,18 +101,19 @@ impl Parts {
             .by_id
             .values()
             .flat_map(Element::children)
-            .filter_map(marked)
+            .filter_map(placeholder_id)
             .map(str::to_owned)
             .collect();
-        self.section.retain_children(|child| marked(child).is_none_or(|id| !inside.contains(id)));
+        self.section
+            .retain_children(|child| placeholder_id(child).is_none_or(|id| !inside.contains(id)));
         let at_top: BTreeSet<String> =
-            self.section.children().filter_map(marked).map(str::to_owned).collect();
+            self.section.children().filter_map(placeholder_id).map(str::to_owned).collect();
         // Append new resources in text order, then those that left a container.
-        let homeless = |id: &&String| !inside.contains(*id) && !at_top.contains(*id);
+        let is_unplaced = |id: &&String| !inside.contains(*id) && !at_top.contains(*id);
         let in_text: BTreeSet<&String> = defined.iter().collect();
         let all = defined.iter().chain(self.by_id.keys().filter(|id| !in_text.contains(id)));
-        let new: Vec<String> = all.filter(homeless).cloned().collect();
-        new.iter().for_each(|id| self.section.push(mark(id)));
+        let new: Vec<String> = all.filter(is_unplaced).cloned().collect();
+        new.iter().for_each(|id| self.section.push(placeholder(id)));
         Ok(())
     }
 
@@ -123,7 +124,9 @@ impl Parts {
     ) -> Vec<(String, String)> {
         ids.filter_map(|id| Some((id, self.by_id.get(id)?)))
             .flat_map(|(id, part)| {
-                part.children().filter_map(marked).map(|member| (member.to_owned(), id.clone()))
+                part.children()
+                    .filter_map(placeholder_id)
+                    .map(|member| (member.to_owned(), id.clone()))
             })
             .collect()
     }
@@ -134,14 +137,14 @@ impl Parts {
         self.fill(&mut section);
         match self.by_id.pop_first() {
             None => Ok(section),
-            Some((id, _)) => Err(EditError::Ring(id)),
+            Some((id, _)) => Err(EditError::Cycle(id)),
         }
     }
 
     fn fill(&mut self, element: &mut Element) {
         for child in element.nodes_mut() {
-            let Node::Element(mark) = child else { continue };
-            let Some(mut part) = marked(mark).and_then(|id| self.by_id.remove(id)) else {
+            let Node::Element(slot) = child else { continue };
+            let Some(mut part) = placeholder_id(slot).and_then(|id| self.by_id.remove(id)) else {
                 continue;
             };
             self.fill(&mut part);

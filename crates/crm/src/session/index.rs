@@ -15,23 +15,23 @@ pub const REFERENCES: [&str; 4] = ["rsc", "with-rsc", "first", "then"];
 #[derive(Debug, Clone)]
 pub struct Document {
     cib: Element,
-    known: Option<Known>,
+    index: Option<Index>,
 }
 
 impl Document {
     pub fn new(cib: Element) -> Document {
-        Document { cib, known: None }
+        Document { cib, index: None }
     }
 
     /// Takes the index, building it if necessary. The caller updates it along with the document and
     /// then restores it.
-    pub fn take_known(&mut self) -> Known {
-        self.known.take().unwrap_or_else(|| Known::of(&self.cib))
+    pub fn take_index(&mut self) -> Index {
+        self.index.take().unwrap_or_else(|| Index::of(&self.cib))
     }
 
     /// Restores the index after [`take_index`](Document::take_index).
-    pub fn keep_known(&mut self, known: Known) {
-        self.known = Some(known);
+    pub fn restore_index(&mut self, index: Index) {
+        self.index = Some(index);
     }
 }
 
@@ -45,14 +45,14 @@ impl Deref for Document {
 
 impl DerefMut for Document {
     fn deref_mut(&mut self) -> &mut Element {
-        self.known = None;
+        self.index = None;
         &mut self.cib
     }
 }
 
 /// The ids and objects of a document.
 #[derive(Debug, Clone)]
-pub struct Known {
+pub struct Index {
     /// All ids in use.
     pub ids: BTreeSet<String>,
     objects: BTreeMap<String, Object>,
@@ -81,26 +81,26 @@ impl Object {
     }
 }
 
-impl Known {
-    pub fn of(cib: &Element) -> Known {
-        let mut known =
-            Known { ids: ids::taken(cib), objects: BTreeMap::new(), constrained: BTreeSet::new() };
+impl Index {
+    pub fn of(cib: &Element) -> Index {
+        let mut index =
+            Index { ids: ids::taken(cib), objects: BTreeMap::new(), constrained: BTreeSet::new() };
         for section in cib.child("configuration").into_iter().flat_map(Element::children) {
             let are_defaults = matches!(section.name(), "rsc_defaults" | "op_defaults");
             for (at, node) in section.nodes().iter().enumerate() {
                 let Node::Element(top) = node else { continue };
-                known.note_references(top);
+                index.note_references(top);
                 for element in top.descendants() {
                     let is_top = std::ptr::eq(element, top.as_ref());
                     let is_object =
                         element.name() != "node" && section_of(element.name()).is_some();
                     if is_object || (is_top && are_defaults) {
-                        known.insert(element, is_top.then_some(at));
+                        index.insert(element, is_top.then_some(at));
                     }
                 }
             }
         }
-        known
+        index
     }
 
     /// The first object with that id.
@@ -109,7 +109,7 @@ impl Known {
     }
 
     /// The current position of a top-level object in its section.
-    pub fn place(&self, section: &Element, id: &str) -> Option<usize> {
+    pub fn position_of(&self, section: &Element, id: &str) -> Option<usize> {
         let nodes = section.nodes();
         let last = self.objects.get(id)?.position?.min(nodes.len().checked_sub(1)?);
         let is_at =
@@ -125,7 +125,7 @@ impl Known {
     }
 
     /// Records that a resource moved into a container, which inherits its constraints.
-    pub fn put_into(&mut self, member: &str, container: &str) {
+    pub fn record_move(&mut self, member: &str, container: &str) {
         if let Some(object) = self.objects.get_mut(member) {
             object.position = None;
         }
@@ -135,7 +135,7 @@ impl Known {
     }
 
     /// Releases all ids used in an element.
-    pub fn forget_ids(&mut self, old: &Element) {
+    pub fn release_ids(&mut self, old: &Element) {
         for id in old.descendants().filter_map(Element::id) {
             self.ids.remove(id);
         }

@@ -11,27 +11,27 @@ use xml::{Element, NodePath};
 
 use crate::checks;
 use crate::programs;
-use crate::ra::Installed;
+use crate::ra::InstalledAgents;
 use crate::secrets;
 use crate::session::{Session, section_of};
 use crate::show;
 
 /// The paths to all matching elements, including `root` itself.
-fn ways(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodePath> {
+fn find_paths(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodePath> {
     fn walk(
         element: &Element,
-        way: &mut NodePath,
+        node_path: &mut NodePath,
         is_wanted: &dyn Fn(&Element) -> bool,
         found: &mut Vec<NodePath>,
     ) {
         if is_wanted(element) {
-            found.push(way.clone());
+            found.push(node_path.clone());
         }
         for (at, node) in element.nodes().iter().enumerate() {
             if let xml::Node::Element(child) = node {
-                way.push(at);
-                walk(child, way, is_wanted, found);
-                way.pop();
+                node_path.push(at);
+                walk(child, node_path, is_wanted, found);
+                node_path.pop();
             }
         }
     }
@@ -55,14 +55,14 @@ pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), 
         }
     };
     let object = session.object(id).ok_or_else(|| format!("Object {id} not found"))?;
-    let object = ways(session.cib(), &|element| std::ptr::eq(element, object));
+    let object = find_paths(session.cib(), &|element| std::ptr::eq(element, object));
     let object = object.first().cloned().unwrap_or_default();
     let inside = session.cib().element_at(&object).cloned().unwrap_or_default();
     let target = match operation {
         None => {
             let of_name =
                 |pair: &Element| pair.name() == "nvpair" && pair.get("name") == Some(name);
-            match &ways(&inside, &of_name)[..] {
+            match &find_paths(&inside, &of_name)[..] {
                 [] => return Err(format!("Attribute not found: {path}")),
                 [one] => one.clone(),
                 many => {
@@ -72,14 +72,14 @@ pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), 
         }
         Some(operation) => {
             let of_kind = |op: &Element| op.name() == "op" && op.get("name") == Some(operation);
-            let mut found = ways(&inside, &of_kind);
+            let mut found = find_paths(&inside, &of_kind);
             if found.is_empty() {
                 return Err(format!("Operation \"{operation}\" not found for resource {id}"));
             }
             if let Some(interval) = interval {
                 let ms = base::interval::parse_ms;
-                found.retain(|way| {
-                    let own = inside.element_at(way).and_then(|op| op.get("interval"));
+                found.retain(|node_path| {
+                    let own = inside.element_at(node_path).and_then(|op| op.get("interval"));
                     own.is_some_and(|own| own == interval || ms(own) == ms(interval))
                 });
             }
@@ -111,11 +111,11 @@ pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), 
 pub(crate) fn filtered(program: &str, text: &str) -> Result<String, String> {
     let mut command = Command::new("/bin/sh");
     command.args(["-c", program]);
-    let said = programs::said(program, programs::gather(command, Some(text.as_bytes())));
-    if said.is_ok() {
-        return Ok(said.stdout);
+    let output = programs::decode(program, programs::capture(command, Some(text.as_bytes())));
+    if output.is_ok() {
+        return Ok(output.stdout);
     }
-    Err(format!("`{program}` ended with {}: {}", said.status, said.stderr.trim_end()))
+    Err(format!("`{program}` ended with {}: {}", output.status, output.stderr.trim_end()))
 }
 
 /// `schema NAME`: switches to that schema if the document validates against it.
@@ -151,7 +151,7 @@ pub(crate) fn erase(session: &mut Session, only_nodes: bool) {
 /// `default-timeouts ID…`: every operation gets the timeout that the agent advises.
 pub(crate) fn default_timeouts(
     session: &mut Session,
-    agents: &Installed,
+    agents: &InstalledAgents,
     ids: &[String],
 ) -> Result<(), String> {
     for id in ids {
@@ -167,8 +167,8 @@ pub(crate) fn default_timeouts(
         let mut changed = primitive.clone();
         let operations = changed.child_or_new("operations");
         for name in ["start", "stop"] {
-            let is_there = operations.children().any(|op| op.get("name") == Some(name));
-            if !is_there && advised(name).is_some() {
+            let is_present = operations.children().any(|op| op.get("name") == Some(name));
+            if !is_present && advised(name).is_some() {
                 let op = Element::new("op").with("name", name).with("interval", "0");
                 operations.push(op.with("id", format!("{id}-{name}-0")));
             }
@@ -178,8 +178,10 @@ pub(crate) fn default_timeouts(
                 op.set("timeout", timeout);
             }
         }
-        let way = ways(session.cib(), &|element| std::ptr::eq(element, primitive));
-        if let Some(place) = way.first().and_then(|way| session.cib_mut().element_at_mut(way)) {
+        let node_path = find_paths(session.cib(), &|element| std::ptr::eq(element, primitive));
+        if let Some(place) =
+            node_path.first().and_then(|node_path| session.cib_mut().element_at_mut(node_path))
+        {
             *place = changed;
         }
     }
@@ -198,7 +200,9 @@ pub(crate) fn selected(session: &Session, words: &[String]) -> Option<Vec<String
         } else if let Some(id) = word.strip_prefix("related:") {
             ids.extend(related(session, id));
         } else if word.contains(['*', '?']) && session.object(word).is_none() {
-            ids.extend(session.object_ids().into_iter().filter(|id| secrets::fits(word, id)));
+            ids.extend(
+                session.object_ids().into_iter().filter(|id| secrets::glob_matches(word, id)),
+            );
         } else {
             ids.push(word.clone());
         }
@@ -294,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_schema_must_fit_and_erasing_keeps_the_nodes() {
+    fn schema_is_validated_and_erase_keeps_nodes() {
         let mut session = session();
         assert_eq!(set_schema(&mut session, "nosuch").unwrap_err(), "schema nosuch does not exist");
         assert!(

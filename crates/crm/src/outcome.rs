@@ -1,22 +1,22 @@
 //! The result of a shell command.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Outcome {
     Done,
     /// The command failed and has printed the reason.
     Failed,
     /// Like `Failed`, for invalid options. The exit status is 2.
-    Misused,
+    UsageError,
     /// The user asked to exit.
     Quit {
         /// False if committing the pending changes failed.
-        well: bool,
+        ok: bool,
     },
 }
 
-impl Verdict {
+impl Outcome {
     /// `Done` if `ok`, otherwise `Failed`.
-    pub fn of(ok: bool) -> Verdict {
-        if ok { Verdict::Done } else { Verdict::Failed }
+    pub fn of(ok: bool) -> Outcome {
+        if ok { Outcome::Done } else { Outcome::Failed }
     }
 }

@@ -12,80 +12,80 @@ use crate::text;
 const MEMBER: &str = "member";
 
 /// A copy of `element` with each nested resource replaced by a placeholder.
-pub(crate) fn apart(element: &Element) -> Element {
+pub(crate) fn with_placeholders(element: &Element) -> Element {
     let mut own = element.clone();
     for child in own.nodes_mut() {
         if let Node::Element(member) = child
             && is_resource(member.name())
         {
-            *child = Node::Element(mark(member.id().unwrap_or("")).into());
+            *child = Node::Element(placeholder(member.id().unwrap_or("")).into());
         }
     }
     own
 }
 
 /// Creates the placeholder for a resource.
-pub(crate) fn mark(id: &str) -> Element {
+pub(crate) fn placeholder(id: &str) -> Element {
     Element::new(MEMBER).with("id", id)
 }
 
 /// The resource id, if `element` is a placeholder.
-pub(crate) fn marked(element: &Element) -> Option<&str> {
+pub(crate) fn placeholder_id(element: &Element) -> Option<&str> {
     element.id().filter(|_| element.name() == MEMBER)
 }
 
 /// Whether a parsed definition is equivalent to an existing element. Both must use
 /// [placeholders](with_placeholders).
-pub(crate) fn says_the_same(old: &Element, typed: &Element) -> bool {
+pub(crate) fn is_equivalent(old: &Element, typed: &Element) -> bool {
     let mut new = typed.clone();
     keep_ids(old, &mut new);
     ids::fill(&mut new, &mut BTreeSet::new());
-    normal(old) == normal(&new)
+    canonical(old) == canonical(&new)
 }
 
 /// Gives each child of `new` that has no id the id of its counterpart in `old`. Child ids are
 /// rarely shown and other tools generate different ones, so they cannot be regenerated.
 pub(crate) fn keep_ids(old: &Element, new: &mut Element) {
     let mut left: Vec<&Element> = old.children().collect();
-    let mut twins: Vec<Option<&Element>> = vec![None; new.children().count()];
+    let mut counterparts: Vec<Option<&Element>> = vec![None; new.children().count()];
     // Match equal children first, then children with the same key.
-    for is_twin in [is_equal, is_about_the_same] {
-        for (twin, child) in twins.iter_mut().zip(new.children()) {
-            if twin.is_none()
+    for is_match in [is_equal, has_same_key] {
+        for (counterpart, child) in counterparts.iter_mut().zip(new.children()) {
+            if counterpart.is_none()
                 && !child.has("id-ref")
-                && let Some(at) = left.iter().position(|old| is_twin(old, child))
+                && let Some(at) = left.iter().position(|old| is_match(old, child))
             {
-                *twin = Some(left.remove(at));
+                *counterpart = Some(left.remove(at));
             }
         }
     }
-    for (twin, child) in twins.into_iter().zip(new.children_mut()) {
-        let Some(twin) = twin else { continue };
+    for (counterpart, child) in counterparts.into_iter().zip(new.children_mut()) {
+        let Some(counterpart) = counterpart else { continue };
         if !child.has("id")
-            && let Some(id) = twin.id()
+            && let Some(id) = counterpart.id()
         {
             child.set("id", id);
         }
-        keep_ids(twin, child);
+        keep_ids(counterpart, child);
     }
 }
 
-fn may_be_twins(old: &Element, new: &Element) -> bool {
+fn may_match(old: &Element, new: &Element) -> bool {
     old.name() == new.name() && !old.has("id-ref") && (!new.has("id") || new.id() == old.id())
 }
 
 fn is_equal(old: &Element, new: &Element) -> bool {
-    let says = |element: &Element, other: &Element| {
+    let is_subset = |element: &Element, other: &Element| {
         element.attrs().filter(|(name, _)| *name != "id").all(|(n, v)| other.get(n) == Some(v))
     };
-    may_be_twins(old, new) && says(old, new) && says(new, old) && {
+    may_match(old, new) && is_subset(old, new) && is_subset(new, old) && {
         let (mut old, mut new) = (old.children(), new.children());
         old.clone().count() == new.clone().count()
             && old.by_ref().zip(new.by_ref()).all(|(old, new)| is_equal(old, new))
     }
 }
 
-fn is_about_the_same(old: &Element, new: &Element) -> bool {
+fn has_same_key(old: &Element, new: &Element) -> bool {
     let by: &[&str] = match new.name() {
         "nvpair" => &["name"],
         "op" => &["name", "interval", "role"],
@@ -93,11 +93,11 @@ fn is_about_the_same(old: &Element, new: &Element) -> bool {
         "fencing-level" => return false,
         _ => &[],
     };
-    may_be_twins(old, new) && by.iter().all(|name| old.get(name) == new.get(name))
+    may_match(old, new) && by.iter().all(|name| old.get(name) == new.get(name))
 }
 
 /// Whether this is an empty attribute set, as left by `crm_resource --delete-parameter`.
-pub(crate) fn is_hollow(element: &Element) -> bool {
+pub(crate) fn is_empty_set(element: &Element) -> bool {
     matches!(element.name(), "instance_attributes" | "meta_attributes" | "utilization")
         && element.is_leaf()
         && element.attrs().all(|(name, _)| name == "id")
@@ -105,7 +105,7 @@ pub(crate) fn is_hollow(element: &Element) -> bool {
 
 /// A canonical form that ignores attribute order, the order of children with different names,
 /// comment layout and empty sets.
-fn normal(element: &Element) -> Element {
+fn canonical(element: &Element) -> Element {
     let mut copy = Element::new(element.name());
     let mut attrs: Vec<(&str, &str)> = element.attrs().collect();
     attrs.sort_unstable();
@@ -113,7 +113,7 @@ fn normal(element: &Element) -> Element {
         copy.set(name, value);
     }
     let mut children: Vec<Element> =
-        element.children().filter(|child| !is_hollow(child)).map(normal).collect();
+        element.children().filter(|child| !is_empty_set(child)).map(canonical).collect();
     if element.name() == "fencing-topology" {
         children.sort_by(|a, b| a.id().cmp(&b.id()));
     }

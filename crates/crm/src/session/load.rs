@@ -8,12 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use xml::{Element, Node};
 
-use super::known::Known;
-use super::parts::Parts;
+use super::flat::FlatResources;
+use super::index::Index;
 use super::{EditError, Session, is_topology, keyword_of, section_of};
+use crate::equivalence::{is_equivalent, keep_ids, placeholder, placeholder_id, with_placeholders};
 use crate::grammar::{DefaultsKind, Definition};
 use crate::ids;
-use crate::same::{apart, keep_ids, mark, marked, says_the_same};
 use crate::show::is_resource;
 use crate::text;
 
@@ -74,7 +74,7 @@ impl Session {
         mut definitions: Vec<Definition>,
     ) -> Result<(), EditError> {
         for definition in &mut definitions {
-            self.unhide(definition)?;
+            self.unmask(definition)?;
         }
         let mut copy = self.clone();
         let sorted = sort(definitions);
@@ -108,17 +108,17 @@ impl Session {
         for id in &first {
             copy.delete_one(id)?;
         }
-        copy.take_resources(sorted.resources, &defined)?;
-        let mut known = Known::of(&copy.cib);
+        copy.load_resources(sorted.resources, &defined)?;
+        let mut index = Index::of(&copy.cib);
         let mut seen: BTreeMap<Option<String>, Element> = BTreeMap::new();
         for element in sorted.others {
             let id = element.get("uname").or(element.id()).map(str::to_owned);
-            if let Some(twin) = seen.insert(id, element.clone()) {
-                return Err(exists(&element, twin.name()));
+            if let Some(duplicate) = seen.insert(id, element.clone()) {
+                return Err(exists(&element, duplicate.name()));
             }
-            copy.take_object(element, &mut known)?;
+            copy.load_object(element, &mut index)?;
         }
-        copy.take_sets(scope, sorted.sets)?;
+        copy.load_sets(scope, sorted.sets)?;
         // Do this after the nodes: levels without a target also apply to newly defined nodes.
         let topology = match sorted.topology {
             Some(Definition::Object { element, .. }) => Some(element),
@@ -140,7 +140,7 @@ impl Session {
         Ok(())
     }
 
-    fn take_resources(
+    fn load_resources(
         &mut self,
         resources: Vec<Resource>,
         defined: &BTreeSet<String>,
@@ -148,20 +148,20 @@ impl Session {
         if resources.is_empty() {
             return Ok(());
         }
-        let mut parts = Parts::of(self.section_mut("resources")?);
-        let mut known = Known::of(&self.cib);
+        let mut parts = FlatResources::of(self.section_mut("resources")?);
+        let mut index = Index::of(&self.cib);
         let old: BTreeSet<String> = parts.by_id.keys().cloned().collect();
         let mut containers: Vec<String> = Vec::new();
         let mut in_text: Vec<String> = Vec::new();
-        for resource in one_of_each(resources, &parts)? {
+        for resource in deduplicate(resources, &parts)? {
             let id = resource.element.id().unwrap_or("").to_owned();
             let mut element = resource.element;
             if !old.contains(&id)
-                && let Some(other) = known.object(&id)
+                && let Some(other) = index.object(&id)
             {
                 return Err(exists(&element, other.name()));
             }
-            if element.children().any(|child| marked(child).is_some()) {
+            if element.children().any(|child| placeholder_id(child).is_some()) {
                 containers.push(id.clone());
             }
             in_text.push(id.clone());
@@ -169,17 +169,17 @@ impl Session {
             if let Some(old) = parts.by_id.get(&id) {
                 let mut shown = old.clone();
                 text::prepend(&mut shown, &outer);
-                if says_the_same(&shown, &element) {
+                if is_equivalent(&shown, &element) {
                     continue;
                 }
                 drop_comments(&mut element, &outer);
                 keep_ids(old, &mut element);
-                known.forget_ids(old);
+                index.release_ids(old);
             }
-            ids::fill(&mut element, &mut known.ids);
+            ids::fill(&mut element, &mut index.ids);
             parts.by_id.insert(id, element);
         }
-        parts.settle(&in_text, &containers)?;
+        parts.assign_parents(&in_text, &containers)?;
         let moved = parts.members_of(containers.iter().filter(|id| !old.contains(*id)));
         *self.section_mut("resources")? = parts.assemble()?;
         // Redirect constraints to new containers, except constraints that are being loaded. Repeat,
@@ -191,10 +191,10 @@ impl Session {
     }
 
     /// Replaces or appends an object other than a resource.
-    pub(super) fn take_object(
+    pub(super) fn load_object(
         &mut self,
         mut element: Element,
-        known: &mut Known,
+        index: &mut Index,
     ) -> Result<(), EditError> {
         let mut id = element.id().unwrap_or("").to_owned();
         if let Some(uname) = element.get("uname").map(str::to_owned)
@@ -209,38 +209,38 @@ impl Session {
         }
         let section = section_of(element.name()).unwrap_or("constraints");
         let is_node = element.name() == "node";
-        let other = known.object(&id).filter(|_| !is_node);
+        let other = index.object(&id).filter(|_| !is_node);
         if let Some(other) = other
             && section_of(other.name()) != Some(section)
         {
             return Err(exists(&element, other.name()));
         }
         let parent = self.section_mut(section)?;
-        let at = if is_node { position(parent, &id) } else { known.place(parent, &id) };
+        let at = if is_node { position(parent, &id) } else { index.position_of(parent, &id) };
         let Some((at, old)) = at.and_then(|at| Some((at, element_at(parent, at)?))) else {
-            ids::fill(&mut element, &mut known.ids);
-            known.add(&element, parent.nodes().len());
+            ids::fill(&mut element, &mut index.ids);
+            index.add(&element, parent.nodes().len());
             parent.push(element);
             return Ok(());
         };
         let outer = outer_comments(parent, at);
         let mut shown = old.clone();
         text::prepend(&mut shown, &outer);
-        if says_the_same(&shown, &element) {
+        if is_equivalent(&shown, &element) {
             return Ok(());
         }
         drop_comments(&mut element, &outer);
         keep_ids(&old, &mut element);
-        known.forget_ids(&old);
-        ids::fill(&mut element, &mut known.ids);
-        known.add(&element, at);
+        index.release_ids(&old);
+        ids::fill(&mut element, &mut index.ids);
+        index.add(&element, at);
         if let Some(node) = parent.nodes_mut().get_mut(at) {
             *node = Node::Element(element.into());
         }
         Ok(())
     }
 
-    fn take_sets(
+    fn load_sets(
         &mut self,
         scope: Scope<'_>,
         sets: Vec<(DefaultsKind, Element)>,
@@ -265,7 +265,7 @@ impl Session {
                 let outer = outer_comments(parent, at);
                 let mut shown = old.clone();
                 text::prepend(&mut shown, &outer);
-                if says_the_same(&shown, &set) {
+                if is_equivalent(&shown, &set) {
                     done.insert(id);
                     continue;
                 }
@@ -374,8 +374,8 @@ fn drop_comments(element: &mut Element, outer: &[String]) {
 
 /// Appends a definition to `all`, followed by any resources nested in its XML.
 fn flatten(element: &Element, members: &[String], is_nested: bool, all: &mut Vec<Resource>) {
-    let mut own = apart(element);
-    members.iter().for_each(|member| own.push(mark(member)));
+    let mut own = with_placeholders(element);
+    members.iter().for_each(|member| own.push(placeholder(member)));
     all.push(Resource { element: own, is_nested });
     for member in element.children().filter(|child| is_resource(child.name())) {
         flatten(member, &[], true, all);
@@ -384,34 +384,38 @@ fn flatten(element: &Element, members: &[String], is_nested: bool, all: &mut Vec
 
 /// Removes duplicates. If `show` prints a container as XML, its members appear both there and on
 /// their own lines. The copy that was edited wins.
-fn one_of_each(resources: Vec<Resource>, parts: &Parts) -> Result<Vec<Resource>, EditError> {
+fn deduplicate(
+    resources: Vec<Resource>,
+    parts: &FlatResources,
+) -> Result<Vec<Resource>, EditError> {
     let mut kept: Vec<Resource> = Vec::new();
-    let mut places: BTreeMap<Option<String>, usize> = BTreeMap::new();
+    let mut positions: BTreeMap<Option<String>, usize> = BTreeMap::new();
     for resource in resources {
         let id = resource.element.id().map(str::to_owned);
-        let place = *places.entry(id.clone()).or_insert(kept.len());
-        let Some(twin) = kept.get_mut(place) else {
+        let place = *positions.entry(id.clone()).or_insert(kept.len());
+        let Some(duplicate) = kept.get_mut(place) else {
             kept.push(resource);
             continue;
         };
-        if !twin.is_nested && !resource.is_nested {
-            return Err(exists(&resource.element, twin.element.name()));
+        if !duplicate.is_nested && !resource.is_nested {
+            return Err(exists(&resource.element, duplicate.element.name()));
         }
         // Prefer the XML, which is exact; the crm syntax omits details such as ids.
         let (xml, line) =
-            if resource.is_nested { (&resource, &*twin) } else { (&*twin, &resource) };
-        if says_the_same(&xml.element, &line.element) {
+            if resource.is_nested { (&resource, &*duplicate) } else { (&*duplicate, &resource) };
+        if is_equivalent(&xml.element, &line.element) {
             if resource.is_nested {
-                twin.element = resource.element;
+                duplicate.element = resource.element;
             }
             continue;
         }
         let is_old = |resource: &Resource| {
             let old = id.as_deref().and_then(|id| parts.by_id.get(id));
-            old.is_some_and(|old| says_the_same(old, &resource.element))
+            old.is_some_and(|old| is_equivalent(old, &resource.element))
         };
-        if is_old(twin) || (twin.is_nested && !is_old(&resource)) {
-            *twin = Resource { is_nested: twin.is_nested && resource.is_nested, ..resource };
+        if is_old(duplicate) || (duplicate.is_nested && !is_old(&resource)) {
+            *duplicate =
+                Resource { is_nested: duplicate.is_nested && resource.is_nested, ..resource };
         }
     }
     Ok(kept)

@@ -24,22 +24,22 @@ pub fn warning(text: &str) {
     line("WARNING", "33", text);
 }
 
-static HUSHED: AtomicBool = AtomicBool::new(false);
+static QUIET: AtomicBool = AtomicBool::new(false);
 
 /// Suppresses or re-enables [`info`] messages.
-pub fn hush(quiet: bool) {
-    HUSHED.store(quiet, Ordering::Relaxed);
+pub fn set_quiet(quiet: bool) {
+    QUIET.store(quiet, Ordering::Relaxed);
 }
 
 /// `INFO: …` on standard error. Suppressed by `--quiet`, and by `--plan`, which changes nothing.
 pub fn info(text: &str) {
-    if !HUSHED.load(Ordering::Relaxed) {
+    if !QUIET.load(Ordering::Relaxed) {
         line("INFO", "32", text);
     }
 }
 
 /// `INFO: …` on standard output, for results that crmsh prints there and scripts read.
-pub fn answer(text: &str) {
+pub fn info_stdout(text: &str) {
     out(&format!("INFO: {text}\n"));
 }
 
@@ -54,12 +54,12 @@ pub fn out(text: &str) {
 }
 
 /// Like [`out`], but always escapes control characters, as the Pacemaker tools do.
-pub fn page(text: &str) {
+pub fn out_escaped(text: &str) {
     out(&base::text::shown_lines(text));
 }
 
 /// Asks a yes/no question. Returns `default` if stdin is not a terminal or is closed.
-pub fn ask(question: &str, default: bool) -> bool {
+pub fn confirm(question: &str, default: bool) -> bool {
     if !std::io::stdin().is_terminal() {
         return default;
     }

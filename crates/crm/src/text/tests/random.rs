@@ -4,7 +4,7 @@ use scheduler::synthetic::{Dice, random};
 use xml::{Element, Node};
 
 use super::{Heartbeat, check, load};
-use crate::same::is_hollow;
+use crate::equivalence::is_empty_set;
 use crate::session::{Scope, Session};
 use crate::show::{is_resource, render};
 
@@ -112,7 +112,7 @@ fn topology(dice: &mut Dice<'_>, nodes: &[String]) -> Element {
 }
 
 /// A random cluster, extended with comments and with the sections that the scheduler ignores.
-fn made_up(seed: u64) -> Element {
+fn random_cib(seed: u64) -> Element {
     let mut dice = Dice::new(seed);
     let mut document = random(&mut dice);
     let dice = &mut dice;
@@ -155,7 +155,7 @@ fn made_up(seed: u64) -> Element {
 fn everything_survives_being_saved_loaded_and_edited() {
     let mut kinds: std::collections::BTreeMap<String, usize> = Default::default();
     for seed in 1000..1300 {
-        let document = made_up(seed);
+        let document = random_cib(seed);
         for element in document.child("configuration").into_iter().flat_map(Element::descendants) {
             *kinds.entry(element.name().to_owned()).or_default() += 1;
         }
@@ -202,7 +202,7 @@ fn edit_and_back(seed: u64, document: &Element) {
     assert!(session.is_changed(), "seed {seed}: {id} is as it was\n{after}");
     load(&mut session, Scope::Objects(&only), &before);
     // Ignore attribute order, and empty sets, which are dropped when their object changes.
-    let is_kept = |node: &Node| !matches!(node, Node::Element(e) if is_hollow(e));
+    let is_kept = |node: &Node| !matches!(node, Node::Element(e) if is_empty_set(e));
     let text = |document: &Element| {
         let mut sorted = document.clone();
         sorted.for_each_mut(&mut |element| element.nodes_mut().retain(is_kept));
