@@ -34,23 +34,23 @@ fn text(arg: OsString) -> String {
 }
 
 /// Exit status for a closed output pipe, as a shell reports termination by SIGPIPE.
-const READER_GONE: i32 = 141;
+const BROKEN_PIPE: i32 = 141;
 
 /// `crm_mon -1 | head -1` must end as quietly as a C program does: Rust ignores SIGPIPE, and
 /// `println!` panics instead.
-fn end_quietly_when_nobody_reads() {
-    let usual = std::panic::take_hook();
+fn exit_quietly_on_broken_pipe() {
+    let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {
         let text = info.payload_as_str().unwrap_or("");
         if text.starts_with("failed printing to std") && text.contains("Broken pipe") {
-            exit(READER_GONE);
+            exit(BROKEN_PIPE);
         }
-        usual(info);
+        default_hook(info);
     }));
 }
 
 fn main() {
-    end_quietly_when_nobody_reads();
+    exit_quietly_on_broken_pipe();
     let mut args: Vec<String> = std::env::args_os().map(text).collect();
     if args.is_empty() {
         args.push("quorate".into());
@@ -90,9 +90,9 @@ fn main() {
     let name = name_of(&args[0]);
     match applets.iter().find(|applet| applet.name == name) {
         Some(applet) => {
-            crm::know(&applets, tools::cib_command);
-            let is_trial = args.get(1).is_some_and(|arg| arg == tools::plan::OPTION);
-            let status = if is_trial {
+            crm::register_commands(&applets, tools::cib_command);
+            let is_dry_run = args.get(1).is_some_and(|arg| arg == tools::plan::OPTION);
+            let status = if is_dry_run {
                 args.remove(1);
                 tools::plan::run(applet.name, &args, crm::run)
             } else {
@@ -116,15 +116,15 @@ fn usage(applets: &[Applet]) -> i32 {
     println!("       quorate COMMAND --help");
     for (title, commands) in OWN {
         println!("\n{title}:");
-        let is_there = |name: &str| applets.iter().any(|applet| applet.name == name);
-        for (name, about) in commands.iter().filter(|(name, _)| is_there(name)) {
+        let exists = |name: &str| applets.iter().any(|applet| applet.name == name);
+        for (name, about) in commands.iter().filter(|(name, _)| exists(name)) {
             println!("  {name:<11} {about}");
         }
     }
     println!("\nThe cluster's commands, each also reached by a link of its own name:");
     let mut line = String::new();
     for applet in applets.iter().filter(|applet| matches!(applet.dir, "sbin" | "bin")) {
-        if line.len() + applet.name.len() > LINE {
+        if line.len() + applet.name.len() > LINE_WIDTH {
             println!(" {line}");
             line.clear();
         }
@@ -135,4 +135,4 @@ fn usage(applets: &[Applet]) -> i32 {
 }
 
 /// Line width of the command list in `--help`.
-const LINE: usize = 90;
+const LINE_WIDTH: usize = 90;

@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pages_tell_what_the_commands_know() {
+    fn pages_list_commands_and_options() {
         let pages = installed();
         let page = |name: &str| {
             let path = format!("man/man8/{name}.8");

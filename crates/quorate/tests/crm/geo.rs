@@ -5,7 +5,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::PathBuf;
 use std::process::Command;
 
-use super::{EMPTY, Place};
+use super::{EMPTY, Fixture};
 
 const SITES: &str = "paris=10.1.0.9 rome=10.2.0.9";
 
@@ -13,32 +13,32 @@ const SITES: &str = "paris=10.1.0.9 rome=10.2.0.9";
 const SSH: &str = "#!/bin/sh\nfor line; do :; done\n\
                    exec sh -c \"$(printf %s \"$line\" | sed \"s#/etc/booth#$ELSEWHERE#g\")\"\n";
 
-struct Machine(Place);
+struct Host(Fixture);
 
-impl Machine {
+impl Host {
     /// A node of the named cluster, with booth installed.
-    fn new(folder: &str, cluster: &str) -> Machine {
-        let machine = Machine(Place::new(folder));
+    fn new(folder: &str, cluster: &str) -> Host {
+        let host = Host(Fixture::new(folder));
         for dir in ["etc/booth", "sbin", "bin", "elsewhere", "agents/pacemaker", "agents/heartbeat"]
         {
-            std::fs::create_dir_all(machine.path(dir)).unwrap();
+            std::fs::create_dir_all(host.path(dir)).unwrap();
         }
-        let agent = std::fs::read_to_string(machine.path("agents/test/Counted")).unwrap();
+        let agent = std::fs::read_to_string(host.path("agents/test/Counted")).unwrap();
         for (path, text) in [
             ("bin/ssh", SSH),
             ("sbin/boothd", ""),
             ("agents/pacemaker/booth-site", &agent.replace("password", "config")),
             ("agents/heartbeat/IPaddr2", &agent.replace("password", "ip")),
         ] {
-            std::fs::write(machine.path(path), text).unwrap();
+            std::fs::write(host.path(path), text).unwrap();
             let mode = std::fs::Permissions::from_mode(0o755);
-            std::fs::set_permissions(machine.path(path), mode).unwrap();
+            std::fs::set_permissions(host.path(path), mode).unwrap();
         }
         let name = format!("<nvpair id=\"name\" name=\"cluster-name\" value=\"{cluster}\"/>");
         let cib =
             EMPTY.replace("</cluster_property_set>", &format!("{name}</cluster_property_set>"));
-        std::fs::write(machine.path("cib.xml"), cib).unwrap();
-        machine
+        std::fs::write(host.path("cib.xml"), cib).unwrap();
+        host
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -78,15 +78,15 @@ fn can_mount() -> bool {
 }
 
 #[test]
-fn a_cluster_is_the_first_of_several() {
+fn geo_init_configures_the_first_site() {
     if !can_mount() {
         return;
     }
-    let paris = Machine::new("geo-init", "paris");
+    let paris = Host::new("geo-init", "paris");
     let line = ["geo_init", "-a", "10.3.0.9", "-s", SITES, "-t", "T1 T2"];
-    let (status, said) = paris.cluster(&line);
-    assert_eq!(status, 0, "{said}");
-    assert!(said.contains("crm cluster geo_join -c"), "{said}");
+    let (status, output) = paris.cluster(&line);
+    assert_eq!(status, 0, "{output}");
+    assert!(output.contains("crm cluster geo_join -c"), "{output}");
     let conf = paris.read("etc/booth/booth.conf");
     for entry in ["arbitrator=\"10.3.0.9\"", "site=\"10.1.0.9\"", "ticket=\"T2\""] {
         assert!(conf.contains(entry), "{conf}");
@@ -108,8 +108,11 @@ fn a_cluster_is_the_first_of_several() {
     }
     assert!(paris.read("cib.xml").contains(" epoch=\"2\""), "it is one change");
 
-    let (status, said) = paris.cluster(&line);
-    assert!(status == 1 && said.contains("/etc/booth/authkey, g-booth: there already"), "{said}");
+    let (status, output) = paris.cluster(&line);
+    assert!(
+        status == 1 && output.contains("/etc/booth/authkey, g-booth: there already"),
+        "{output}"
+    );
     assert_eq!(paris.read("elsewhere/authkey"), paris.read("etc/booth/authkey"));
     let before = paris.read("etc/booth/authkey");
     assert_eq!(paris.cluster(&[&line[..], &["-y"]].concat()).0, 0);
@@ -117,39 +120,39 @@ fn a_cluster_is_the_first_of_several() {
 }
 
 #[test]
-fn another_cluster_takes_the_files_of_the_first() {
+fn geo_join_fetches_the_booth_files() {
     if !can_mount() {
         return;
     }
-    let rome = Machine::new("geo-join", "rome");
+    let rome = Host::new("geo-join", "rome");
     let join = |sites| rome.cluster(&["geo-join", "-c", "10.1.0.1", "-s", sites]);
-    let (status, said) = join(SITES);
-    assert!(status == 1 && said.contains("crm cluster geo_init makes it"), "{said}");
+    let (status, output) = join(SITES);
+    assert!(status == 1 && output.contains("crm cluster geo_init makes it"), "{output}");
     let conf = "site=\"10.1.0.9\"\nsite=\"10.2.0.9\"\nauthfile=\"/etc/booth/authkey\"\n";
     std::fs::write(rome.path("elsewhere/booth.conf"), conf).unwrap();
     std::fs::write(rome.path("elsewhere/authkey"), b"\xff\0secret").unwrap();
-    let (status, said) = join("paris=10.1.0.9 rome=10.2.0.8");
-    assert!(status == 1 && said.contains("no site 10.2.0.8 (rome)"), "{said}");
+    let (status, output) = join("paris=10.1.0.9 rome=10.2.0.8");
+    assert!(status == 1 && output.contains("no site 10.2.0.8 (rome)"), "{output}");
     assert_eq!(rome.read("etc/booth/booth.conf"), "");
-    let (status, said) = rome.cluster(&["geo_init_arbitrator", "-c", "10.1.0.1"]);
-    assert!(status == 1 && said.contains("names no arbitrator"), "{said}");
-    let (status, said) = join(SITES);
-    assert_eq!(status, 0, "{said}");
+    let (status, output) = rome.cluster(&["geo_init_arbitrator", "-c", "10.1.0.1"]);
+    assert!(status == 1 && output.contains("names no arbitrator"), "{output}");
+    let (status, output) = join(SITES);
+    assert_eq!(status, 0, "{output}");
     // The key was fetched from the directory that represents the other host.
     assert_eq!(std::fs::read(rome.path("etc/booth/authkey")).unwrap(), b"\xff\0secret");
     assert!(rome.0.show(&["g-booth"]).contains("target-role=Stopped"));
 }
 
 #[test]
-fn nothing_is_changed_where_something_is_missing() {
+fn missing_prerequisites_change_nothing() {
     if !can_mount() {
         return;
     }
-    let milan = Machine::new("geo-refused", "milan");
+    let milan = Host::new("geo-refused", "milan");
     let before = milan.read("cib.xml");
     let refused = |words: &[&str], status: i32, why: &str| {
-        let (found, said) = milan.cluster(words);
-        assert!(found == status && said.contains(why), "{words:?}: {found} {said}");
+        let (found, output) = milan.cluster(words);
+        assert!(found == status && output.contains(why), "{words:?}: {found} {output}");
     };
     refused(&["geo_init", "-s", SITES], 1, "Local cluster name is milan, expected paris|rome");
     refused(&["geo_init"], 2, "-s \"NAME=IP NAME=IP\" is missing");
@@ -173,8 +176,8 @@ fn nothing_is_changed_where_something_is_missing() {
 
 /// These errors occur before any daemon is touched. With a CIB file, no test is ever run.
 #[test]
-fn a_cluster_is_not_crashed_by_mistake() {
-    let place = Place::new("crash");
+fn crash_test_rejects_invalid_use() {
+    let fixture = Fixture::new("crash");
     for (line, status, why) in [
         ("", 1, "expected one of --kill-sbd"),
         ("--fence-node n2 -l", 2, "-l goes with --kill-sbd"),
@@ -184,7 +187,7 @@ fn a_cluster_is_not_crashed_by_mistake() {
     ] {
         let words: Vec<&str> =
             "cluster crash_test".split(' ').chain(line.split_terminator(' ')).collect();
-        let (found, _, said) = place.crm(&words, "");
-        assert!(found == status && said.contains(why), "{line}: {found} {said}");
+        let (found, _, output) = fixture.crm(&words, "");
+        assert!(found == status && output.contains(why), "{line}: {found} {output}");
     }
 }

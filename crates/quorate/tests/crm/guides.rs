@@ -1,22 +1,22 @@
 //! Tests syntax that crmsh accepts and that guides, playbooks and configuration management use.
 
-use super::Place;
+use super::Fixture;
 
-fn load(place: &Place, text: &str) -> (i32, String) {
-    std::fs::write(place.0.join("f.crm"), text).unwrap();
-    place.configure("load update f.crm")
+fn load(fixture: &Fixture, text: &str) -> (i32, String) {
+    std::fs::write(fixture.0.join("f.crm"), text).unwrap();
+    fixture.configure("load update f.crm")
 }
 
 #[test]
-fn names_of_sets_and_attributes_stand_without_their_keyword() {
-    let place = Place::new("keywords");
+fn set_id_colon_and_meta_keyword_are_optional() {
+    let fixture = Fixture::new("keywords");
     let text = "rsc_defaults rsc-options \\\n    resource-stickiness=1000 \\\n    \
                 migration-threshold=3\nproperty cib-bootstrap-options batch-limit=4\n\
                 primitive a ocf:test:Counted\nprimitive b ocf:test:Counted\n\
                 clone cl a interleave=\"true\"\ngroup g b target-role=Stopped\n";
-    let (status, errors) = load(&place, text);
+    let (status, errors) = load(&fixture, text);
     assert_eq!(status, 0, "{errors}");
-    let shown = place.show(&[]);
+    let shown = fixture.show(&[]);
     for part in [
         "rsc_defaults rsc-options: \\\n\tresource-stickiness=1000 \\\n\tmigration-threshold=3\n",
         "batch-limit=4",
@@ -26,155 +26,155 @@ fn names_of_sets_and_attributes_stand_without_their_keyword() {
         assert!(shown.contains(part), "{part}: {shown}");
     }
     // An option without a value must not be parsed as the id of a set.
-    let (status, errors) = place.configure("property maintenance-mode");
+    let (status, errors) = fixture.configure("property maintenance-mode");
     assert!(status == 1 && errors.contains("maintenance-mode"), "{errors}");
-    let (status, errors) = place.configure("property maintenance-mode batch-limit=5");
+    let (status, errors) = fixture.configure("property maintenance-mode batch-limit=5");
     assert!(status == 1 && errors.contains("Expected a value: maintenance-mode="), "{errors}");
 }
 
 #[test]
 fn lists_may_be_empty_and_names_have_no_value() {
-    let place = Place::new("empty-lists");
+    let fixture = Fixture::new("empty-lists");
     let text = "primitive a ocf:test:Counted params meta op monitor interval=10s\n\
                 primitive b ocf:test:Counted meta target-role\n";
-    let (status, errors) = load(&place, text);
+    let (status, errors) = load(&fixture, text);
     assert!(status == 0 && errors.contains("b: target-role has no value"), "{errors}");
-    let shown = place.show(&["a", "b"]);
+    let shown = fixture.show(&["a", "b"]);
     assert!(
         shown.contains("primitive a ocf:test:Counted \\\n\top monitor interval=10s\n"),
         "{shown}"
     );
     assert!(shown.contains("\tmeta target-role\n"), "{shown}");
     // Reloading the output of `show` changes nothing.
-    std::fs::write(place.0.join("again.crm"), place.show(&[])).unwrap();
-    let cib = || std::fs::read_to_string(place.0.join("cib.xml")).unwrap();
+    std::fs::write(fixture.0.join("again.crm"), fixture.show(&[])).unwrap();
+    let cib = || std::fs::read_to_string(fixture.0.join("cib.xml")).unwrap();
     let before = cib();
-    let (status, errors) = place.configure("load replace again.crm");
+    let (status, errors) = fixture.configure("load replace again.crm");
     assert_eq!((status, cib()), (0, before), "{errors}");
 }
 
 #[test]
-fn a_backslash_before_the_end_ends_with_it() {
-    let place = Place::new("continued");
+fn stray_backslash_before_commit_is_ignored() {
+    let fixture = Fixture::new("continued");
     let text = "primitive db ocf:test:Counted op monitor interval=10s\n\
                 clone cl-db db meta notify=\"true\" clone-max=\"3\" \\\ncommit\n";
-    let (status, errors) = load(&place, text);
+    let (status, errors) = load(&fixture, text);
     assert_eq!(status, 0, "{errors}");
-    assert!(place.show(&["cl-db"]).ends_with("meta notify=true clone-max=3\n"));
+    assert!(fixture.show(&["cl-db"]).ends_with("meta notify=true clone-max=3\n"));
     let text = text.replace("db", "web");
-    let (status, _, errors) = place.crm(&["configure"], &text);
+    let (status, _, errors) = fixture.crm(&["configure"], &text);
     assert_eq!(status, 0, "{errors}");
-    assert!(place.show(&["cl-web"]).ends_with("meta notify=true clone-max=3\n"));
+    assert!(fixture.show(&["cl-web"]).ends_with("meta notify=true clone-max=3\n"));
 }
 
 #[test]
-fn lines_end_as_on_old_macs() {
-    let place = Place::new("mac");
+fn carriage_return_ends_a_line() {
+    let fixture = Fixture::new("mac");
     let text = "# addresses\rprimitive a ocf:test:Counted\rprimitive b ocf:test:Counted\r";
-    let (status, errors) = load(&place, text);
+    let (status, errors) = load(&fixture, text);
     assert_eq!(status, 0, "{errors}");
-    assert!(place.show(&["b"]).starts_with("primitive b"));
-    assert_eq!(place.crm(&["configure"], &text.replace("primitive ", "primitive x")).0, 0);
-    assert!(place.show(&["xb"]).starts_with("primitive xb"));
+    assert!(fixture.show(&["b"]).starts_with("primitive b"));
+    assert_eq!(fixture.crm(&["configure"], &text.replace("primitive ", "primitive x")).0, 0);
+    assert!(fixture.show(&["xb"]).starts_with("primitive xb"));
 }
 
 #[test]
-fn quotes_inside_of_an_argument_are_quotes() {
-    let place = Place::new("quotes");
+fn literal_quotes_in_arguments_are_removed() {
+    let fixture = Fixture::new("quotes");
     for words in [
         &["configure", "property", "$id=\"cib-bootstrap-options\"", "batch-limit=5"][..],
         &["configure", "primitive", "a", "ocf:test:Counted", "params", "password=\"x y\""],
         &["configure", "primitive", "b", "ocf:test:Counted", "params", "password={\"a\":\"b\"}"],
     ] {
-        let (status, _, errors) = place.crm(words, "");
+        let (status, _, errors) = fixture.crm(words, "");
         assert_eq!(status, 0, "{words:?}: {errors}");
     }
-    let (_, saved, _) = place.crm(&["configure", "save", "-"], "");
+    let (_, saved, _) = fixture.crm(&["configure", "save", "-"], "");
     for part in ["\tbatch-limit=5", "password=\"x y\"", r#"password="{\"a\":\"b\"}""#] {
         assert!(saved.contains(part), "{part}: {saved}");
     }
 }
 
 #[test]
-fn a_role_runs_twice() {
-    let place = Place::new("role");
+fn ansible_role_steps_can_be_repeated() {
+    let fixture = Fixture::new("role");
     for _ in 0..2 {
-        assert_eq!(place.crm(&["configure", "cib", "new", "staged", "--force"], "").0, 0);
-        place.crm(&["-F", "configure", "primitive", "sw", "stonith:fence_x"], "");
-        if place.crm(&["configure", "show", "fencing_topology"], "").0 == 0 {
-            assert_eq!(place.configure("delete fencing_topology").0, 0);
+        assert_eq!(fixture.crm(&["configure", "cib", "new", "staged", "--force"], "").0, 0);
+        fixture.crm(&["-F", "configure", "primitive", "sw", "stonith:fence_x"], "");
+        if fixture.crm(&["configure", "show", "fencing_topology"], "").0 == 0 {
+            assert_eq!(fixture.configure("delete fencing_topology").0, 0);
         }
         let (status, _, errors) =
-            place.crm(&["-F", "configure", "fencing_topology", "n1:", "sw"], "");
+            fixture.crm(&["-F", "configure", "fencing_topology", "n1:", "sw"], "");
         assert_eq!(status, 0, "{errors}");
     }
 }
 
 #[test]
 fn fencing_levels_are_lengthened_changed_and_deleted() {
-    let place = Place::new("topology");
+    let fixture = Fixture::new("topology");
     let lines = "primitive sw stonith:fence_x\nprimitive ups stonith:fence_x\n\
                  fencing_topology n1: sw\n";
-    assert_eq!(place.crm(&["-F", "configure"], lines).0, 0);
+    assert_eq!(fixture.crm(&["-F", "configure"], lines).0, 0);
     for line in ["n1: sw n2: sw", "n2: ups n1: sw n2: sw,ups ups", "n1: ups", "n1: sw ups n2: sw"] {
-        let (status, errors) = place.configure(&format!("fencing_topology {line}"));
+        let (status, errors) = fixture.configure(&format!("fencing_topology {line}"));
         assert_eq!(status, 0, "{line}: {errors}");
     }
     for method in ["update", "replace"] {
-        let text = place.show(&[]).replace("n1: sw ups", "n1: ups sw sw,ups");
-        std::fs::write(place.0.join("f.crm"), text).unwrap();
-        let (status, _, errors) = place.crm(&["-F", "configure", "load", method, "f.crm"], "");
+        let text = fixture.show(&[]).replace("n1: sw ups", "n1: ups sw sw,ups");
+        std::fs::write(fixture.0.join("f.crm"), text).unwrap();
+        let (status, _, errors) = fixture.crm(&["-F", "configure", "load", method, "f.crm"], "");
         assert_eq!(status, 0, "{errors}");
-        assert!(place.show(&["fencing_topology"]).contains("n1: ups sw sw,ups"));
+        assert!(fixture.show(&["fencing_topology"]).contains("n1: ups sw sw,ups"));
     }
-    let (status, errors) = place.configure("fencing_topology n1: sw nosuch: gone");
+    let (status, errors) = fixture.configure("fencing_topology n1: sw nosuch: gone");
     assert_eq!(status, 0, "{errors}");
     assert!(errors.contains("fencing_topology: target nosuch not a node"), "{errors}");
     assert!(errors.contains("fencing_topology: resource gone does not exist"), "{errors}");
-    assert_eq!(place.configure("delete fencing_topology").0, 0);
+    assert_eq!(fixture.configure("delete fencing_topology").0, 0);
     for absent in ["fencing_topology", "rsc_defaults", "op_defaults"] {
-        let (status, errors) = place.configure(&format!("show {absent}"));
+        let (status, errors) = fixture.configure(&format!("show {absent}"));
         assert!(status == 1 && errors.contains("does not exist"), "{absent}: {errors}");
     }
-    assert!(place.configure("delete fencing_topology").1.contains("does not exist"));
+    assert!(fixture.configure("delete fencing_topology").1.contains("does not exist"));
 }
 
 #[test]
 fn a_resource_has_the_name_of_a_node() {
-    let place = Place::new("far");
+    let fixture = Fixture::new("far");
     let entry = "xml <node id=\"far\" uname=\"far\" type=\"remote\"/>\n";
-    assert_eq!(place.crm(&["configure"], entry).0, 0);
+    assert_eq!(fixture.crm(&["configure"], entry).0, 0);
     let (status, _, errors) =
-        place.crm(&["-F", "configure", "primitive", "far", "ocf:pacemaker:remote"], "");
+        fixture.crm(&["-F", "configure", "primitive", "far", "ocf:pacemaker:remote"], "");
     assert_eq!(status, 0, "{errors}");
-    assert_eq!(place.configure("primitive n1 ocf:test:Counted").0, 0);
-    assert_eq!(place.configure("delete far").0, 0);
-    assert!(place.show(&[]).contains("node far:remote"));
+    assert_eq!(fixture.configure("primitive n1 ocf:test:Counted").0, 0);
+    assert_eq!(fixture.configure("delete far").0, 0);
+    assert!(fixture.show(&[]).contains("node far:remote"));
 }
 
 #[test]
-fn what_a_number_cannot_mean_is_named() {
-    let place = Place::new("numbers");
-    assert_eq!(place.configure("primitive a ocf:test:Counted").0, 0);
+fn invalid_scores_intervals_and_options_are_reported() {
+    let fixture = Fixture::new("numbers");
+    assert_eq!(fixture.configure("primitive a ocf:test:Counted").0, 0);
     for (line, named) in [
         ("location l a 10.5: n1", "Invalid score `10.5`"),
         ("location l a rule 1x: #uname eq n1", "Invalid score `1x`"),
         ("colocation c 1.5: a a", "Invalid score `1.5`"),
     ] {
-        let (status, errors) = place.configure(line);
+        let (status, errors) = fixture.configure(line);
         assert!(status == 1 && errors.contains(named), "{errors}");
     }
     let words =
         ["configure", "primitive", "b", "ocf:test:Counted", "op", "monitor", "interval=10 s"];
-    let (status, _, errors) = place.crm(&words, "");
+    let (status, _, errors) = fixture.crm(&words, "");
     assert_eq!(status, 0, "{errors}");
     for interval in ["1d", "1h30m"] {
         let line = format!("primitive i{interval} ocf:test:Counted op monitor interval={interval}");
-        let (status, errors) = place.configure(&line);
+        let (status, errors) = fixture.configure(&line);
         assert!(status == 0 && errors.contains(&format!("'{interval}'")), "{errors}");
     }
     // Invalid values of cluster options are reported even without resources.
-    let empty = Place::new("numbers-empty");
+    let empty = Fixture::new("numbers-empty");
     for value in ["no-quorum-policy=stopp", "maintenance-mode=yess"] {
         let (status, errors) = empty.configure(&format!("property {value}"));
         let word = value.split_once('=').unwrap().1;
@@ -183,9 +183,9 @@ fn what_a_number_cannot_mean_is_named() {
 }
 
 #[test]
-fn a_file_that_is_not_there_or_empty_is_no_lost_connection() {
-    let place = Place::new("files");
-    std::fs::write(place.0.join("cib.xml"), "").unwrap();
-    let (status, errors) = place.configure("show");
+fn missing_or_empty_cib_file_is_not_a_connection_error() {
+    let fixture = Fixture::new("files");
+    std::fs::write(fixture.0.join("cib.xml"), "").unwrap();
+    let (status, errors) = fixture.configure("show");
     assert!(status == 1 && errors.contains("cib.xml") && !errors.contains("connect"), "{errors}");
 }

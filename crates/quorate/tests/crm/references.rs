@@ -1,11 +1,11 @@
 //! Tests that references are resolved and kept up to date, and that unique parameters are enforced.
 
-use super::Place;
+use super::Fixture;
 
 /// Adds an agent whose `ip` parameter is declared unique.
-fn with_address(name: &str) -> Place {
-    let place = Place::new(name);
-    let agent = place.0.join("agents/test/Address");
+fn with_address(name: &str) -> Fixture {
+    let fixture = Fixture::new(name);
+    let agent = fixture.0.join("agents/test/Address");
     std::fs::write(
         &agent,
         "#!/bin/sh\ncat <<END\n<resource-agent name='Address'><version>1</version><longdesc>l\
@@ -18,58 +18,61 @@ fn with_address(name: &str) -> Place {
     .unwrap();
     let mode = std::os::unix::fs::PermissionsExt::from_mode(0o755);
     std::fs::set_permissions(&agent, mode).unwrap();
-    place
+    fixture
 }
 
 #[test]
-fn a_value_is_that_of_the_rule_which_holds() {
+fn queried_values_respect_rules() {
     for (site, ip) in [("south", "198.51.100.10"), ("north", "192.0.2.10")] {
-        let place = with_address(&format!("site-{site}"));
+        let fixture = with_address(&format!("site-{site}"));
         let text = format!(
             "property cluster-name={site}\nprimitive ip ocf:test:Address \
              params 10: rule #cluster-name eq north ip=192.0.2.10 params ip=198.51.100.10\n"
         );
-        let (status, _, errors) = place.crm(&["configure"], &text);
+        let (status, _, errors) = fixture.crm(&["configure"], &text);
         assert_eq!(status, 0, "{errors}");
-        assert_eq!(place.crm(&["resource", "param", "ip", "show", "ip"], "").1, format!("{ip}\n"));
+        assert_eq!(
+            fixture.crm(&["resource", "param", "ip", "show", "ip"], "").1,
+            format!("{ip}\n")
+        );
     }
-    let place = Place::new("site-option");
+    let fixture = Fixture::new("site-option");
     let text = "property winter: rule date gt 2999-01-01 batch-limit=3\nproperty batch-limit=7\n";
-    assert_eq!(place.crm(&["configure"], text).0, 0);
-    assert_eq!(place.crm(&["configure", "get_property", "batch-limit"], "").1, "7\n");
+    assert_eq!(fixture.crm(&["configure"], text).0, 0);
+    assert_eq!(fixture.crm(&["configure", "get_property", "batch-limit"], "").1, "7\n");
 }
 
 #[test]
-fn a_set_is_named_by_its_resource() {
-    let place = Place::new("by-name");
+fn id_ref_accepts_a_resource_id() {
+    let fixture = Fixture::new("by-name");
     let text = "primitive second ocf:test:Counted params $id-ref=first operations $id-ref=first\n\
                 primitive first ocf:test:Counted params password=blue op monitor interval=15s\n";
-    std::fs::write(place.0.join("f.crm"), text).unwrap();
-    let check = |place: &Place| {
+    std::fs::write(fixture.0.join("f.crm"), text).unwrap();
+    let check = |fixture: &Fixture| {
         let param = ["resource", "param", "second", "show", "password"];
-        assert_eq!(place.crm(&param, "").1, "blue\n");
-        let (_, xml, _) = place.crm(&["configure", "show", "xml"], "");
+        assert_eq!(fixture.crm(&param, "").1, "blue\n");
+        let (_, xml, _) = fixture.crm(&["configure", "show", "xml"], "");
         let id = xml.split("<operations id=\"").nth(1).unwrap().split('"').next().unwrap();
         assert!(xml.contains(&format!("<operations id-ref=\"{id}\"/>")), "{xml}");
     };
-    let (status, errors) = place.configure("load update f.crm");
+    let (status, errors) = fixture.configure("load update f.crm");
     assert_eq!(status, 0, "{errors}");
-    check(&place);
-    let other = Place::new("by-name-pipe");
+    check(&fixture);
+    let other = Fixture::new("by-name-pipe");
     let (status, _, errors) = other.crm(&["configure"], text);
     assert_eq!(status, 0, "{errors}");
     check(&other);
     for (id, reference) in [("third", "nosuch"), ("fourth", "third")] {
         let line = format!("primitive {id} ocf:test:Counted params $id-ref={reference}");
-        let (status, errors) = place.configure(&line);
+        let (status, errors) = fixture.configure(&line);
         assert!(status == 1 && errors.contains("Reference not found"), "{errors}");
     }
 }
 
 #[test]
-fn what_an_agent_wants_to_be_unique_is_refused_twice() {
-    let place = with_address("unique");
-    let (status, _, errors) = place.crm(
+fn duplicate_unique_parameter_is_rejected() {
+    let fixture = with_address("unique");
+    let (status, _, errors) = fixture.crm(
         &["configure"],
         "primitive shop ocf:test:Address params ip=192.0.2.50\n\
          primitive mail ocf:test:Address params ip=192.0.2.50 nic=eth0\n",
@@ -77,22 +80,22 @@ fn what_an_agent_wants_to_be_unique_is_refused_twice() {
     let warning = "Resources mail,shop violate uniqueness for parameter \"ip\": \"192.0.2.50\"";
     assert!(status == 1 && errors.contains(warning), "{errors}");
     let line = |id: &str, ip: &str| {
-        place.configure(&format!("primitive {id} ocf:test:Address params ip={ip} nic=eth0"))
+        fixture.configure(&format!("primitive {id} ocf:test:Address params ip={ip} nic=eth0"))
     };
     assert_eq!(line("shop", "192.0.2.50").0, 0);
     assert_eq!(line("mail", "192.0.2.51").0, 0);
     assert_eq!(line("news", "192.0.2.51").0, 1);
     let forced = ["-F", "configure", "primitive", "news", "ocf:test:Address", "ip=192.0.2.51"];
-    assert_eq!(place.crm(&forced, "").0, 0);
+    assert_eq!(fixture.crm(&forced, "").0, 0);
     // The warning is not repeated for unchanged resources.
-    let (status, errors) = place.configure("property batch-limit=3");
+    let (status, errors) = fixture.configure("property batch-limit=3");
     assert!(status == 0 && !errors.contains("uniqueness"), "{errors}");
 }
 
 #[test]
 fn constraints_follow_into_a_group_and_out_of_it() {
-    let place = Place::new("into-group");
-    let (status, _, errors) = place.crm(
+    let fixture = Fixture::new("into-group");
+    let (status, _, errors) = fixture.crm(
         &["configure"],
         "primitive ip ocf:test:Counted\nprimitive www ocf:test:Counted\n\
          primitive db ocf:test:Counted\nlocation here { ip www } inf: n1\nlocation one ip 5: n1\n\
@@ -100,28 +103,28 @@ fn constraints_follow_into_a_group_and_out_of_it() {
          commit\ngroup site ip www\n",
     );
     assert_eq!(status, 0, "{errors}");
-    let shown = place.show(&[]);
+    let shown = fixture.show(&[]);
     for part in ["location here { site } inf: n1\n", "location one site 5: n1\n"] {
         assert!(shown.contains(part), "{part}: {shown}");
     }
     assert!(!shown.contains("within") && !shown.contains("both"), "{shown}");
-    assert!(place.show(&["after"]).matches("site").count() == 1, "{shown}");
-    assert_eq!(place.configure("delete site").0, 0);
-    let shown = place.show(&[]);
+    assert!(fixture.show(&["after"]).matches("site").count() == 1, "{shown}");
+    assert_eq!(fixture.configure("delete site").0, 0);
+    let shown = fixture.show(&[]);
     for part in ["location here { ip www } inf: n1\n", "location one ip 5: n1\n", "( ip www )"] {
         assert!(shown.contains(part), "{part}: {shown}");
     }
 }
 
 #[test]
-fn a_step_that_is_repeated_spoils_nothing_else() {
-    let place = Place::new("twice");
+fn failed_modgroup_keeps_other_changes() {
+    let fixture = Fixture::new("twice");
     let text = "primitive a ocf:test:Counted\nprimitive b ocf:test:Counted\ngroup g a b\n";
-    assert_eq!(place.crm(&["configure"], text).0, 0);
+    assert_eq!(fixture.crm(&["configure"], text).0, 0);
     let text = "primitive c ocf:test:Counted\nmodgroup g add a\nmodgroup g add b before a\n\
                 modgroup g add nosuch\ncommit\n";
-    let (status, _, errors) = place.crm(&["configure"], text);
+    let (status, _, errors) = fixture.crm(&["configure"], text);
     assert!(status == 1 && errors.contains("a is in group g already"), "{errors}");
-    let shown = place.show(&[]);
+    let shown = fixture.show(&[]);
     assert!(shown.contains("primitive c") && shown.contains("group g a b\n"), "{shown}");
 }

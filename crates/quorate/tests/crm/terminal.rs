@@ -5,10 +5,10 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use super::Place;
+use super::Fixture;
 
 /// How long to wait for expected output.
-const PATIENCE: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A shell on a pseudo-terminal created by `script`.
 struct Terminal {
@@ -20,14 +20,14 @@ struct Terminal {
 }
 
 impl Terminal {
-    fn new(place: &Place) -> Terminal {
-        let line = format!("stty cols 120 rows 50; exec {}", place.0.join("crm").display());
+    fn new(fixture: &Fixture) -> Terminal {
+        let line = format!("stty cols 120 rows 50; exec {}", fixture.0.join("crm").display());
         let mut child = Command::new("script")
             .args(["-qfec", &line, "/dev/null"])
-            .env("CIB_file", place.0.join("cib.xml"))
-            .env("CIB_shadow_dir", &place.0)
-            .env("OCF_RA_PATH", place.0.join("agents"))
-            .env("HOME", &place.0)
+            .env("CIB_file", fixture.0.join("cib.xml"))
+            .env("CIB_shadow_dir", &fixture.0)
+            .env("OCF_RA_PATH", fixture.0.join("agents"))
+            .env("HOME", &fixture.0)
             .env("TERM", "xterm")
             .env_remove("XDG_CONFIG_HOME")
             .env_remove("XDG_CACHE_HOME")
@@ -48,19 +48,19 @@ impl Terminal {
             }
         });
         let mut terminal = Terminal { child, keys, screen, text: String::new() };
-        terminal.sees(")# ");
+        terminal.wait_for(")# ");
         terminal
     }
 
-    fn types(&mut self, keys: &str) -> &mut Terminal {
+    fn send(&mut self, keys: &str) -> &mut Terminal {
         self.keys.write_all(keys.as_bytes()).unwrap();
         self.keys.flush().unwrap();
         self
     }
 
     /// Waits for this text and returns the output that preceded it.
-    fn sees(&mut self, wanted: &str) -> String {
-        let until = Instant::now() + PATIENCE;
+    fn wait_for(&mut self, wanted: &str) -> String {
+        let until = Instant::now() + TIMEOUT;
         loop {
             if let Some(at) = self.text.find(wanted) {
                 let rest = self.text.split_off(at + wanted.len());
@@ -74,8 +74,8 @@ impl Terminal {
         }
     }
 
-    fn ends(mut self) -> Option<i32> {
-        self.sees("bye");
+    fn exit_code(mut self) -> Option<i32> {
+        self.wait_for("bye");
         self.child.wait().unwrap().code()
     }
 }
@@ -107,79 +107,79 @@ fn plain(text: &str) -> String {
 }
 
 #[test]
-fn the_tab_key_knows_what_comes_next() {
-    let place = Place::new("tab");
-    assert_eq!(place.configure("primitive web ocf:test:Counted params password=x").0, 0);
-    let mut at = Terminal::new(&place);
-    at.types("conf\t").sees("configure");
-    at.types("\n").sees("configure# ");
-    at.types("primitive mail ocf:test:Cou\t").sees("ocf:test:Counted");
-    at.types(" params pass\t").sees("password=");
-    at.types("y op mon\t").sees("monitor");
+fn tab_completes() {
+    let fixture = Fixture::new("tab");
+    assert_eq!(fixture.configure("primitive web ocf:test:Counted params password=x").0, 0);
+    let mut terminal = Terminal::new(&fixture);
+    terminal.send("conf\t").wait_for("configure");
+    terminal.send("\n").wait_for("configure# ");
+    terminal.send("primitive mail ocf:test:Cou\t").wait_for("ocf:test:Counted");
+    terminal.send(" params pass\t").wait_for("password=");
+    terminal.send("y op mon\t").wait_for("monitor");
     // The only candidate is the interval that the agent advises.
-    at.types(" inter\t").sees("interval");
-    at.types("=\t").sees("interval=10s");
-    at.types("\n").sees("configure# ");
-    at.types("show mail\n").sees("op monitor interval=10s");
+    terminal.send(" inter\t").wait_for("interval");
+    terminal.send("=\t").wait_for("interval=10s");
+    terminal.send("\n").wait_for("configure# ");
+    terminal.send("show mail\n").wait_for("op monitor interval=10s");
     // A second Tab lists all candidates with their descriptions.
-    at.types("property stonith-en\t").sees("stonith-enabled=");
-    at.types("f\t").sees("false");
-    at.types("\n").sees("configure# ");
-    at.types("up\n").sees("commit them (y/n)? ");
-    at.types("y\n").sees(")# ");
-    at.types("resource \t\t").sees("Ban a resource from a node");
-    at.types("locate w\t").sees("web");
-    at.types("\x15node standby \t\t").sees("n1");
-    at.types("\x15quit\n");
-    assert_eq!(at.ends(), Some(0));
+    terminal.send("property stonith-en\t").wait_for("stonith-enabled=");
+    terminal.send("f\t").wait_for("false");
+    terminal.send("\n").wait_for("configure# ");
+    terminal.send("up\n").wait_for("commit them (y/n)? ");
+    terminal.send("y\n").wait_for(")# ");
+    terminal.send("resource \t\t").wait_for("Ban a resource from a node");
+    terminal.send("locate w\t").wait_for("web");
+    terminal.send("\x15node standby \t\t").wait_for("n1");
+    terminal.send("\x15quit\n");
+    assert_eq!(terminal.exit_code(), Some(0));
 }
 
 #[test]
-fn lines_are_remembered_and_thrown_away() {
-    let place = Place::new("keys");
-    let mut at = Terminal::new(&place);
-    at.types("configure\n").sees("configure# ");
+fn history_ctrl_c_and_ctrl_d() {
+    let fixture = Fixture::new("keys");
+    let mut terminal = Terminal::new(&fixture);
+    terminal.send("configure\n").wait_for("configure# ");
     // Ctrl-C discards only the current line.
-    at.types("primitive a ocf:test:Counted\n").sees("configure# ");
-    at.types("primitive unwanted ocf").sees("unwanted");
-    at.types("\x03").sees("configure# ");
-    at.types("show\n").sees("primitive a ocf:test:Counted");
-    at.sees("configure# ");
+    terminal.send("primitive a ocf:test:Counted\n").wait_for("configure# ");
+    terminal.send("primitive unwanted ocf").wait_for("unwanted");
+    terminal.send("\x03").wait_for("configure# ");
+    terminal.send("show\n").wait_for("primitive a ocf:test:Counted");
+    terminal.wait_for("configure# ");
     // The up arrow recalls earlier lines.
-    at.types("\x1b[A\x1b[A").sees("primitive a");
-    at.types("\x15");
+    terminal.send("\x1b[A\x1b[A").wait_for("primitive a");
+    terminal.send("\x15");
     // Ctrl-D exits, after asking whether to commit.
-    at.types("\x04").sees("commit them (y/n)? ");
-    at.types("maybe\n").sees("commit them (y/n)? ");
-    at.types("n\n");
-    assert_eq!(at.ends(), Some(0));
-    assert!(!place.show(&[]).contains("primitive"));
-    let mut at = Terminal::new(&place);
-    at.types("\x1b[A").sees("show");
-    at.types("\x15\x04");
-    assert_eq!(at.ends(), Some(0));
+    terminal.send("\x04").wait_for("commit them (y/n)? ");
+    terminal.send("maybe\n").wait_for("commit them (y/n)? ");
+    terminal.send("n\n");
+    assert_eq!(terminal.exit_code(), Some(0));
+    assert!(!fixture.show(&[]).contains("primitive"));
+    let mut terminal = Terminal::new(&fixture);
+    terminal.send("\x1b[A").wait_for("show");
+    terminal.send("\x15\x04");
+    assert_eq!(terminal.exit_code(), Some(0));
 }
 
 #[test]
-fn somebody_else_changes_the_same_meanwhile() {
-    let place = Place::new("meanwhile");
-    let mut at = Terminal::new(&place);
-    at.types("configure\n").sees("configure# ");
-    at.types("property batch-limit=5\n").sees("configure# ");
-    assert_eq!(place.configure("property no-quorum-policy=freeze").0, 0);
-    at.types("commit\n").sees("configure# ");
-    let shown = place.show(&["type:property"]);
+fn concurrent_changes_merge_or_conflict() {
+    let fixture = Fixture::new("meanwhile");
+    let mut terminal = Terminal::new(&fixture);
+    terminal.send("configure\n").wait_for("configure# ");
+    terminal.send("property batch-limit=5\n").wait_for("configure# ");
+    assert_eq!(fixture.configure("property no-quorum-policy=freeze").0, 0);
+    terminal.send("commit\n").wait_for("configure# ");
+    let shown = fixture.show(&["type:property"]);
     assert!(
         shown.contains("batch-limit=5") && shown.contains("no-quorum-policy=freeze"),
         "{shown}"
     );
-    at.types("property batch-limit=6\n").sees("configure# ");
-    assert_eq!(place.configure("property batch-limit=7").0, 0);
-    at.types("commit\n").sees("batch-limit is `6` here and `7` there");
-    at.sees("configure# ");
-    at.types("refresh\n").sees("proceed (y/n)? ");
-    at.types("y\n").sees("configure# ");
-    at.types("show type:property\n").sees("batch-limit=7");
-    at.types("quit\n");
-    assert_eq!(at.ends(), Some(0));
+    terminal.send("property batch-limit=6\n").wait_for("configure# ");
+    assert_eq!(fixture.configure("property batch-limit=7").0, 0);
+    terminal.send("commit\n").wait_for("batch-limit is `6` here and `7` there");
+    terminal.wait_for("configure# ");
+    terminal.send("refresh\n").wait_for("proceed (y/n)? ");
+    terminal.send("y\n").wait_for("configure# ");
+    terminal.send("show type:property\n").wait_for("batch-limit=7");
+    terminal.send("quit\n");
+    assert_eq!(terminal.exit_code(), Some(0));
 }

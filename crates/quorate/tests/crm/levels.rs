@@ -1,28 +1,28 @@
 //! Tests shadow CIBs, `cibstatus`, `maintenance`, `template` and the other small levels.
 
-use super::Place;
+use super::Fixture;
 
-fn lines(place: &Place, lines: &str) -> (i32, String, String) {
-    place.crm(&["-f", "-"], lines)
+fn lines(fixture: &Fixture, lines: &str) -> (i32, String, String) {
+    fixture.crm(&["-f", "-"], lines)
 }
 
 #[test]
-fn a_copy_is_changed_and_committed() {
-    let place = Place::new("copy");
-    assert_eq!(place.configure("primitive a ocf:test:Counted").0, 0);
-    let (status, said, errors) = lines(
-        &place,
+fn shadow_cib_is_changed_and_committed() {
+    let fixture = Fixture::new("copy");
+    assert_eq!(fixture.configure("primitive a ocf:test:Counted").0, 0);
+    let (status, output, errors) = lines(
+        &fixture,
         "cib new try\nconfigure property batch-limit=7\ncib diff\ncib use live\nconfigure show\n",
     );
     assert_eq!(status, 0, "{errors}");
-    assert!(said.contains("name=\"batch-limit\" value=\"7\""), "{said}");
-    assert!(!place.show(&[]).contains("batch-limit"), "only the copy has it");
-    assert_eq!(place.crm(&["cib", "list"], "").1, "try\n");
+    assert!(output.contains("name=\"batch-limit\" value=\"7\""), "{output}");
+    assert!(!fixture.show(&[]).contains("batch-limit"), "only the copy has it");
+    assert_eq!(fixture.crm(&["cib", "list"], "").1, "try\n");
     // The selection of a shadow CIB ends with the shell, so the next run needs `-c`.
-    assert!(place.crm(&["-c", "try", "configure", "show"], "").1.contains("batch-limit=7"));
-    let (status, _, errors) = place.crm(&["cib", "commit", "try"], "");
+    assert!(fixture.crm(&["-c", "try", "configure", "show"], "").1.contains("batch-limit=7"));
+    let (status, _, errors) = fixture.crm(&["cib", "commit", "try"], "");
     assert!(status == 0 && errors.contains("committed 'try' shadow CIB to the cluster"));
-    assert!(place.show(&[]).contains("batch-limit=7"));
+    assert!(fixture.show(&[]).contains("batch-limit=7"));
     for (line, why) in [
         ("cib new try", "exists already"),
         ("cib new live", "Shadow name 'live' is not allowed"),
@@ -32,52 +32,52 @@ fn a_copy_is_changed_and_committed() {
         ("cib import 99999999", "no 99999999 pe input file"),
         ("cib import nosuch.bz2", "nosuch.bz2: no such file"),
     ] {
-        let (status, _, errors) = place.crm(&line.split(' ').collect::<Vec<_>>(), "");
+        let (status, _, errors) = fixture.crm(&line.split(' ').collect::<Vec<_>>(), "");
         assert!(status == 1 && errors.contains(why), "{line}: {errors}");
     }
-    assert_eq!(place.crm(&["cib", "delete", "try"], "").0, 0);
-    assert_eq!(place.crm(&["cib", "list"], "").1, "");
+    assert_eq!(fixture.crm(&["cib", "delete", "try"], "").0, 0);
+    assert_eq!(fixture.crm(&["cib", "list"], "").1, "");
 }
 
 #[test]
-fn what_is_not_committed_goes_along_to_a_copy_and_not_to_the_cluster() {
-    let place = Place::new("pending");
-    assert_eq!(place.configure("primitive shop ocf:test:Counted").0, 0);
-    let in_copy = |name: &str| place.crm(&["-c", name, "configure", "show"], "").1;
+fn pending_changes_move_to_the_shadow_cib() {
+    let fixture = Fixture::new("pending");
+    assert_eq!(fixture.configure("primitive shop ocf:test:Counted").0, 0);
+    let in_copy = |name: &str| fixture.crm(&["-c", name, "configure", "show"], "").1;
     let text = "delete shop\ncib new try\nprimitive shop2 ocf:test:Counted\ncommit\n";
-    let (status, _, errors) = place.crm(&["configure"], text);
+    let (status, _, errors) = fixture.crm(&["configure"], text);
     assert_eq!(status, 0, "{errors}");
-    let live = place.show(&[]);
+    let live = fixture.show(&[]);
     assert!(live.contains("primitive shop ") && !live.contains("shop2"), "{live}");
     let copy = in_copy("try");
     assert!(copy.contains("primitive shop2") && !copy.contains("primitive shop "), "{copy}");
     // An existing shadow CIB keeps its own changes.
     let text = "property batch-limit=8\ncib use try\nproperty cluster-delay=70s\n";
-    assert_eq!(place.crm(&["configure"], text).0, 0);
-    assert!(!place.show(&[]).contains("batch-limit"));
+    assert_eq!(fixture.crm(&["configure"], text).0, 0);
+    assert!(!fixture.show(&[]).contains("batch-limit"));
     let copy = in_copy("try");
     for part in ["primitive shop2", "batch-limit=8", "cluster-delay=70s"] {
         assert!(copy.contains(part), "{part}: {copy}");
     }
     // Changes pending on a shadow CIB are committed to that shadow.
     let text = "cib use try\nproperty batch-limit=9\ncib use live\nproperty cluster-delay=80s\n";
-    assert_eq!(place.crm(&["configure"], text).0, 0);
-    let live = place.show(&[]);
+    assert_eq!(fixture.crm(&["configure"], text).0, 0);
+    let live = fixture.show(&[]);
     assert!(live.contains("cluster-delay=80s") && !live.contains("batch-limit"), "{live}");
     assert!(in_copy("try").contains("batch-limit=9"));
     // Listing shadow CIBs commits nothing.
     let text = "property batch-limit=5\ncib list\nrefresh\n";
-    assert_eq!(place.crm(&["-F", "configure"], text).0, 0);
-    assert!(!place.show(&[]).contains("batch-limit"));
+    assert_eq!(fixture.crm(&["-F", "configure"], text).0, 0);
+    assert!(!fixture.show(&[]).contains("batch-limit"));
 }
 
 #[test]
-fn a_state_is_made_up() {
-    let place = Place::new("what-if");
+fn cibstatus_simulates_a_status() {
+    let fixture = Fixture::new("what-if");
     let text = "primitive a ocf:test:Counted op monitor interval=10s\n";
-    assert_eq!(place.crm(&["configure"], text).0, 0);
-    let (status, said, errors) = lines(
-        &place,
+    assert_eq!(fixture.crm(&["configure"], text).0, 0);
+    let (status, output, errors) = lines(
+        &fixture,
         "cibstatus\norigin\nnode n1 online\nnode n2 online\nop start a success n2\n\
          op monitor a not_running n2\nquorum true\nshow changed\norigin\nrun\n\
          save after.xml\nload after.xml\norigin\n",
@@ -90,24 +90,24 @@ fn a_state_is_made_up() {
         "  * Recover    a ",
         "after.xml\n",
     ] {
-        assert!(said.contains(part), "{part}\n{said}");
+        assert!(output.contains(part), "{part}\n{output}");
     }
-    let cib = std::fs::read_to_string(place.0.join("cib.xml")).unwrap();
+    let cib = std::fs::read_to_string(fixture.0.join("cib.xml")).unwrap();
     assert!(!cib.contains("node_state"), "the cluster's own state is nobody's to make up");
     // `ptest` combines the edited configuration with the simulated status.
     let text = "cibstatus node n1 online\nconfigure\nprimitive b ocf:test:Counted\nptest\n";
-    let said = lines(&place, text).1;
-    assert!(said.contains("Start      b"), "{said}");
+    let output = lines(&fixture, text).1;
+    assert!(output.contains("Start      b"), "{output}");
     for line in ["cibstatus node nosuch online", "cibstatus op monitor a", "cibstatus quorum so"] {
-        assert_eq!(place.crm(&line.split(' ').collect::<Vec<_>>(), "").0, 1, "{line}");
+        assert_eq!(fixture.crm(&line.split(' ').collect::<Vec<_>>(), "").0, 1, "{line}");
     }
 }
 
 #[test]
-fn agents_are_run_by_hand_when_the_cluster_looks_away() {
-    let place = Place::new("by-hand");
-    assert_eq!(place.configure("primitive a ocf:test:Counted").0, 0);
-    let crm = |line: &str| place.crm(&line.split(' ').collect::<Vec<_>>(), "");
+fn manual_actions_require_maintenance_mode() {
+    let fixture = Fixture::new("by-hand");
+    assert_eq!(fixture.configure("primitive a ocf:test:Counted").0, 0);
+    let crm = |line: &str| fixture.crm(&line.split(' ').collect::<Vec<_>>(), "");
     let (status, _, errors) = crm("maintenance action a monitor");
     assert!(status == 1 && errors.contains("Not in maintenance mode."), "{errors}");
     assert_eq!(crm("maintenance on").0, 0);
@@ -122,49 +122,52 @@ fn agents_are_run_by_hand_when_the_cluster_looks_away() {
 
 #[test]
 fn tracing_is_switched_on_and_off() {
-    let place = Place::new("trace");
-    assert_eq!(place.configure("primitive a ocf:test:Counted").0, 0);
-    let before = place.show(&[]);
-    let (status, _, errors) = place.crm(&["resource", "trace", "a", "start", "/tmp/x"], "");
+    let fixture = Fixture::new("trace");
+    assert_eq!(fixture.configure("primitive a ocf:test:Counted").0, 0);
+    let before = fixture.show(&[]);
+    let (status, _, errors) = fixture.crm(&["resource", "trace", "a", "start", "/tmp/x"], "");
     assert!(status == 0 && errors.contains("Trace for a:start is written to /tmp/x/Counted"));
-    let shown = place.show(&["a"]);
+    let shown = fixture.show(&["a"]);
     assert!(shown.contains("op_params trace_ra=1 trace_dir=\"/tmp/x\""), "{shown}");
-    assert_eq!(place.crm(&["resource", "untrace", "a"], "").0, 0);
-    assert_eq!(place.show(&[]), before);
+    assert_eq!(fixture.crm(&["resource", "untrace", "a"], "").0, 0);
+    assert_eq!(fixture.show(&[]), before);
 }
 
 #[test]
-fn levels_are_reached_from_within() {
-    let place = Place::new("within");
+fn sublevels_work_inside_configure() {
+    let fixture = Fixture::new("within");
     let text = "configure\nprimitive a ocf:test:Counted\nra classes\ncib\nlist\nup\n\
                 assist weak-bond a b\nprimitive b ocf:test:Counted\nresource locate a\n\
                 cd ../resource\nlocate b\ncd /configure\nshow b\n";
-    let (_, said, errors) = lines(&place, text);
+    let (_, output, errors) = lines(&fixture, text);
     assert!(errors.contains("assist.weak-bond: Object not found: b"), "{errors}");
-    assert!(said.contains("ocf / test") && said.contains("primitive b ocf:test:Counted"), "{said}");
+    assert!(
+        output.contains("ocf / test") && output.contains("primitive b ocf:test:Counted"),
+        "{output}"
+    );
 }
 
 #[test]
-fn a_drawing_and_preferences_are_written() {
-    let place = Place::new("small");
+fn graph_and_preferences_are_written() {
+    let fixture = Fixture::new("small");
     let text = "primitive a ocf:test:Counted\nprimitive b ocf:test:Counted\ngroup g a b\n";
-    assert_eq!(place.crm(&["configure"], text).0, 0);
-    let (status, drawn, _) = place.crm(&["configure", "graph"], "");
+    assert_eq!(fixture.crm(&["configure"], text).0, 0);
+    let (status, drawn, _) = fixture.crm(&["configure", "graph"], "");
     assert!(status == 0 && drawn.contains("\"a\" -> \"b\";"), "{drawn}");
-    assert_eq!(place.crm(&["options", "wait", "no"], "").0, 0);
-    assert_eq!(place.crm(&["options", "show"], "").1, "core.wait = no\n");
-    let file = std::fs::read_to_string(place.0.join(".config/crm/crm.conf")).unwrap();
+    assert_eq!(fixture.crm(&["options", "wait", "no"], "").0, 0);
+    assert_eq!(fixture.crm(&["options", "show"], "").1, "core.wait = no\n");
+    let file = std::fs::read_to_string(fixture.0.join(".config/crm/crm.conf")).unwrap();
     assert_eq!(file, "[core]\nwait = no\n");
-    assert_eq!(place.crm(&["options", "reset"], "").0, 0);
-    assert_eq!(place.crm(&["options", "show"], "").1, "");
-    let (status, _, errors) = place.crm(&["site", "ticket", "lend", "t"], "");
+    assert_eq!(fixture.crm(&["options", "reset"], "").0, 0);
+    assert_eq!(fixture.crm(&["options", "show"], "").1, "");
+    let (status, _, errors) = fixture.crm(&["site", "ticket", "lend", "t"], "");
     assert!(status == 1 && errors.contains("Expected one of grant|revoke"), "{errors}");
 }
 
 #[test]
 fn a_form_becomes_a_configuration() {
-    let place = Place::new("form");
-    let crm = |line: &str| place.crm(&line.split(' ').collect::<Vec<_>>(), "");
+    let fixture = Fixture::new("form");
+    let crm = |line: &str| fixture.crm(&line.split(' ').collect::<Vec<_>>(), "");
     let (status, _, errors) = crm("configure template new web apache");
     assert!(status == 0 && errors.contains("pulling in template virtual-ip"), "{errors}");
     let (status, _, errors) = crm("configure template show web");
@@ -174,30 +177,30 @@ fn a_form_becomes_a_configuration() {
     // The agent is not installed in the fixture, so `-F` is needed.
     let (status, _, errors) = crm("-F configure template apply addr");
     assert_eq!(status, 0, "{errors}");
-    assert!(place.show(&[]).contains("ip=10.0.0.5"));
+    assert!(fixture.show(&[]).contains("ip=10.0.0.5"));
     assert_eq!(crm("configure template delete web").0, 0);
     assert_eq!(crm("configure template load web").0, 1);
 }
 
 #[test]
-fn scripts_ask_for_options_and_delete_what_may_be_left() {
-    let place = Place::new("scripts");
-    let crm = |line: &str| place.crm(&line.split(' ').collect::<Vec<_>>(), "");
-    for (line, status, said) in [
+fn property_queries_and_partial_delete() {
+    let fixture = Fixture::new("scripts");
+    let crm = |line: &str| fixture.crm(&line.split(' ').collect::<Vec<_>>(), "");
+    for (line, status, output) in [
         ("configure get_property stonith-enabled", 0, "false\n"),
         ("configure get_property batch-limit no-quorum-policy", 0, "0\nstop\n"),
         ("configure get_property -t maintenance-mode", 0, "false\n"),
         ("configure get_property --true symmetric-cluster", 0, "true\n"),
         ("configure get_property nosuch", 1, ""),
     ] {
-        let (ended, told, errors) = crm(line);
-        assert_eq!((ended, told.as_str()), (status, said), "{line}: {errors}");
+        let (ended, from_shell, errors) = crm(line);
+        assert_eq!((ended, from_shell.as_str()), (status, output), "{line}: {errors}");
     }
     assert!(crm("configure get_property").1.contains("no-quorum-policy"));
     assert!(crm("ra info pengine").1.contains("no-quorum-policy (select, [stop])"));
     assert!(crm("ra info stonithd").1.contains("pcmk_host_map (string)"));
-    assert_eq!(place.configure("primitive a ocf:test:Counted").0, 0);
+    assert_eq!(fixture.configure("primitive a ocf:test:Counted").0, 0);
     let (status, _, errors) = crm("configure delete nosuch a");
     assert!(status == 1 && errors.contains("object nosuch does not exist"), "{errors}");
-    assert!(!place.show(&[]).contains("primitive"));
+    assert!(!fixture.show(&[]).contains("primitive"));
 }

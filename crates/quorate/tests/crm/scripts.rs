@@ -1,6 +1,6 @@
 //! Tests showing, verifying and running cluster scripts.
 
-use super::Place;
+use super::Fixture;
 
 /// A script that includes an agent and has several kinds of actions.
 const COUNTED: &str = r#"version: 2.2
@@ -52,7 +52,7 @@ actions:
 
 #[test]
 fn scripts_set_services_up() {
-    let place = Place::new("wizards");
+    let fixture = Fixture::new("wizards");
     for (name, text) in [
         ("counted", COUNTED),
         ("both", BOTH),
@@ -60,11 +60,11 @@ fn scripts_set_services_up() {
         ("old", "shortdesc: Old\nactions: [{collect: a.py}]\n"),
         ("circle", "shortdesc: Round\ninclude: [{script: circle}]\n"),
     ] {
-        let folder = place.0.join(".config/crm/scripts").join(name);
+        let folder = fixture.0.join(".config/crm/scripts").join(name);
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(folder.join("main.yml"), text).unwrap();
     }
-    let crm = |line: &str| place.crm(&line.split(' ').collect::<Vec<_>>(), "");
+    let crm = |line: &str| fixture.crm(&line.split(' ').collect::<Vec<_>>(), "");
     for (line, why) in [
         ("verify counted", "Missing required parameter(s): id\n"),
         ("verify counted id=a every=soon", "every=soon is not an integer\n"),
@@ -89,15 +89,15 @@ fn scripts_set_services_up() {
     for way in ["verify counted id=a twice=yes", "run counted id=a twice=yes dry_run=yes"] {
         assert_eq!(crm(&format!("script {way}")).1, planned);
     }
-    assert!(!place.show(&[]).contains("primitive"));
+    assert!(!fixture.show(&[]).contains("primitive"));
     let (status, _, errors) = crm("script run counted id=a twice=yes password=p");
     assert_eq!(status, 0, "{errors}");
-    let made = place.show(&[]);
+    let made = fixture.show(&[]);
     assert!(made.contains("clone c-a a") && made.contains("priority=5"), "{made}");
     // An optional step is either omitted or needs all of its required parameters.
     assert_eq!(crm("script run both id=g").0, 0);
-    assert!(place.show(&["g"]).contains("group g g-1\n"), "{}", place.show(&["g"]));
+    assert!(fixture.show(&["g"]).contains("group g g-1\n"), "{}", fixture.show(&["g"]));
     assert!(crm("script verify both id=g second:every=5").2.contains("parameter(s): second:id"));
-    let (_, answer, _) = place.crm(&["script", "json", r#"["verify", "both", {"id": "h"}]"#], "");
+    let (_, answer, _) = fixture.crm(&["script", "json", r#"["verify", "both", {"id": "h"}]"#], "");
     assert!(answer.contains(r#"\n\ngroup h h-1""#), "{answer}");
 }
