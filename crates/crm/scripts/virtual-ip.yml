@@ -1,6 +1,6 @@
 version: 2.2
 category: Basic
-shortdesc: An address that moves with the services behind it
+shortdesc: A virtual IP address that fails over with its services
 include:
   - agent: ocf:heartbeat:IPaddr2
     name: address
@@ -11,7 +11,7 @@ include:
         required: true
         shortdesc: The address, for example 10.0.0.5
       - name: cidr_netmask
-        shortdesc: The length of its network's prefix, for example 24
+        shortdesc: The network prefix length, for example 24
     ops: |
       op monitor interval=10s timeout=20s
 actions:

@@ -1,10 +1,10 @@
 version: 2.2
 category: Server
-shortdesc: A web server with an address that moves with it
+shortdesc: A web server with a virtual IP address
 parameters:
   - name: id
     required: true
-    shortdesc: The name of the group of both
+    shortdesc: The id of the group that holds the server and its address
 include:
   - script: virtual-ip
     parameters:
@@ -16,7 +16,7 @@ include:
       - name: id
         value: "{{id}}-apache"
       - name: configfile
-        shortdesc: Its configuration, if it is not where the distribution has it
+        shortdesc: The Apache configuration file, if not in the default location
     ops: |
       op start timeout=40s
       op stop timeout=60s

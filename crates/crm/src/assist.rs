@@ -81,10 +81,10 @@ fn template(session: &mut Session, ids: &[String]) -> Result<String, String> {
     };
     let first = agent(session, &ids[0]);
     let Some(kind) = first[2].clone() else {
-        return Err(format!("{} has its agent from a template already", ids[0]));
+        return Err(format!("{} already uses a template", ids[0]));
     };
     if let Some(other) = ids.iter().find(|id| agent(session, id) != first) {
-        return Err(format!("{other} has another agent than {}", ids[0]));
+        return Err(format!("{other} uses a different agent than {}", ids[0]));
     }
     let base = format!("template-{}", kind.to_lowercase());
     let id = format!("{base}-{}", free_suffix(session, &[&base]));

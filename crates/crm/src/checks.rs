@@ -151,8 +151,8 @@ fn check_id_refs(session: &Session, configuration: &Element) -> bool {
                     let id = object.id().unwrap_or("");
                     let (kind, reference) = missing;
                     console::error(&format!(
-                        "{id}: Reference not found: {reference} (no {kind} has that id, and \
-                         nothing of that name has any)"
+                        "{id}: Reference not found: {reference} (expected the id of a {kind} \
+                         element, or of an object that has one)"
                     ));
                     valid = false;
                 }
@@ -332,7 +332,8 @@ fn check_monitors(primitive: &Element) {
         }
         if !seen.insert(ms) {
             console::warning(&format!(
-                "{id}: monitor interval {interval} is used twice, the second is ignored: give each its own"
+                "{id}: monitor interval {interval} is used twice; the second monitor is ignored. \
+                 Use different intervals"
             ));
         }
     }

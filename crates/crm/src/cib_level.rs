@@ -28,7 +28,10 @@ pub(crate) fn in_use(location: &CibLocation) -> String {
 
 pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     if plan::is_dry_run(location) && cmd != Cmd::List {
-        console::error(&format!("cib.{name}: --plan works on a copy of its own: type it without"));
+        console::error(&format!(
+            "cib.{name}: not available with --plan, which uses a temporary copy of the CIB; omit \
+             --plan"
+        ));
         return Outcome::Failed;
     }
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
@@ -100,19 +103,20 @@ fn new(location: &mut CibLocation, words: &[&str]) -> CommandResult {
         [] => format!("{TEMPORARY_PREFIX}{}", std::process::id()),
         ["live"] => return Err("Shadow name 'live' is not allowed".into()),
         [name] if is_name(name) => name.to_owned(),
-        [name] => return Err(format!("`{name}` cannot be the name of a shadow CIB")),
+        [name] => return Err(format!("`{name}` is not a valid shadow CIB name")),
         [_, more, ..] => {
             return Err(format!("expected {}, found `{more}`", OPTIONS.join(", ")));
         }
     };
     if shadow::names(location).contains(&name) && !has("force") {
         return Err(format!(
-            "a shadow CIB {name} exists already; `cib use {name}` works on it, `cib new {name} \
-             force` begins anew"
+            "a shadow CIB {name} exists already; select it with `cib use {name}` or overwrite it \
+             with `cib new {name} force`"
         ));
     }
     if has("empty") {
-        let empty = source::empty_cib(None).ok_or("there is no schema")?;
+        let empty =
+            source::empty_cib(None).ok_or("cannot create an empty CIB: no schema is available")?;
         shadow::save(location, &name, &empty).map_err(|error| error.to_string())?;
     } else {
         copy(location, &name)?;
@@ -183,7 +187,7 @@ pub(crate) fn save_shadow(
     document: &Element,
 ) -> Result<(), String> {
     if !is_name(name) || name == "live" {
-        return Err(format!("`{name}` cannot be the name of a shadow CIB"));
+        return Err(format!("`{name}` is not a valid shadow CIB name"));
     }
     shadow::save(location, name, document).map_err(|error| error.to_string())
 }

@@ -130,16 +130,17 @@ impl Snapshot {
                 Err(_) => (0, Some(self.known_node(one)?)),
             },
             [state, node] => (number(state, STATES)?, Some(self.known_node(node)?)),
-            _ => return Err("too many words".into()),
+            _ => return Err("too many arguments".into()),
         };
         let place = sched.rscs[rsc].active.first().map(|node| sched.nodes[*node].name.to_string());
-        let node =
-            node.or(place).ok_or_else(|| format!("{resource} runs nowhere: name the node last"))?;
+        let node = node.or(place).ok_or_else(|| {
+            format!("{resource} is not running; specify a node as the last argument")
+        })?;
         let (task, interval) = match operation.split_once(':') {
             Some((task, interval)) => (
                 task,
                 base::interval::parse_ms(interval)
-                    .map_err(|_| format!("`{interval}` is no interval"))?,
+                    .map_err(|_| format!("`{interval}` is not a valid interval"))?,
             ),
             None if *operation == "probe" => ("monitor", 0),
             None if *operation == "monitor" => ("monitor", only_monitor(&sched.rscs[rsc].xml)?),
@@ -326,7 +327,9 @@ impl SimulatedStatus {
         match to.strip_prefix("shadow:") {
             Some(name) => cib_level::save_shadow(location, name, &snapshot.cib),
             None if to == "live" => {
-                Err("the cluster's own state cannot be made up: name a file, or shadow:NAME".into())
+                Err("cannot save a simulated status to the live cluster; specify a file or \
+                     shadow:NAME"
+                    .into())
             }
             None => std::fs::write(to, snapshot.cib.to_pretty())
                 .map_err(|error| format!("cannot write {to}: {error}")),

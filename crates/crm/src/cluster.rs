@@ -161,7 +161,7 @@ fn wait_for_startup(location: &CibLocation, timeout: Option<&String>) -> Result<
             return Err(format!(
                 "this node was not online within {} s ({}); `crm cluster status` shows its services",
                 timeout.as_secs_f64(),
-                view.err().map_or("its cluster answers".to_owned(), |rc| rc.to_string())
+                view.err().map_or("the cluster is reachable".to_owned(), |rc| rc.to_string())
             ));
         }
         std::thread::sleep(left.min(Duration::from_secs(1)));

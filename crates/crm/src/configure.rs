@@ -105,7 +105,7 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
                 let primitive = run_agent::primitive(location, session.cib(), id)?;
                 match run_agent::run(&primitive, "validate-all", agents.places()) {
                     0 => Ok(()),
-                    status => Err(format!("{id}: its agent ended with {status}")),
+                    status => Err(format!("{id}: validation failed with exit status {status}")),
                 }
             }),
             _ => crate::usage("configure", name),
@@ -420,7 +420,9 @@ pub(crate) fn commit(shell: &mut Shell, force: bool) -> Outcome {
         let anyway = interactive && console::confirm("Do you still want to commit", false);
         if !anyway {
             if !interactive {
-                console::error("nothing was committed; mend the above, or `commit force`");
+                console::error(
+                    "nothing was committed; fix the errors above, or use `commit force`",
+                );
                 session.mark_rejected();
             }
             return Outcome::Failed;
@@ -557,7 +559,8 @@ fn modgroup(shell: &mut Shell, args: &[String]) -> Outcome {
                 members.remove(at);
                 if members.is_empty() {
                     return Err(format!(
-                        "{gone} is all that {group} has; `delete {group}` dissolves it"
+                        "{gone} is the last member of {group}; remove the group with `delete \
+                         {group}`"
                     ));
                 }
             }

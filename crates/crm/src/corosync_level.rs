@@ -191,8 +191,8 @@ fn delete_node(node: &str) -> Result<bool, String> {
     }
     conf_file::replace(&conf.text())?;
     console::info(&format!(
-        "{node} is out of the file; next: crm corosync push, crm corosync reload, then crm_node \
-         --remove NAME"
+        "{node} was removed from corosync.conf; next: crm corosync push, crm corosync reload, \
+         then crm_node --remove NAME"
     ));
     Ok(true)
 }
@@ -234,7 +234,7 @@ fn pull(location: &CibLocation, node: &str) -> Result<bool, String> {
 fn push(location: &CibLocation, named: &[String]) -> Result<bool, String> {
     let text = conf_file::read()?;
     conf_file::check(conf_file::PATH.path())
-        .map_err(|why| format!("nothing was sent, the engine would not start with it: {why}"))?;
+        .map_err(|why| format!("nothing was sent, because corosync.conf is invalid: {why}"))?;
     let cluster = Nodes::new(location);
     let nodes = cluster.named_or_others(named)?;
     let mut ok = true;

@@ -23,6 +23,6 @@ pub(crate) fn change(text: &str) -> Result<String, String> {
     match status {
         Err(error) => Err(format!("cannot run the editor `{editor}`: {error}; set EDITOR")),
         Ok(status) if !status.success() => Err(format!("the editor `{editor}` failed: {status}")),
-        Ok(_) => edited.map_err(|error| format!("cannot read what the editor left: {error}")),
+        Ok(_) => edited.map_err(|error| format!("cannot read the edited file: {error}")),
     }
 }

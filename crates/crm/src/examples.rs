@@ -2,7 +2,7 @@
 
 const EXAMPLES: &[&str] = &[
     // root
-    "report -f 14:00 -t 14:30 web-was-away",
+    "report -f 14:00 -t 14:30 web-outage",
     "status full",
     "verify",
     // assist
@@ -123,7 +123,7 @@ const EXAMPLES: &[&str] = &[
     "history session save friday",
     "history setnodes node1 node2",
     "history show pe-input-45",
-    "history source web-was-away.tar.bz2",
+    "history source web-outage.tar.bz2",
     "history transition 0",
     "history transitions",
     "history wdiff -1 0",

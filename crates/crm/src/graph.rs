@@ -31,7 +31,10 @@ pub(crate) fn show(session: &Session, words: &[&str]) -> Result<bool, String> {
             command.arg(format!("-T{format}")).arg("-o").arg(Path::new(file));
             let output = programs::decode("dot", programs::capture(command, Some(text.as_bytes())));
             if !output.is_ok() {
-                return Err(format!("dot (of Graphviz) draws nothing: {}", output.stderr.trim()));
+                return Err(format!(
+                    "cannot render the graph with Graphviz's dot: {}",
+                    output.stderr.trim()
+                ));
             }
         }
     }

@@ -126,7 +126,7 @@ impl HistoryData {
         transition
             .file
             .as_deref()
-            .ok_or_else(|| format!("the input of {} is not kept any more", transition.title()))
+            .ok_or_else(|| format!("the input of {} is no longer stored", transition.title()))
     }
 }
 
@@ -277,12 +277,12 @@ impl History {
         let (now, zone) = (clock::now(), TimeZone::system());
         let time = |text: &str| {
             times::parse_argument(text, now, &zone).ok_or_else(|| {
-                format!("`{text}` is no time: write \"2026-12-22 13:05\", 13:05, 2pm or -3H")
+                format!("`{text}` is not a valid time; use \"2026-12-22 13:05\", 13:05, 2pm or -3H")
             })
         };
         let (from, to) = (time(from)?, to.map(time).transpose()?);
         if to.is_some_and(|to| to < from) {
-            return Err("it would end before it begins".into());
+            return Err("invalid period: the end is before the start".into());
         }
         (self.from, self.to, self.record) = (Some(from), to, None);
         Ok(())
@@ -371,16 +371,16 @@ fn no_incident_text(record: &HistoryData) -> Vec<String> {
     let unresponsive = record.unresponsive.join(", ");
     let mut text = match (&problems[..], &unresponsive[..], record.transitions.first()) {
         ([], "", Some(first)) => vec![format!(
-            "Nothing has failed since {}, when the oldest transition was decided that is looked at.",
+            "Nothing has failed since {}, the time of the oldest transition examined.",
             clock::iso_local(first.begun / 1000)
         )],
         ([], "", None) => vec!["No transition is kept: the cluster was idle.".to_owned()],
         ([], unresponsive, _) => vec![format!(
-            "No failure is known here, but {unresponsive} did not answer, and may know of one."
+            "No failure is known here, but {unresponsive} did not answer, so the history may be \
+             incomplete."
         )],
         _ => vec![
-            "These failures are recorded, and no transition that is looked at tells more:"
-                .to_owned(),
+            "These failures are recorded, but the transitions examined have no details:".to_owned(),
         ],
     };
     text.extend(problems.iter().take(MAX_FAILURES).map(|line| format!("  {line}")));
@@ -388,7 +388,7 @@ fn no_incident_text(record: &HistoryData) -> Vec<String> {
         text.push(format!("  and {} more: crm status", problems.len() - MAX_FAILURES));
     }
     if !problems.is_empty() && !unresponsive.is_empty() {
-        text.push(format!("{unresponsive} did not answer, and may know more."));
+        text.push(format!("{unresponsive} did not answer, so the history may be incomplete."));
     }
     text
 }

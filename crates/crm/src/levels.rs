@@ -141,13 +141,13 @@ pub const COMMON: &[Command] = &[
 /// The root level.
 pub const ROOT: Level = Level {
     name: "",
-    help: "The crm shell: one place for everything an administrator does to a cluster.",
+    help: "The crm shell: configure, manage and troubleshoot a cluster.",
     commands: &[
         command(
             "report",
             Action::Root(RootCmd::Report),
             "[-f TIME] [-t TIME] [-n NODES] [-u USER] [-X OPTIONS] [-E FILE]... [-p REGEX] [-L REGEX]\n        [-SMdZQ] [DEST]",
-            "Collect everything that one needs to look into a problem",
+            "Collect logs and configuration for troubleshooting",
             &[Nothing],
         ),
         command(
@@ -220,14 +220,14 @@ const CONFIGURE: Level = Level {
             "alert",
             Keyword::Alert,
             "ID PATH [attributes ATTRS] [meta ATTRS] [select EVENTS...] [to RECIPIENT ...]...",
-            "Define a program that hears of events",
+            "Define an alert agent that is notified of events",
             &[Nothing, Nothing, Words(&["attributes", "meta", "select", "to"])],
         ),
         definition(
             "bundle",
             Keyword::Bundle,
             "ID {docker|podman|rkt} image=IMAGE ... [network ...] [storage ...] [meta ATTRS]\n        [primitive RSC]",
-            "Define containers with a resource in them",
+            "Define a container bundle",
             &[Nothing, Words(&["docker", "podman", "network", "storage", "meta", "primitive"])],
         ),
         definition(
@@ -299,14 +299,14 @@ const CONFIGURE: Level = Level {
             "filter",
             Action::Configure(ConfigureCmd::Filter),
             "PROGRAM [xml] [ID...]",
-            "Have a program change the text of CIB objects",
+            "Edit CIB objects by piping them through a program",
             &[Nothing, Object],
         ),
         command(
             "get_property",
             Action::Configure(ConfigureCmd::GetProperty),
             "[-t] [NAME...]",
-            "Get property values, set or not; with -t as true or false",
+            "Show property values or their defaults; with -t as true or false",
             &[Property],
         ),
         command(
@@ -446,7 +446,7 @@ const CONFIGURE: Level = Level {
             "rsctest",
             Action::Configure(ConfigureCmd::Rsctest),
             "RSC [RSC...] [NODE...]",
-            "Try stopped resources on nodes, by hand",
+            "Test stopped resources by starting and stopping them on each node",
             &[Resource, Node],
         ),
         command(
@@ -467,7 +467,7 @@ const CONFIGURE: Level = Level {
             "set",
             Action::Configure(ConfigureCmd::Set),
             "ID.NAME VALUE | ID.OPERATION[.INTERVAL].NAME VALUE",
-            "Change a value that is there",
+            "Change an existing attribute",
             &[Nothing, Nothing],
         ),
         command(
@@ -488,14 +488,14 @@ const CONFIGURE: Level = Level {
             "upgrade",
             Action::Configure(ConfigureCmd::Upgrade),
             "force",
-            "Upgrade the CIB to the newest schema that all nodes know",
+            "Upgrade the CIB to the newest schema that all nodes support",
             &[Words(&["force"])],
         ),
         command(
             "validate-all",
             Action::Configure(ConfigureCmd::ValidateAll),
             "RSC",
-            "Have the agent check a resource's parameters",
+            "Validate a resource's parameters with its agent",
             &[Resource],
         ),
         command(
@@ -512,27 +512,27 @@ const CONFIGURE: Level = Level {
 
 const MAINTENANCE: Level = Level {
     name: "maintenance",
-    help: "Maintenance\n\nThe cluster leaves a resource alone, or everything, until it is told to look after it again.",
+    help: "Maintenance\n\nIn maintenance mode, the cluster does not start, stop or monitor the affected resources.",
     commands: &[
         command(
             "action",
             Action::Maintenance(MaintenanceCmd::Action),
             "RSC ACTION [ssh]",
-            "Run an agent's action by hand; with ssh on all nodes",
+            "Run an agent action directly; with ssh, on all nodes",
             &[Resource, Words(&["monitor", "start", "stop", "promote", "demote"]), Words(&["ssh"])],
         ),
         command(
             "off",
             Action::Maintenance(MaintenanceCmd::Off),
             "[RSC]",
-            "Look after a resource, or everything, again",
+            "Disable maintenance mode for a resource or the cluster",
             &[Resource],
         ),
         command(
             "on",
             Action::Maintenance(MaintenanceCmd::On),
             "[RSC]",
-            "Leave a resource, or everything, alone",
+            "Enable maintenance mode for a resource or the cluster",
             &[Resource],
         ),
     ],
@@ -541,7 +541,7 @@ const MAINTENANCE: Level = Level {
 
 const NODE: Level = Level {
     name: "node",
-    help: "Node management\n\nShows nodes, takes them out of service and back.",
+    help: "Node management\n\nShows nodes and manages their state and attributes.",
     commands: &[
         command(
             "attribute",
@@ -554,17 +554,17 @@ const NODE: Level = Level {
             "clearstate",
             Action::Node(NodeCmd::Clearstate),
             "[NODE]",
-            "Look at a node anew; of one that is away, believe that it is off",
+            "Clean up an online node, or confirm that an offline node is powered off",
             &[Node],
         ),
         command(
             "delete",
             Action::Node(NodeCmd::Delete),
             "NODE",
-            "Forget a node that left for good",
+            "Remove a node that has left the cluster permanently",
             &[Node],
         ),
-        command("fence", Action::Node(NodeCmd::Fence), "NODE", "Switch a node off and on", &[Node]),
+        command("fence", Action::Node(NodeCmd::Fence), "NODE", "Fence (reboot) a node", &[Node]),
         command(
             "maintenance",
             Action::Node(NodeCmd::Maintenance),
@@ -584,7 +584,7 @@ const NODE: Level = Level {
             "server",
             Action::Node(NodeCmd::Server),
             "[NODE...]",
-            "Show the names that nodes are reached by",
+            "Show the host names of nodes",
             &[Node],
         ),
         Command {
@@ -649,7 +649,7 @@ const RA: Level = Level {
             "validate",
             Action::Ra(RaCmd::Validate),
             "[CLASS:[PROVIDER:]]TYPE [NAME=VALUE...]",
-            "Have an agent check parameters",
+            "Validate parameters with an agent",
             &[Agent, Nothing],
         ),
     ],
@@ -658,7 +658,7 @@ const RA: Level = Level {
 
 const RESOURCE: Level = Level {
     name: "resource",
-    help: "Resource management\n\nStarts, stops and moves resources, and forgets their failures.",
+    help: "Resource management\n\nStarts, stops and moves resources, and clears their failures.",
     commands: &[
         command(
             "ban",
@@ -824,7 +824,7 @@ const RESOURCE: Level = Level {
             "trace",
             Action::Resource(ResourceCmd::Trace),
             "RSC [OPERATION] [INTERVAL] [/FOLDER]",
-            "Have the agent write down every step",
+            "Enable tracing of the resource agent",
             &[Resource, Words(&["start", "stop", "monitor", "promote", "demote"])],
         ),
         command(
@@ -838,7 +838,7 @@ const RESOURCE: Level = Level {
             "untrace",
             Action::Resource(ResourceCmd::Untrace),
             "RSC [OPERATION] [INTERVAL]",
-            "Have the agent write down nothing any more",
+            "Disable tracing of the resource agent",
             &[Resource, Words(&["start", "stop", "monitor", "promote", "demote"])],
         ),
         command(

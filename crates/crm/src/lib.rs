@@ -116,14 +116,14 @@ pub(crate) fn wait_if_requested(shell: &Shell, outcome: Outcome) -> Outcome {
 pub const OPTIONS: &[(&str, &str)] = &[
     ("-f, --file=FILE", "read commands from FILE (- is standard input)"),
     ("-c, --cib=CIB", "work on this shadow CIB"),
-    ("-F, --force", "no questions, semantic errors are only warnings"),
-    ("-w, --wait", "after a change wait until the cluster has settled"),
+    ("-F, --force", "skip confirmations and treat semantic errors as warnings"),
+    ("-w, --wait", "after a change, wait until the cluster is idle"),
     ("-n, --no", "answer every question with no"),
-    ("-H, --history=REPORT", "look at this report in the level history"),
-    ("--scriptdir=DIRS", "look for scripts here first (`;` between folders)"),
-    ("-d, --debug", "accepted"),
-    ("-D, --display=TYPE", "plain, color, color-always, uppercase: accepted"),
-    ("--plan", "(first) say what would change and what the cluster would do, and do nothing"),
+    ("-H, --history=REPORT", "use this report as the source for the history level"),
+    ("--scriptdir=DIRS", "look for scripts here first (separate directories with `;`)"),
+    ("-d, --debug", "ignored"),
+    ("-D, --display=TYPE", "plain, color, color-always, uppercase (ignored)"),
+    ("--plan", "preview the change and its effects without applying it (must be first)"),
     ("--version", "print the version"),
 ];
 
@@ -176,7 +176,7 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
                     location.shadow = Some(cib);
                     is_cib_chosen = true;
                 }
-                None => console::error("--cib wants the name of a shadow CIB"),
+                None => console::error("--cib requires the name of a shadow CIB"),
             },
             "-F" | "--force" => options.force = true,
             "-w" | "--wait" => options.wait = true,

@@ -69,9 +69,9 @@ fn cannot_be_checked(cib: &Element) -> bool {
     let is_hidden = source::hides_root(cib);
     if is_hidden {
         console::error(
-            "your role does not let you read the attributes of `/cib`, which name the schema: the change \
-             cannot be checked. The missing permission is `read xpath:/cib`, with `deny` for what is to \
-             stay hidden",
+            "cannot verify the change: your role does not let you read the attributes of `/cib`, \
+             which name the schema. Add `read xpath:/cib` to the role, with `deny` for anything \
+             that must stay hidden",
         );
     }
     is_hidden
@@ -124,7 +124,7 @@ fn print_findings(found: &Findings, words: Words) -> bool {
 pub fn rebase(session: &mut Session, now: Element) -> Result<(), String> {
     session.rebase(now).map_err(|conflicts| {
         conflicts.iter().for_each(|conflict| console::error(&conflict.to_string()));
-        "what is not committed yet cannot be changed there: `commit` or `refresh` first".to_owned()
+        "the pending changes conflict with that CIB; run `commit` or `refresh` first".to_owned()
     })
 }
 
@@ -138,8 +138,8 @@ pub fn commit(location: &CibLocation, session: &mut Session) -> Result<(), Strin
                 console::error(&conflict.to_string());
             }
             return Err(
-                "somebody else changed the same since this was read; nothing was written. \
-                        Read again (`refresh`) and repeat what you still want"
+                "conflicting change by another administrator; nothing was written. Run `refresh` \
+                 and repeat your changes"
                     .into(),
             );
         }

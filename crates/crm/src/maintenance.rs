@@ -83,9 +83,9 @@ fn run_action(
         view.sched.rscs[rsc].active.iter().any(|node| view.sched.nodes[*node].name == here);
     if everywhere && !matches!(action, "start" | "promote" | "demote") {
         let option = force_option(action)
-            .ok_or_else(|| format!("{action} is only run on this node: leave out `ssh`"))?;
+            .ok_or_else(|| format!("{action} can only run on the local node; omit `ssh`"))?;
         if !live::is_live(location) {
-            return Err("a copy of the configuration has no nodes to run it on".into());
+            return Err("`ssh` requires the live cluster, not a CIB file or shadow CIB".into());
         }
         let line = format!("crm_resource {option} -r {}", nodes::quoted(id));
         let mut ok = true;

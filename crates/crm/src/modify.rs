@@ -115,7 +115,7 @@ pub(crate) fn filtered(program: &str, text: &str) -> Result<String, String> {
     if output.is_ok() {
         return Ok(output.stdout);
     }
-    Err(format!("`{program}` ended with {}: {}", output.status, output.stderr.trim_end()))
+    Err(format!("`{program}` exited with status {}: {}", output.status, output.stderr.trim_end()))
 }
 
 /// `schema NAME`: switches to that schema if the document validates against it.
@@ -127,7 +127,7 @@ pub(crate) fn set_schema(session: &mut Session, name: &str) -> Result<(), String
         schema::version_of(name).ok_or_else(|| format!("schema {name} does not exist"))?;
     if let Err(problems) = schema::validate_as(session.cib(), version) {
         let first = problems.first().map_or_else(String::new, ToString::to_string);
-        return Err(format!("the configuration is not valid by {name}: {first}"));
+        return Err(format!("the configuration does not validate against {name}: {first}"));
     }
     session.cib_mut().set("validate-with", name);
     Ok(())
@@ -160,9 +160,12 @@ pub(crate) fn default_timeouts(
             return Err(format!("element {id} is not a primitive"));
         }
         let agent = checks::agent_of(primitive).and_then(|agent| agents.name(&agent));
-        let metadata = agent
-            .and_then(|name| agents.metadata(&name))
-            .ok_or_else(|| format!("{id}: its agent tells no timeouts on this node"))?;
+        let metadata = agent.and_then(|name| agents.metadata(&name)).ok_or_else(|| {
+            format!(
+                "{id}: cannot read the advised timeouts: the agent's metadata is not available \
+                 on this node"
+            )
+        })?;
         let advised = |name: &str| metadata.action(name).and_then(|found| found.timeout.clone());
         let mut changed = primitive.clone();
         let operations = changed.child_or_new("operations");
@@ -316,7 +319,9 @@ mod tests {
     fn a_program_filters_text() {
         assert_eq!(filtered("sed s/a/b/", "a a\n").unwrap(), "b a\n");
         assert!(
-            filtered("cat; echo no >&2; exit 3", "a").unwrap_err().contains("ended with 3: no")
+            filtered("cat; echo no >&2; exit 3", "a")
+                .unwrap_err()
+                .contains("exited with status 3: no")
         );
     }
 }

@@ -94,7 +94,9 @@ fn finish(shell: &mut Shell, node: &str, verb: &str, done: Result<(), AttributeE
         let names = shell.session().map(|session| session.node_names().join(" "));
         shell.discard_session();
         let names = names.unwrap_or_default();
-        console::error(&format!("node.{verb}: {node} is no node of this cluster (nodes: {names})"));
+        console::error(&format!(
+            "node.{verb}: {node} is not a node of this cluster (nodes: {names})"
+        ));
         return Outcome::Failed;
     }
     let outcome = report(done);
@@ -186,7 +188,7 @@ fn clear_state(shell: &mut Shell, node: &str) -> Outcome {
     };
     let question = format!("Do you really want to drop state for node {node}");
     if !shell.options.force && !console::confirm(&question, false) {
-        console::error("nothing was done; with -F nobody is asked");
+        console::error("nothing was done; use -F to skip the confirmation");
         return Outcome::Failed;
     }
     Outcome::of(programs::run_tool(&shell.location, &words) == 0)
@@ -196,7 +198,7 @@ fn clear_state(shell: &mut Shell, node: &str) -> Outcome {
 fn fence(shell: &mut Shell, node: &str) -> Outcome {
     let question = format!("Fencing {node} moves its resources. Do you really want to do that");
     if !shell.options.force && !console::confirm(&question, false) {
-        console::error("nothing was done; with -F nobody is asked");
+        console::error("nothing was done; use -F to skip the confirmation");
         return Outcome::Failed;
     }
     Outcome::of(programs::run_applet(&["stonith_admin", "--reboot", node]) == 0)

@@ -44,7 +44,7 @@ impl Nodes {
         let all = merge_node_lists(cib.as_ref(), conf.as_ref());
         if all.is_empty() {
             return Err("no node list: the cluster is down, no CIB is stored on this node and \
-                        corosync.conf names no nodes; name the nodes"
+                 corosync.conf names no nodes; specify the nodes as arguments"
                 .into());
         }
         Ok(all)
@@ -139,8 +139,8 @@ pub(crate) fn describe_failure(output: &Output) -> String {
     match (output.status, stderr) {
         (status, "") => format!("Exited with error code {status}"),
         (UNREACHABLE, stderr) => format!(
-            "Exited with error code {UNREACHABLE}, Error output: {stderr} (ssh must get there \
-             without a password)"
+            "Exited with error code {UNREACHABLE}, Error output: {stderr} (passwordless ssh is \
+             required)"
         ),
         (status, stderr) => format!("Exited with error code {status}, Error output: {stderr}"),
     }
@@ -160,7 +160,7 @@ fn receive_script(path: &str, size: usize, is_secret: bool) -> String {
     format!(
         "f=$(readlink -f {path}) && n=$f.crm-$$ && trap 'rm -f \"$n\"' EXIT && umask {umask} && \
          cat >\"$n\" && if [ \"$(wc -c <\"$n\")\" -ne {size} ]; then \
-         echo 'the file arrived incomplete, the old one stays' >&2; exit 1; fi && \
+         echo 'incomplete transfer; the old file was kept' >&2; exit 1; fi && \
          {copy_permissions}sync \"$n\" && mv -f \"$n\" \"$f\"",
         path = quoted(path)
     )

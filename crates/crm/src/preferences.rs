@@ -158,13 +158,13 @@ fn set(preference: &Preference, value: &str) -> Result<(), String> {
         OneOf(known) if !known.contains(&value) => {
             return Err(format!("{value} not in {}", known.join(", ")));
         }
-        _ if value.contains('\n') => return Err("a value has one line".into()),
+        _ if value.contains('\n') => return Err("the value must not contain a line break".into()),
         _ => {}
     }
     save(|text| with_value(text, preference.name, Some(value)))?;
     if !preference.is_used {
         console::info(&format!(
-            "{} is kept for crmsh; this shell does not need it",
+            "{} is stored for crmsh; it has no effect on this shell",
             preference.name
         ));
     }

@@ -59,7 +59,7 @@ pub(crate) fn run(installed: &InstalledAgents, cmd: Cmd, name: &str, args: &[Str
             };
             let pairs = args[1..].iter().map(|word| word.split_once('='));
             let Some(parameters) = pairs.collect::<Option<Vec<_>>>() else {
-                console::error("ra.validate: parameters are NAME=VALUE");
+                console::error("ra.validate: expected parameters as NAME=VALUE");
                 return Outcome::Failed;
             };
             let parameters =

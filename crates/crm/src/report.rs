@@ -128,7 +128,10 @@ fn create(args: Args) -> Result<bool, String> {
 fn remove(path: &Path) -> Result<(), String> {
     let removed = if path.is_dir() {
         if !path.join("report.out").is_file() {
-            return Err(format!("{} is no report: it stays", path.display()));
+            return Err(format!(
+                "cannot overwrite {}: it is not a report. Choose another name",
+                path.display()
+            ));
         }
         std::fs::remove_dir_all(path)
     } else if path.exists() {

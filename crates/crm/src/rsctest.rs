@@ -40,7 +40,10 @@ pub(crate) fn run(
         return Err(format!("Stop all resources before testing! ({})", running.join(", ")));
     }
     if !live::is_live(location) {
-        return Err("resources are tried on the nodes of a running cluster, not on a copy".into());
+        return Err(
+            "this test requires the nodes of a running cluster, not a CIB file or shadow CIB"
+                .into(),
+        );
     }
     let cluster = Nodes::new(location);
     let all = cluster.named_or_all(&named)?;
@@ -52,7 +55,10 @@ pub(crate) fn run(
                 cluster.run(node, &format!("crm_resource {option} -r {}", nodes::quoted(id)));
             if !output.is_ok() {
                 let action = option.trim_start_matches("--force-");
-                failures.push(format!("{action} of {id} on {node} ended with {}", output.status));
+                failures.push(format!(
+                    "{action} of {id} on {node} exited with status {}",
+                    output.status
+                ));
             }
             output.is_ok()
         };

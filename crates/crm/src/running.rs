@@ -76,7 +76,7 @@ pub(crate) fn stop(location: &CibLocation, cluster: &mut Cluster, id: &str) -> R
     cluster.refresh().map_err(|error| error.report())?;
     match management(cluster, id) {
         None => Ok(()),
-        Some(_) if is_settled => Err("it still runs".to_owned()),
+        Some(_) if is_settled => Err("it is still running".to_owned()),
         Some(_) => Err("the cluster did not settle".to_owned()),
     }
 }
@@ -104,12 +104,12 @@ pub(crate) fn unintended_stops(
         let old = Service::of(before[id], session.original());
         if let Some(successor) = new.iter().find(|new| old.is_same_service(new, agents)) {
             reasons.push(format!(
-                "cannot rename a running resource ({id}): its stop would end {}, too; stop it \
-                 first (`crm resource stop {id}`)",
+                "cannot rename a running resource ({id}): stopping the old id would also stop \
+                 {}; stop it first (`crm resource stop {id}`)",
                 successor.id
             ));
         } else if management == Management::Unmanaged {
-            reasons.push(unmanaged_error(id, "would be stopped without its entry"));
+            reasons.push(unmanaged_error(id, "would be stopped if deleted"));
         }
     }
     reasons
@@ -118,8 +118,8 @@ pub(crate) fn unintended_stops(
 /// The error for an attempt to delete a running resource that the cluster does not manage.
 pub(crate) fn unmanaged_error(id: &str, what: &str) -> String {
     format!(
-        "resource {id} runs and is in maintenance or not managed: it {what}; have the cluster look \
-         after it first (`crm resource maintenance {id} off`, `crm resource manage {id}`)"
+        "resource {id} is running and is in maintenance or not managed: it {what}; return it to \
+         cluster control first (`crm resource maintenance {id} off`, `crm resource manage {id}`)"
     )
 }
 

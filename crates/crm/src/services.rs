@@ -71,7 +71,7 @@ fn target_nodes(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String>
     if args.iter().any(|arg| arg == "--all") {
         return match args {
             [_] => Ok(all),
-            _ => Err("--all stands for all nodes; name none beside it".into()),
+            _ => Err("--all cannot be combined with node names".into()),
         };
     }
     match args.iter().find(|arg| !all.contains(arg)) {
@@ -97,7 +97,10 @@ fn start(cluster: &Nodes, nodes: &[String]) -> bool {
 /// Stops Pacemaker on all nodes before corosync on any. Otherwise a node could be fenced, or a node
 /// that still runs resources could lose quorum.
 fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
-    console::info(&format!("Stopping pacemaker on {} (resources leave first)", nodes.join(", ")));
+    console::info(&format!(
+        "Stopping pacemaker on {} (its resources are moved or stopped first)",
+        nodes.join(", ")
+    ));
     let answers = nodes::on_each(nodes, |node| cluster.run(node, STOP_PACEMAKER));
     let mut rest = Vec::new();
     let mut ok = true;
@@ -114,8 +117,8 @@ fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
     if !ok {
         if !rest.is_empty() {
             console::info(&format!(
-                "corosync was left running on {}: resources may still run where pacemaker did not \
-                 stop; when you know that they do not, `crm cluster stop {}` goes on",
+                "corosync was left running on {}: resources may still run where pacemaker did \
+                 not stop; verify that they are stopped, then run `crm cluster stop {}`",
                 rest.join(", "),
                 rest.join(" ")
             ));

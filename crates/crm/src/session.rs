@@ -62,11 +62,12 @@ pub enum EditError {
     #[error("{member} is in {container} twice")]
     DuplicateMember { container: String, member: String },
     /// Containers contain each other.
-    #[error("{0} is in a container that is in {0} itself")]
+    #[error("{0} cannot contain itself, directly or indirectly")]
     Cycle(String),
     /// A value is masked, but the object has no existing value to restore.
     #[error(
-        "{id}: the value of {name} is `******`, which `show` has for a hidden one; type the value itself"
+        "{id}: the value of {name} is `******`, the mask that `show` prints for secrets; enter \
+         the real value"
     )]
     Masked { id: String, name: String },
     #[error("the CIB has no configuration section")]

@@ -380,9 +380,7 @@ impl Shell {
         match rebased {
             Ok(()) => {
                 let copy = now.as_deref().unwrap_or("live");
-                console::info(&format!(
-                    "changes that are not committed yet are pending in {copy} now"
-                ));
+                console::info(&format!("uncommitted changes are now pending in {copy}"));
                 outcome
             }
             Err(why) => {

@@ -25,7 +25,7 @@ pub(crate) fn document(
 ) -> Result<bool, String> {
     let text = cib.to_pretty();
     let file = Scratch::new(&std::env::temp_dir(), "crm-simulate", text.as_bytes())
-        .map_err(|error| format!("cannot write a file for the scheduler: {error}"))?;
+        .map_err(|error| format!("cannot write a temporary file for the scheduler: {error}"))?;
     input(location, &file.path().to_string_lossy(), depth, words)
 }
 

@@ -35,7 +35,7 @@ fn folder() -> Result<PathBuf, String> {
 
 fn file(name: &str) -> Result<PathBuf, String> {
     if name.is_empty() || name.starts_with(['.', '-']) || name.contains('/') {
-        return Err(format!("`{name}` cannot be the name of a form"));
+        return Err(format!("`{name}` is not a valid form name"));
     }
     Ok(folder()?.join(name))
 }
@@ -60,7 +60,7 @@ fn read(name: &str) -> Result<String, String> {
     let file = file(name)?;
     std::fs::File::open(&file).and_then(xml::read).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => {
-            format!("there is no form {name}; `new {name} TEMPLATE` makes one")
+            format!("there is no form {name}; create it with `new {name} TEMPLATE`")
         }
         _ => format!("cannot read {}: {error}", file.display()),
     })
@@ -78,7 +78,7 @@ pub(crate) fn run(
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let named = |words: &[&str]| -> Result<String, String> {
         let name = words.first().map(|name| (*name).to_owned()).or_else(|| current.clone());
-        name.ok_or_else(|| "name a form: `list configs` has them".into())
+        name.ok_or_else(|| "no form is selected; specify one from `list configs`".into())
     };
     let done = match (cmd, &words[..]) {
         (Cmd::List, [] | ["configs" | "templates"]) => list(words.first().copied()),
@@ -146,7 +146,7 @@ fn new(name: &str, words: &[&str]) -> Result<(), String> {
     let templates = if templates.is_empty() { &[name] } else { templates };
     let file = file(name)?;
     if file.exists() {
-        return Err(format!("there is a form {name} already; `delete {name}` removes it"));
+        return Err(format!("form {name} already exists; remove it with `delete {name}`"));
     }
     let mut values = Vec::new();
     for word in params {
@@ -170,7 +170,7 @@ fn pull(name: &str, parts: &mut Vec<(String, String)>) -> Result<(), String> {
         return Ok(());
     }
     let text = template(name)
-        .ok_or_else(|| format!("there is no template {name}; `list templates` has them"))?;
+        .ok_or_else(|| format!("there is no template {name}; see `list templates`"))?;
     console::info(&format!("pulling in template {name}"));
     // Add it before recursing, so that circular dependencies terminate.
     parts.push((name.to_owned(), text.clone()));

@@ -46,7 +46,7 @@ pub(crate) fn definitions(text: &str, world: &dyn World) -> Result<Vec<Definitio
         }
     }
     if !pending.trim().is_empty() {
-        errors.push(format!("{first_line}: the text ends behind a `\\`"));
+        errors.push(format!("{first_line}: unexpected end of input after `\\`"));
     }
     if errors.is_empty() { Ok(definitions) } else { Err(errors.join("\n")) }
 }

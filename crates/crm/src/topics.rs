@@ -7,33 +7,33 @@ const TOPICS: &[Topic] = &[
     (
         "CommandLine",
         "Command lines, files and the prompt",
-        "`crm LEVEL COMMAND ARGUMENTS` does one thing, `crm` alone opens a prompt, `crm -f FILE` and\n\
-         `crm < FILE` do what the lines of a file say. `crm LEVEL` opens the prompt in that level.\n\
+        "`crm LEVEL COMMAND ARGUMENTS` runs one command, `crm` alone opens a prompt, `crm -f FILE` and\n\
+         `crm < FILE` run the commands in a file. `crm LEVEL` opens the prompt in that level.\n\
          `crm --plan COMMAND` shows what a command would change, and changes nothing.",
     ),
     (
         "Completion",
         "The tab key",
-        "At the prompt the tab key completes commands, resources, nodes, agents and, behind `params`,\n\
-         `op` and `meta`, what the agent knows. Two tabs show everything that is possible.",
+        "At the prompt the tab key completes commands, resources, nodes, agents and, after `params`,\n\
+         `op` and `meta`, parameters, operations and attributes. Press it twice to list all candidates.",
     ),
     (
         "Lifetime",
-        "How long a constraint or an attribute lives",
+        "How long a constraint or an attribute lasts",
         "`resource move`, `resource ban` and `node standby` take a lifetime. For moves and bans it is\n\
-         a duration of ISO 8601: PT15M for fifteen minutes, PT2H, P1D. For `node standby` it is\n\
-         `reboot` (until the node's cluster is started again) or `forever`.",
+         an ISO 8601 duration: PT15M for fifteen minutes, PT2H, P1D. For `node standby` it is\n\
+         `reboot` (until the node's cluster services restart) or `forever`.",
     ),
     (
         "Resourcesets",
-        "Sets in constraints of order and place",
-        "In `order` and `colocation`, ( a b ) are members without an order among each other, [ a b ]\n\
-         is a set of which one member suffices (require-all=false). Behind a name stands an action\n\
-         or a role: `db:promote`, `db:Master`. It goes for the member that it stands behind.",
+        "Resource sets in order and colocation constraints",
+        "In `order` and `colocation`, ( a b ) is an unordered set (sequential=false), and [ a b ]\n\
+         is a set of which one member suffices (require-all=false). A member may have an action\n\
+         or role suffix, such as `db:promote` or `db:Master`, which applies only to that member.",
     ),
     (
         "RuleExpressions",
-        "When a location or a set of options holds",
+        "Conditions for location constraints and attribute sets",
         "ATTRIBUTE OPERATOR VALUE, joined by `and` or `or`. Operators: eq, ne, lt, gt, lte, gte;\n\
          `defined ATTRIBUTE`, `not_defined ATTRIBUTE`; `date lt|gt DATE`, `date in start=DATE end=DATE`,\n\
          `date spec hours=9-16 weekdays=1-5`. Example:\n\n    \
@@ -41,9 +41,9 @@ const TOPICS: &[Topic] = &[
     ),
     (
         "Security",
-        "Who may do what",
-        "Root and members of the group haclient may administrate. With `property enable-acl=true`,\n\
-         `role`, `acl_target` and `acl_group` in `configure` say what everybody else of that group may\n\
+        "Access control",
+        "Root and members of the group haclient have full access. With `property enable-acl=true`,\n\
+         `role`, `acl_target` and `acl_group` in `configure` define what the members of haclient may\n\
          read and write.",
     ),
 ];
@@ -53,7 +53,7 @@ pub fn list() -> String {
     let rows = TOPICS.iter().map(|(name, title, _)| format!("\t{name:<24} {title}\n"));
     format!(
         "Topics (`help TOPIC`):\n\n{}\n\
-         `help` alone lists the commands, `help LEVEL COMMAND` tells about one.\n",
+         `help` alone lists the commands, `help LEVEL COMMAND` describes one.\n",
         rows.collect::<String>()
     )
 }

@@ -47,7 +47,9 @@ fn check(fault: &Fault, cluster: &Cluster, process: Option<u32>) -> Result<(), S
     }
     if !cluster.has_device {
         return Err(
-            "stonith is enabled, but nothing can fence: `quorate cluster add-fence` helps".into()
+            "stonith is enabled, but no fence device is configured; add one with `quorate \
+             cluster add-fence`"
+                .into(),
         );
     }
     match fault {
@@ -58,9 +60,9 @@ fn check(fault: &Fault, cluster: &Cluster, process: Option<u32>) -> Result<(), S
             None => {
                 let names: Vec<&str> =
                     cluster.nodes.iter().map(|(name, _)| name.as_str()).collect();
-                Err(format!("Node \"{node}\" not in cluster! It has {}", names.join(", ")))
+                Err(format!("Node \"{node}\" not in cluster! Its nodes are {}", names.join(", ")))
             }
-            Some(false) => Err(format!("Node \"{node}\" is offline: what is off cannot be fenced")),
+            Some(false) => Err(format!("Node \"{node}\" is offline; choose an online node")),
             Some(true) => Ok(()),
         },
         Fault::Split if !cluster.nodes.iter().any(|(name, online)| *online && name != here) => {
@@ -179,19 +181,19 @@ impl CrashTest {
             ),
             (Fault::Kill(daemon), None) => format!(
                 "Process {} did not come back within {limit}, and this node was not fenced: \
-                 `crm_mon -1rf` on another node, `systemctl status {}` here",
+                 check `crm_mon -1rf` on another node and `systemctl status {}` here",
                 daemon.process(),
                 daemon.unit()
             ),
             (Fault::Kill(daemon), Some((new, after))) => format!(
                 "Process {}({new}) is restarted after {}, but this node was neither online nor \
-                 fenced within {limit}: `crm_mon -1rf` says more",
+                 fenced within {limit}: check `crm_mon -1rf`",
                 daemon.process(),
                 seconds(after)
             ),
             (Fault::Fence(_) | Fault::Split, _) => format!(
-                "No node was fenced within {limit}, so both parts may have run the same resources: \
-                 `stonith_admin --history '*'` says what was tried"
+                "No node was fenced within {limit}, so both partitions may have run the same \
+                 resources: check `stonith_admin --history '*'`"
             ),
         }
     }
@@ -230,12 +232,12 @@ mod tests {
         for (fault, cluster, why) in [
             (KILL_COROSYNC, &offline, "Cluster not running"),
             (KILL_COROSYNC, &unfenced, "Require stonith enabled"),
-            (KILL_COROSYNC, &bare, "stonith is enabled, but nothing can fence"),
+            (KILL_COROSYNC, &bare, "stonith is enabled, but no fence device"),
             (KILL_COROSYNC, &cluster(), "Process corosync is not running!"),
             (
                 Fault::Fence("n4".into()),
                 &cluster(),
-                "Node \"n4\" not in cluster! It has n1, n2, n3",
+                "Node \"n4\" not in cluster! Its nodes are n1, n2, n3",
             ),
             (Fault::Fence("n3".into()), &cluster(), "Node \"n3\" is offline"),
             (Fault::Split, &alone, "At least two nodes online"),

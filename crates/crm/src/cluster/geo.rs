@@ -29,7 +29,7 @@ const GROUP: &str = "g-booth";
 /// Prints `booth.conf` and the key, each preceded by a NUL. This separates them from any output of
 /// login scripts; only the key can itself contain NULs.
 const SEND: &str = "if ! [ -e /etc/booth/booth.conf ]; then \
-                    echo 'it has no /etc/booth/booth.conf: crm cluster geo_init makes it' >&2; \
+                    echo 'it has no /etc/booth/booth.conf: crm cluster geo_init creates it' >&2; \
                     exit 1; fi; printf '\\0'; cat /etc/booth/booth.conf && printf '\\0' && \
                     if [ -e /etc/booth/authkey ]; then cat /etc/booth/authkey; fi";
 
@@ -41,7 +41,7 @@ pub(super) fn init(location: &CibLocation, args: &Args) -> Result<Result<(), Str
     let arbitrator = arbitrator.map_err(|why| format!("-a: {why}"))?;
     if let Some(site) = sites.iter().find(|site| Some(site.address) == arbitrator) {
         return Err(format!(
-            "{} is the address of {}: -a names another machine",
+            "{} is the address of {}; the arbitrator (-a) must be a separate host",
             site.address, site.name
         ));
     }
@@ -71,7 +71,7 @@ fn init_site(
     let own = setup::create::own_address();
     let all = args.clusters.as_deref().unwrap_or_default();
     console::info(&format!(
-        "Done; on the other clusters, `crm cluster geo_join -c {own} -s \"{all}\"` comes next{}",
+        "Done; on the other clusters, now run `crm cluster geo_join -c {own} -s \"{all}\"`{}",
         match arbitrator {
             Some(ip) => format!(", and on {ip} `crm cluster geo_init_arbitrator -c {own}`"),
             None => String::new(),
@@ -133,13 +133,17 @@ fn reject_positional(args: &Args) -> Result<(), String> {
 }
 
 fn sites(args: &Args) -> Result<Vec<Site>, String> {
-    let text = args.clusters.as_deref().ok_or("-s \"NAME=IP NAME=IP\" is missing: all clusters")?;
+    let text = args
+        .clusters
+        .as_deref()
+        .ok_or("-s \"NAME=IP NAME=IP\" is missing; list the name and address of every site")?;
     booth::sites(text).map_err(|why| format!("-s: {why}"))
 }
 
 fn host(args: &Args) -> Result<&str, String> {
     let host = args.host.as_deref();
-    let host = host.ok_or("-c IP is missing: a node of a cluster that has done `geo_init`")?;
+    let host =
+        host.ok_or("-c IP is missing; specify a node of the cluster on which `geo_init` was run")?;
     nodes::validate_names(&[host.to_owned()])?;
     Ok(host)
 }
@@ -193,9 +197,7 @@ fn confirm_overwrite(args: &Args, cib: Option<&Element>) -> Result<(), String> {
     if console::confirm(&format!("This will overwrite {existing} - continue"), false) {
         return Ok(());
     }
-    Err(format!(
-        "{existing}: there already, and nothing was changed; -y overwrites without a question"
-    ))
+    Err(format!("{existing}: already present; nothing was changed. Use -y to overwrite"))
 }
 
 /// Fetches booth's configuration and key from `host`.
@@ -208,7 +210,7 @@ fn fetch(host: &str) -> Result<(Files, Members), String> {
         Ok(output) if output.status.success() => output.stdout,
         result => {
             let why = nodes::describe_failure(&programs::decode("ssh", result));
-            return Err(format!("no /etc/booth from {host}: {why}"));
+            return Err(format!("cannot fetch /etc/booth from {host}: {why}"));
         }
     };
     parse_files(&bytes).map_err(|why| format!("{host}: {why}"))
@@ -218,7 +220,7 @@ fn fetch(host: &str) -> Result<(Files, Members), String> {
 fn parse_files(bytes: &[u8]) -> Result<(Files, Members), String> {
     let mut parts = bytes.splitn(3, |byte| *byte == 0).skip(1);
     let (Some(conf), Some(key)) = (parts.next(), parts.next()) else {
-        return Err("its files arrived incomplete".into());
+        return Err("the file transfer was incomplete; try again".into());
     };
     let members = Members::of(conf)?;
     members.check_key(!key.is_empty())?;
@@ -240,7 +242,7 @@ fn configure(shell: &mut Shell, sites: &[Site]) -> Result<(), String> {
     taken.map_err(|error| error.to_string())?;
     // Identical resources may already exist.
     if session.is_changed() && configure::commit(shell, false) != Outcome::Done {
-        return Err("the resources were refused, and /etc/booth is as it was".into());
+        return Err("cannot commit the booth resources; /etc/booth is unchanged".into());
     }
     Ok(())
 }
@@ -275,8 +277,8 @@ fn sync_files(location: &CibLocation, files: &Files) {
     for (node, done) in nodes::on_each(&others, put) {
         if let Err(why) = done {
             console::warning(&format!(
-                "/etc/booth was not synced to {node}: {why}; `crm cluster copy /etc/booth {node}` \
-                 does it later"
+                "/etc/booth was not synced to {node}: {why}; retry with `crm cluster copy \
+                 /etc/booth {node}`"
             ));
         }
     }

@@ -35,7 +35,7 @@ fn stage(word: &str) -> Result<Stage, String> {
         "cluster" => Stage::Cluster,
         "admin" => Stage::Admin,
         "sbd" | "qdevice" | "ocfs2" | "gfs2" | "vgfs" => {
-            return Err(format!("the stage {word} is not done by this command: docs/fencing.md"));
+            return Err(format!("the stage {word} is not supported; see docs/fencing.md"));
         }
         _ => return Err(format!("Invalid stage ({word})")),
     })
@@ -46,18 +46,18 @@ pub(super) fn run(location: &CibLocation, args: &Args) -> Result<Result<(), Stri
     let stage = match &args.words[..] {
         [] => None,
         [word] => Some(stage(word)?),
-        _ => return Err("expected one stage, or none".into()),
+        _ => return Err("expected at most one stage".into()),
     };
     if !args.nodes.is_empty() && !args.yes {
-        return Err("-N goes with -y: nobody can answer questions on other machines".into());
+        return Err("-N requires -y, because prompts on other hosts cannot be answered".into());
     }
     if args.watchdog.is_some() && !wants_sbd(args) {
-        return Err("-w goes with -s or -S".into());
+        return Err("-w requires -s or -S".into());
     }
     Ok(match stage {
         None => all_stages(location, args),
         Some(Stage::NotNeeded) => {
-            console::info("Nothing to do: machines join over TLS, with a code");
+            console::info("Nothing to do: hosts join over TLS with a join code");
             Ok(())
         }
         Some(Stage::Corosync) => require_stopped("corosync")
@@ -71,7 +71,7 @@ pub(super) fn run(location: &CibLocation, args: &Args) -> Result<Result<(), Stri
         }
         Some(Stage::Admin) => match admin_ip(args) {
             Some(ip) => add_admin_ip(location, &ip),
-            None => Err("the stage admin wants an address: -A IP".into()),
+            None => Err("the admin stage requires an address; use -A IP".into()),
         },
     })
 }
@@ -96,7 +96,7 @@ pub(super) fn check_host(conf: &str, yes: bool) -> Result<(), String> {
         Some(Level::Warning)
             if !yes && !console::confirm("Do you want to continue anyway", false) =>
         {
-            Err("Nothing was changed; -y goes on without a question".into())
+            Err("Nothing was changed; use -y to continue despite the warnings".into())
         }
         _ => Ok(()),
     }
@@ -133,7 +133,7 @@ fn all_stages(location: &CibLocation, args: &Args) -> Result<(), String> {
         join_over_ssh(node)?;
     }
     let own = create::own_address();
-    console::info(&format!("Done; on another machine, `crm cluster join -c {own}` comes next"));
+    console::info(&format!("Done; to add another host, run `crm cluster join -c {own}` on it"));
     Ok(())
 }
 
@@ -142,7 +142,7 @@ fn configure(location: &CibLocation, lines: &[&str], wait: bool) -> Result<(), S
     let mut shell = Shell::new(location, Options { wait, ..Options::default() }, false);
     for line in lines {
         if shell.line(line) != Outcome::Done {
-            return Err(format!("`crm {line}` is left to do"));
+            return Err(format!("`crm {line}` failed; fix the error above and run that command"));
         }
     }
     Ok(())
@@ -173,15 +173,13 @@ fn set_defaults(location: &CibLocation, args: &Args) -> Result<(), String> {
     if !devices.is_empty() {
         lines.extend([&device[..], "configure property stonith-enabled=true"]);
     } else if args.sbd_diskless {
-        console::warning(
-            "Without a disk, sbd protects clusters of three nodes or with a quorum device",
-        );
+        console::warning("Without a disk, sbd requires at least three nodes or a quorum device");
         let line = "configure property stonith-enabled=true stonith-watchdog-timeout=-1";
         lines.extend([line, "configure property stonith-timeout=60"]);
     } else {
         console::warning(
-            "Fencing is off (stonith-enabled=false), so a split network can destroy data: \
-             `quorate cluster add-fence` helps to set it up",
+            "Fencing is off (stonith-enabled=false), so a split network can destroy data: set up \
+             fencing with `quorate cluster add-fence`",
         );
         lines.push("configure property stonith-enabled=false");
     }
@@ -209,7 +207,7 @@ fn admin_ip(args: &Args) -> Option<String> {
 
 fn add_admin_ip(location: &CibLocation, ip: &str) -> Result<(), String> {
     ip.parse::<std::net::IpAddr>()
-        .map_err(|_| format!("expected an IP address that no machine has, found `{ip}`"))?;
+        .map_err(|_| format!("expected an unused IP address, found `{ip}`"))?;
     let mut ping = Command::new("ping");
     ping.args(["-c", "1", "-W", "1", ip]);
     if programs::decode("ping", programs::capture(ping, None)).is_ok() {
@@ -234,7 +232,10 @@ fn join_over_ssh(node: &str) -> Result<(), String> {
     if output.is_ok() {
         return Ok(());
     }
-    Err(format!("{node} did not join: {}; there, run: {line}", nodes::describe_failure(&output)))
+    Err(format!(
+        "{node} did not join: {}; on that host, run: {line}",
+        nodes::describe_failure(&output)
+    ))
 }
 
 #[cfg(test)]
@@ -245,7 +246,7 @@ mod tests {
     fn unknown_and_unsupported_stages_are_rejected() {
         assert_eq!(stage("csync2"), Ok(Stage::NotNeeded));
         assert_eq!(stage("cluster"), Ok(Stage::Cluster));
-        assert!(stage("qdevice").unwrap_err().contains("is not done"));
+        assert!(stage("qdevice").unwrap_err().contains("is not supported"));
         assert_eq!(stage("--nodes").unwrap_err(), "Invalid stage (--nodes)");
     }
 }

@@ -22,16 +22,16 @@ pub(super) fn run(args: &Args) -> Result<Result<(), String>, String> {
         [] => {}
         [stage] if stage == "cluster" => {}
         [stage] if ["ssh", "csync2", "firewalld", "ssh_merge"].contains(&stage.as_str()) => {
-            console::info("Nothing to do: machines join over TLS, with a code");
+            console::info("Nothing to do: hosts join over TLS with a join code");
             return Ok(Ok(()));
         }
         [stage] => return Err(format!("Invalid stage ({stage})")),
-        _ => return Err("expected one stage, or none".into()),
+        _ => return Err("expected at most one stage".into()),
     }
     let host = match &args.host {
         Some(host) => host.clone(),
         None if args.yes || !std::io::stdin().is_terminal() => {
-            return Err("-c HOST is missing: a node of the cluster".into());
+            return Err("-c HOST is missing; specify an existing cluster node".into());
         }
         None => {
             console::out("IP address or hostname of existing node (e.g.: 192.168.1.1) []: ");
@@ -71,8 +71,8 @@ fn join(host: &str, args: &Args) -> Result<(), String> {
     let output = ssh(host, "quorate cluster code --quiet");
     if !output.is_ok() {
         return Err(format!(
-            "no code from {host}: {}; without ssh, run `quorate cluster code` there and the line \
-             that it prints here",
+            "cannot get a join code from {host}: {}; without ssh, run `quorate cluster code` on \
+             that node, then run the printed command on this host",
             nodes::describe_failure(&output)
         ));
     }
@@ -98,12 +98,12 @@ pub(super) fn remove(args: &Args) -> Result<Result<(), String>, String> {
     for node in &args.words {
         let question = format!("Removing node \"{node}\" from the cluster: Are you sure");
         if !args.yes && !console::confirm(&question, false) {
-            return Ok(Err("Nothing was changed; -y removes without a question".into()));
+            return Ok(Err("Nothing was changed; use -y to skip the confirmation".into()));
         }
         if let Err(why) = remove_one(node, &here, args) {
             return Ok(Err(why));
         }
-        console::info(&format!("{node} is no node of the cluster any more"));
+        console::info(&format!("{node} was removed from the cluster"));
     }
     Ok(Ok(()))
 }
@@ -125,8 +125,11 @@ pub(super) fn rename(location: &CibLocation, name: &str) -> Result<(), String> {
     setup::rename::rename(name)?;
     let mut shell = Shell::new(location, Options::default(), false);
     if shell.line(&format!("configure property cluster-name={name}")) != Outcome::Done {
-        return Err(format!("`crm configure property cluster-name={name}` is left to do"));
+        return Err(format!(
+            "`crm configure property cluster-name={name}` failed; fix the error above and run \
+             that command"
+        ));
     }
-    console::info("The ring takes the new name with its next start: `crm cluster restart --all`");
+    console::info("Corosync uses the new name after a restart: `crm cluster restart --all`");
     Ok(())
 }

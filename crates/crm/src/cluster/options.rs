@@ -55,9 +55,9 @@ const fn ignored(long: &'static str, short: char) -> Opt {
     old(long, short, "ignored", Arg::No)
 }
 
-const QDEVICE: &str = "a quorum device is set up with corosync-qdevice-net-certutil and the section \
-                       quorum.device of corosync.conf (man corosync-qdevice)";
-const FILES: &str = "cluster file systems are set up as resources (dlm, then the file system)";
+const QDEVICE: &str = "set up a quorum device with corosync-qdevice-net-certutil and the quorum.device section of \
+     corosync.conf (man corosync-qdevice)";
+const FILES: &str = "configure cluster file systems as resources (dlm, then the file system)";
 
 const REMOVE_QDEVICE: &str = "remove the quorum.device section with `crm corosync edit`";
 
@@ -188,7 +188,10 @@ fn selected_fault(items: &[Item]) -> Result<Option<Fault>, String> {
             _ => continue,
         };
         if selected.is_some_and(|other| other != fault) {
-            return Err(format!("{} goes with no other test: one at a time", item.typed));
+            return Err(format!(
+                "{} cannot be combined with another test; run one at a time",
+                item.typed
+            ));
         }
         selected = Some(fault);
     }
@@ -207,14 +210,14 @@ pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Args, String> {
     let words: Vec<&str> = words.iter().map(|word| strip_flag_value(table, word)).collect();
     let parsed = options::parse(table, &words).map_err(|error| match error {
         UsageError::Unknown(option) => format!("unrecognized arguments: {option}"),
-        UsageError::MissingArgument(option) => format!("{option} wants a value"),
+        UsageError::MissingArgument(option) => format!("{option} requires a value"),
         UsageError::UnexpectedArgument(_) => error.to_string(),
     })?;
     for item in &parsed.items {
         if let Some(opt) = table.iter().find(|opt| opt.long == item.name)
             && opt.group == UNSUPPORTED
         {
-            return Err(format!("{} is not done by this command: {}", item.typed, opt.help));
+            return Err(format!("{} is not supported: {}", item.typed, opt.help));
         }
     }
     let last = |name| parsed.value(name).map(str::to_owned);
@@ -246,7 +249,7 @@ pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Args, String> {
         words: parsed.rest,
     };
     if args.sbd_diskless && !args.sbd_devices.is_empty() {
-        return Err("-s and -S exclude each other".into());
+        return Err("-s and -S are mutually exclusive".into());
     }
     Ok(args)
 }
@@ -290,17 +293,20 @@ mod tests {
         let args = parsed(CRASH_TEST, "--fence-node=n2").unwrap();
         assert_eq!(args.fault, Some(Fault::Fence("n2".into())));
         let error = parsed(CRASH_TEST, "--kill-sbd --split-brain-iptables").unwrap_err();
-        assert!(error.starts_with("--split-brain-iptables goes with no other test"), "{error}");
+        assert!(
+            error.starts_with("--split-brain-iptables cannot be combined with another test"),
+            "{error}"
+        );
     }
 
     #[test]
     fn invalid_and_unsupported_options_are_rejected() {
         for (line, why) in [
-            ("--qnetd-hostname q", "--qnetd-hostname is not done by this command"),
+            ("--qnetd-hostname q", "--qnetd-hostname is not supported"),
             ("-t tcp", "-t: expected knet, udpu or udp, found tcp"),
-            ("-n", "-n wants a value"),
+            ("-n", "-n requires a value"),
             ("-yZ", "unrecognized arguments: -Z"),
-            ("-S -s /dev/sdb", "-s and -S exclude each other"),
+            ("-S -s /dev/sdb", "-s and -S are mutually exclusive"),
         ] {
             let error = parsed(INIT, line).unwrap_err();
             assert!(error.starts_with(why), "{line}: {error}");

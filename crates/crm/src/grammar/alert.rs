@@ -56,7 +56,7 @@ fn events(cursor: &mut Cursor<'_>, id: &str, select: &mut Element) -> Result<(),
             cursor.take();
             let mut names = Element::new("select_attributes");
             while !cursor.eat("}") {
-                let name = cursor.expect("`}` behind the names of attributes")?;
+                let name = cursor.expect("`}` after the attribute names")?;
                 let id = format!("{id}-{}", names.children().count());
                 names.push(Element::new("attribute").with("name", name).with("id", id));
             }
@@ -65,7 +65,7 @@ fn events(cursor: &mut Cursor<'_>, id: &str, select: &mut Element) -> Result<(),
             return Ok(());
         } else {
             return Err(cursor.fail(
-                "Expected nodes, fencing, resources or attributes { NAME… } behind `select`",
+                "Expected nodes, fencing, resources or attributes { NAME… } after `select`",
             ));
         }
         any = true;
@@ -75,14 +75,14 @@ fn events(cursor: &mut Cursor<'_>, id: &str, select: &mut Element) -> Result<(),
 /// Parses a recipient, optionally enclosed in braces.
 fn recipient(cursor: &mut Cursor<'_>, id: String) -> Result<Element, SyntaxError> {
     let in_braces = cursor.eat("{");
-    let value = cursor.expect("a recipient behind `to`")?;
+    let value = cursor.expect("a recipient after `to`")?;
     let mut element = Element::new("recipient").with("id", id).with("value", value);
     description(cursor, &mut element);
     while let Some(list) = attributes(cursor)? {
         element.push(list);
     }
     if in_braces && !cursor.eat("}") {
-        return Err(cursor.fail("Expected `}` behind the recipient"));
+        return Err(cursor.fail("Expected `}` after the recipient"));
     }
     Ok(element)
 }

@@ -179,7 +179,7 @@ pub(super) fn acl_role(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxErro
             return Err(cursor.fail("attribute is only valid in combination with tag: or type:"));
         }
         if !any {
-            return Err(cursor.fail(format!("Expected what to {right}")));
+            return Err(cursor.fail(format!("Expected a target after `{right}`")));
         }
     }
     object(element)

@@ -103,7 +103,7 @@ fn split_agent(agent: &str, world: &dyn World) -> Option<(String, Option<String>
 }
 
 fn op(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
-    let name = cursor.expect("an operation name behind `op`")?;
+    let name = cursor.expect("an operation name after `op`")?;
     let mut op = Element::new("op").with("name", name);
     let mut params: Option<Element> = None;
     if let Some(id) = cursor.eat_prefix(&["$id="]) {

@@ -83,9 +83,8 @@ fn expression(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
         return date(cursor);
     }
     if first == "#" {
-        return Err(cursor.fail(
-            "`#` stands alone: write `#uname`, `#kind`, `#id` … without a blank behind `#`",
-        ));
+        return Err(cursor
+            .fail("`#` needs a name: write `#uname`, `#kind`, `#id` … without a space after `#`"));
     }
     let mut element = Element::new("expression");
     let operator = cursor.expect("a comparison (lt, gt, lte, gte, eq, ne)")?;
@@ -96,7 +95,7 @@ fn expression(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
     let operator = operator.to_ascii_lowercase();
     if !BINARY.contains(&operator.as_str()) {
         return Err(cursor.fail(format!(
-            "Expected one of {} behind `{first}`, found `{operator}`",
+            "Expected one of {} after `{first}`, found `{operator}`",
             BINARY.join(", ")
         )));
     }
@@ -121,7 +120,7 @@ fn expression(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
 }
 
 fn date(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
-    let operation = cursor.expect("lt, gt, in or spec behind `date`")?.to_ascii_lowercase();
+    let operation = cursor.expect("lt, gt, in or spec after `date`")?.to_ascii_lowercase();
     let mut element = Element::new("date_expression");
     match operation.as_str() {
         "lt" | "gt" => {
@@ -143,7 +142,7 @@ fn date(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
                 element.push(span);
             }
             if element.attrs().len() < 2 {
-                return Err(cursor.fail("Expected start=, end= or a duration behind `date in`"));
+                return Err(cursor.fail("Expected start=, end= or a duration after `date in`"));
             }
         }
         "spec" | "date_spec" => {
@@ -159,7 +158,7 @@ fn date(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
         }
         other => {
             return Err(
-                cursor.fail(format!("Expected lt, gt, in or spec behind `date`, found `{other}`"))
+                cursor.fail(format!("Expected lt, gt, in or spec after `date`, found `{other}`"))
             );
         }
     }

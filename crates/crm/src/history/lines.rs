@@ -33,7 +33,7 @@ const NODE_PHRASES: &[&str] = &[
 ];
 
 pub(super) fn pattern(text: &str) -> Result<Regex, String> {
-    Regex::new(text).map_err(|error| format!("`{text}` is no regular expression: {error}"))
+    Regex::new(text).map_err(|error| format!("`{text}` is not a valid regular expression: {error}"))
 }
 
 impl Filter {

@@ -32,7 +32,7 @@ pub(super) fn create_private_dir(folder: &Path) -> Result<(), String> {
         .recursive(true)
         .mode(0o700)
         .create(folder)
-        .map_err(|error| format!("cannot make {}: {error}", folder.display()))
+        .map_err(|error| format!("cannot create {}: {error}", folder.display()))
 }
 
 /// Clears the cache of fetched data.
@@ -70,7 +70,7 @@ pub(super) fn nodes(
     let folder = match fetch_cached(&others, span, clock) {
         Ok(folder) => folder,
         Err(why) => {
-            console::warning(&format!("only this node is looked at: {why}"));
+            console::warning(&format!("showing only this node's history: {why}"));
             return PeerHistory { nodes: Vec::new(), unresponsive: others };
         }
     };
@@ -128,9 +128,9 @@ fn fetch_cached(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf,
     for (node, part) in parts {
         match part {
             Ok(left_out) => left_out.iter().for_each(|what| {
-                notes.push_str(&format!("too much for all of it: only {what} is looked at\n"));
+                notes.push_str(&format!("the history is too large; using only {what}\n"));
             }),
-            Err(why) => notes.push_str(&format!("{node} is not looked at: {why}\n")),
+            Err(why) => notes.push_str(&format!("skipping {node}: {why}\n")),
         }
     }
     std::fs::write(folder.join(NOTES), notes)

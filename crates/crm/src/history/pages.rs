@@ -225,7 +225,7 @@ fn show_transition(
             simulate::input(&record.location, &file.to_string_lossy(), Depth::Plan, &options)?
         }
         None => {
-            console::warning(&format!("the input of {} is not kept any more", transition.title()));
+            console::warning(&format!("the input of {} is no longer stored", transition.title()));
             true
         }
     };

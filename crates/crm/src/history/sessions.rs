@@ -15,7 +15,7 @@ fn folder() -> Result<PathBuf, String> {
 
 fn file(name: &str) -> Result<PathBuf, String> {
     if name.is_empty() || name.starts_with('.') || name.contains('/') {
-        return Err(format!("`{name}` cannot be the name of a session"));
+        return Err(format!("`{name}` is not a valid session name"));
     }
     Ok(folder()?.join(name))
 }
@@ -44,7 +44,9 @@ impl History {
             (["pack"], Some(name)) => self.pack(&name)?,
             (["pack", name], _) => self.pack(name)?,
             (["update"] | ["pack"], None) => {
-                return Err("there is no current session: `session save NAME` makes one".into());
+                return Err(
+                    "there is no current session: create one with `session save NAME`".into()
+                );
             }
             _ => return Ok(None),
         }
@@ -108,15 +110,15 @@ impl History {
                 let to = self.to.map(time);
                 to.iter().for_each(|to| words.extend(["-t", to]));
                 if programs::run_applet(&words) != 0 {
-                    return Err("no report was made".into());
+                    return Err("cannot create the report; see the errors above".into());
                 }
             }
         }
-        console::info(&format!("history.session: everything is in {target}"));
+        console::info(&format!("history.session: saved to {target}"));
         Ok(())
     }
 }
 
 fn no_such(name: &str) -> String {
-    format!("there is no session {name}; `session list` names them")
+    format!("there is no session {name}; see `session list`")
 }

@@ -13,7 +13,7 @@ const fn services(name: &'static str, cmd: ServicesCmd, help: &'static str) -> C
 
 pub(crate) const CLUSTER: Level = Level {
     name: "cluster",
-    help: "Cluster management\n\nMakes clusters, starts and stops their services (pacemaker, corosync, the quorum device) and\nruns commands on their nodes. Other nodes are reached by ssh, without a password.",
+    help: "Cluster management\n\nCreates clusters, starts and stops their services (pacemaker, corosync, the quorum device) and\nruns commands on their nodes. Other nodes are reached by ssh, without a password.",
     commands: &[
         command(
             "copy",
@@ -26,7 +26,7 @@ pub(crate) const CLUSTER: Level = Level {
             "crash_test",
             Action::Cluster(ClusterCmd::CrashTest),
             "[-f] {--kill-sbd | --kill-corosync | --kill-pacemakerd} [-l] | --fence-node NODE | --split-brain-iptables",
-            "Breaks something and tells whether the cluster copes with it, before it goes into production",
+            "Inject a fault and check that the cluster recovers (not for use in production)",
             &[Words(&[
                 "--fence-node",
                 "--force",
@@ -50,21 +50,22 @@ pub(crate) const CLUSTER: Level = Level {
             "geo_init",
             Action::Cluster(ClusterCmd::GeoInit),
             "[-y] [-a ARBITRATOR-IP] -s \"NAME=IP NAME=IP...\" [-t \"TICKET...\"]",
-            "Makes this cluster the first of several that share tickets (booth); each NAME is a cluster's, each IP one that moves with its booth",
+            "Set up the first site of a geo cluster (NAME is a site's cluster name, IP its \
+             virtual address for booth)",
             &[Words(&["--arbitrator", "--clusters", "--tickets", "--yes"])],
         ),
         command(
             "geo_init_arbitrator",
             Action::Cluster(ClusterCmd::GeoInitArbitrator),
             "[-y] -c HOST",
-            "Makes this machine the arbitrator of clusters that share tickets (HOST is reached by ssh)",
+            "Set up this host as the arbitrator of a geo cluster (HOST is reached by ssh)",
             &[Words(&["--cluster-node", "--yes"])],
         ),
         command(
             "geo_join",
             Action::Cluster(ClusterCmd::GeoJoin),
             "[-y] -c HOST -s \"NAME=IP NAME=IP...\"",
-            "Adds this cluster to those that share tickets (HOST is reached by ssh)",
+            "Add this cluster to a geo cluster (HOST is reached by ssh)",
             &[Words(&["--cluster-node", "--clusters", "--yes"])],
         ),
         command(
@@ -85,7 +86,8 @@ pub(crate) const CLUSTER: Level = Level {
             "join",
             Action::Cluster(ClusterCmd::Join),
             "[-y] -c HOST [-i INTERFACE]...",
-            "Join existing cluster (HOST is reached by ssh; `quorate cluster join` needs none)",
+            "Join existing cluster (HOST is reached by ssh; `quorate cluster join` works without \
+             ssh)",
             &[Nothing],
         ),
         Command {
@@ -120,7 +122,7 @@ pub(crate) const CLUSTER: Level = Level {
             "wait_for_startup",
             Action::Cluster(ClusterCmd::WaitForStartup),
             "[SECONDS]",
-            "Wait for cluster to start (120 seconds unless told otherwise)",
+            "Wait for cluster to start (default: 120 seconds)",
             &[Nothing],
         ),
     ],
@@ -129,5 +131,5 @@ pub(crate) const CLUSTER: Level = Level {
 
 /// The alternative to suggest for an unsupported crmsh command.
 pub(super) fn alternative(word: &str) -> Option<&'static str> {
-    (word == "add").then_some("to add a machine, run `crm cluster join -c HOST` on it")
+    (word == "add").then_some("to add a host, run `crm cluster join -c HOST` on it")
 }

@@ -6,7 +6,7 @@ use crate::commands::{Action, CorosyncCmd};
 
 pub(super) const COROSYNC: Level = Level {
     name: "corosync",
-    help: "Corosync management\n\nShows the engine's state and edits /etc/corosync/corosync.conf on this node. What the engine\nwould not start with is refused. push brings the file to the other nodes, reload makes the\nrunning engines read it.",
+    help: "Corosync management\n\nShows corosync's status and edits /etc/corosync/corosync.conf on this node. Invalid changes\nare rejected. Use push to copy the file to the other nodes, then reload to apply it.",
     commands: &[
         Command {
             deprecated: &["add_node"],

@@ -6,20 +6,20 @@ use crate::commands::{Action, AssistCmd, OptionsCmd, ScriptCmd, SiteCmd, Templat
 
 pub const ASSIST: Level = Level {
     name: "assist",
-    help: "Configuration assistant\n\nDefinitions that are tedious to type.",
+    help: "Configuration assistant\n\nGenerates definitions for common patterns.",
     commands: &[
         command(
             "template",
             Action::Assist(AssistCmd::Template),
             "RSC [RSC...]",
-            "Give primitives of one agent a template",
+            "Create a template for primitives with the same agent",
             &[Resource],
         ),
         command(
             "weak-bond",
             Action::Assist(AssistCmd::WeakBond),
             "RSC RSC [RSC...]",
-            "Keep resources together of which none needs the others",
+            "Colocate resources without making them depend on each other",
             &[Resource],
         ),
     ],
@@ -30,27 +30,27 @@ const BOOL: &[&str] = &["yes", "no"];
 
 pub const OPTIONS: Level = Level {
     name: "options",
-    help: "User preferences\n\nEach is saved at once, in ~/.config/crm/crm.conf, which crmsh reads, too.",
+    help: "User preferences\n\nPreferences are saved immediately in ~/.config/crm/crm.conf, which crmsh also reads.\nThose marked (crmsh) are only stored; they have no effect on this shell.",
     commands: &[
         command(
             "add-quotes",
             Action::Options(OptionsCmd::Shortcut("core.add_quotes")),
             "BOOL",
-            "Quote values in what is shown (crmsh)",
+            "Quote values in output (crmsh)",
             &[Words(BOOL)],
         ),
         command(
             "check-frequency",
             Action::Options(OptionsCmd::Shortcut("core.check_frequency")),
             "{always|on-verify|never}",
-            "When to check (crmsh)",
+            "When to run semantic checks (crmsh)",
             &[Words(&["always", "on-verify", "never"])],
         ),
         command(
             "check-mode",
             Action::Options(OptionsCmd::Shortcut("core.check_mode")),
             "{strict|relaxed}",
-            "How strictly to check (crmsh)",
+            "Strictness of semantic checks (crmsh)",
             &[Words(&["strict", "relaxed"])],
         ),
         command(
@@ -64,36 +64,42 @@ pub const OPTIONS: Level = Level {
             "editor",
             Action::Options(OptionsCmd::Shortcut("core.editor")),
             "PROGRAM",
-            "The editor of configure edit",
+            "Editor for configure edit",
             &[Nothing],
         ),
         command(
             "manage-children",
             Action::Options(OptionsCmd::Shortcut("core.manage_children")),
             "{ask|never|always}",
-            "Whether members follow their group (crmsh)",
+            "Whether a group's settings override its members' (crmsh)",
             &[Words(&["ask", "never", "always"])],
         ),
         command(
             "output",
             Action::Options(OptionsCmd::Shortcut("color.style")),
             "{plain|color|color-always|uppercase}",
-            "How output looks (crmsh)",
+            "Output style (crmsh)",
             &[Words(&["plain", "color", "color-always", "uppercase"])],
         ),
         command(
             "pager",
             Action::Options(OptionsCmd::Shortcut("core.pager")),
             "PROGRAM",
-            "The program that shows long pages (crmsh)",
+            "Pager for long output (crmsh)",
             &[Nothing],
         ),
-        command("reset", Action::Options(OptionsCmd::Reset), "", "Forget all preferences", &[]),
+        command(
+            "reset",
+            Action::Options(OptionsCmd::Reset),
+            "",
+            "Reset all preferences to their defaults",
+            &[],
+        ),
         command(
             "save",
             Action::Options(OptionsCmd::Save),
             "",
-            "Accepted: each is saved when it is set",
+            "No effect: preferences are saved when they are set",
             &[],
         ),
         command(
@@ -107,35 +113,35 @@ pub const OPTIONS: Level = Level {
             "show",
             Action::Options(OptionsCmd::Show),
             "[all|NAME]",
-            "Show preferences that are set, or all, or one",
+            "Show preferences (default: only those that are set)",
             &[Words(&["all"])],
         ),
         command(
             "skill-level",
             Action::Options(OptionsCmd::Shortcut("core.skill_level")),
             "{operator|administrator|expert}",
-            "Which commands there are (crmsh)",
+            "Which commands are available (crmsh)",
             &[Words(&["operator", "administrator", "expert"])],
         ),
         command(
             "sort-elements",
             Action::Options(OptionsCmd::Shortcut("core.sort_elements")),
             "BOOL",
-            "Sort what is shown (crmsh)",
+            "Sort objects in output (crmsh)",
             &[Words(BOOL)],
         ),
         command(
             "user",
             Action::Options(OptionsCmd::Shortcut("core.user")),
             "NAME",
-            "Whom to be (crmsh)",
+            "User to run commands as (crmsh)",
             &[Nothing],
         ),
         command(
             "wait",
             Action::Options(OptionsCmd::Shortcut("core.wait")),
             "BOOL",
-            "After a change wait until the cluster has settled",
+            "After a change, wait until the cluster is idle",
             &[Words(BOOL)],
         ),
     ],
@@ -150,7 +156,7 @@ pub const SCRIPT: Level = Level {
             "json",
             Action::Script(ScriptCmd::Json),
             "REQUEST",
-            "The same for programs: JSON in, JSON out",
+            "List, show, verify or run scripts through a JSON interface",
             &[Nothing],
         ),
         command(
@@ -171,7 +177,7 @@ pub const SCRIPT: Level = Level {
             "show",
             Action::Script(ScriptCmd::Show),
             "SCRIPT [all]",
-            "Tell what a script does and takes",
+            "Show a script's description and parameters",
             &[Nothing, Words(&["all"])],
         ),
         command(
@@ -187,7 +193,7 @@ pub const SCRIPT: Level = Level {
 
 pub const SITE: Level = Level {
     name: "site",
-    help: "Site support\n\nTickets say at which of several places resources may run.",
+    help: "Site support\n\nIn a geo cluster, tickets determine which site may run resources.",
     commands: &[command(
         "ticket",
         Action::Site(SiteCmd::Ticket),
@@ -200,13 +206,13 @@ pub const SITE: Level = Level {
 
 pub const TEMPLATE: Level = Level {
     name: "template",
-    help: "Configuration templates\n\nForms with a few values to fill in, from which a configuration is made.",
+    help: "Configuration templates\n\nCreate a form from templates, fill in its values, and apply it to generate a configuration.",
     commands: &[
         command(
             "apply",
             Action::Template(TemplateCmd::Apply),
             "[update|replace] [NAME]",
-            "Add what a form makes to the configuration",
+            "Load the configuration generated from a form",
             &[Words(&["update", "replace"]), Nothing],
         ),
         command(
@@ -216,39 +222,33 @@ pub const TEMPLATE: Level = Level {
             "Delete a form",
             &[Nothing],
         ),
-        command(
-            "edit",
-            Action::Template(TemplateCmd::Edit),
-            "[NAME]",
-            "Fill a form in, in the editor",
-            &[Nothing],
-        ),
+        command("edit", Action::Template(TemplateCmd::Edit), "[NAME]", "Edit a form", &[Nothing]),
         command(
             "list",
             Action::Template(TemplateCmd::List),
             "[configs|templates]",
-            "List templates, and forms made of them",
+            "List templates and forms",
             &[Words(&["configs", "templates"])],
         ),
         command(
             "load",
             Action::Template(TemplateCmd::Load),
             "NAME",
-            "Go on with a form",
+            "Select an existing form",
             &[Nothing],
         ),
         command(
             "new",
             Action::Template(TemplateCmd::New),
             "NAME TEMPLATE [TEMPLATE...] [params NAME=VALUE...]",
-            "Make a form of templates",
+            "Create a form from templates",
             &[Nothing],
         ),
         command(
             "show",
             Action::Template(TemplateCmd::Show),
             "[NAME]",
-            "Show what a form makes",
+            "Show the configuration generated from a form",
             &[Nothing],
         ),
     ],

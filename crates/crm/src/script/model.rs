@@ -276,7 +276,8 @@ fn included(
             long,
         });
     }
-    let script = yaml["script"].as_str().ok_or("an include is an agent or a script")?;
+    let script =
+        yaml["script"].as_str().ok_or("an include must have an `agent` or `script` key")?;
     let key = named.unwrap_or_else(|| script.to_owned());
     let inner_scope = below(scope, &key);
     let mut inner = load_scoped(script, &inner_scope, find, agents, depth - 1)?;
@@ -397,7 +398,7 @@ fn action(yaml: &Yaml, scope: &str) -> Result<Action, String> {
     } else {
         let keys = yaml.as_hash().into_iter().flatten().filter_map(|(key, _)| key.as_str());
         let keys: Vec<&str> = keys.collect();
-        return Err(format!("an action with {} does nothing that is known", keys.join(", ")));
+        return Err(format!("unknown action type (keys: {})", keys.join(", ")));
     };
     Ok(Action {
         short: text(yaml, "shortdesc"),

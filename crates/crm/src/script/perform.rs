@@ -32,7 +32,8 @@ pub fn run_all(
             ActionKind::Cib(_) | ActionKind::Crm(_) | ActionKind::Agent { .. } => false,
             ActionKind::Program(name) => {
                 return Err(format!(
-                    "{name} is a program for crmsh's own library, which is not here"
+                    "cannot run {name}: it requires crmsh's own library, which Quorate does not \
+                     provide"
                 ));
             }
             ActionKind::Call(_)
@@ -41,7 +42,10 @@ pub fn run_all(
             | ActionKind::Copy { .. } => true,
         };
         if on_nodes && !live::is_live(location) {
-            return Err(format!("{}: this is done on nodes, not in a copy", action.title));
+            return Err(format!(
+                "{}: this action requires the live cluster, not a CIB file or shadow CIB",
+                action.title
+            ));
         }
     }
     for action in &filled.actions {
@@ -63,7 +67,7 @@ fn run_action(
         ActionKind::Cib(text) => {
             let file =
                 Scratch::new(&std::env::temp_dir(), "crm-script", continued(text).as_bytes())
-                    .map_err(|error| format!("cannot write a file: {error}"))?;
+                    .map_err(|error| format!("cannot write a temporary file: {error}"))?;
             let path = file.path().to_string_lossy();
             let line = ["configure", "load", "update", &path].map(str::to_owned);
             if crm(&line) {
@@ -93,13 +97,13 @@ fn run_action(
             on_nodes(location, action, &lines.collect::<Vec<_>>().join(" && "), None)
         }
         ActionKind::Copy { from, to, template } => {
-            let folder = folder.ok_or("the script has no folder")?;
+            let folder = folder.ok_or("a built-in script has no files to copy")?;
             let mut content =
                 std::fs::read(folder.join(from)).map_err(|error| format!("{from}: {error}"))?;
             if *template {
                 let text = std::str::from_utf8(&content).map_err(|error| {
                     format!(
-                        "{from}: a file with names to fill in must be UTF-8, and byte {} is not",
+                        "{from}: a template file must be UTF-8, and byte {} is not",
                         error.valid_up_to() + 1
                     )
                 })?;

@@ -7,7 +7,7 @@ pub fn evaluate(condition: &str, find: &dyn Fn(&str) -> Option<String>) -> Resul
     let result = reader.or_expression();
     match result {
         Some(result) if reader.words.is_empty() => Ok(result),
-        _ => Err(format!("cannot read the condition `{condition}`")),
+        _ => Err(format!("invalid condition `{condition}`")),
     }
 }
 

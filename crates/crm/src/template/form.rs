@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use crate::words::quote;
 
 const HEAD: &str = "\
-# Fill in what stands behind the names in lines that begin with %%, and change nothing else.
-# What follows %required must be there, what follows %optional may be.
+# Enter a value after the name on each line that begins with %%. Change nothing else.
+# Values under %required must be set; those under %optional may be left empty.
 ";
 
 /// Builds a form from templates in dependency order. Fails if `values` has an unknown parameter.
@@ -43,9 +43,7 @@ pub(super) fn new(
     }
     match used.iter().position(|used| !used) {
         Some(at) => Err(format!("the templates have no parameter {}", values[at].0)),
-        None => Ok(format!(
-            "{form}\n# Below this line nothing is to be filled in.\n\n%generate\n{generate}"
-        )),
+        None => Ok(format!("{form}\n# Do not edit below this line.\n\n%generate\n{generate}")),
     }
 }
 

@@ -243,7 +243,7 @@ fn the_order_of_lines_does_not_matter() {
         ("tag t a\ntag t b", "Cannot create tag with ID 't': Found existing tag with same ID."),
         ("group h a", "Cannot create group:h: Child primitive:a already in group:g"),
         ("group h nosuch", "h refers to missing object nosuch"),
-        ("group h h2\ngroup h2 h", "h is in a container that is in h itself"),
+        ("group h h2\ngroup h2 h", "h cannot contain itself, directly or indirectly"),
     ] {
         let before = session.cib().clone();
         let definitions = definitions(text, &Heartbeat).unwrap();
@@ -311,7 +311,7 @@ fn comments_attach_to_the_next_definition() {
 
 /// Run manually: `QUORATE_DOCUMENTS=FOLDER cargo test -p crm -- --ignored every_document`.
 #[test]
-#[ignore = "wants a folder of documents in QUORATE_DOCUMENTS"]
+#[ignore = "needs a directory of documents in QUORATE_DOCUMENTS"]
 fn every_document_of_a_folder_round_trips() {
     let folder = std::env::var("QUORATE_DOCUMENTS").expect("QUORATE_DOCUMENTS names a folder");
     let mut failed = Vec::new();

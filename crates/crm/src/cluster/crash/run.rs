@@ -38,7 +38,7 @@ pub(in crate::cluster) fn run(
             .into()));
     };
     if args.kill_loop && !matches!(fault, Fault::Kill(_)) {
-        return Err("-l goes with --kill-sbd, --kill-corosync or --kill-pacemakerd".into());
+        return Err("-l requires --kill-sbd, --kill-corosync or --kill-pacemakerd".into());
     }
     Ok(run_test(location, fault, args))
 }
@@ -59,7 +59,9 @@ fn run_test(location: &CibLocation, fault: &Fault, args: &Args) -> Result<(), St
     if !args.force {
         console::warning("This test may lead to a node being fenced");
         if !console::confirm("Do you want to continue", false) {
-            return Err("Testcase cancelled, nothing was done; -f asks nothing".into());
+            return Err(
+                "Testcase cancelled, nothing was done; use -f to skip the confirmation".into()
+            );
         }
     }
     log.save()?;
@@ -79,7 +81,7 @@ fn run_test(location: &CibLocation, fault: &Fault, args: &Args) -> Result<(), St
             log.info(&format!("Process {name}({}) is running...", process.unwrap_or(0)));
             let test = CrashTest::new(fault, args.kill_loop, &cluster, process);
             log.info(&format!(
-                "If this node is fenced, `stonith_admin --history {}` on another one tells when",
+                "If this node is fenced, `stonith_admin --history {}` on another node shows when",
                 cluster.here
             ));
             log.info(&format!("Trying to run \"systemctl {}\"", kill_args(*daemon).join(" ")));
@@ -227,7 +229,7 @@ fn fence(
         Ok(format!("Node \"{node}\" was fenced after {took}"))
     } else {
         Err(format!(
-            "Node \"{node}\" was not fenced within {took}: `stonith_admin --history {node}` says more"
+            "Node \"{node}\" was not fenced within {took}: check `stonith_admin --history {node}`"
         ))
     })
 }

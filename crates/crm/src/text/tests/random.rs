@@ -24,7 +24,7 @@ fn pairs(dice: &mut Dice<'_>, tag: &str, id: &str) -> Element {
 
 fn alert(dice: &mut Dice<'_>, n: usize) -> Element {
     let id = format!("alert{n}");
-    let mut alert = Element::new("alert").with("id", &id).with("path", "/usr/bin/tell me");
+    let mut alert = Element::new("alert").with("id", &id).with("path", "/usr/bin/notify me");
     if dice.once_in(3) {
         alert.set("description", dice.pick(&VALUES));
     }
@@ -199,7 +199,7 @@ fn edit_and_back(seed: u64, document: &Element) {
     }
     let after = format!("{} \\\n\tmeta $id=new-set edited=yes\n", before.trim_end());
     load(&mut session, Scope::Objects(&only), &after);
-    assert!(session.is_changed(), "seed {seed}: {id} is as it was\n{after}");
+    assert!(session.is_changed(), "seed {seed}: {id} did not change\n{after}");
     load(&mut session, Scope::Objects(&only), &before);
     // Ignore attribute order, and empty sets, which are dropped when their object changes.
     let is_kept = |node: &Node| !matches!(node, Node::Element(e) if is_empty_set(e));
@@ -211,5 +211,5 @@ fn edit_and_back(seed: u64, document: &Element) {
     };
     let (a, b) = (text(document), text(session.cib()));
     let first = a.lines().zip(b.lines()).find(|(a, b)| a != b);
-    assert!(a == b, "seed {seed}: {id} is not back: {first:?}\n{before}");
+    assert!(a == b, "seed {seed}: {id} was not restored: {first:?}\n{before}");
 }
