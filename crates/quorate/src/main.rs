@@ -121,7 +121,7 @@ fn usage(applets: &[Applet]) -> i32 {
             println!("  {name:<11} {about}");
         }
     }
-    println!("\nThe cluster's commands, each also reached by a link of its own name:");
+    println!("\nCluster commands, also installed under their own names:");
     let mut line = String::new();
     for applet in applets.iter().filter(|applet| matches!(applet.dir, "sbin" | "bin")) {
         if line.len() + applet.name.len() > LINE_WIDTH {

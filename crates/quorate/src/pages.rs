@@ -33,7 +33,7 @@ fn quorate() -> String {
     .section("Description")
     .text(
         "corosync, pacemakerd, crm, crm_mon and the cluster's other commands are links to this \
-                 executable, and it has some of its own.",
+         executable. It also provides the commands below.",
     );
     for (title, commands) in OWN {
         page = page.section(title);
@@ -44,8 +44,11 @@ fn quorate() -> String {
 
 fn crm() -> String {
     let usage = ["crm [OPTIONS] [LEVEL] [COMMAND [ARGUMENTS]]", "crm -f FILE"];
-    let page =
-        Manual::new("crm", "administrates a cluster: by commands, files or at a prompt", &usage);
+    let page = Manual::new(
+        "crm",
+        "manage a cluster from the command line, a script or an interactive prompt",
+        &usage,
+    );
     let commands = |page: Manual, level: &Level| {
         level.commands.iter().fold(page, |page, command| {
             let example = examples::of(level.name, command.name);
@@ -63,22 +66,19 @@ fn crm() -> String {
         commands(page.section(&format!("Level {}", level.name)).text(level.help), level)
     });
     page.section("Exit status")
-        .item("0", "all is well")
-        .item("1", "a command failed; in a file or a pipe, one of them")
-        .item("2", "the command line is wrong, or the file of -f cannot be read")
+        .item("0", "success")
+        .item("1", "at least one command failed")
+        .item("2", "the command line is invalid, or the file given with -f cannot be read")
         .section("Environment")
         .item("CIB_file, CIB_shadow", "a file, or a shadow CIB, to work on instead of the cluster")
         .item("VISUAL, EDITOR", "the editor, unless `options editor` names one")
         .section("Files")
-        .item("~/.config/crm/crm.conf, /etc/crm/crm.conf", "what `options` sets")
-        .item(
-            "~/.cache/crm/history",
-            "lines typed at the prompt; `history` keeps its sessions beside",
-        )
+        .item("~/.config/crm/crm.conf, /etc/crm/crm.conf", "preferences set with `options`")
+        .item("~/.cache/crm/history", "command history, and saved sessions of the `history` level")
         .item("~/.config/crm/crmconf/", "forms of `configure template`")
         .item(
             "~/.config/crm/scripts/NAME/main.yml, /usr/share/crmsh/scripts/",
-            "what `script` runs, beside the scripts that come with it",
+            "cluster scripts, in addition to the built-in ones",
         )
         .finish("crm_mon(8), crm_resource(8), crm_report(8), quorate(8), pacemaker-options(7)")
 }
@@ -101,9 +101,9 @@ fn remote() -> String {
     let page = Manual::new("pacemaker-remoted", remoted::ABOUT, &usage)
         .section("Description")
         .text(
-            "Runs on a host that is no member of the cluster, and lets the cluster run resources \
-             there. Controllers that have the cluster's key connect to it; as long as one is \
-             connected, the cluster's commands work on this host, too.",
+            "Runs on a host that is not a member of the cluster, and lets the cluster run \
+             resources there. Controllers that have the cluster's key connect to it; as long as \
+             one is connected, the cluster's commands work on this host, too.",
         )
         .section("Options");
     let options = daemon::OPTIONS.iter().chain(&remoted::OWN);
@@ -112,7 +112,7 @@ fn remote() -> String {
         .iter()
         .fold(page.section("Environment"), |page, (name, what)| page.item(name, what));
     page.section("Signals")
-        .item("TERM, INT", "asks the cluster to stop this host's resources, then ends")
+        .item("TERM, INT", "asks the cluster to stop this host's resources, then exits")
         .section("Files")
         .item("/etc/pacemaker/authkey", "the cluster's key, the same on all hosts")
         .item("/etc/default/pacemaker, /etc/sysconfig/pacemaker", "settings of all daemons")

@@ -155,7 +155,7 @@ fn file_encodings_and_line_endings_are_accepted() {
     let fixture = Fixture::new("latin");
     std::fs::write(fixture.0.join("file"), latin).unwrap();
     let (status, errors) = fixture.configure("load update file");
-    let cause = "line 1, column 14: the byte 0xe9 is no UTF-8";
+    let cause = "line 1, column 14: the byte 0xe9";
     assert!(status == 1 && errors.contains(cause), "{errors}");
 }
 
@@ -213,7 +213,7 @@ fn passwords_are_saved_but_not_shown() {
     let cib = std::fs::read_to_string(fixture.0.join("cib.xml")).unwrap();
     assert!(cib.contains("x1y2") && cib.contains("priority") && !cib.contains("***"), "{cib}");
     let (status, errors) = fixture.configure("primitive b ocf:test:Counted params password=******");
-    assert!(status == 1 && errors.contains("type the value itself"), "{errors}");
+    assert!(status == 1 && errors.contains("enter the real value"), "{errors}");
 }
 
 #[test]
@@ -332,7 +332,7 @@ fn unusual_definitions_behave_as_in_crmsh() {
                  group g a\nmodgroup g remove a\n\
                  bundle b docker image=x replicas=2 network ip-range-start=10.0.0.1 port-mapping id=p port=80\n";
     let (status, _, errors) = fixture.crm(&["configure"], lines);
-    assert!(status == 1 && errors.contains("a is all that g has"), "{errors}");
+    assert!(status == 1 && errors.contains("a is the last member of g"), "{errors}");
     assert!(errors.contains("WARNING: a: monitor interval 10s is used twice"), "{errors}");
     let shown = fixture.show(&[]);
     assert!(
@@ -497,7 +497,7 @@ fn node_modes_are_set_and_cleared() {
     assert_eq!(crm(&["online", "n1"]).0, 0);
     assert_eq!(crm(&["status-attr", "n1", "show", "standby"]).0, 1);
     let (status, _, errors) = crm(&["standby", "nosuch"]);
-    assert!(status == 1 && errors.contains("nosuch is no node of this cluster"), "{errors}");
+    assert!(status == 1 && errors.contains("nosuch is not a node of this cluster"), "{errors}");
 }
 
 #[test]
@@ -523,8 +523,8 @@ fn destructive_node_commands_are_guarded() {
     for (words, why) in [
         (&["delete", "nosuch"][..], "node nosuch not found in the CIB"),
         (&["clearstate", "nosuch"], "node nosuch not found in the CIB"),
-        (&["clearstate", "n1"], "nothing was done; with -F nobody is asked"),
-        (&["fence", "n1"], "nothing was done; with -F nobody is asked"),
+        (&["clearstate", "n1"], "nothing was done; use -F to skip the confirmation"),
+        (&["fence", "n1"], "nothing was done; use -F to skip the confirmation"),
     ] {
         let (status, _, errors) = crm(words);
         assert!(status == 1 && errors.contains(why), "{words:?}: {errors}");

@@ -110,7 +110,7 @@ fn geo_init_configures_the_first_site() {
 
     let (status, output) = paris.cluster(&line);
     assert!(
-        status == 1 && output.contains("/etc/booth/authkey, g-booth: there already"),
+        status == 1 && output.contains("/etc/booth/authkey, g-booth: already present"),
         "{output}"
     );
     assert_eq!(paris.read("elsewhere/authkey"), paris.read("etc/booth/authkey"));
@@ -127,7 +127,7 @@ fn geo_join_fetches_the_booth_files() {
     let rome = Host::new("geo-join", "rome");
     let join = |sites| rome.cluster(&["geo-join", "-c", "10.1.0.1", "-s", sites]);
     let (status, output) = join(SITES);
-    assert!(status == 1 && output.contains("crm cluster geo_init makes it"), "{output}");
+    assert!(status == 1 && output.contains("crm cluster geo_init creates it"), "{output}");
     let conf = "site=\"10.1.0.9\"\nsite=\"10.2.0.9\"\nauthfile=\"/etc/booth/authkey\"\n";
     std::fs::write(rome.path("elsewhere/booth.conf"), conf).unwrap();
     std::fs::write(rome.path("elsewhere/authkey"), b"\xff\0secret").unwrap();
@@ -180,9 +180,9 @@ fn crash_test_rejects_invalid_use() {
     let fixture = Fixture::new("crash");
     for (line, status, why) in [
         ("", 1, "expected one of --kill-sbd"),
-        ("--fence-node n2 -l", 2, "-l goes with --kill-sbd"),
-        ("--kill-sbd --kill-corosync", 2, "goes with no other test"),
-        ("--fence-node", 2, "--fence-node wants a value"),
+        ("--fence-node n2 -l", 2, "-l requires --kill-sbd"),
+        ("--kill-sbd --kill-corosync", 2, "cannot be combined with another test"),
+        ("--fence-node", 2, "--fence-node requires a value"),
         ("--fence-node n2", 1, "a running cluster"),
     ] {
         let words: Vec<&str> =

@@ -26,7 +26,7 @@ fn shadow_cib_is_changed_and_committed() {
     for (line, why) in [
         ("cib new try", "exists already"),
         ("cib new live", "Shadow name 'live' is not allowed"),
-        ("cib new ../x", "cannot be the name"),
+        ("cib new ../x", "not a valid shadow CIB name"),
         ("cib use nosuch", "nosuch: no such shadow CIB"),
         ("cib commit", "There is nothing to commit"),
         ("cib import 99999999", "no 99999999 pe input file"),
@@ -93,7 +93,7 @@ fn cibstatus_simulates_a_status() {
         assert!(output.contains(part), "{part}\n{output}");
     }
     let cib = std::fs::read_to_string(fixture.0.join("cib.xml")).unwrap();
-    assert!(!cib.contains("node_state"), "the cluster's own state is nobody's to make up");
+    assert!(!cib.contains("node_state"), "the simulated status must not reach the CIB");
     // `ptest` combines the edited configuration with the simulated status.
     let text = "cibstatus node n1 online\nconfigure\nprimitive b ocf:test:Counted\nptest\n";
     let output = lines(&fixture, text).1;

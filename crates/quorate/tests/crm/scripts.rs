@@ -72,7 +72,7 @@ fn scripts_set_services_up() {
         ("verify nosuch", "Script not found: nosuch\n"),
         ("verify ../scripts/counted id=a", "Script not found"),
         ("verify circle", "it includes itself"),
-        ("run node", "this is done on nodes, not in a copy"),
+        ("run node", "this action requires the live cluster, not a CIB file or shadow CIB"),
         ("run old", "crmsh's own library"),
     ] {
         let (status, _, errors) = crm(&format!("script {line}"));

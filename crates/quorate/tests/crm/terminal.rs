@@ -35,7 +35,7 @@ impl Terminal {
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()
-            .expect("script, of every Debian, gives a terminal");
+            .expect("script(1) from util-linux is installed");
         let keys = child.stdin.take().unwrap();
         let mut output = child.stdout.take().unwrap();
         let (sender, screen) = channel();
