@@ -296,6 +296,12 @@ impl History {
                 console::out(&format!("{}\n", line.text));
             }
         }
+        // Warn last, so that the warning does not scroll away.
+        for node in &record.nodes {
+            for warning in node.truncation_warnings(record.span, &record.clock) {
+                console::warning(&warning);
+            }
+        }
         Ok(())
     }
 

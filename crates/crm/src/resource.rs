@@ -149,10 +149,10 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
             let wanted = Parameter { resource: id, kind, name: parameter, ..Parameter::default() };
             match (*what, value) {
                 ("set", [value]) => with_cluster(location, &mut print_progress, |c, progress| {
-                    params::set(c, &wanted, value, progress)
+                    params::set(c, &wanted, value, progress).map(|()| announce_restarts(c, kind))
                 }),
                 ("delete", []) => with_cluster(location, &mut print_progress, |c, progress| {
-                    params::delete(c, &wanted, progress)
+                    params::delete(c, &wanted, progress).map(|()| announce_restarts(c, kind))
                 }),
                 ("show", []) => {
                     with_cluster(location, &mut print_progress, |c, _| show(c, &wanted))
@@ -183,6 +183,13 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
             | Cmd::Utilization,
             _,
         ) => crate::usage("resource", name),
+    }
+}
+
+/// Prints which running resources will restart because a parameter has just changed.
+fn announce_restarts(cluster: &mut Cluster, kind: Kind) {
+    if kind == Kind::Instance && cluster.source.is_live() {
+        admin::restart::warnings(cluster).iter().for_each(|text| console::info(text));
     }
 }
 
