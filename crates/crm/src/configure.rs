@@ -400,8 +400,8 @@ fn verify(shell: &mut Shell) -> Outcome {
     let Some((session, agents)) = shell.session_and_agents() else { return Outcome::Failed };
     session.resolve_all_shared();
     let valid = live::verify(session.cib());
-    let sound = checks::semantic(session, agents);
-    Outcome::of(valid && sound)
+    let semantically_valid = checks::semantic(session, agents);
+    Outcome::of(valid && semantically_valid)
 }
 
 /// Verifies and commits the pending changes. `force` overrides semantic errors.

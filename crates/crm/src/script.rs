@@ -40,9 +40,9 @@ pub struct SearchPath {
 
 impl SearchPath {
     fn all(&self) -> Vec<PathBuf> {
-        let usual = preferences::folder().map(|folder| folder.join("scripts"));
+        let user = preferences::folder().map(|folder| folder.join("scripts"));
         let crmsh = PathBuf::from("/usr/share/crmsh/scripts");
-        self.named.iter().cloned().chain(usual).chain([crmsh]).collect()
+        self.named.iter().cloned().chain(user).chain([crmsh]).collect()
     }
 
     /// Returns a script's text and, unless it is built in, its directory.

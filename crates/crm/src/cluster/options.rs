@@ -55,8 +55,8 @@ const fn ignored(long: &'static str, short: char) -> Opt {
     old(long, short, "ignored", Arg::No)
 }
 
-const QDEVICE: &str = "set up a quorum device with corosync-qdevice-net-certutil and the quorum.device section of \
-     corosync.conf (man corosync-qdevice)";
+const QDEVICE: &str = "set up a quorum device with corosync-qdevice-net-certutil and the \
+                       quorum.device section of corosync.conf (man corosync-qdevice)";
 const FILES: &str = "configure cluster file systems as resources (dlm, then the file system)";
 
 const REMOVE_QDEVICE: &str = "remove the quorum.device section with `crm corosync edit`";
