@@ -228,26 +228,47 @@ fn first_failure(a: Outcome, b: Outcome) -> Outcome {
     if a == Outcome::Done { b } else { a }
 }
 
+/// Commits `change` alone, so that edits pending in `configure` stay pending. If it depends on such
+/// edits, it becomes pending too.
+fn commit_change<T>(
+    shell: &mut Shell,
+    change: impl Fn(&mut Session) -> Result<T, String>,
+) -> Result<T, String> {
+    let location = shell.location.clone();
+    let mut current = Session::new(live::read(&location)?);
+    let Some(session) = shell.pending_session() else {
+        shell.discard_session();
+        let value = change(&mut current)?;
+        return live::commit(&location, &mut current).map(|()| value);
+    };
+    let mut edited = session.clone();
+    let value = change(&mut edited)?;
+    if change(&mut current).is_ok() {
+        live::commit(&location, &mut current)?;
+        // On conflict the edits are kept, and `commit` reports it.
+        let _ = edited.rebase(current.cib().clone());
+    } else {
+        console::info("this change depends on uncommitted edits; it takes effect with `commit`");
+    }
+    *session = edited;
+    Ok(value)
+}
+
 /// Sets a meta-attribute of resources in one commit.
 fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &str) -> Outcome {
-    let location = &shell.location.clone();
-    let Some(session) = shell.session() else { return Outcome::Failed };
-    let mut problem = None;
-    for id in ids {
-        if session.resource(id).is_none() {
-            problem = Some(format!("resource {id} does not exist"));
-        } else if matches!(command, "promote" | "demote") && !is_promotable(session, id) {
-            problem = Some(format!("{id} is not a promotable resource"));
-        } else if let Err(error) = session.set_meta(id, name, value) {
-            problem = Some(error.to_string());
+    let result = commit_change(shell, |session| {
+        for id in ids {
+            if session.resource(id).is_none() {
+                return Err(format!("resource {id} does not exist"));
+            }
+            if matches!(command, "promote" | "demote") && !is_promotable(session, id) {
+                return Err(format!("{id} is not a promotable resource"));
+            }
+            session.set_meta(id, name, value).map_err(|error| error.to_string())?;
         }
-    }
-    let problem = match problem {
-        Some(problem) => Err(problem),
-        None => live::commit(location, session),
-    };
-    shell.discard_session();
-    match problem {
+        Ok(())
+    });
+    match result {
         Ok(()) => Outcome::Done,
         Err(problem) => {
             console::error(&format!("resource.{command}: {problem}"));
@@ -263,21 +284,11 @@ fn is_promotable(session: &Session, id: &str) -> bool {
 
 /// Enables or disables agent tracing.
 fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Outcome {
-    let location = &shell.location.clone();
-    let Some(session) = shell.session() else { return Outcome::Failed };
     let change = if name == "trace" { trace::trace } else { trace::untrace };
-    let done = match change(session, id, words) {
-        Ok(Some(message)) => live::commit(location, session).map(|()| message),
-        Ok(None) => {
-            shell.discard_session();
-            return crate::usage("resource", name);
-        }
-        Err(why) => Err(why),
-    };
-    shell.discard_session();
-    match done {
-        Ok(message) => {
-            message.iter().for_each(|line| console::info(line));
+    match commit_change(shell, |session| change(session, id, words)) {
+        Ok(None) => crate::usage("resource", name),
+        Ok(Some(messages)) => {
+            messages.iter().for_each(|line| console::info(line));
             Outcome::Done
         }
         Err(why) => {

@@ -123,6 +123,11 @@ impl Shell {
         self.session.as_ref().is_some_and(Session::is_changed)
     }
 
+    /// The session, if it has uncommitted edits.
+    pub fn pending_session(&mut self) -> Option<&mut Session> {
+        self.session.as_mut().filter(|session| session.is_changed())
+    }
+
     /// Discards the session, so that the CIB is read again on next use.
     pub fn discard_session(&mut self) {
         self.comments.clear();
