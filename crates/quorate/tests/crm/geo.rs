@@ -135,7 +135,7 @@ fn geo_join_fetches_the_booth_files() {
     assert!(status == 1 && output.contains("no site 10.2.0.8 (rome)"), "{output}");
     assert_eq!(rome.read("etc/booth/booth.conf"), "");
     let (status, output) = rome.cluster(&["geo_init_arbitrator", "-c", "10.1.0.1"]);
-    assert!(status == 1 && output.contains("names no arbitrator"), "{output}");
+    assert!(status == 1 && output.contains("lists no arbitrator"), "{output}");
     let (status, output) = join(SITES);
     assert_eq!(status, 0, "{output}");
     // The key was fetched from the directory that represents the other host.

@@ -189,3 +189,45 @@ fn missing_or_empty_cib_file_is_not_a_connection_error() {
     let (status, errors) = fixture.configure("show");
     assert!(status == 1 && errors.contains("cib.xml") && !errors.contains("connect"), "{errors}");
 }
+
+#[test]
+fn invalid_dates_xpaths_and_meta_values_are_rejected() {
+    let fixture = Fixture::new("invalid-values");
+    assert_eq!(fixture.configure("primitive a ocf:test:Counted").0, 0);
+    let before = fixture.show(&[]);
+    for (line, value) in [
+        ("location l a rule 5: date spec weekdays=Wed", "Wed"),
+        ("role r deny xpath://a[", "//a["),
+        ("primitive b ocf:test:Counted meta is-managed=fasle", "fasle"),
+        ("primitive b ocf:test:Counted meta target-role=Unpromoted", "Unpromoted"),
+    ] {
+        let (status, errors) = fixture.configure(line);
+        assert!(status == 1 && errors.contains(value), "{line}: {errors}");
+    }
+    assert_eq!(fixture.show(&[]), before);
+}
+
+#[test]
+fn schema_4_can_be_edited() {
+    let fixture = Fixture::new("schema-4");
+    let cib = super::EMPTY.replace("pacemaker-3.9", "pacemaker-4.0");
+    std::fs::write(fixture.0.join("cib.xml"), cib).unwrap();
+    assert_eq!(fixture.configure("primitive a ocf:test:Counted op monitor interval=10s").0, 0);
+    assert!(fixture.show(&["a"]).starts_with("primitive a "));
+}
+
+#[test]
+fn missing_read_permission_is_reported() {
+    let fixture = Fixture::new("acl-root");
+    let text = "primitive a ocf:test:Counted\nproperty enable-acl=true\nacl_target bob r\n\
+                role r read xpath://configuration read xpath://status write xpath://constraints\n";
+    assert_eq!(load(&fixture, text).0, 0);
+    let output = std::process::Command::new(fixture.0.join("crm"))
+        .args(["configure", "location", "l", "a", "5:", "n1"])
+        .env("CIB_file", fixture.0.join("cib.xml"))
+        .env("CIB_user", "bob")
+        .output()
+        .unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && errors.contains("`read xpath:/cib`"), "{errors}");
+}

@@ -1,5 +1,7 @@
 //! Tests shadow CIBs, `cibstatus`, `maintenance`, `template` and the other small levels.
 
+use std::os::unix::fs::FileExt;
+
 use super::Fixture;
 
 fn lines(fixture: &Fixture, lines: &str) -> (i32, String, String) {
@@ -203,4 +205,62 @@ fn property_queries_and_partial_delete() {
     let (status, _, errors) = crm("configure delete nosuch a");
     assert!(status == 1 && errors.contains("object nosuch does not exist"), "{errors}");
     assert!(!fixture.show(&[]).contains("primitive"));
+}
+
+#[test]
+fn node_show_escapes_line_breaks() {
+    let fixture = Fixture::new("line-break");
+    assert_eq!(fixture.crm(&["node", "attribute", "n1", "set", "note", "x\ny"], "").0, 0);
+    assert!(fixture.crm(&["node", "show", "n1"], "").1.contains("note=x\\ny"));
+}
+
+#[test]
+fn all_levels_use_the_selected_shadow_cib() {
+    let fixture = Fixture::new("shadow-levels");
+    assert_eq!(fixture.configure("primitive a ocf:test:Counted").0, 0);
+    let live = fixture.show(&[]);
+    let text = "cib new try\nmaintenance on\nnode standby n1\nresource ban a n2\nresource stop a\n";
+    assert_eq!(lines(&fixture, text).0, 0);
+    let shadow = || fixture.crm(&["-c", "try", "configure", "show"], "").1;
+    let changed = shadow();
+    for part in ["maintenance-mode=true", "standby=on", "cli-ban-a", "target-role=Stopped"] {
+        assert!(changed.contains(part), "{part}: {changed}");
+    }
+    // A dry run changes neither CIB.
+    let dry_run = ["--plan", "--cib=try", "configure", "property", "batch-limit=3"];
+    assert!(fixture.crm(&dry_run, "").1.contains("batch-limit"));
+    assert_eq!((fixture.show(&[]), shadow()), (live, changed));
+}
+
+#[test]
+fn history_log_warns_if_a_log_is_truncated() {
+    let fixture = Fixture::new("large-log");
+    let node = fixture.0.join("report/n1");
+    std::fs::create_dir_all(node.join("pengine")).unwrap();
+    // A sparse file that exceeds the limit of 256 MiB.
+    let path = node.join("pacemaker.log");
+    let line = b"\nJan 01 00:00:00.000 n1 pacemakerd [1] (main) notice: last line\n";
+    std::fs::File::create(&path).unwrap().write_all_at(line, 257 << 20).unwrap();
+    let (status, output, errors) = fixture.crm(&["-H", "report", "history", "log"], "");
+    std::fs::remove_file(path).unwrap();
+    assert!(status == 0 && output.contains("last line"), "{errors}");
+    assert!(errors.contains("only its last 256 MiB"), "{errors}");
+}
+
+#[test]
+fn resource_commands_neither_commit_nor_drop_pending_edits() {
+    let fixture = Fixture::new("pending-edits");
+    assert_eq!(fixture.configure("primitive a ocf:test:Counted").0, 0);
+    let text =
+        "configure\nprimitive b ocf:test:Counted\nresource stop a\nresource trace a\nrefresh\n";
+    assert_eq!(lines(&fixture, text).0, 0);
+    let shown = fixture.show(&[]);
+    assert!(shown.contains("Stopped") && shown.contains("trace_ra"), "{shown}");
+    assert!(!shown.contains("primitive b"), "{shown}");
+    let text = "configure\nprimitive b ocf:test:Counted\nresource stop nosuch\nresource stop b\n\
+                resource start a\ndelete a\ncommit\n";
+    let errors = lines(&fixture, text).2;
+    assert_eq!(errors.matches("ERROR").count(), 1, "{errors}");
+    assert!(fixture.show(&["b"]).contains("target-role=Stopped"));
+    assert!(!fixture.show(&[]).contains("primitive a"));
 }
