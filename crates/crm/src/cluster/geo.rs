@@ -311,8 +311,8 @@ mod tests {
         for (sent, why) in [
             (&b""[..], "incomplete"),
             (b"\0site=10.1.0.9\n", "incomplete"),
-            (b"\0\0", "names no site"),
-            (b"\0site=10.1.0.9\nauthfile=/etc/booth/authkey\n\0", "is not there"),
+            (b"\0\0", "lists no site"),
+            (b"\0site=10.1.0.9\nauthfile=/etc/booth/authkey\n\0", "does not exist"),
         ] {
             let error = parse_files(sent).unwrap_err();
             assert!(error.contains(why), "{error}");
