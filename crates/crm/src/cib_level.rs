@@ -1,160 +1,175 @@
-//! The level `cib`: shadow copies of the configuration, to try things on.
+//! The `cib` level: manages shadow CIBs, which are copies for testing changes.
 //! Source: `spec/crmsh-more.md` §4.1.
 
 use std::path::{Path, PathBuf};
 
-use admin::history::kept::Node;
-use admin::{plan, shadow, source};
+use admin::history::records::Node;
+use admin::source::{self, CibLocation, OpenMode};
+use admin::{plan, shadow};
 use xml::Element;
 
+use crate::commands::CibCmd as Cmd;
+use crate::console;
+use crate::outcome::Outcome;
 use crate::programs;
 use crate::ra;
-use crate::say;
-use crate::verdict::Verdict;
 
-/// What the names of copies begin with that nobody named. They go once they are committed.
-const TEMPORARY: &str = "crmsh_";
+/// Name prefix of shadow CIBs created without a name. They are deleted on commit.
+const TEMPORARY_PREFIX: &str = "crmsh_";
 
-/// What the prompt says of the CIB in use.
-pub(crate) fn in_use() -> String {
-    match source::shadow() {
-        Some(name) if name.starts_with(TEMPORARY) => "@tmp@".to_owned(),
+/// The name of the CIB in use, as shown in the prompt.
+pub(crate) fn in_use(location: &CibLocation) -> String {
+    match location.shadow.clone() {
+        Some(name) if name.starts_with(TEMPORARY_PREFIX) => "@tmp@".to_owned(),
         Some(name) => name,
-        None => std::env::var("CIB_file").unwrap_or_else(|_| "live".into()),
+        None => location.file.clone().unwrap_or_else(|| "live".into()),
     }
 }
 
-pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
-    if plan::is_on() && name != "list" {
-        say::error(&format!("cib.{name}: --plan works on a copy of its own: type it without"));
-        return Verdict::Failed;
+pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
+    if plan::is_dry_run(location) && cmd != Cmd::List {
+        console::error(&format!(
+            "cib.{name}: not available with --plan, which uses a temporary copy of the CIB; omit \
+             --plan"
+        ));
+        return Outcome::Failed;
     }
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let done = match (name, &words[..]) {
-        ("new", words) => new(words),
-        ("use", [] | ["live"]) => {
-            source::switch_to(None);
+    let done = match (cmd, &words[..]) {
+        (Cmd::New, words) => new(location, words),
+        (Cmd::Use, [] | ["live"]) => {
+            location.shadow = None;
             Ok(None)
         }
-        ("use", [name] | [name, "withstatus"]) => {
-            shadow::read(name).map_err(|_| format!("{name}: no such shadow CIB")).map(|_| {
-                source::switch_to(Some(name));
+        (Cmd::Use, [name] | [name, "withstatus"]) => shadow::read(location, name)
+            .map_err(|_| format!("{name}: no such shadow CIB"))
+            .map(|_| {
+                location.shadow = Some((*name).to_owned());
                 None
-            })
+            }),
+        (Cmd::Commit, [] | [_]) => commit(location, words.first().copied()),
+        (Cmd::Diff, []) => {
+            // Status 1 only means that there are differences.
+            return Outcome::of(matches!(
+                programs::run_tool(location, &["crm_shadow", "--diff"]),
+                0 | 1
+            ));
         }
-        ("commit", [] | [_]) => commit(words.first().copied()),
-        ("diff", []) => {
-            // A difference is no failure.
-            return Verdict::of(matches!(programs::page(&["crm_shadow", "--diff"]), 0 | 1));
+        (Cmd::Reset, [name]) => {
+            let existing =
+                shadow::read(location, name).map_err(|_| format!("{name}: no such shadow CIB"));
+            existing
+                .and_then(|_| copy(location, name))
+                .map(|()| Some(format!("copied live CIB to {name}")))
         }
-        ("reset", [name]) => {
-            let made = shadow::read(name).map_err(|_| format!("{name}: no such shadow CIB"));
-            made.and_then(|_| copy(name)).map(|()| Some(format!("copied live CIB to {name}")))
-        }
-        ("delete", [name]) if source::shadow().as_deref() == Some(*name) => {
+        (Cmd::Delete, [name]) if location.shadow.as_deref() == Some(*name) => {
             Err(format!("{name} shadow CIB is in use"))
         }
-        ("delete", [name]) => shadow::remove(name)
+        (Cmd::Delete, [name]) => shadow::remove(location, name)
             .map_err(|error| error.to_string())
             .map(|()| Some(format!("{name} shadow CIB deleted"))),
-        ("list", []) => {
-            say::out(&ra::columns(&shadow::names(), crate::terminal_width()));
+        (Cmd::List, []) => {
+            console::out(&ra::columns(&shadow::names(location), crate::terminal_width()));
             Ok(None)
         }
-        ("import", [input] | [input, _]) => import(input, words.get(1).copied()),
-        _ => return crate::usage("cib", name),
+        (Cmd::Import, [input] | [input, _]) => import(location, input, words.get(1).copied()),
+        (
+            Cmd::Commit | Cmd::Delete | Cmd::Diff | Cmd::Import | Cmd::List | Cmd::Reset | Cmd::Use,
+            _,
+        ) => return crate::usage("cib", name),
     };
     match done {
-        Ok(told) => {
-            told.iter().for_each(|text| say::info(&format!("cib.{name}: {text}")));
-            Verdict::Done
+        Ok(message) => {
+            message.iter().for_each(|text| console::info(&format!("cib.{name}: {text}")));
+            Outcome::Done
         }
         Err(why) => {
-            say::error(&format!("cib.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("cib.{name}: {why}"));
+            Outcome::Failed
         }
     }
 }
 
-type Told = Result<Option<String>, String>;
+type CommandResult = Result<Option<String>, String>;
 
-fn new(words: &[&str]) -> Told {
+fn new(location: &mut CibLocation, words: &[&str]) -> CommandResult {
     const OPTIONS: [&str; 3] = ["withstatus", "force", "empty"];
-    // Some write them as the options of a command.
+    // Some scripts write `--force` instead of `force`.
     let words: Vec<&str> =
         words.iter().map(|word| word.strip_prefix("--").unwrap_or(word)).collect();
     let has = |option: &str| words.contains(&option);
     let names: Vec<&str> = words.iter().copied().filter(|word| !OPTIONS.contains(word)).collect();
     let name = match names[..] {
-        [] => format!("{TEMPORARY}{}", std::process::id()),
+        [] => format!("{TEMPORARY_PREFIX}{}", std::process::id()),
         ["live"] => return Err("Shadow name 'live' is not allowed".into()),
         [name] if is_name(name) => name.to_owned(),
-        [name] => return Err(format!("`{name}` cannot be the name of a shadow CIB")),
+        [name] => return Err(format!("`{name}` is not a valid shadow CIB name")),
         [_, more, ..] => {
             return Err(format!("expected {}, found `{more}`", OPTIONS.join(", ")));
         }
     };
-    if shadow::names().contains(&name) && !has("force") {
+    if shadow::names(location).contains(&name) && !has("force") {
         return Err(format!(
-            "a shadow CIB {name} exists already; `cib use {name}` works on it, `cib new {name} \
-             force` begins anew"
+            "a shadow CIB {name} exists already; select it with `cib use {name}` or overwrite it \
+             with `cib new {name} force`"
         ));
     }
     if has("empty") {
-        let empty = source::empty_cib(None).ok_or("there is no schema")?;
-        shadow::save(&name, &empty).map_err(|error| error.to_string())?;
+        let empty =
+            source::empty_cib(None).ok_or("cannot create an empty CIB: no schema is available")?;
+        shadow::save(location, &name, &empty).map_err(|error| error.to_string())?;
     } else {
-        copy(&name)?;
+        copy(location, &name)?;
     }
-    source::switch_to(Some(&name));
+    location.shadow = Some(name.clone());
     Ok(Some(format!("{name} shadow CIB created")))
 }
 
-/// A file of its own, and in no other folder.
+/// Whether `name` is a plain file name that stays inside the shadow directory.
 fn is_name(name: &str) -> bool {
     !name.is_empty() && !name.starts_with(['-', '.']) && !name.contains(['/', '\0'])
 }
 
-/// Makes a shadow copy of what is behind all of them.
-fn copy(name: &str) -> Result<(), String> {
-    let wish = source::Wish { tool: "crm", user: None, writes: false };
-    let document = source::Source::open_real(&wish).and_then(|mut real| real.document());
+/// Copies the live CIB (or `CIB_file`) to a shadow CIB, even if another shadow is in use.
+fn copy(location: &CibLocation, name: &str) -> Result<(), String> {
+    let document =
+        location.open_real("crm", OpenMode::ReadOnly).and_then(|mut real| real.document());
     let document = document.map_err(|rc| format!("cannot read the cluster's CIB: {rc}"))?;
-    shadow::save(name, &document).map_err(|error| error.to_string())
+    shadow::save(location, name, &document).map_err(|error| error.to_string())
 }
 
-fn commit(name: Option<&str>) -> Told {
-    let in_use = source::shadow();
+fn commit(location: &mut CibLocation, name: Option<&str>) -> CommandResult {
+    let in_use = location.shadow.clone();
     let Some(name) = name.map(str::to_owned).or_else(|| in_use.clone()) else {
         return Err("There is nothing to commit".into());
     };
-    shadow::commit("crm", &name, false)
+    shadow::commit(location, "crm", &name, false)
         .map_err(|error| format!("failed to commit the {name} shadow CIB: {error}"))?;
-    if name.starts_with(TEMPORARY) {
+    if name.starts_with(TEMPORARY_PREFIX) {
         if in_use.as_ref() == Some(&name) {
-            source::switch_to(None);
+            location.shadow = None;
         }
-        shadow::remove(&name).map_err(|error| error.to_string())?;
+        shadow::remove(location, &name).map_err(|error| error.to_string())?;
     }
     Ok(Some(format!("committed '{name}' shadow CIB to the cluster")))
 }
 
-/// A scheduler's input becomes a shadow copy, and is used with its status.
-fn import(input: &str, name: Option<&str>) -> Told {
+/// Creates a shadow CIB from a scheduler input, including its status, and switches to it.
+fn import(location: &mut CibLocation, input: &str, name: Option<&str>) -> CommandResult {
     let path = match input.parse::<u64>() {
-        Ok(number) => numbered(number)?,
+        Ok(number) => input_by_number(number)?,
         Err(_) if Path::new(input).is_file() => PathBuf::from(input),
         Err(_) => return Err(format!("{input}: no such file")),
     };
     let document = read_input(&path)?;
     let file = path.file_name().unwrap_or_default().to_string_lossy();
     let name = name.unwrap_or_else(|| file.split('.').next().unwrap_or(&file));
-    keep(name, &document)?;
-    source::switch_to(Some(name));
+    save_shadow(location, name, &document)?;
+    location.shadow = Some(name.to_owned());
     Ok(Some(format!("{name} shadow CIB created from {}", path.display())))
 }
 
-/// Reads a scheduler's input.
+/// Reads a scheduler input file.
 pub(crate) fn read_input(path: &Path) -> Result<Element, String> {
     let named = |why: String| format!("{}: {why}", path.display());
     let text = source::read_file(&path.to_string_lossy()).map_err(|e| named(e.to_string()))?;
@@ -165,19 +180,23 @@ pub(crate) fn read_input(path: &Path) -> Result<Element, String> {
     Ok(document)
 }
 
-/// Makes a shadow copy of a document.
-pub(crate) fn keep(name: &str, document: &Element) -> Result<(), String> {
+/// Saves a document as a shadow CIB.
+pub(crate) fn save_shadow(
+    location: &CibLocation,
+    name: &str,
+    document: &Element,
+) -> Result<(), String> {
     if !is_name(name) || name == "live" {
-        return Err(format!("`{name}` cannot be the name of a shadow CIB"));
+        return Err(format!("`{name}` is not a valid shadow CIB name"));
     }
-    shadow::save(name, document).map_err(|error| error.to_string())
+    shadow::save(location, name, document).map_err(|error| error.to_string())
 }
 
-/// The scheduler's input of that number on this host.
-fn numbered(number: u64) -> Result<PathBuf, String> {
+/// Finds the local scheduler input file with this sequence number.
+fn input_by_number(number: u64) -> Result<PathBuf, String> {
     let all = Node::of_host(base::paths::root(), "").inputs;
-    let fits = |name: &str| admin::history::kept::number_of(name) == Some(number);
-    let found: Vec<_> = all.into_iter().filter(|input| fits(&input.name)).collect();
+    let has_number = |name: &str| admin::history::records::number_of(name) == Some(number);
+    let found: Vec<_> = all.into_iter().filter(|input| has_number(&input.name)).collect();
     match &found[..] {
         [] => Err(format!("no {number} pe input file")),
         [one] => Ok(one.path.clone()),

@@ -1,4 +1,4 @@
-//! The level `cluster`: services, commands and files on all nodes.
+//! The `cluster` level: cluster setup, and services, commands and files across nodes.
 
 mod crash;
 mod geo;
@@ -9,86 +9,104 @@ mod options;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use admin::look::look;
+use admin::query::cluster_state;
+use admin::source::CibLocation;
+use base::options::Opt;
 use status::{Sections, Show};
 
-use options::{Of, Wish};
+use options::Args;
 
+use crate::commands::ClusterCmd as Cmd;
 use crate::compare;
 use crate::conf_file;
+use crate::console;
 use crate::nodes::{self, Nodes, UNREACHABLE};
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
-use crate::services;
-use crate::verdict::Verdict;
 use corosync_conf::text::Conf;
 
-/// How long a node may take to start, unless the user says something else.
-const STARTUP: Duration = Duration::from_secs(120);
+/// Default timeout of `wait_for_startup`.
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(120);
 
-pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
-    let result = match (name, args) {
-        ("start" | "stop" | "restart" | "enable" | "disable", _) => {
-            return services::run(name, args);
-        }
-        ("status", []) => {
+pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, words: &[String]) -> Outcome {
+    let result = match (cmd, words) {
+        (Cmd::Status, []) => {
             status();
             Ok(true)
         }
-        ("wait_for_startup", [] | [_]) => wait_for_startup(args.first()),
-        ("run", [line, named @ ..]) => run_line(line, named),
-        ("health", []) => health(),
-        ("copy", [file, named @ ..]) => copy(file, named),
-        ("diff", [_, ..]) => compare::run(args),
-        ("init", _) => return founding(name, Of::Init, args, init::run),
-        ("join", _) => return founding(name, Of::Join, args, join::run),
-        ("remove", _) => return founding(name, Of::Remove, args, join::remove),
-        ("crash_test", _) => return founding(name, Of::CrashTest, args, crash::run::run),
-        ("geo_init", _) => return founding(name, Of::GeoInit, args, geo::init),
-        ("geo_join", _) => return founding(name, Of::GeoJoin, args, geo::join),
-        ("geo_init_arbitrator", _) => {
-            return founding(name, Of::GeoInitArbitrator, args, geo::arbitrate);
+        (Cmd::WaitForStartup, [] | [_]) => wait_for_startup(location, words.first()),
+        (Cmd::Run, [line, named @ ..]) => run_line(location, line, named),
+        (Cmd::Health, []) => health(location),
+        (Cmd::Copy, [file, named @ ..]) => copy(location, file, named),
+        (Cmd::Diff, [_, ..]) => compare::run(location, words),
+        (Cmd::Init, _) => {
+            return with_options(name, options::INIT, words, |args| init::run(location, args));
         }
-        ("rename", [cluster]) => join::rename(cluster).map(|()| true),
-        _ => return crate::usage("cluster", name),
+        (Cmd::Join, _) => return with_options(name, options::JOIN, words, join::run),
+        (Cmd::Remove, _) => return with_options(name, options::REMOVE, words, join::remove),
+        (Cmd::CrashTest, _) => {
+            return with_options(name, options::CRASH_TEST, words, |args| {
+                crash::run::run(location, args)
+            });
+        }
+        (Cmd::GeoInit, _) => {
+            return with_options(name, options::GEO_INIT, words, |args| geo::init(location, args));
+        }
+        (Cmd::GeoJoin, _) => {
+            return with_options(name, options::GEO_JOIN, words, |args| geo::join(location, args));
+        }
+        (Cmd::GeoInitArbitrator, _) => {
+            return with_options(name, options::GEO_INIT_ARBITRATOR, words, geo::init_arbitrator);
+        }
+        (Cmd::Rename, [cluster]) => join::rename(location, cluster).map(|()| true),
+        (
+            Cmd::Copy
+            | Cmd::Diff
+            | Cmd::Health
+            | Cmd::Rename
+            | Cmd::Run
+            | Cmd::Status
+            | Cmd::WaitForStartup,
+            _,
+        ) => return crate::usage("cluster", name),
     };
     match result {
-        Ok(well) => Verdict::of(well),
+        Ok(ok) => Outcome::of(ok),
         Err(why) => {
-            say::error(&format!("cluster.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("cluster.{name}: {why}"));
+            Outcome::Failed
         }
     }
 }
 
-/// Runs a command that makes or changes clusters. A wrong command line is status 2, as with crmsh.
-fn founding(
+/// Parses a command's options and runs it. A usage error gives exit status 2, as in crmsh.
+fn with_options(
     name: &str,
-    of: Of,
-    args: &[String],
-    deed: fn(&Wish) -> Result<Result<(), String>, String>,
-) -> Verdict {
-    if args.iter().any(|arg| arg == "-h" || arg == "--help") {
-        say::out(
+    table: &[Opt],
+    words: &[String],
+    handler: impl FnOnce(&Args) -> Result<Result<(), String>, String>,
+) -> Outcome {
+    if words.iter().any(|arg| arg == "-h" || arg == "--help") {
+        console::out(
             &crate::help::topic(&crate::levels::CLUSTER, &[name.to_owned()]).unwrap_or_default(),
         );
-        return Verdict::Done;
+        return Outcome::Done;
     }
-    let result = options::parse(of, args).and_then(|wish| {
-        say::hush(wish.quiet);
-        deed(&wish)
+    let result = options::parse(table, words).and_then(|args| {
+        console::set_quiet(args.quiet);
+        handler(&args)
     });
-    say::hush(false);
+    console::set_quiet(false);
     match result {
-        Ok(Ok(())) => Verdict::Done,
+        Ok(Ok(())) => Outcome::Done,
         Ok(Err(why)) => {
-            say::error(&format!("cluster.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("cluster.{name}: {why}"));
+            Outcome::Failed
         }
         Err(why) => {
             crate::usage("cluster", name);
-            say::error(&format!("cluster.{name}: {why}"));
-            Verdict::Misused
+            console::error(&format!("cluster.{name}: {why}"));
+            Outcome::UsageError
         }
     }
 }
@@ -96,21 +114,21 @@ fn founding(
 fn status() {
     let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
     let name = conf.and_then(|conf| conf.get("totem.cluster_name").ok()?.pop());
-    say::out(&format!("Name: {}\n\nServices:\n", name.as_deref().unwrap_or("")));
+    console::out(&format!("Name: {}\n\nServices:\n", name.as_deref().unwrap_or("")));
     for unit in ["corosync", "pacemaker"] {
-        say::out(&format!("{unit:<16} {}\n", state_of(unit)));
+        console::out(&format!("{unit:<16} {}\n", state_of(unit)));
     }
-    say::out("\n");
-    programs::page(&["corosync-cfgtool", "-s"]);
+    console::out("\n");
+    programs::run_applet(&["corosync-cfgtool", "-s"]);
 }
 
-/// `enabled/active/running`.
+/// The state of a systemd unit, such as `enabled/active/running`.
 fn state_of(unit: &str) -> String {
     const PROPERTIES: [&str; 3] = ["UnitFileState", "ActiveState", "SubState"];
     let mut command = Command::new("systemctl");
     command.arg("show").args(PROPERTIES.map(|name| format!("--property={name}")));
     command.arg(format!("{unit}.service"));
-    let output = programs::said("systemctl", programs::gather(command, None));
+    let output = programs::decode("systemctl", programs::capture(command, None));
     let value = |name: &str| {
         let mut lines = output.stdout.lines();
         lines.find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).filter(|v| !v.is_empty())
@@ -119,103 +137,103 @@ fn state_of(unit: &str) -> String {
     if states.is_empty() { "unknown".into() } else { states.join("/") }
 }
 
-/// Asks this node's cluster until the node is online.
-fn wait_for_startup(timeout: Option<&String>) -> Result<bool, String> {
+/// Polls the cluster until the local node is online.
+fn wait_for_startup(location: &CibLocation, timeout: Option<&String>) -> Result<bool, String> {
     let wrong = |text: &String| format!("expected a number of seconds, found `{text}`");
     let timeout = match timeout {
-        None => STARTUP,
+        None => STARTUP_TIMEOUT,
         Some(text) => text
             .parse()
             .ok()
             .and_then(|seconds| Duration::try_from_secs_f64(seconds).ok())
             .ok_or_else(|| wrong(text))?,
     };
-    let begun = Instant::now();
+    let started = Instant::now();
     loop {
-        let view = look("crm_mon");
+        let view = cluster_state(location, "crm_mon");
         if view.as_ref().is_ok_and(|view| view.takes_part(&crate::local_node())) {
             let sections = Sections::DEFAULT.without(Sections::SUMMARY);
             let show = Show { brief: true, sections, ..Show::default() };
-            return Ok(crate::status::print_text(&show));
+            return Ok(crate::status::print_text(location, &show));
         }
-        let left = timeout.saturating_sub(begun.elapsed());
+        let left = timeout.saturating_sub(started.elapsed());
         if left.is_zero() {
             return Err(format!(
                 "this node was not online within {} s ({}); `crm cluster status` shows its services",
                 timeout.as_secs_f64(),
-                view.err().map_or("its cluster answers".to_owned(), |rc| rc.to_string())
+                view.err().map_or("the cluster is reachable".to_owned(), |rc| rc.to_string())
             ));
         }
         std::thread::sleep(left.min(Duration::from_secs(1)));
     }
 }
 
-/// As with crmsh, a command that fails is reported and no failure of ours; a node that cannot be
-/// reached is one.
-fn run_line(line: &str, named: &[String]) -> Result<bool, String> {
-    let cluster = Nodes::new();
+/// Runs a shell command on nodes. As in crmsh, a failing command is only reported; the result is
+/// `false` only if a node is unreachable.
+fn run_line(location: &CibLocation, line: &str, named: &[String]) -> Result<bool, String> {
+    let cluster = Nodes::new(location);
     let nodes = cluster.named_or_all(named)?;
-    let mut well = true;
+    let mut ok = true;
     for (node, output) in nodes::on_each(&nodes, |node| cluster.run(node, line)) {
         if output.is_ok() {
-            say::answer(&format!("[{node}]\n{}", output.stdout));
+            console::info_stdout(&format!("[{node}]\n{}", output.stdout));
         } else {
-            say::out(&output.stdout);
-            say::error(&format!("[{node}]: {}", nodes::failure(&output)));
-            well &= output.status != UNREACHABLE || node == cluster.here;
+            console::out(&output.stdout);
+            console::error(&format!("[{node}]: {}", nodes::describe_failure(&output)));
+            ok &= output.status != UNREACHABLE || node == cluster.here;
         }
     }
-    Ok(well)
+    Ok(ok)
 }
 
-/// Every node's doctor looks at its node.
-fn health() -> Result<bool, String> {
-    let cluster = Nodes::new();
+/// Runs `quorate doctor` on every node.
+fn health(location: &CibLocation) -> Result<bool, String> {
+    let cluster = Nodes::new(location);
     let nodes = cluster.all()?;
-    let mut well = true;
+    let mut ok = true;
     let answers = nodes::on_each(&nodes, |node| {
         (node != cluster.here).then(|| cluster.run(node, "quorate doctor"))
     });
     for (node, output) in answers {
         let Some(output) = output else {
-            say::answer(&format!("[{node}]"));
-            well &= programs::page(&["doctor"]) == 0;
-            say::out("\n");
+            console::info_stdout(&format!("[{node}]"));
+            ok &= programs::run_applet(&["doctor"]) == 0;
+            console::out("\n");
             continue;
         };
-        well &= output.is_ok();
+        ok &= output.is_ok();
         if output.stdout.is_empty() {
-            say::error(&format!("[{node}]: {}", nodes::failure(&output)));
+            console::error(&format!("[{node}]: {}", nodes::describe_failure(&output)));
         } else {
-            say::answer(&format!("[{node}]\n{}", output.stdout));
+            console::info_stdout(&format!("[{node}]\n{}", output.stdout));
         }
     }
-    Ok(well)
+    Ok(ok)
 }
 
-/// To the same place on other nodes.
-fn copy(file: &str, named: &[String]) -> Result<bool, String> {
+/// Copies a file or directory to the same path on other nodes.
+fn copy(location: &CibLocation, file: &str, named: &[String]) -> Result<bool, String> {
     let path = std::path::absolute(file).map_err(|error| format!("{file}: {error}"))?;
     std::fs::metadata(&path).map_err(|error| format!("{}: {error}", path.display()))?;
     let Some(dir) = path.parent() else { return Err("expected a file, found `/`".into()) };
-    let cluster = Nodes::new();
+    let cluster = Nodes::new(location);
     let nodes = cluster.named_or_others(named)?;
-    let mut well = true;
+    let mut ok = true;
     let answers = nodes::on_each(&nodes, |node| {
         let mut command = Command::new("scp");
-        // Into the directory: a directory that is there already would get a copy within itself.
+        // Target the parent, or scp would nest the copy inside an existing directory.
         command.arg("-qr").args(nodes::SSH_OPTIONS).arg(&path);
         command.arg(format!("{node}:{}/", dir.display().to_string().trim_end_matches('/')));
-        programs::said("scp", programs::gather(command, None))
+        programs::decode("scp", programs::capture(command, None))
     });
     for (node, output) in answers {
         if output.is_ok() {
-            say::answer(node);
+            console::info_stdout(node);
         } else {
-            let why = nodes::failure(&output);
-            say::error(&format!("Failed to push {} to {node}: {why}", path.display()));
-            well = false;
+            let why = nodes::describe_failure(&output);
+            console::error(&format!("Failed to push {} to {node}: {why}", path.display()));
+            ok = false;
         }
     }
-    Ok(well)
+    Ok(ok)
 }

@@ -2,7 +2,7 @@
 
 const EXAMPLES: &[&str] = &[
     // root
-    "report -f 14:00 -t 14:30 web-was-away",
+    "report -f 14:00 -t 14:30 web-outage",
     "status full",
     "verify",
     // assist
@@ -123,7 +123,7 @@ const EXAMPLES: &[&str] = &[
     "history session save friday",
     "history setnodes node1 node2",
     "history show pe-input-45",
-    "history source web-was-away.tar.bz2",
+    "history source web-outage.tar.bz2",
     "history transition 0",
     "history transitions",
     "history wdiff -1 0",
@@ -213,7 +213,7 @@ const EXAMPLES: &[&str] = &[
 
 /// The example for a command of a level.
 pub fn of(level: &str, command: &str) -> Option<&'static str> {
-    let is_it = |line: &&&str| {
+    let is_match = |line: &&&str| {
         let mut words = line.split(' ').take(3);
         if level.is_empty() {
             return words.next() == Some(command);
@@ -221,7 +221,7 @@ pub fn of(level: &str, command: &str) -> Option<&'static str> {
         words.any(|word| word == level)
             && line.split(' ').skip_while(|w| *w != level).nth(1) == Some(command)
     };
-    EXAMPLES.iter().find(is_it).copied()
+    EXAMPLES.iter().find(is_match).copied()
 }
 
 #[cfg(test)]
@@ -257,9 +257,9 @@ mod tests {
     }
 
     #[test]
-    fn definitions_in_examples_are_understood() {
-        // Commands of `configure` that are no definitions.
-        let is_definition = |word: &str| grammar::KEYWORDS.contains(&word);
+    fn example_definitions_parse() {
+        // Skip the `configure` commands that do not define an object.
+        let is_definition = |word: &str| grammar::Keyword::parse(word).is_some();
         let mut tried = 0;
         for line in EXAMPLES.iter().filter_map(|line| line.strip_prefix("configure ")) {
             let words = words::split(line).unwrap();

@@ -1,10 +1,10 @@
-//! Lines as they come from a pipe, in whatever encoding somebody saved them.
+//! Reads lines from a pipe, in UTF-8 or UTF-16 and with any style of line ending.
 
 use std::io::BufRead;
 
-/// The lines; `Err` is a sentence about one that is no text.
+/// Yields each line, or an error message if it cannot be read or decoded.
 pub(crate) fn lines(mut reader: impl BufRead) -> impl Iterator<Item = Result<String, String>> {
-    // What begins like UTF-16 has no lines that could be read one by one.
+    // UTF-16 cannot be split at newline bytes, so decode all of it at once.
     let is_wide = reader
         .fill_buf()
         .is_ok_and(|bytes| bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff"));
@@ -23,7 +23,7 @@ pub(crate) fn lines(mut reader: impl BufRead) -> impl Iterator<Item = Result<Str
             Err(error) => Some(Err(format!("line {number}: {error}"))),
         }
     });
-    // Old Macs end lines with a carriage return alone.
+    // Classic Mac OS ends lines with a bare carriage return.
     whole.into_iter().chain(one_by_one).flat_map(|line| match line {
         Ok(line) if line.contains('\r') => line.split('\r').map(|one| Ok(one.to_owned())).collect(),
         line => vec![line],
@@ -39,7 +39,10 @@ fn text(line: &[u8], number: usize) -> Result<String, String> {
         Err(error) => {
             let at = error.valid_up_to();
             let column = String::from_utf8_lossy(&line[..at]).chars().count() + 1;
-            Err(format!("line {number}, column {column}: the byte {:#04x} is no UTF-8", line[at]))
+            Err(format!(
+                "line {number}, column {column}: the byte {:#04x} is not valid UTF-8",
+                line[at]
+            ))
         }
     }
 }
@@ -49,14 +52,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_read_as_editors_save_them() {
+    fn encodings_and_line_endings_are_accepted() {
         let read = |bytes: &[u8]| lines(bytes).collect::<Vec<_>>();
         let wide: Vec<u8> = "\u{feff}a é\r\nb".encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in ["a é\nb\n".as_bytes(), "\u{feff}a é\r\nb".as_bytes(), &wide] {
             assert_eq!(read(bytes), [Ok("a é".to_owned()), Ok("b".to_owned())], "{bytes:?}");
         }
         let latin = read(b"a\nb \xe9\nc\n");
-        assert_eq!(latin[1], Err("line 2, column 3: the byte 0xe9 is no UTF-8".to_owned()));
+        assert_eq!(latin[1], Err("line 2, column 3: the byte 0xe9 is not valid UTF-8".to_owned()));
         assert_eq!(latin[2], Ok("c".to_owned()));
         assert!(read(b"").is_empty());
     }

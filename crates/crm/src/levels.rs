@@ -1,39 +1,54 @@
-//! The tree of levels and commands: names, aliases, arguments, one line of help each. Look-up,
-//! completion, `ls` and `help` all read this one table (`spec/crmsh.md` §3).
+//! The command table: each level's commands with their aliases, arguments and help. Dispatch,
+//! completion, `ls` and `help` all use it (`spec/crmsh.md` §3).
+//!
+//! Each row holds a variant of its level's enum, which the level's handler matches exhaustively. A
+//! command without an implementation therefore does not compile.
 
 mod cluster;
+mod configure;
 mod corosync;
 mod history;
+mod maintenance;
+mod node;
+mod ra;
+mod resource;
+mod shadow;
 mod small;
-mod trial;
 
 pub(crate) use cluster::CLUSTER;
+use configure::CONFIGURE;
 use corosync::COROSYNC;
 use history::HISTORY;
+use maintenance::MAINTENANCE;
+use node::NODE;
+use ra::RA;
+use resource::RESOURCE;
+use shadow::{CIB, CIBSTATUS};
 use small::{ASSIST, OPTIONS, SCRIPT, SITE, TEMPLATE};
-use trial::{CIB, CIBSTATUS};
+
+use crate::commands::{Action, CommonCmd, RootCmd};
 
 /// One command of a level.
 #[derive(Debug, Clone, Copy)]
 pub struct Command {
-    /// Its name.
     pub name: &'static str,
+    pub(crate) action: Action,
     /// Other accepted names.
     pub aliases: &'static [&'static str],
-    /// Accepted names that people should stop using.
+    /// Old names that are accepted with a warning.
     pub deprecated: &'static [&'static str],
-    /// Its arguments.
+    /// The argument synopsis.
     pub usage: &'static str,
-    /// What it does, in a line.
+    /// A one-line description.
     pub help: &'static str,
-    /// What its arguments are, for completion: one kind per position, the last one repeats.
-    pub completes: &'static [Completes],
+    /// How to complete each argument. The last entry applies to all further arguments.
+    pub completions: &'static [Completion],
 }
 
 /// What a word can be completed to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Completes {
-    /// Nothing known.
+pub enum Completion {
+    /// No completion.
     Nothing,
     /// A resource's id.
     Resource,
@@ -51,72 +66,85 @@ pub enum Completes {
     ResourceDefault,
     /// A default for operations.
     OperationDefault,
-    /// An attribute that a node has.
+    /// The name of a node attribute.
     Attribute,
-    /// The name of something that is set for the resource named first.
+    /// The name of an attribute or parameter of the resource in the first argument.
     Pair,
     /// One of these words.
     Words(&'static [&'static str]),
 }
 
-/// A level: a place in the tree with commands of its own.
+/// A group of commands, such as `configure`. Levels form a tree.
 #[derive(Debug, Clone, Copy)]
 pub struct Level {
     /// Its name; empty for the root.
     pub name: &'static str,
-    /// What it is for.
     pub help: &'static str,
     /// Its commands, sorted by name.
     pub commands: &'static [Command],
-    /// Names of the levels below.
+    /// Names of the sublevels.
     pub levels: &'static [&'static str],
 }
 
 const fn command(
     name: &'static str,
+    action: Action,
     usage: &'static str,
     help: &'static str,
-    completes: &'static [Completes],
+    completions: &'static [Completion],
 ) -> Command {
-    Command { name, aliases: &[], deprecated: &[], usage, help, completes }
+    Command { name, action, aliases: &[], deprecated: &[], usage, help, completions }
 }
 
-use Completes::{
-    Agent, Attribute, Class, Node, Nothing, Object, OperationDefault, Pair, Property, Resource,
-    ResourceDefault, Words,
-};
+use Completion::{Nothing, Words};
 
-const ONOFF: &[&str] = &["on", "off"];
 const SETOPS: &[&str] = &["set", "show", "delete"];
 
 /// Commands that every level has.
 pub const COMMON: &[Command] = &[
-    command("cd", "[LEVEL|..]", "Navigate the level structure", &[Nothing]),
+    command(
+        "cd",
+        Action::Common(CommonCmd::Cd),
+        "[LEVEL|..]",
+        "Navigate the level structure",
+        &[Nothing],
+    ),
     Command {
         aliases: &["h", "?"],
-        ..command("help", "[COMMAND]", "Show help (help topics for list of topics)", &[Nothing])
+        ..command(
+            "help",
+            Action::Common(CommonCmd::Help),
+            "[COMMAND]",
+            "Show help (help topics for list of topics)",
+            &[Nothing],
+        )
     },
-    command("ls", "", "List levels and commands", &[]),
-    Command { aliases: &["exit", "bye"], ..command("quit", "", "Exit the interactive shell", &[]) },
+    command("ls", Action::Common(CommonCmd::Ls), "", "List levels and commands", &[]),
+    Command {
+        aliases: &["exit", "bye"],
+        ..command("quit", Action::Common(CommonCmd::Quit), "", "Exit the interactive shell", &[])
+    },
     Command {
         aliases: &["end", "back", ".."],
-        ..command("up", "", "Go back to previous level", &[])
+        ..command("up", Action::Common(CommonCmd::Up), "", "Go back to previous level", &[])
     },
 ];
 
 /// The root level.
 pub const ROOT: Level = Level {
     name: "",
-    help: "The crm shell: one place for everything an administrator does to a cluster.",
+    help: "The crm shell: configure, manage and troubleshoot a cluster.",
     commands: &[
         command(
             "report",
+            Action::Root(RootCmd::Report),
             "[-f TIME] [-t TIME] [-n NODES] [-u USER] [-X OPTIONS] [-E FILE]... [-p REGEX] [-L REGEX]\n        [-SMdZQ] [DEST]",
-            "Collect everything that one needs to look into a problem",
+            "Collect logs and configuration for troubleshooting",
             &[Nothing],
         ),
         command(
             "status",
+            Action::Root(RootCmd::Status),
             "[full|bynode|inactive|ops|timing|failcounts|verbose|quiet|html|xml|simple|tickets|noheaders|detail|brief]...",
             "Cluster status",
             &[Words(&[
@@ -137,7 +165,13 @@ pub const ROOT: Level = Level {
                 "xml",
             ])],
         ),
-        command("verify", "[scores]", "Verify cluster status", &[Words(&["scores"])]),
+        command(
+            "verify",
+            Action::Root(RootCmd::Verify),
+            "[scores]",
+            "Verify cluster status",
+            &[Words(&["scores"])],
+        ),
     ],
     levels: &[
         "cib",
@@ -156,409 +190,9 @@ pub const ROOT: Level = Level {
     ],
 };
 
-const CONFIGURE: Level = Level {
-    name: "configure",
-    help: "CIB configuration\n\nThis level edits the cluster's configuration. Changes are collected and take effect\nwhen they are committed, or when the level is left.\n\nNodes are described by node; resources by primitive, group, clone, ms and rsc_template;\nconstraints by location, colocation, order and rsc_ticket; options by property, rsc_defaults\nand op_defaults. A line that begins with # is a comment on the next definition.",
-    commands: &[
-        command("acl_group", "ID ROLE [ROLE...]", "Define group access rights", &[Nothing]),
-        command("acl_target", "ID ROLE [ROLE...]", "Define target access rights", &[Nothing]),
-        command(
-            "alert",
-            "ID PATH [attributes ATTRS] [meta ATTRS] [select EVENTS...] [to RECIPIENT ...]...",
-            "Define a program that hears of events",
-            &[Nothing, Nothing, Words(&["attributes", "meta", "select", "to"])],
-        ),
-        command(
-            "bundle",
-            "ID {docker|podman|rkt} image=IMAGE ... [network ...] [storage ...] [meta ATTRS]\n        [primitive RSC]",
-            "Define containers with a resource in them",
-            &[Nothing, Words(&["docker", "podman", "network", "storage", "meta", "primitive"])],
-        ),
-        command(
-            "clone",
-            "ID RSC [description=TEXT] [meta ATTRS] [params ATTRS]",
-            "Define a clone",
-            &[Nothing, Resource, Words(&["meta", "params"])],
-        ),
-        Command {
-            aliases: &["collocation"],
-            ..command(
-                "colocation",
-                "ID SCORE: RSC[:ROLE] WITH-RSC[:ROLE] [node-attribute=NAME]",
-                "Colocate resources",
-                &[Nothing, Words(&["inf:", "-inf:"]), Resource],
-            )
-        },
-        command(
-            "commit",
-            "[force] [replace]",
-            "Commit the changes to the CIB",
-            &[Words(&["force", "replace"])],
-        ),
-        command(
-            "default-timeouts",
-            "ID [ID...]",
-            "Set the timeouts that the agents advise",
-            &[Resource],
-        ),
-        Command {
-            aliases: &["rm"],
-            ..command("delete", "[--force] ID [ID...]", "Delete CIB objects", &[Object])
-        },
-        command("edit", "[xml] [ID...]", "Edit CIB objects", &[Object]),
-        command("erase", "[nodes]", "Erase the configuration, or the nodes", &[Words(&["nodes"])]),
-        Command {
-            aliases: &["fencing-topology"],
-            ..command(
-                "fencing_topology",
-                "[NODE:] DEVICES [DEVICES...] ...",
-                "Node fencing order",
-                &[Resource],
-            )
-        },
-        command(
-            "filter",
-            "PROGRAM [xml] [ID...]",
-            "Have a program change the text of CIB objects",
-            &[Nothing, Object],
-        ),
-        command(
-            "get_property",
-            "[-t] [NAME...]",
-            "Get property values, set or not; with -t as true or false",
-            &[Property],
-        ),
-        command(
-            "graph",
-            "[dot [FILE [FORMAT]]]",
-            "Draw the configuration",
-            &[Words(&["dot"]), Nothing],
-        ),
-        command(
-            "group",
-            "ID RSC [RSC...] [description=TEXT] [meta ATTRS] [params ATTRS]",
-            "Define a group",
-            &[Nothing, Resource],
-        ),
-        command(
-            "load",
-            "[xml] {replace|update|push} FILE",
-            "Import the CIB from a file",
-            &[Words(&["replace", "update", "push", "xml"])],
-        ),
-        command(
-            "location",
-            "ID RSC {SCORE: NODE | rule [SCORE:] EXPRESSION [and|or EXPRESSION...]} ...",
-            "A location preference",
-            &[Nothing, Resource, Words(&["rule", "inf:", "-inf:"]), Node],
-        ),
-        command(
-            "modgroup",
-            "ID {add RSC [after|before RSC] | remove RSC}",
-            "Modify group",
-            &[Resource, Words(&["add", "remove"]), Resource, Words(&["after", "before"]), Resource],
-        ),
-        command(
-            "monitor",
-            "RSC[:ROLE] INTERVAL[:TIMEOUT]",
-            "Add monitor operation to a primitive",
-            &[Resource],
-        ),
-        Command {
-            aliases: &["master"],
-            ..command(
-                "ms",
-                "ID RSC [description=TEXT] [meta ATTRS] [params ATTRS]",
-                "Define a master-slave resource (promotable clone)",
-                &[Nothing, Resource, Words(&["meta", "params"])],
-            )
-        },
-        command(
-            "node",
-            "[ID:] UNAME[:TYPE] [description=TEXT] [attributes ATTRS] [utilization ATTRS]",
-            "Define a cluster node",
-            &[Node, Words(&["attributes", "utilization"])],
-        ),
-        command(
-            "op_defaults",
-            "[rule ...] NAME=VALUE...",
-            "Set resource operations defaults",
-            &[OperationDefault],
-        ),
-        command(
-            "order",
-            "ID [KIND:] FIRST[:ACTION] THEN[:ACTION] [symmetrical=BOOL]",
-            "Order resources",
-            &[Nothing, Words(&["Mandatory:", "Optional:", "Serialize:"]), Resource],
-        ),
-        command(
-            "primitive",
-            "ID {[CLASS:[PROVIDER:]]TYPE | @TEMPLATE} [description=TEXT] [params ATTRS] [meta ATTRS]\n        [utilization ATTRS] [op NAME ATTRS [op_params ATTRS] [op_meta ATTRS]]...",
-            "Define a resource",
-            &[Nothing, Agent, Words(&["params", "meta", "op", "utilization", "description="])],
-        ),
-        command("property", "[ID:] NAME=VALUE...", "Set a cluster property", &[Property]),
-        Command {
-            aliases: &["simulate"],
-            ..command(
-                "ptest",
-                "[scores] [utilization] [actions] [nograph] [v...]",
-                "Show cluster actions if changes were committed",
-                &[Words(&["scores", "utilization", "actions", "nograph"])],
-            )
-        },
-        command("refresh", "", "Refresh from CIB", &[]),
-        command("rename", "OLD NEW", "Rename a CIB object", &[Object, Nothing]),
-        command("role", "ID {read|write|deny} WHAT...", "Define role access rights", &[Nothing]),
-        command(
-            "rsc_defaults",
-            "[rule ...] NAME=VALUE...",
-            "Set resource defaults",
-            &[ResourceDefault],
-        ),
-        command(
-            "rsc_template",
-            "ID [CLASS:[PROVIDER:]]TYPE ...",
-            "Define a resource template",
-            &[Nothing, Agent],
-        ),
-        command(
-            "rsc_ticket",
-            "ID TICKET: RSC[:ROLE]... [loss-policy=POLICY]",
-            "Resources ticket dependency",
-            &[Nothing, Nothing, Resource],
-        ),
-        command(
-            "rsctest",
-            "RSC [RSC...] [NODE...]",
-            "Try stopped resources on nodes, by hand",
-            &[Resource, Node],
-        ),
-        command("save", "[xml] [ID...] FILE", "Save the CIB to a file", &[Object]),
-        command("schema", "[NAME]", "Show or set the schema of the CIB", &[Nothing]),
-        command(
-            "set",
-            "ID.NAME VALUE | ID.OPERATION[.INTERVAL].NAME VALUE",
-            "Change a value that is there",
-            &[Nothing, Nothing],
-        ),
-        command(
-            "show",
-            "[xml] [ID... | PATTERN | type:KIND | tag:TAG | related:ID | changed]",
-            "Display CIB objects",
-            &[Object],
-        ),
-        command("tag", "ID RSC [RSC...]", "Define resource tags", &[Nothing, Resource]),
-        command(
-            "upgrade",
-            "force",
-            "Upgrade the CIB to the newest schema that all nodes know",
-            &[Words(&["force"])],
-        ),
-        command("validate-all", "RSC", "Have the agent check a resource's parameters", &[Resource]),
-        command("verify", "", "Verify the CIB with crm_verify", &[]),
-        command("xml", "ELEMENT", "Define an object in raw XML", &[Nothing]),
-    ],
-    levels: &["assist", "cib", "cibstatus", "history", "ra", "resource", "template"],
-};
-
-const MAINTENANCE: Level = Level {
-    name: "maintenance",
-    help: "Maintenance\n\nThe cluster leaves a resource alone, or everything, until it is told to look after it again.",
-    commands: &[
-        command(
-            "action",
-            "RSC ACTION [ssh]",
-            "Run an agent's action by hand; with ssh on all nodes",
-            &[Resource, Words(&["monitor", "start", "stop", "promote", "demote"]), Words(&["ssh"])],
-        ),
-        command("off", "[RSC]", "Look after a resource, or everything, again", &[Resource]),
-        command("on", "[RSC]", "Leave a resource, or everything, alone", &[Resource]),
-    ],
-    levels: &[],
-};
-
-const NODE: Level = Level {
-    name: "node",
-    help: "Node management\n\nShows nodes, takes them out of service and back.",
-    commands: &[
-        command(
-            "attribute",
-            "NODE {set|show|delete} NAME [VALUE]",
-            "Manage attributes",
-            &[Node, Words(SETOPS), Attribute, Nothing],
-        ),
-        command(
-            "clearstate",
-            "[NODE]",
-            "Look at a node anew; of one that is away, believe that it is off",
-            &[Node],
-        ),
-        command("delete", "NODE", "Forget a node that left for good", &[Node]),
-        command("fence", "NODE", "Switch a node off and on", &[Node]),
-        command("maintenance", "[NODE]", "Put node into maintenance mode", &[Node]),
-        command("online", "[NODE]", "Set node online", &[Node]),
-        command("ready", "[NODE]", "Put node into ready mode", &[Node]),
-        command("server", "[NODE...]", "Show the names that nodes are reached by", &[Node]),
-        Command { aliases: &["list", "status"], ..command("show", "[NODE]", "Show node", &[Node]) },
-        command(
-            "standby",
-            "[NODE] [LIFETIME]",
-            "Put node into standby",
-            &[Node, Words(&["reboot", "forever"])],
-        ),
-        command(
-            "status-attr",
-            "NODE {set|show|delete} NAME [VALUE]",
-            "Manage status attributes",
-            &[Node, Words(SETOPS), Attribute, Nothing],
-        ),
-        command(
-            "utilization",
-            "NODE {set|show|delete} NAME [VALUE]",
-            "Manage utilization attributes",
-            &[Node, Words(SETOPS), Attribute, Nothing],
-        ),
-    ],
-    levels: &[],
-};
-
-const RA: Level = Level {
-    name: "ra",
-    help: "Resource Agents (RA) lists and documentation",
-    commands: &[
-        command("classes", "", "List classes and providers", &[]),
-        Command {
-            aliases: &["meta"],
-            ..command("info", "[CLASS:[PROVIDER:]]TYPE", "Show meta data for a RA", &[Agent])
-        },
-        command(
-            "list",
-            "CLASS [PROVIDER]",
-            "List RA for a class (and provider)",
-            &[Class, Nothing],
-        ),
-        command(
-            "providers",
-            "TYPE [CLASS]",
-            "Show providers for a RA and a class",
-            &[Nothing, Class],
-        ),
-        command(
-            "validate",
-            "[CLASS:[PROVIDER:]]TYPE [NAME=VALUE...]",
-            "Have an agent check parameters",
-            &[Agent, Nothing],
-        ),
-    ],
-    levels: &[],
-};
-
-const RESOURCE: Level = Level {
-    name: "resource",
-    help: "Resource management\n\nStarts, stops and moves resources, and forgets their failures.",
-    commands: &[
-        command(
-            "ban",
-            "RSC [NODE] [LIFETIME] [force]",
-            "Ban a resource from a node",
-            &[Resource, Node],
-        ),
-        command("cleanup", "[RSC] [NODE] [force]", "Cleanup resource status", &[Resource, Node]),
-        Command {
-            aliases: &[],
-            deprecated: &["unmove", "unmigrate", "unban"],
-            ..command("clear", "RSC [NODE]", "Clear any relocation constraint", &[Resource, Node])
-        },
-        command("constraints", "RSC", "Show constraints affecting a resource", &[Resource]),
-        command("demote", "RSC [RSC...]", "Demote a promotable resource", &[Resource]),
-        command(
-            "failcount",
-            "RSC {set|show|delete} NODE [VALUE]",
-            "Manage failcounts",
-            &[Resource, Words(SETOPS), Node],
-        ),
-        command("locate", "[RSC...]", "Show the location of resources", &[Resource]),
-        command(
-            "maintenance",
-            "RSC [on|off]",
-            "Enable/disable per-resource maintenance mode",
-            &[Resource, Words(ONOFF)],
-        ),
-        command("manage", "RSC [RSC...]", "Put a resource into managed mode", &[Resource]),
-        command(
-            "meta",
-            "RSC {set|show|delete} NAME [VALUE]",
-            "Manage a meta attribute",
-            &[Resource, Words(SETOPS), Pair, Nothing],
-        ),
-        Command {
-            deprecated: &["migrate"],
-            ..command(
-                "move",
-                "RSC [NODE] [LIFETIME] [force]",
-                "Move a resource to another node",
-                &[Resource, Node],
-            )
-        },
-        command("operations", "[RSC] [NODE]", "Show active resource operations", &[Resource, Node]),
-        command(
-            "param",
-            "RSC {set|show|delete} NAME [VALUE]",
-            "Manage a parameter of a resource",
-            &[Resource, Words(SETOPS), Pair, Nothing],
-        ),
-        command("promote", "RSC [RSC...]", "Promote a promotable resource", &[Resource]),
-        Command {
-            deprecated: &["reprobe"],
-            ..command(
-                "refresh",
-                "[RSC] [NODE] [force]",
-                "Recheck current resource status and drop failure history",
-                &[Resource, Node],
-            )
-        },
-        command("restart", "RSC [RSC...]", "Restart resources", &[Resource]),
-        command("scores", "", "Display resource scores", &[]),
-        command(
-            "secret",
-            "RSC {set|stash|unstash|delete|show|check} NAME [VALUE]",
-            "Manage a parameter that is kept out of the CIB",
-            &[Resource, Words(&["set", "stash", "unstash", "delete", "show", "check"])],
-        ),
-        command("start", "RSC [RSC...]", "Start resources", &[Resource]),
-        Command {
-            aliases: &["show", "list"],
-            ..command("status", "[RSC...]", "Show status of resources", &[Resource])
-        },
-        command("stop", "RSC [RSC...]", "Stop resources", &[Resource]),
-        command(
-            "trace",
-            "RSC [OPERATION] [INTERVAL] [/FOLDER]",
-            "Have the agent write down every step",
-            &[Resource, Words(&["start", "stop", "monitor", "promote", "demote"])],
-        ),
-        command("unmanage", "RSC [RSC...]", "Put a resource into unmanaged mode", &[Resource]),
-        command(
-            "untrace",
-            "RSC [OPERATION] [INTERVAL]",
-            "Have the agent write down nothing any more",
-            &[Resource, Words(&["start", "stop", "monitor", "promote", "demote"])],
-        ),
-        command(
-            "utilization",
-            "RSC {set|show|delete} NAME [VALUE]",
-            "Manage a utilization attribute",
-            &[Resource, Words(SETOPS), Pair, Nothing],
-        ),
-    ],
-    levels: &[],
-};
-
-/// The level that has something to tell to whoever enters it.
+/// The level that prints the last incident when it is entered.
 pub const HISTORY_NAME: &str = HISTORY.name;
 
-/// All levels.
 pub const ALL: [&Level; 16] = [
     &ASSIST,
     &CIB,
@@ -578,22 +212,21 @@ pub const ALL: [&Level; 16] = [
     &ROOT,
 ];
 
-/// The level of that name.
 pub fn level(name: &str) -> Option<&'static Level> {
     ALL.into_iter().find(|level| level.name == name)
 }
 
-/// What to do in place of a command of crmsh's that we do not have.
-pub fn instead(level: &Level, word: &str) -> Option<&'static str> {
-    if level.name == CLUSTER.name { cluster::instead(word) } else { None }
+/// The alternative to suggest for an unsupported crmsh command.
+pub fn alternative(level: &Level, word: &str) -> Option<&'static str> {
+    if level.name == CLUSTER.name { cluster::alternative(word) } else { None }
 }
 
-/// What a word means in a level.
+/// The result of looking up a word in a level.
 #[derive(Debug, Clone, Copy)]
 pub enum Found {
-    /// A command; the deprecated alias it was called by, if it was.
+    /// A command, and the deprecated alias if one was used.
     Command(&'static Command, Option<&'static str>),
-    /// A level below.
+    /// A sublevel.
     Level(&'static Level),
 }
 
@@ -621,7 +254,7 @@ pub fn find(level: &'static Level, word: &str) -> Option<Found> {
         .collect();
     match names[..] {
         [name] => find(level, name),
-        // Scripts have hyphens where the names have underscores.
+        // Some scripts write hyphens instead of underscores.
         _ if word.contains('-') => find(level, &word.replace('-', "_")),
         _ => None,
     }

@@ -1,58 +1,56 @@
-//! The CIB the shell works on: read it, check an edited one, write the difference.
+//! Access to the CIB in use: reads it, verifies an edited copy, and commits the difference.
 
-use admin::change::{self, CommitError, Keeper};
-use admin::source::{self, Source, Wish};
+use admin::change::{self, CibStore, CommitError};
+use admin::source::{self, CibLocation, OpenMode, Source};
 use admin::verify::Findings;
 use scheduler::model::{Matter, Severity};
 use status::Words;
 use xml::Element;
 
-use crate::say;
+use crate::console;
 use crate::session::{Note, Session};
 
-fn open(writes: bool) -> Result<Source, String> {
-    Source::open(&Wish { tool: "crm", user: None, writes }).map_err(|rc| {
-        match std::env::var("CIB_file") {
-            Ok(file) if source::shadow().is_none() => {
-                format!("cannot read the CIB in {file}: {rc}")
-            }
-            _ => format!("cannot read the CIB: could not connect to the cluster: {rc}"),
+fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, String> {
+    location.open("crm", mode).map_err(|rc| match &location.file {
+        Some(file) if location.shadow.is_none() => {
+            format!("cannot read the CIB in {file}: {rc}")
         }
+        _ => format!("cannot read the CIB: could not connect to the cluster: {rc}"),
     })
 }
 
-/// Reads the CIB in use (live, shadow or file). `Err` is a sentence for the user.
-pub fn read() -> Result<Element, String> {
-    open(false)?.read()
+/// Reads the CIB in use (live, shadow or file).
+pub fn read(location: &CibLocation) -> Result<Element, String> {
+    open(location, OpenMode::ReadOnly)?.read()
 }
 
 /// Whether the CIB in use is the cluster's own, not a file or a shadow.
-pub fn is_live() -> bool {
-    std::env::var_os("CIB_file").is_none() && source::shadow().is_none()
+pub fn is_live(location: &CibLocation) -> bool {
+    location.file.is_none() && location.shadow.is_none()
 }
 
-/// Prints what the session has to tell.
-pub fn tell(session: &mut Session) {
+/// Prints and clears the session's pending messages.
+pub fn print_notes(session: &mut Session) {
     for note in session.take_notes() {
         match note {
-            Note::Info(text) => say::info(&text),
-            Note::Warning(text) => say::warning(&text),
+            Note::Info(text) => console::info(&text),
+            Note::Warning(text) => console::warning(&text),
         }
     }
 }
 
-/// Checks an edited configuration and prints what is found. `true` when nothing speaks against it.
+/// Verifies an edited configuration and prints the findings. Returns whether it is valid.
 pub fn verify(cib: &Element) -> bool {
     if cannot_be_checked(cib) {
         return false;
     }
     let (found, words) = findings(cib);
-    tell_findings(&found, words)
+    print_findings(&found, words)
 }
 
-/// As [`verify`], before a commit: speaks only when there is something that speaks against it.
-/// Without resources nothing can go wrong yet, so fencing may be set up later.
-pub fn acceptable(cib: &Element) -> bool {
+/// Like [`verify`], but silent if the configuration is valid. Missing fencing is accepted as long
+/// as there are no resources.
+pub fn verify_for_commit(cib: &Element) -> bool {
     if cannot_be_checked(cib) {
         return false;
     }
@@ -63,17 +61,17 @@ pub fn acceptable(cib: &Element) -> bool {
             message.matter != Matter::NoFencing && message.severity == Severity::ConfigError
         });
     }
-    found.is_sound() || tell_findings(&found, words)
+    found.is_clean() || print_findings(&found, words)
 }
 
-/// Says so when the user's role hides what a check needs.
+/// Prints an error and returns `true` if ACLs hide attributes that verification needs.
 fn cannot_be_checked(cib: &Element) -> bool {
     let is_hidden = source::hides_root(cib);
     if is_hidden {
-        say::error(
-            "your role does not let you read the attributes of `/cib`, which name the schema: the change \
-             cannot be checked. The missing permission is `read xpath:/cib`, with `deny` for what is to \
-             stay hidden",
+        console::error(
+            "cannot verify the change: your role does not let you read the attributes of `/cib`, \
+             which name the schema. Add `read xpath:/cib` to the role, with `deny` for anything \
+             that must stay hidden",
         );
     }
     is_hidden
@@ -85,14 +83,15 @@ fn findings(cib: &Element) -> (Findings, Words) {
     if found.problems.is_empty() {
         return (found, words);
     }
-    // Lines are those of the text that `show xml` prints.
+    // Reparse, so that line numbers refer to the output of `show xml`.
     let read = xml::parse(&cib.to_pretty());
     (read.map_or(found, |cib| admin::verify::verify(cib, words)), words)
 }
 
-/// Prints what was found, in the cluster's words. `true` when nothing speaks against it.
-fn tell_findings(found: &Findings, words: Words) -> bool {
-    found.problems.iter().for_each(|problem| say::error(&problem.to_string()));
+/// Prints the findings in the wording of the cluster's Pacemaker version. Returns whether the
+/// configuration is valid.
+fn print_findings(found: &Findings, words: Words) -> bool {
+    found.problems.iter().for_each(|problem| console::error(&problem.to_string()));
     for message in &found.messages {
         let (text, severity) = (&message.text, message.severity);
         let is_config = matches!(severity, Severity::ConfigError | Severity::ConfigWarning);
@@ -101,17 +100,17 @@ fn tell_findings(found: &Findings, words: Words) -> bool {
             Words::Newest | Words::Pacemaker2 => format!("({}) \t{word}: {text}", message.source),
         };
         match severity {
-            Severity::ConfigError | Severity::Error => say::error(&named("error")),
+            Severity::ConfigError | Severity::Error => console::error(&named("error")),
             Severity::ConfigWarning | Severity::Warning | Severity::Caution => {
-                say::warning(&named("warning"));
+                console::warning(&named("warning"));
             }
             Severity::Notice => {}
         }
     }
-    if found.is_sound() {
+    if found.is_clean() {
         return true;
     }
-    say::error(match (words, found.errors()) {
+    console::error(match (words, found.errors()) {
         (Words::Newest, _) => "Configuration invalid",
         (Words::Pacemaker2, 0) => {
             "crm_verify: Warnings found during check: config may not be valid"
@@ -121,40 +120,35 @@ fn tell_findings(found: &Findings, words: Words) -> bool {
     false
 }
 
-/// Goes on with another document; what is pending is pending there.
-///
-/// # Errors
-/// It cannot be changed so there. The session is as it was.
-pub fn go_on(session: &mut Session, now: Element) -> Result<(), String> {
-    session.go_on_with(now).map_err(|conflicts| {
-        conflicts.iter().for_each(|conflict| say::error(&conflict.to_string()));
-        "what is not committed yet cannot be changed there: `commit` or `refresh` first".to_owned()
+/// Reapplies the pending changes to another document. On conflict, the session is unchanged.
+pub fn rebase(session: &mut Session, now: Element) -> Result<(), String> {
+    session.rebase(now).map_err(|conflicts| {
+        conflicts.iter().for_each(|conflict| console::error(&conflict.to_string()));
+        "the pending changes conflict with that CIB; run `commit` or `refresh` first".to_owned()
     })
 }
 
-/// Writes what the session changed since it read; what others changed meanwhile stays.
-///
-/// # Errors
-/// A sentence for the user. Nothing was written and the session is unchanged then.
-pub fn commit(session: &mut Session) -> Result<(), String> {
-    let mut keeper = open(true)?;
-    if let Err(error) = change::commit(&mut keeper, session.original(), session.cib()) {
+/// Writes the session's changes, preserving concurrent changes by others. On error, nothing is
+/// written and the session is unchanged.
+pub fn commit(location: &CibLocation, session: &mut Session) -> Result<(), String> {
+    let mut store = open(location, OpenMode::ReadWrite)?;
+    if let Err(error) = change::commit(&mut store, session.original(), session.cib()) {
         if let CommitError::Conflicts(conflicts) = &error {
             for conflict in conflicts {
-                say::error(&conflict.to_string());
+                console::error(&conflict.to_string());
             }
             return Err(
-                "somebody else changed the same since this was read; nothing was written. \
-                        Read again (`refresh`) and repeat what you still want"
+                "conflicting change by another administrator; nothing was written. Run `refresh` \
+                 and repeat your changes"
                     .into(),
             );
         }
         return Err(error.to_string());
     }
-    match keeper.read() {
-        Ok(cib) => session.settle(cib),
-        // The change itself was accepted; the next command reads again and says what is wrong.
-        Err(_) => session.settle(session.cib().clone()),
+    match store.read() {
+        Ok(cib) => session.set_baseline(cib),
+        // The commit succeeded. If reading keeps failing, the next command reports it.
+        Err(_) => session.set_baseline(session.cib().clone()),
     }
     Ok(())
 }

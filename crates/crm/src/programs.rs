@@ -1,45 +1,60 @@
-//! Other programs: those that the shell runs (`ssh`, `scp`, `systemctl`, an editor), and the commands
-//! of this executable whose pages it shows as they are, in this process.
+//! Runs external programs (`ssh`, `scp`, `systemctl`), and other commands of this executable within
+//! this process.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
+use admin::source::{CibCommand, CibLocation};
 use base::Applet;
 
-/// What a program said and how it ended.
+/// A program's exit status and captured output.
 #[derive(Debug, Clone, Default)]
 pub struct Output {
     /// Exit status; 128 + N for signal N.
     pub status: i32,
-    /// Its standard output.
     pub stdout: String,
-    /// Its standard error.
     pub stderr: String,
 }
 
 impl Output {
-    /// Whether it succeeded.
     pub fn is_ok(&self) -> bool {
         self.status == 0
     }
 }
 
-static PAGES: OnceLock<Vec<Applet>> = OnceLock::new();
-
-/// Makes the executable's other commands known. The shell does not depend on them: it only shows what
-/// they print.
-pub fn know(commands: &[Applet]) {
-    // They are the same each time.
-    let _ = PAGES.set(commands.to_vec());
+/// The other commands of this executable.
+struct Registry {
+    applets: Vec<Applet>,
+    cib_command: fn(&str) -> Option<CibCommand>,
 }
 
-/// Shows the page of a command; gives its exit status.
-pub(crate) fn page(words: &[&str]) -> i32 {
+static REGISTRY: OnceLock<Registry> = OnceLock::new();
+
+/// Registers the executable's other commands, so that the shell can run them without depending on
+/// their crates.
+/// `cib_command` looks up those that take a CIB.
+pub fn register_commands(applets: &[Applet], cib_command: fn(&str) -> Option<CibCommand>) {
+    // A repeated call passes the same list.
+    let _ = REGISTRY.set(Registry { applets: applets.to_vec(), cib_command });
+}
+
+/// Runs another command of this executable on the given CIB and returns its exit status.
+pub(crate) fn run_tool(location: &CibLocation, words: &[&str]) -> i32 {
+    let command = REGISTRY.get().and_then(|registry| (registry.cib_command)(words.first()?));
+    let Some(command) = command else { return run_applet(words) };
+    let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+    command(location, &words)
+}
+
+/// Like [`run_tool`], for commands that do not take a CIB.
+pub(crate) fn run_applet(words: &[&str]) -> i32 {
     let name = words.first().copied().unwrap_or("");
-    let known = PAGES.get().and_then(|all| all.iter().find(|applet| applet.name == name));
+    let known = REGISTRY
+        .get()
+        .and_then(|registry| registry.applets.iter().find(|applet| applet.name == name));
     let Some(applet) = known else {
-        crate::say::error(&format!("this executable has no command `{name}`"));
+        crate::console::error(&format!("this executable has no command `{name}`"));
         return 1;
     };
     let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
@@ -51,8 +66,8 @@ fn status_of(status: std::process::ExitStatus) -> i32 {
     status.code().or(status.signal().map(|signal| 128 + signal)).unwrap_or(1)
 }
 
-/// What a program said, or that it could not be run, as an [`Output`].
-pub fn said(name: &str, result: std::io::Result<std::process::Output>) -> Output {
+/// Converts the result of [`capture`] to text. A failure to run the program becomes status 1.
+pub fn decode(name: &str, result: std::io::Result<std::process::Output>) -> Output {
     match result {
         Ok(output) => Output {
             status: status_of(output.status),
@@ -65,24 +80,24 @@ pub fn said(name: &str, result: std::io::Result<std::process::Output>) -> Output
     }
 }
 
-/// Runs any program to its end and keeps what it says. `input` goes to its standard input.
-///
-/// # Errors
-/// When it cannot be started or its output cannot be read.
-pub fn gather(mut command: Command, input: Option<&[u8]>) -> std::io::Result<std::process::Output> {
+/// Runs a program with `input` on its stdin and captures its output.
+pub fn capture(
+    mut command: Command,
+    input: Option<&[u8]>,
+) -> std::io::Result<std::process::Output> {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     command.stdin(if input.is_some() { Stdio::piped() } else { Stdio::null() });
     let mut child = command.spawn()?;
-    // A thread feeds the input: a program that prints before it has read all must not block us.
+    // Write from a thread, to avoid a deadlock if the program prints before it has read all input.
     let feeder = input.map(<[u8]>::to_vec).zip(child.stdin.take()).map(|(bytes, mut stdin)| {
         std::thread::spawn(move || {
-            // A program that does not read its input to the end is no error of ours.
+            // The program may exit without reading all input.
             let _ = stdin.write_all(&bytes);
         })
     });
     let output = child.wait_with_output()?;
     if let Some(feeder) = feeder {
-        // It cannot panic; a broken pipe was expected above.
+        // The thread cannot panic.
         let _ = feeder.join();
     }
     Ok(output)

@@ -1,14 +1,16 @@
-//! Services that run while the configuration is edited: what a change would take away from them.
+//! Detects configuration changes that would unintentionally stop a running service.
 //!
-//! The cluster stops a resource that is no longer configured. Where the same service stays under
-//! another id, that stop also ends its successor, which the cluster has found running already. And a
-//! resource in maintenance is stopped at once when it loses its entry, and with it its protection.
+//! The cluster stops a resource that is removed from the configuration. If the same service is
+//! added under another id, the cluster finds it running and then stops it under the old id. A
+//! resource in maintenance mode is also stopped when it is removed, because its maintenance flag is
+//! removed with it.
 
 use std::collections::BTreeSet;
 
 use admin::cluster::Cluster;
 use admin::params::{self, Kind, Parameter};
-use admin::settle;
+use admin::source::CibLocation;
+use admin::wait_idle;
 use agents::class::Class;
 use cib::settings::{MAINTENANCE_MODE, Values};
 use scheduler::ids::RscIx;
@@ -16,76 +18,81 @@ use xml::Element;
 
 use crate::checks::{agent_of, parameters_of, primitives, template_of};
 use crate::live;
-use crate::ra::Installed;
+use crate::ra::InstalledAgents;
 use crate::session::Session;
 
-/// Agents that keep their state under the resource's own id: a successor has a state of its own.
-const BY_ID: [&str; 3] = ["Delay", "Dummy", "Stateful"];
+/// Agents that store their state by resource id, so that a renamed resource is independent of the
+/// old one.
+const STATE_BY_ID: [&str; 3] = ["Delay", "Dummy", "Stateful"];
 
-/// How the cluster looks after a resource that runs.
+/// Whether the cluster can stop a running resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Care {
-    /// It can be stopped.
+pub(crate) enum Management {
     Managed,
-    /// It is in maintenance, or not managed: the cluster does not stop it.
-    LeftAlone,
-    /// The cluster, or the node, is in maintenance: nothing is stopped there.
-    Paused,
+    /// The resource is unmanaged or in maintenance mode.
+    Unmanaged,
+    /// The whole cluster, or the resource's node, is in maintenance mode.
+    ClusterOrNodeMaintenance,
 }
 
-/// The cluster's state, for questions about resources. `None`: files and shadow copies run nothing.
-pub(crate) fn state() -> Option<Cluster> {
-    if live::is_live() { Cluster::open("crm").ok() } else { None }
+/// The live cluster's state. `None` for CIB files and shadow CIBs, where nothing runs.
+pub(crate) fn state(location: &CibLocation) -> Option<Cluster> {
+    if live::is_live(location) { Cluster::open(location, "crm").ok() } else { None }
 }
 
-/// How the cluster looks after a resource; `None` if it runs nowhere.
-pub(crate) fn care(cluster: &Cluster, id: &str) -> Option<Care> {
+/// How a resource is managed, or `None` if it is not running.
+pub(crate) fn management(cluster: &Cluster, id: &str) -> Option<Management> {
     let rsc = cluster.find(id)?;
-    if cluster.whereabouts(id).ok()?.is_empty() {
+    if cluster.running_on(id).ok()?.is_empty() {
         return None;
     }
     let sched = &cluster.view.sched;
     let parts: Vec<RscIx> = cluster.view.parts_of(rsc);
-    let is_left_alone = |part: &RscIx| {
+    let is_unmanaged = |part: &RscIx| {
         let part = &sched.rscs[*part];
         !part.active.is_empty() && (!part.managed || part.maintenance)
     };
-    if !parts.iter().any(is_left_alone) {
-        return Some(Care::Managed);
+    if !parts.iter().any(is_unmanaged) {
+        return Some(Management::Managed);
     }
-    let is_paused = Values::without_rules(&cluster.view.cib).get(&MAINTENANCE_MODE)
+    let is_wide_maintenance = Values::without_rules(&cluster.view.cib).get(&MAINTENANCE_MODE)
         || parts
             .iter()
             .flat_map(|part| &sched.rscs[*part].active)
             .all(|node| sched.nodes[*node].maintenance);
-    Some(if is_paused { Care::Paused } else { Care::LeftAlone })
+    Some(if is_wide_maintenance {
+        Management::ClusterOrNodeMaintenance
+    } else {
+        Management::Unmanaged
+    })
 }
 
-/// Stops a resource, and waits until it runs nowhere.
-///
-/// # Errors
-/// A sentence; its target-role may be `Stopped` then.
-pub(crate) fn stop(cluster: &mut Cluster, id: &str) -> Result<(), String> {
+/// Stops a resource and waits for it. On error, its target-role may remain `Stopped`.
+pub(crate) fn stop(location: &CibLocation, cluster: &mut Cluster, id: &str) -> Result<(), String> {
     let role =
         Parameter { resource: id, kind: Kind::Meta, name: "target-role", ..Parameter::default() };
-    params::set(cluster, &role, "Stopped", &mut |_| {}).map_err(|trouble| trouble.report())?;
-    let is_settled = settle::settle("crm_resource", settle::USUAL).is_ok();
-    cluster.refresh().map_err(|trouble| trouble.report())?;
-    match care(cluster, id) {
+    params::set(cluster, &role, "Stopped", &mut |_| {}).map_err(|error| error.report())?;
+    let is_settled = wait_idle::wait(location, "crm_resource", wait_idle::DEFAULT_TIMEOUT).is_ok();
+    cluster.refresh().map_err(|error| error.report())?;
+    match management(cluster, id) {
         None => Ok(()),
-        Some(_) if is_settled => Err("it still runs".to_owned()),
+        Some(_) if is_settled => Err("it is still running".to_owned()),
         Some(_) => Err("the cluster did not settle".to_owned()),
     }
 }
 
-/// Why a commit would take services away that run, in sentences.
-pub(crate) fn taken_away(session: &Session, agents: &Installed) -> Vec<String> {
+/// One error message for each running service that a commit would unintentionally stop.
+pub(crate) fn unintended_stops(
+    location: &CibLocation,
+    session: &Session,
+    agents: &InstalledAgents,
+) -> Vec<String> {
     let (before, after) = (primitives(session.original()), primitives(session.cib()));
     let gone: Vec<&str> = before.keys().filter(|id| !after.contains_key(*id)).copied().collect();
     if gone.is_empty() {
         return Vec::new();
     }
-    let Some(cluster) = state() else { return Vec::new() };
+    let Some(cluster) = state(location) else { return Vec::new() };
     let new: Vec<Service<'_>> = after
         .iter()
         .filter(|(id, _)| !before.contains_key(*id))
@@ -93,33 +100,33 @@ pub(crate) fn taken_away(session: &Session, agents: &Installed) -> Vec<String> {
         .collect();
     let mut reasons = Vec::new();
     for id in gone {
-        let Some(care) = care(&cluster, id) else { continue };
+        let Some(management) = management(&cluster, id) else { continue };
         let old = Service::of(before[id], session.original());
-        if let Some(successor) = new.iter().find(|new| old.is_continued_by(new, agents)) {
+        if let Some(successor) = new.iter().find(|new| old.is_same_service(new, agents)) {
             reasons.push(format!(
-                "cannot rename a running resource ({id}): its stop would end {}, too; stop it \
-                 first (`crm resource stop {id}`)",
+                "cannot rename a running resource ({id}): stopping the old id would also stop \
+                 {}; stop it first (`crm resource stop {id}`)",
                 successor.id
             ));
-        } else if care == Care::LeftAlone {
-            reasons.push(left_alone(id, "would be stopped without its entry"));
+        } else if management == Management::Unmanaged {
+            reasons.push(unmanaged_error(id, "would be stopped if deleted"));
         }
     }
     reasons
 }
 
-/// Why a resource that runs in maintenance keeps its entry.
-pub(crate) fn left_alone(id: &str, what: &str) -> String {
+/// The error for an attempt to delete a running resource that the cluster does not manage.
+pub(crate) fn unmanaged_error(id: &str, what: &str) -> String {
     format!(
-        "resource {id} runs and is in maintenance or not managed: it {what}; have the cluster look \
-         after it first (`crm resource maintenance {id} off`, `crm resource manage {id}`)"
+        "resource {id} is running and is in maintenance or not managed: it {what}; return it to \
+         cluster control first (`crm resource maintenance {id} off`, `crm resource manage {id}`)"
     )
 }
 
-/// What a primitive runs.
+/// The agent and parameters that identify the service behind a primitive.
 struct Service<'a> {
     id: &'a str,
-    /// Its own element, or that of its template.
+    /// The element that names the agent: the primitive or its template.
     agent: &'a Element,
     parameters: BTreeSet<(&'a str, &'a str)>,
 }
@@ -132,14 +139,14 @@ impl<'a> Service<'a> {
         Service { id, agent, parameters }
     }
 
-    /// Whether the other one runs the same, so that stopping this one stops it, too.
-    fn is_continued_by(&self, other: &Service<'_>, agents: &Installed) -> bool {
+    /// Whether both primitives control the same service, so that stopping one stops the other.
+    fn is_same_service(&self, other: &Service<'_>, agents: &InstalledAgents) -> bool {
         let same_agent = agent_of(self.agent) == agent_of(other.agent);
         let kind = self.agent.get("type").unwrap_or("");
         match self.agent.get("class").and_then(Class::parse) {
             // Devices are registered under the id of their resource.
             None | Some(Class::Stonith) => false,
-            Some(Class::Ocf) if BY_ID.contains(&kind) => {
+            Some(Class::Ocf) if STATE_BY_ID.contains(&kind) => {
                 same_agent
                     && self
                         .parameters
@@ -147,15 +154,16 @@ impl<'a> Service<'a> {
                         .any(|pair| pair.0 == "state" && other.parameters.contains(pair))
             }
             Some(Class::Ocf) => {
-                same_agent && self.parameters == other.parameters || self.shares(other, agents)
+                same_agent && self.parameters == other.parameters
+                    || self.shares_unique_value(other, agents)
             }
-            // There is one service of a name.
+            // For systemd and LSB, the name identifies the service.
             Some(_) => same_agent,
         }
     }
 
-    /// Whether both have a value that the agent wants to be the only one of its kind.
-    fn shares(&self, other: &Service<'_>, agents: &Installed) -> bool {
+    /// Whether both have the same value for a parameter that the agent declares unique.
+    fn shares_unique_value(&self, other: &Service<'_>, agents: &InstalledAgents) -> bool {
         let common: Vec<&str> =
             self.parameters.intersection(&other.parameters).map(|(name, _)| *name).collect();
         if common.is_empty() {
@@ -180,7 +188,7 @@ mod tests {
     fn service(cib: &Element, id: &str) -> bool {
         let all = primitives(cib);
         let (old, new) = (Service::of(all["old"], cib), Service::of(all[id], cib));
-        old.is_continued_by(&new, &Installed::system())
+        old.is_same_service(&new, &InstalledAgents::system())
     }
 
     fn cib(old: &str, new: &str) -> Element {
@@ -194,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_is_known_under_another_id() {
+    fn renamed_service_is_recognised() {
         let web = |port: &str| {
             format!(
                 "class='ocf' provider='x' type='Web'><instance_attributes id='i{port}'>\

@@ -1,5 +1,6 @@
-//! The level `script`: wizards that set a service up on all nodes and configure its resources.
-//! Source: `spec/crmsh-more.md` §4.5, and what crmsh makes of scripts written for the purpose.
+//! The `script` level: cluster scripts, which set up a service on all nodes and configure its
+//! resources.
+//! Source: `spec/crmsh-more.md` §4.5, and crmsh's observed behaviour.
 
 mod fill;
 mod model;
@@ -8,41 +9,43 @@ mod when;
 
 use std::path::{Path, PathBuf};
 
+use admin::source::CibLocation;
 use base::Json;
 use yaml_rust2::{Yaml, YamlLoader};
 
+use crate::commands::ScriptCmd as Cmd;
+use crate::console;
+use crate::outcome::Outcome;
 use crate::preferences;
-use crate::ra::Installed;
-use crate::say;
-use crate::verdict::Verdict;
-use fill::{Filled, Planned};
+use crate::ra::InstalledAgents;
+use fill::{FilledScript, PlannedAction};
 use model::{Parameter, Script, Step};
 use perform::Crm;
 
 /// The scripts that come with the shell.
-const OWN: &[(&str, &str)] = &[
+const BUILT_IN: &[(&str, &str)] = &[
     ("virtual-ip", include_str!("../scripts/virtual-ip.yml")),
     ("web-server", include_str!("../scripts/web-server.yml")),
 ];
 
-/// How many characters a line of a description may have.
-const PAGE: usize = 78;
+/// Maximum line length of descriptions.
+const LINE_WIDTH: usize = 78;
 
-/// Where scripts are; the first of a name wins.
+/// The search path for scripts. The first match wins.
 #[derive(Debug, Clone, Default)]
-pub struct Places {
-    /// What `--scriptdir` names.
+pub struct SearchPath {
+    /// The directories given with `--scriptdir`.
     pub named: Vec<PathBuf>,
 }
 
-impl Places {
+impl SearchPath {
     fn all(&self) -> Vec<PathBuf> {
-        let usual = preferences::folder().map(|folder| folder.join("scripts"));
+        let user = preferences::folder().map(|folder| folder.join("scripts"));
         let crmsh = PathBuf::from("/usr/share/crmsh/scripts");
-        self.named.iter().cloned().chain(usual).chain([crmsh]).collect()
+        self.named.iter().cloned().chain(user).chain([crmsh]).collect()
     }
 
-    /// The text of a script, and the folder that it lies in.
+    /// Returns a script's text and, unless it is built in, its directory.
     fn find(&self, name: &str) -> Option<(String, Option<PathBuf>)> {
         if name.contains('/') || name.starts_with('.') {
             return None;
@@ -53,13 +56,13 @@ impl Places {
             Some((xml::read(file).ok()?, Some(folder)))
         });
         found.or_else(|| {
-            let own = OWN.iter().find(|(known, _)| *known == name);
+            let own = BUILT_IN.iter().find(|(known, _)| *known == name);
             own.map(|(_, text)| ((*text).to_owned(), None))
         })
     }
 
     fn names(&self) -> Vec<String> {
-        let mut names: Vec<String> = OWN.iter().map(|(name, _)| (*name).to_owned()).collect();
+        let mut names: Vec<String> = BUILT_IN.iter().map(|(name, _)| (*name).to_owned()).collect();
         for folder in self.all() {
             let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
             let scripts = entries.filter(|entry| entry.path().join("main.yml").is_file());
@@ -71,52 +74,55 @@ impl Places {
     }
 }
 
-/// What scripts are made of and done with.
-pub(crate) struct Studio<'a> {
-    /// Where they are.
-    pub(crate) places: &'a Places,
-    /// What they include.
-    pub(crate) agents: &'a Installed,
-    /// Runs commands of the shell.
+/// The context needed to load and run scripts.
+pub(crate) struct ScriptRunner<'a> {
+    pub(crate) location: &'a CibLocation,
+    pub(crate) search_path: &'a SearchPath,
+    pub(crate) agents: &'a InstalledAgents,
+    /// Runs a crm command.
     pub(crate) crm: Crm<'a>,
 }
 
-impl Studio<'_> {
+impl ScriptRunner<'_> {
     fn load(&self, name: &str) -> Result<Script, String> {
-        model::load(name, &|name| self.places.find(name), self.agents)
+        model::load(name, &|name| self.search_path.find(name), self.agents)
     }
 
-    pub(crate) fn run(&mut self, name: &str, args: &[String]) -> Verdict {
+    pub(crate) fn run(&mut self, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
-        let done = match (name, &words[..]) {
-            ("list", []) => Ok(self.list(false)),
-            ("list", ["all"]) => Ok(self.list(true)),
-            ("list", ["names"]) => {
-                self.places.names().iter().for_each(|name| say::out(&format!("{name}\n")));
+        let done = match (cmd, &words[..]) {
+            (Cmd::List, []) => Ok(self.list(false)),
+            (Cmd::List, ["all"]) => Ok(self.list(true)),
+            (Cmd::List, ["names"]) => {
+                self.search_path.names().iter().for_each(|name| console::out(&format!("{name}\n")));
                 Ok(true)
             }
-            ("show", [script]) => self.load(script).map(|script| shown(&script, false)),
-            ("show", [script, "all"]) => self.load(script).map(|script| shown(&script, true)),
-            ("verify", [script, values @ ..]) => {
-                self.filled(script, values).map(|filled| verified(&filled))
+            (Cmd::Show, [script]) => self.load(script).map(|script| print_script(&script, false)),
+            (Cmd::Show, [script, "all"]) => {
+                self.load(script).map(|script| print_script(&script, true))
             }
-            ("run", [script, values @ ..]) => self.perform(script, values),
-            ("json", [request]) => {
-                self.answer(request).iter().for_each(|line| say::out(&format!("{line}\n")));
+            (Cmd::Verify, [script, values @ ..]) => {
+                self.filled(script, values).map(|filled| print_actions(&filled))
+            }
+            (Cmd::Run, [script, values @ ..]) => self.perform(script, values),
+            (Cmd::Json, [request]) => {
+                self.json_reply(request).iter().for_each(|line| console::out(&format!("{line}\n")));
                 Ok(true)
             }
-            _ => return crate::usage("script", name),
+            (Cmd::Json | Cmd::List | Cmd::Run | Cmd::Show | Cmd::Verify, _) => {
+                return crate::usage("script", name);
+            }
         };
         match done {
-            Ok(well) => Verdict::of(well),
+            Ok(ok) => Outcome::of(ok),
             Err(why) => {
-                say::error(&format!("script.{name}: {why}"));
-                Verdict::Failed
+                console::error(&format!("script.{name}: {why}"));
+                Outcome::Failed
             }
         }
     }
 
-    fn filled(&self, script: &str, values: &[&str]) -> Result<Filled, String> {
+    fn filled(&self, script: &str, values: &[&str]) -> Result<FilledScript, String> {
         let mut pairs = Vec::new();
         for word in values {
             let pair = word
@@ -130,23 +136,28 @@ impl Studio<'_> {
     fn perform(&mut self, script: &str, values: &[&str]) -> Result<bool, String> {
         let loaded = self.load(script)?;
         let filled = self.filled(script, values)?;
-        if filled.is_dry {
-            return Ok(verified(&filled));
+        if filled.dry_run {
+            return Ok(print_actions(&filled));
         }
-        say::info(&loaded.short);
-        perform::all(&filled, loaded.folder.as_deref(), &mut self.crm, &mut |title, _| {
-            say::info(title)
-        })
+        console::info(&loaded.short);
+        perform::run_all(
+            self.location,
+            &filled,
+            loaded.folder.as_deref(),
+            &mut self.crm,
+            &mut |title, _| console::info(title),
+        )
         .map(|()| true)
     }
 
-    /// Scripts by their category. Those of category Script are parts of others.
+    /// Lists scripts by category. The category "Script" holds helpers, which are listed only with
+    /// `all`.
     fn list(&self, all: bool) -> bool {
         let mut found: Vec<(String, String, String)> = Vec::new();
-        for name in self.places.names() {
+        for name in self.search_path.names() {
             match self.load(&name) {
                 Ok(script) => found.push((script.category, name, script.short)),
-                Err(why) => say::warning(&format!("{name}: {why}")),
+                Err(why) => console::warning(&format!("{name}: {why}")),
             }
         }
         found.sort();
@@ -156,29 +167,32 @@ impl Studio<'_> {
                 continue;
             }
             if category != last {
-                say::out(&format!("{}{category}:\n\n", if last.is_empty() { "" } else { "\n" }));
+                console::out(&format!(
+                    "{}{category}:\n\n",
+                    if last.is_empty() { "" } else { "\n" }
+                ));
                 last = category;
             }
-            say::out(&format!("{name:<16} {short}\n"));
+            console::out(&format!("{name:<16} {short}\n"));
         }
         true
     }
 
-    /// Answers a request of a program: JSON objects, one a line.
-    fn answer(&mut self, request: &str) -> Vec<String> {
+    /// Handles `script json`. The reply has one JSON object per line.
+    fn json_reply(&mut self, request: &str) -> Vec<String> {
         let answers = self
             .objects(request)
             .unwrap_or_else(|why| vec![Json::Object(vec![("error", why.as_str().into())])]);
-        // Texts have no line ends in JSON, so a line's beginning is only its place.
+        // JSON strings cannot contain raw newlines, so trimming removes only indentation.
         let line = |json: Json| json.to_string().lines().map(str::trim).collect::<String>();
         answers.into_iter().map(line).collect()
     }
 
     fn objects(&mut self, request: &str) -> Result<Vec<Json>, String> {
-        // JSON is YAML.
+        // JSON is a subset of YAML.
         let read = |text: &str| YamlLoader::load_from_str(text).map_err(|error| error.to_string());
         let mut parsed = read(request)?;
-        // For crmsh it had to be quoted twice.
+        // crmsh requires the request to be quoted twice; accept that too.
         if let Some(inner) = parsed.first().and_then(Yaml::as_str).map(str::to_owned) {
             parsed = read(&inner)?;
         }
@@ -193,7 +207,7 @@ impl Studio<'_> {
         };
         match (word(0), word(1)) {
             (Some("list"), _) => Ok(self
-                .places
+                .search_path
                 .names()
                 .into_iter()
                 .map(|name| match self.load(&name) {
@@ -226,13 +240,14 @@ impl Studio<'_> {
             (Some("run"), Some(name)) => {
                 let script = self.load(name)?;
                 let filled = fill::fill(&script, &values())?;
-                let mut told = Vec::new();
-                let done = perform::all(
+                let mut replies = Vec::new();
+                let done = perform::run_all(
+                    self.location,
                     &filled,
                     script.folder.as_deref(),
                     &mut self.crm,
                     &mut |title, output| {
-                        told.push(Json::Object(vec![
+                        replies.push(Json::Object(vec![
                             ("shortdesc", title.into()),
                             ("rc", true.into()),
                             ("output", output.into()),
@@ -240,9 +255,9 @@ impl Studio<'_> {
                     },
                 );
                 if let Err(why) = done {
-                    told.push(Json::Object(vec![("error", why.as_str().into())]));
+                    replies.push(Json::Object(vec![("error", why.as_str().into())]));
                 }
-                Ok(told)
+                Ok(replies)
             }
             (Some(other), _) => Err(format!("Unknown command: {other}")),
             (None, _) => Err("expected a list that begins with a command".into()),
@@ -276,7 +291,7 @@ fn step_json(step: &Step) -> Json {
     ])
 }
 
-fn action_json(action: &Planned) -> Json {
+fn action_json(action: &PlannedAction) -> Json {
     Json::Object(vec![
         ("shortdesc", action.title.as_str().into()),
         ("longdesc", action.long.as_str().into()),
@@ -285,33 +300,33 @@ fn action_json(action: &Planned) -> Json {
     ])
 }
 
-/// What a script is for, and what it takes.
-fn shown(script: &Script, all: bool) -> bool {
+/// Prints a script's description and parameters.
+fn print_script(script: &Script, all: bool) -> bool {
     let mut text = format!("{} ({})\n{}\n\n", script.name, script.category, script.short);
     if !script.long.is_empty() {
-        text.push_str(&format!("{}\n\n", folded(&script.long)));
+        text.push_str(&format!("{}\n\n", wrapped(&script.long)));
     }
     for (n, step) in script.steps.iter().enumerate() {
         show_step(&mut text, &format!("{}.", n + 1), step, all);
     }
-    say::out(&text);
+    console::out(&text);
     true
 }
 
-/// Breaks lines that are too long for a page.
-fn folded(text: &str) -> String {
-    let mut folded = String::new();
+/// Wraps text at [`LINE_WIDTH`].
+fn wrapped(text: &str) -> String {
+    let mut wrapped = String::new();
     let mut width = 0;
     for piece in text.split_inclusive([' ', '\n']) {
-        if width + piece.trim_end().chars().count() > PAGE {
-            folded.truncate(folded.trim_end_matches(' ').len());
-            folded.push('\n');
+        if width + piece.trim_end().chars().count() > LINE_WIDTH {
+            wrapped.truncate(wrapped.trim_end_matches(' ').len());
+            wrapped.push('\n');
             width = 0;
         }
-        folded.push_str(piece);
+        wrapped.push_str(piece);
         width = if piece.ends_with('\n') { 0 } else { width + piece.chars().count() };
     }
-    folded
+    wrapped
 }
 
 fn show_step(text: &mut String, number: &str, step: &Step, all: bool) {
@@ -338,22 +353,22 @@ fn show_step(text: &mut String, number: &str, step: &Step, all: bool) {
     }
 }
 
-/// What would be done.
-fn verified(filled: &Filled) -> bool {
+/// Prints the actions that a script would run.
+fn print_actions(filled: &FilledScript) -> bool {
     for (n, action) in filled.actions.iter().enumerate() {
         let mut page = format!("{}. {}\n\n", n + 1, action.title);
         for text in [&action.long, &action.text()].into_iter().filter(|text| !text.is_empty()) {
             page.extend(text.lines().map(|line| format!("\t{line}\n")));
             page.push('\n');
         }
-        say::out(&page);
+        console::out(&page);
     }
     true
 }
 
-/// The folders that `--scriptdir` names.
-pub(crate) fn named(list: &str) -> Places {
-    Places {
+/// Parses the argument of `--scriptdir`.
+pub(crate) fn parse_search_path(list: &str) -> SearchPath {
+    SearchPath {
         named: list
             .split(';')
             .filter(|name| !name.is_empty())

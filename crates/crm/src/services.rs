@@ -1,13 +1,17 @@
-//! `crm cluster start`, `stop`, `restart`, `enable`, `disable`: systemd's units on some nodes.
+//! `crm cluster start`, `stop`, `restart`, `enable` and `disable`: control the systemd units on the
+//! given nodes.
 
+use admin::source::CibLocation;
+
+use crate::commands::ServicesCmd as Cmd;
 use crate::conf_file;
+use crate::console;
 use crate::nodes::{self, Nodes};
+use crate::outcome::Outcome;
 use crate::programs::Output;
-use crate::say;
-use crate::verdict::Verdict;
 use corosync_conf::text::Conf;
 
-/// What a node answers when there was nothing to do.
+/// Printed by the scripts below if the services are already in the requested state.
 const ALREADY: &str = "already";
 
 const START: &str = "\
@@ -19,7 +23,7 @@ if systemctl is-active --quiet corosync.service && systemctl is-active --quiet p
 then echo already; else systemctl start corosync-qdevice.service && \
 systemctl start pacemaker.service; fi";
 
-/// Resources leave the node here, so this may take long.
+/// May take a long time, because resources are moved off the node first.
 const STOP_PACEMAKER: &str = "\
 if systemctl is-active --quiet corosync.service || systemctl is-active --quiet pacemaker.service; \
 then systemctl stop pacemaker.service; else echo already; fi";
@@ -36,32 +40,30 @@ systemctl disable pacemaker.service && \
 if systemctl is-enabled --quiet corosync-qdevice.service 2>/dev/null; \
 then systemctl disable corosync-qdevice.service; fi";
 
-/// Runs the command of that name.
-pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
-    let cluster = Nodes::new();
-    let wanted = match chosen(&cluster, args) {
+pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
+    let cluster = Nodes::new(location);
+    let wanted = match target_nodes(&cluster, args) {
         Ok(wanted) => wanted,
         Err(why) => {
-            say::error(&format!("cluster.{name}: {why}"));
-            return Verdict::Failed;
+            console::error(&format!("cluster.{name}: {why}"));
+            return Outcome::Failed;
         }
     };
-    let well = match name {
-        "start" => start(&cluster, &wanted),
-        "stop" => stop(&cluster, &wanted),
-        "restart" => stop(&cluster, &wanted) && start(&cluster, &wanted),
-        "enable" => {
+    let ok = match cmd {
+        Cmd::Start => start(&cluster, &wanted),
+        Cmd::Stop => stop(&cluster, &wanted),
+        Cmd::Restart => stop(&cluster, &wanted) && start(&cluster, &wanted),
+        Cmd::Enable => {
             let line = if has_device() { ENABLE_WITH_DEVICE } else { ENABLE };
-            all_did(&cluster, &wanted, "enable", "enabled", line)
+            run_on_all(&cluster, &wanted, "enable", "enabled", line)
         }
-        "disable" => all_did(&cluster, &wanted, "disable", "disabled", DISABLE),
-        _ => return crate::usage("cluster", name),
+        Cmd::Disable => run_on_all(&cluster, &wanted, "disable", "disabled", DISABLE),
     };
-    Verdict::of(well)
+    Outcome::of(ok)
 }
 
-/// This node, those named, or with `--all` all.
-fn chosen(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String> {
+/// The nodes to act on: those named, all with `--all`, or the local node by default.
+fn target_nodes(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String> {
     if args.is_empty() || args == [cluster.here.clone()] {
         return Ok(vec![cluster.here.clone()]);
     }
@@ -69,18 +71,18 @@ fn chosen(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String> {
     if args.iter().any(|arg| arg == "--all") {
         return match args {
             [_] => Ok(all),
-            _ => Err("--all stands for all nodes; name none beside it".into()),
+            _ => Err("--all cannot be combined with node names".into()),
         };
     }
     match args.iter().find(|arg| !all.contains(arg)) {
-        Some(stranger) => {
-            Err(format!("Node \"{stranger}\" is not a cluster node (nodes: {})", all.join(" ")))
+        Some(unknown) => {
+            Err(format!("Node \"{unknown}\" is not a cluster node (nodes: {})", all.join(" ")))
         }
         None => Ok(args.to_vec()),
     }
 }
 
-/// Whether a quorum device belongs to this cluster.
+/// Whether a quorum device is configured.
 fn has_device() -> bool {
     let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
     let model = conf.and_then(|conf| conf.get("quorum.device.model").ok());
@@ -89,61 +91,67 @@ fn has_device() -> bool {
 
 fn start(cluster: &Nodes, nodes: &[String]) -> bool {
     let line = if has_device() { START_WITH_DEVICE } else { START };
-    all_did(cluster, nodes, "start", "started", line)
+    run_on_all(cluster, nodes, "start", "started", line)
 }
 
-/// Pacemaker everywhere first: a node that lost its engine while another still runs resources
-/// would be fenced, or take the quorum from the other.
+/// Stops Pacemaker on all nodes before corosync on any. Otherwise a node could be fenced, or a node
+/// that still runs resources could lose quorum.
 fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
-    say::info(&format!("Stopping pacemaker on {} (resources leave first)", nodes.join(", ")));
+    console::info(&format!(
+        "Stopping pacemaker on {} (its resources are moved or stopped first)",
+        nodes.join(", ")
+    ));
     let answers = nodes::on_each(nodes, |node| cluster.run(node, STOP_PACEMAKER));
     let mut rest = Vec::new();
-    let mut well = true;
+    let mut ok = true;
     for (node, output) in &answers {
         if !output.is_ok() {
             failed("stop", node, output);
-            well = false;
+            ok = false;
         } else if had_nothing_to_do(output) {
-            say::answer(&format!("Cluster services already stopped on {node}"));
+            console::info_stdout(&format!("Cluster services already stopped on {node}"));
         } else {
             rest.push((*node).to_owned());
         }
     }
-    if !well {
+    if !ok {
         if !rest.is_empty() {
-            say::info(&format!(
-                "corosync was left running on {}: resources may still run where pacemaker did not \
-                 stop; when you know that they do not, `crm cluster stop {}` goes on",
+            console::info(&format!(
+                "corosync was left running on {}: resources may still run where pacemaker did \
+                 not stop; verify that they are stopped, then run `crm cluster stop {}`",
                 rest.join(", "),
                 rest.join(" ")
             ));
         }
         return false;
     }
-    all_did(cluster, &rest, "stop", "stopped", STOP_COROSYNC)
+    run_on_all(cluster, &rest, "stop", "stopped", STOP_COROSYNC)
 }
 
-/// Runs the line on all nodes and tells about each.
-fn all_did(cluster: &Nodes, nodes: &[String], name: &str, done: &str, line: &str) -> bool {
-    let mut well = true;
+/// Runs a shell command on the nodes and reports each result.
+fn run_on_all(cluster: &Nodes, nodes: &[String], name: &str, done: &str, line: &str) -> bool {
+    let mut ok = true;
     for (node, output) in nodes::on_each(nodes, |node| cluster.run(node, line)) {
         if !output.is_ok() {
             failed(name, node, &output);
-            well = false;
+            ok = false;
         } else if had_nothing_to_do(&output) {
-            say::answer(&format!("Cluster services already {done} on {node}"));
+            console::info_stdout(&format!("Cluster services already {done} on {node}"));
         } else {
-            say::answer(&format!("Cluster services {done} on {node}"));
+            console::info_stdout(&format!("Cluster services {done} on {node}"));
         }
     }
-    well
+    ok
 }
 
-/// Login scripts may have printed something before.
+/// Checks only the last line, to skip any output of login scripts.
 fn had_nothing_to_do(output: &Output) -> bool {
     output.stdout.lines().next_back() == Some(ALREADY)
 }
 
 fn failed(name: &str, node: &str, output: &Output) {
-    say::error(&format!("cluster.{name}: Failed on {node}: {}", nodes::failure(output)));
+    console::error(&format!(
+        "cluster.{name}: Failed on {node}: {}",
+        nodes::describe_failure(output)
+    ));
 }

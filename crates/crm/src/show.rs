@@ -1,7 +1,7 @@
-//! CIB elements to the crm language (`spec/crmsh.md` §6).
+//! Renders CIB elements in the crm language (`spec/crmsh.md` §6).
 //!
-//! [`object`] renders one element. Whatever the language cannot say (or this renderer cannot) comes
-//! out as `xml <…`, so that nothing is ever lost by showing, editing and reading back.
+//! [`object`] renders one element. Anything that cannot be expressed is printed as `xml <…`, so
+//! that showing, editing and reloading never loses information.
 
 mod constraint;
 mod other;
@@ -11,9 +11,9 @@ use std::collections::BTreeSet;
 
 use xml::{Element, Node};
 
+use crate::equivalence::{is_empty_set, is_equivalent, placeholder, with_placeholders};
 use crate::grammar::{DefaultsKind, Definition, World};
 use crate::ids;
-use crate::same::{apart, is_hollow, mark, says_the_same};
 use crate::text;
 use crate::words::quote;
 pub use render::render;
@@ -21,17 +21,17 @@ pub use render::render;
 /// Line continuation between the parts of an object.
 pub const BREAK: &str = " \\\n\t";
 
-/// Renders one object of the configuration as the language writes it, its comments above it. Of the
-/// ids below it only those are shown that somebody refers to.
+/// Renders one object, preceded by its comments. Ids of child elements are shown only if they are
+/// referenced.
 pub fn object(element: &Element, referenced: &BTreeSet<&str>, world: &dyn World) -> String {
     let typed = |definition| match definition {
         Definition::Object { mut element, members } => {
-            members.iter().for_each(|member| element.push(mark(member)));
+            members.iter().for_each(|member| element.push(placeholder(member)));
             Some(element)
         }
         _ => None,
     };
-    as_text(written(&without_ids(element, referenced)), element, world, typed)
+    as_text(to_crm_syntax(&without_ids(element, referenced)), element, world, typed)
         .unwrap_or_else(|| as_xml(element))
 }
 
@@ -40,12 +40,12 @@ pub(crate) fn referenced(configuration: &Element) -> BTreeSet<&str> {
     configuration.descendants().filter_map(|element| element.get("id-ref")).collect()
 }
 
-/// An object without the ids that nobody needs to see, and without sets that hold nothing.
+/// A copy of an object without unreferenced child ids and without empty sets.
 fn without_ids(element: &Element, referenced: &BTreeSet<&str>) -> Element {
     let mut copy = element.clone();
     for child in copy.children_mut() {
         child.for_each_mut(&mut |part| {
-            // Those of mappings are part of their definition.
+            // The ids of bundle mappings are part of the syntax.
             let is_own = part.name().ends_with("-mapping");
             if ids::takes_id(part.name())
                 && !is_own
@@ -55,13 +55,14 @@ fn without_ids(element: &Element, referenced: &BTreeSet<&str>) -> Element {
             }
         });
     }
-    let is_seen = |node: &Node| !matches!(node, Node::Element(e) if is_hollow(e) && !e.has("id"));
+    let is_seen =
+        |node: &Node| !matches!(node, Node::Element(e) if is_empty_set(e) && !e.has("id"));
     copy.for_each_mut(&mut |part| part.nodes_mut().retain(is_seen));
     copy
 }
 
-/// The text, if it says what the element says when it is read again. So nothing is lost by showing,
-/// editing and reading back: all else is shown as XML.
+/// Returns `text` only if parsing it gives an equivalent element. Otherwise the caller falls back
+/// to XML.
 fn as_text(
     text: Option<String>,
     element: &Element,
@@ -69,17 +70,18 @@ fn as_text(
     typed: impl Fn(Definition) -> Option<Element>,
 ) -> Option<String> {
     let comments = text::comments_in(element);
-    let text = text.filter(|_| !has_controls(element)).map(|text| below(&comments, &text));
+    let text =
+        text.filter(|_| !has_controls(element)).map(|text| prepend_comments(&comments, &text));
     let reads_back = |text: &String| {
         let definitions = text::definitions(text, world).ok();
         let one = definitions.filter(|all| all.len() == 1).and_then(|mut all| all.pop());
-        one.and_then(&typed).is_some_and(|typed| says_the_same(&apart(element), &typed))
+        one.and_then(&typed).is_some_and(|typed| is_equivalent(&with_placeholders(element), &typed))
     };
     text.filter(reads_back)
 }
 
-/// Comments above what they are about.
-fn below(comments: &[String], text: &str) -> String {
+/// Prepends comment lines to `text`.
+fn prepend_comments(comments: &[String], text: &str) -> String {
     let mut lines = comments.join("\n");
     if !lines.is_empty() {
         lines.push('\n');
@@ -87,12 +89,12 @@ fn below(comments: &[String], text: &str) -> String {
     lines + text
 }
 
-/// Line ends and their like have no place in a line; XML has words for them.
+/// Whether any value has control characters, which only XML can escape.
 fn has_controls(element: &Element) -> bool {
     element.descendants().any(|e| e.attrs().any(|(_, value)| value.chars().any(char::is_control)))
 }
 
-fn written(element: &Element) -> Option<String> {
+fn to_crm_syntax(element: &Element) -> Option<String> {
     match element.name() {
         "primitive" | "template" => primitive(element),
         "group" => container(element, "group"),
@@ -123,7 +125,7 @@ pub fn is_resource(name: &str) -> bool {
     matches!(name, "primitive" | "group" | "clone" | "master" | "bundle")
 }
 
-/// An element as XML, its comments above it as everywhere.
+/// Renders an element as `xml …`, preceded by its comments.
 fn as_xml(element: &Element) -> String {
     let comments = text::comments_in(element);
     let mut element = element.clone();
@@ -133,7 +135,7 @@ fn as_xml(element: &Element) -> String {
             if let Node::Comment(text) = node
                 && text.contains('\n')
             {
-                // A line cannot hold it as it is.
+                // A raw newline would end the definition.
                 let words: Vec<&str> = text.split_whitespace().collect();
                 *text = format!(" {} ", words.join(" ")).into();
             }
@@ -141,10 +143,10 @@ fn as_xml(element: &Element) -> String {
     });
     let text = element.to_pretty();
     let lines: Vec<&str> = text.trim_end().lines().collect();
-    below(&comments, &format!("xml {}", lines.join(" \\\n")))
+    prepend_comments(&comments, &format!("xml {}", lines.join(" \\\n")))
 }
 
-/// A set of defaults: `property ID: \`, then one pair a line.
+/// Renders a set of defaults: `property ID: \`, then one pair per line.
 pub fn defaults(
     set: &Element,
     kind: DefaultsKind,
@@ -157,7 +159,7 @@ pub fn defaults(
     };
     let mut whole = set.clone();
     if kind != DefaultsKind::Property {
-        // Sets of defaults look alike: as XML, the section says which this is.
+        // In XML, only the enclosing section distinguishes resource and operation defaults.
         whole = Element::new(kind.section()).with_child(whole);
         text::prepend(&mut whole, &text::comments_in(set));
         whole.for_each_mut(&mut |element| {
@@ -241,7 +243,7 @@ fn nvpair(pair: &Element, set_id: &str) -> String {
     }
 }
 
-/// `params a=1 b=2` and its like, with `$id=` and rules when needed.
+/// Renders a list such as `params a=1 b=2`, with `$id=` and rules if needed.
 fn attr_list(set: &Element, keyword: &str, generated_id: &str) -> Option<String> {
     if let Some(reference) = set.get("id-ref") {
         return Some(format!("{keyword} $id-ref={reference}"));
@@ -282,7 +284,7 @@ fn set_id(owner: &str, name: &str, earlier: usize) -> String {
     }
 }
 
-/// The attribute lists of an element in its order.
+/// Renders an element's attribute lists in document order.
 fn attr_lists(element: &Element, parts: &mut Vec<String>) -> Option<()> {
     for (at, child) in element.children().enumerate() {
         if keyword_of(child.name()).is_some() {

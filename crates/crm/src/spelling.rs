@@ -1,6 +1,5 @@
-//! Words that the cluster would never read: options, meta-attributes and operations that do not
-//! exist, mostly misspelt ones, and values that mean nothing. They are stored all the same; the user
-//! hears of them.
+//! Warns about unknown (usually misspelt) options, meta-attributes and operations, and about
+//! invalid values. They are stored anyway.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +8,8 @@ use xml::Element;
 
 use crate::grammar::DefaultsKind;
 
-/// Names that are in use without being options of this or any version's tables.
-const ALSO: &[&str] = &[
+/// Names in common use that are not in the settings tables.
+const EXTRA_NAMES: &[&str] = &[
     "last-lrm-refresh",
     "master-max",
     "master-node-max",
@@ -19,7 +18,7 @@ const ALSO: &[&str] = &[
     "resource-failure-stickiness",
 ];
 
-/// Operations that the cluster itself asks for.
+/// Operations that the cluster itself runs.
 const OPERATIONS: &[&str] = &[
     "start",
     "stop",
@@ -39,37 +38,39 @@ const OPERATIONS: &[&str] = &[
     "status",
 ];
 
-/// Warnings about what `now` has and `before` had not.
+/// Warnings for the problems in `now` that are not in `before`.
 pub(crate) fn unknown_names(before: Option<&Element>, now: &Element) -> Vec<String> {
     let old: BTreeSet<Finding> = before.into_iter().flat_map(findings).collect();
     let new = findings(now).into_iter().filter(|finding| !old.contains(finding));
     new.map(|finding| finding.to_string()).collect()
 }
 
-/// A word that means nothing, and where it stands.
+/// An unknown name or invalid value, and the object that has it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Finding {
     owner: String,
     word: String,
-    what: What,
+    what: Problem,
     nearest: Option<&'static str>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum What {
+enum Problem {
     Attribute,
     Operation,
-    /// The word is known; this value of it is not. `None`: it has none.
+    /// The invalid value (`None` if missing), and a description of the valid ones.
     Value(Option<String>, String),
 }
 
 impl std::fmt::Display for Finding {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let what = match &self.what {
-            What::Attribute => "attribute",
-            What::Operation => "operation",
-            What::Value(None, _) => return write!(f, "{}: {} has no value", self.owner, self.word),
-            What::Value(Some(value), expected) => {
+            Problem::Attribute => "attribute",
+            Problem::Operation => "operation",
+            Problem::Value(None, _) => {
+                return write!(f, "{}: {} has no value", self.owner, self.word);
+            }
+            Problem::Value(Some(value), expected) => {
                 return write!(
                     f,
                     "{}: '{value}' is not a valid {}: expected {expected}",
@@ -94,7 +95,7 @@ fn findings(configuration: &Element) -> Vec<Finding> {
             DefaultsKind::Operations => &[OPERATION],
         };
         for set in configuration.child(kind.section()).into_iter().flat_map(Element::children) {
-            // Agents keep options of their own in sets of their own.
+            // Some agents store private properties in separate sets.
             if kind == DefaultsKind::Property && set.id() != Some(kind.default_id()) {
                 continue;
             }
@@ -105,7 +106,7 @@ fn findings(configuration: &Element) -> Vec<Finding> {
         let tables: &[&'static [Setting]] = match element.name() {
             "primitive" | "template" => &[PRIMITIVE],
             "group" => &[PRIMITIVE, GROUP],
-            // Their own, and those of the resource in them.
+            // These also accept the meta-attributes of the resource that they contain.
             "clone" | "master" | "bundle" => &[PRIMITIVE, GROUP, CLONE],
             _ => continue,
         };
@@ -123,16 +124,16 @@ fn findings(configuration: &Element) -> Vec<Finding> {
 fn attributes(owner: &str, set: &Element, tables: &[&'static [Setting]], found: &mut Vec<Finding>) {
     let known = || tables.iter().flat_map(|table| table.iter()).map(|setting| setting.name);
     for name in set.children_named("nvpair").filter_map(|pair| pair.get("name")) {
-        if !known().chain(ALSO.iter().copied()).any(|known| known == name) {
+        if !known().chain(EXTRA_NAMES.iter().copied()).any(|known| known == name) {
             found.push(Finding {
                 owner: owner.to_owned(),
                 word: name.to_owned(),
-                what: What::Attribute,
+                what: Problem::Attribute,
                 nearest: nearest(name, known()),
             });
         }
     }
-    // The cluster's own check names the values of its options.
+    // The scheduler's verification already reports invalid values of cluster options.
     if tables.iter().any(|table| std::ptr::eq(*table, CLUSTER)) {
         return;
     }
@@ -143,20 +144,20 @@ fn attributes(owner: &str, set: &Element, tables: &[&'static [Setting]], found: 
     }
 }
 
-/// A value that a setting does not understand.
+/// Returns a finding if the value is missing or invalid for the setting.
 fn value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding> {
-    let is_understood = |value: &str| match setting.kind {
-        // `1h30m` would be an hour.
+    let is_valid = |value: &str| match setting.kind {
+        // Be strict: the cluster would read `1h30m` as one hour.
         Kind::Duration | Kind::Timeout => {
             base::interval::parse(value).is_ok() || value.starts_with('P') && setting.accepts(value)
         }
-        // The former names of roles.
+        // Also accept the legacy role names.
         Kind::Select(roles) if roles.contains(&"Promoted") => {
             setting.accepts(value) || ["master", "slave"].contains(&&*value.to_ascii_lowercase())
         }
         _ => setting.accepts(value),
     };
-    if value.is_some_and(is_understood) {
+    if value.is_some_and(is_valid) {
         return None;
     }
     let expected = match setting.kind {
@@ -168,19 +169,19 @@ fn value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding>
     Some(Finding {
         owner: owner.to_owned(),
         word: setting.name.to_owned(),
-        what: What::Value(value.map(str::to_owned), expected),
+        what: Problem::Value(value.map(str::to_owned), expected),
         nearest: None,
     })
 }
 
 fn operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
     let name = op.get("name").unwrap_or("");
-    // Agents have operations of their own: only what looks like one of the cluster's is meant.
+    // Agents may define custom operations, so warn only about near matches of standard ones.
     if !OPERATIONS.contains(&name)
         && let Some(nearest) = nearest(name, OPERATIONS.iter().copied())
     {
         let (owner, word) = (owner.to_owned(), name.to_owned());
-        found.push(Finding { owner, word, what: What::Operation, nearest: Some(nearest) });
+        found.push(Finding { owner, word, what: Problem::Operation, nearest: Some(nearest) });
     }
     for setting in OPERATION {
         let is_time = matches!(setting.kind, Kind::Duration | Kind::Timeout);
@@ -188,23 +189,23 @@ fn operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
             found.extend(value(&format!("{owner}: op {name}"), setting, Some(text)));
         }
     }
-    // What is no attribute of an operation becomes a parameter of the agent.
+    // A misspelt operation attribute ends up as a parameter of the agent.
     let pairs = op.children_named("instance_attributes").flat_map(Element::children);
     for name in pairs.filter_map(|pair| pair.get("name")) {
         if let Some(nearest) = nearest(name, OPERATION.iter().map(|setting| setting.name)) {
             let (owner, word) =
                 (format!("{owner}: op {}", op.get("name").unwrap_or("")), name.to_owned());
-            found.push(Finding { owner, word, what: What::Attribute, nearest: Some(nearest) });
+            found.push(Finding { owner, word, what: Problem::Attribute, nearest: Some(nearest) });
         }
     }
 }
 
-/// The known word that somebody who typed `word` most likely meant.
+/// The known word closest to `word`, if any is close enough.
 pub(crate) fn nearest(
     word: &str,
     known: impl Iterator<Item = &'static str>,
 ) -> Option<&'static str> {
-    // A third of the letters may be wrong, but three at most.
+    // Allow one edit per three characters, up to three edits.
     let limit = (word.chars().count() / 3).min(3);
     known
         .map(|known| (strsim::osa_distance(word, known), known))
@@ -229,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn misspelt_words_are_named_with_the_right_one() {
+    fn misspelt_names_get_a_suggestion() {
         let good = configuration(
             "<nvpair id='1' name='stonith-enabled' value='true'/>\
              <nvpair id='2' name='fencing-enabled' value='true'/>",
@@ -258,12 +259,12 @@ mod tests {
                 "a: op monitr: unknown attribute 'timout'; did you mean 'timeout'?",
             ]
         );
-        // What was there before was said when it came in.
+        // Warnings are not repeated for unchanged settings.
         assert_eq!(unknown_names(Some(&bad), &bad), [""; 0]);
     }
 
     #[test]
-    fn values_that_mean_nothing_are_named() {
+    fn invalid_values_are_reported() {
         let of = |value: &str, interval: &str| {
             let text = format!(
                 "<meta_attributes id='m'><nvpair id='1' name='target-role' value='{value}'/>\
@@ -276,9 +277,12 @@ mod tests {
             assert_eq!(of(role, interval), [""; 0], "{role} {interval}");
         }
         for interval in ["1d", "1h30m", "often"] {
-            let said = of("Started", interval);
-            assert!(said.len() == 1 && said[0].contains(&format!("'{interval}'")), "{said:?}");
-            assert!(said[0].starts_with("a: op monitor: "), "{said:?}");
+            let warnings = of("Started", interval);
+            assert!(
+                warnings.len() == 1 && warnings[0].contains(&format!("'{interval}'")),
+                "{warnings:?}"
+            );
+            assert!(warnings[0].starts_with("a: op monitor: "), "{warnings:?}");
         }
         assert!(of("Stopped ", "1s")[0].contains("'Stopped ' is not a valid target-role"));
     }

@@ -1,28 +1,30 @@
-//! The level `configure template`: forms with a few values to fill in, from which a configuration is
-//! made. Source: `spec/crmsh-more.md` §4.6, and what crmsh makes of its templates.
+//! The `configure template` level. Templates are combined into a form, in which the user fills in
+//! values to generate a configuration. Source: `spec/crmsh-more.md` §4.6, and crmsh's observed
+//! behaviour.
 
 mod form;
 
 use std::path::{Path, PathBuf};
 
+use crate::commands::TemplateCmd as Cmd;
+use crate::console;
 use crate::editor;
 use crate::live;
+use crate::outcome::Outcome;
 use crate::preferences;
-use crate::ra::{self, Installed};
-use crate::say;
+use crate::ra::{self, InstalledAgents};
 use crate::session::{Scope, Session};
 use crate::text;
-use crate::verdict::Verdict;
 
 /// The templates that come with the shell.
-const OWN: &[(&str, &str)] = &[
+const BUILT_IN: &[(&str, &str)] = &[
     ("apache", include_str!("../templates/apache")),
     ("filesystem", include_str!("../templates/filesystem")),
     ("virtual-ip", include_str!("../templates/virtual-ip")),
 ];
 
-/// Where crmsh has its own.
-const OTHERS: &str = "/usr/share/crmsh/templates";
+/// The directory of crmsh's templates.
+const CRMSH_TEMPLATES: &str = "/usr/share/crmsh/templates";
 
 /// Where forms are kept.
 fn folder() -> Result<PathBuf, String> {
@@ -33,7 +35,7 @@ fn folder() -> Result<PathBuf, String> {
 
 fn file(name: &str) -> Result<PathBuf, String> {
     if name.is_empty() || name.starts_with(['.', '-']) || name.contains('/') {
-        return Err(format!("`{name}` cannot be the name of a form"));
+        return Err(format!("`{name}` is not a valid form name"));
     }
     Ok(folder()?.join(name))
 }
@@ -47,49 +49,54 @@ fn names_in(folder: &Path) -> Vec<String> {
 }
 
 fn template(name: &str) -> Option<String> {
-    let own = OWN.iter().find(|(known, _)| *known == name).map(|(_, text)| (*text).to_owned());
+    let own = BUILT_IN.iter().find(|(known, _)| *known == name).map(|(_, text)| (*text).to_owned());
     let is_plain = !name.contains('/') && !name.starts_with('.');
-    own.or_else(|| std::fs::read_to_string(Path::new(OTHERS).join(name)).ok().filter(|_| is_plain))
+    own.or_else(|| {
+        std::fs::read_to_string(Path::new(CRMSH_TEMPLATES).join(name)).ok().filter(|_| is_plain)
+    })
 }
 
 fn read(name: &str) -> Result<String, String> {
     let file = file(name)?;
     std::fs::File::open(&file).and_then(xml::read).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => {
-            format!("there is no form {name}; `new {name} TEMPLATE` makes one")
+            format!("there is no form {name}; create it with `new {name} TEMPLATE`")
         }
         _ => format!("cannot read {}: {error}", file.display()),
     })
 }
 
-/// Runs a command; `current` is the form that is worked on.
+/// Runs a command. `current` is the selected form.
 pub(crate) fn run(
     current: &mut Option<String>,
     session: &mut Session,
-    agents: &Installed,
+    agents: &InstalledAgents,
+    cmd: Cmd,
     name: &str,
     args: &[String],
-) -> Verdict {
+) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let named = |words: &[&str]| -> Result<String, String> {
         let name = words.first().map(|name| (*name).to_owned()).or_else(|| current.clone());
-        name.ok_or_else(|| "name a form: `list configs` has them".into())
+        name.ok_or_else(|| "no form is selected; specify one from `list configs`".into())
     };
-    let done = match (name, &words[..]) {
-        ("list", [] | ["configs" | "templates"]) => list(words.first().copied()),
-        ("new", [name, rest @ ..]) => new(name, rest).map(|()| *current = Some((*name).to_owned())),
-        ("load", [name]) => read(name).map(|_| *current = Some((*name).to_owned())),
-        ("delete", [name]) => file(name).and_then(|file| {
+    let done = match (cmd, &words[..]) {
+        (Cmd::List, [] | ["configs" | "templates"]) => list(words.first().copied()),
+        (Cmd::New, [name, rest @ ..]) => {
+            new(name, rest).map(|()| *current = Some((*name).to_owned()))
+        }
+        (Cmd::Load, [name]) => read(name).map(|_| *current = Some((*name).to_owned())),
+        (Cmd::Delete, [name]) => file(name).and_then(|file| {
             std::fs::remove_file(file).map_err(|error| format!("{name}: {error}"))
         }),
-        ("edit", [] | [_]) => named(&words).and_then(|name| {
+        (Cmd::Edit, [] | [_]) => named(&words).and_then(|name| {
             let text = editor::change(&read(&name)?)?;
             std::fs::write(file(&name)?, text).map_err(|error| format!("{name}: {error}"))
         }),
-        ("show", [] | [_]) => {
-            named(&words).and_then(|name| form::filled(&read(&name)?)).map(|text| say::out(&text))
-        }
-        ("apply", words) if words.len() <= 2 => {
+        (Cmd::Show, [] | [_]) => named(&words)
+            .and_then(|name| form::filled(&read(&name)?))
+            .map(|text| console::out(&text)),
+        (Cmd::Apply, words) if words.len() <= 2 => {
             let (scope, rest) = match words {
                 ["replace", rest @ ..] => (Scope::All, rest),
                 ["update", rest @ ..] => (Scope::Update, rest),
@@ -99,31 +106,34 @@ pub(crate) fn run(
                 let definitions = text::definitions(&text, agents)?;
                 session.take(scope, definitions).map_err(|error| error.to_string())
             });
-            live::tell(session);
+            live::print_notes(session);
             done
         }
-        _ => return crate::usage("template", name),
+        (
+            Cmd::Apply | Cmd::Delete | Cmd::Edit | Cmd::List | Cmd::Load | Cmd::New | Cmd::Show,
+            _,
+        ) => return crate::usage("template", name),
     };
     if let Err(why) = done {
-        why.lines().for_each(|line| say::error(&format!("configure.template.{name}: {line}")));
-        return Verdict::Failed;
+        why.lines().for_each(|line| console::error(&format!("configure.template.{name}: {line}")));
+        return Outcome::Failed;
     }
-    Verdict::Done
+    Outcome::Done
 }
 
 fn list(only: Option<&str>) -> Result<(), String> {
     let width = crate::terminal_width();
     if only != Some("configs") {
-        let mut names = names_in(Path::new(OTHERS));
-        names.extend(OWN.iter().map(|(name, _)| (*name).to_owned()));
+        let mut names = names_in(Path::new(CRMSH_TEMPLATES));
+        names.extend(BUILT_IN.iter().map(|(name, _)| (*name).to_owned()));
         names.sort();
         names.dedup();
         let title = if only.is_none() { "Templates:\n" } else { "" };
-        say::out(&format!("{title}{}", ra::columns(&names, width)));
+        console::out(&format!("{title}{}", ra::columns(&names, width)));
     }
     if only != Some("templates") {
         let title = if only.is_none() { "\nConfigurations:\n" } else { "" };
-        say::out(&format!("{title}{}", ra::columns(&names_in(&folder()?), width)));
+        console::out(&format!("{title}{}", ra::columns(&names_in(&folder()?), width)));
     }
     Ok(())
 }
@@ -132,11 +142,11 @@ fn list(only: Option<&str>) -> Result<(), String> {
 fn new(name: &str, words: &[&str]) -> Result<(), String> {
     let split = words.iter().position(|word| *word == "params").unwrap_or(words.len());
     let (templates, params) = (&words[..split], words.get(split + 1..).unwrap_or(&[]));
-    // One word is a template, and the form has its name.
+    // With a single argument, the form is named after its template.
     let templates = if templates.is_empty() { &[name] } else { templates };
     let file = file(name)?;
     if file.exists() {
-        return Err(format!("there is a form {name} already; `delete {name}` removes it"));
+        return Err(format!("form {name} already exists; remove it with `delete {name}`"));
     }
     let mut values = Vec::new();
     for word in params {
@@ -154,15 +164,15 @@ fn new(name: &str, words: &[&str]) -> Result<(), String> {
     std::fs::write(&file, text).map_err(named)
 }
 
-/// A template, behind those that it depends on.
+/// Appends a template to `parts`, after its dependencies.
 fn pull(name: &str, parts: &mut Vec<(String, String)>) -> Result<(), String> {
     if parts.iter().any(|(known, _)| known == name) {
         return Ok(());
     }
     let text = template(name)
-        .ok_or_else(|| format!("there is no template {name}; `list templates` has them"))?;
-    say::info(&format!("pulling in template {name}"));
-    // Known before it is whole: two that depend on each other are pulled in once.
+        .ok_or_else(|| format!("there is no template {name}; see `list templates`"))?;
+    console::info(&format!("pulling in template {name}"));
+    // Add it before recursing, so that circular dependencies terminate.
     parts.push((name.to_owned(), text.clone()));
     for line in text.lines().filter_map(|line| line.strip_prefix("%depends_on")) {
         for other in line.split_whitespace() {

@@ -1,40 +1,40 @@
-//! Commands of Quorate's own that people type, for `quorate --help` and the manual page. The others
-//! are steps of these.
+//! Quorate's own commands, as listed by `quorate --help` and the manual page. Internal commands are
+//! omitted.
 
-/// A title, and the commands below it with a line about each.
+/// A heading, and its commands with their descriptions.
 type Group = (&'static str, &'static [(&'static str, &'static str)]);
 
 pub const OWN: &[Group] = &[
     (
-        "To begin with",
+        "Getting started",
         &[
-            ("demo", "three hosts in namespaces, a web page, a power cut: watch it fail over"),
-            ("install", "puts Quorate onto this machine"),
-            ("uninstall", "takes it away again"),
-            ("cluster", "makes a cluster of machines, lets one join or leave"),
-            ("import", "turns an older cluster's files into a new configuration"),
-            ("doctor", "what is wrong with this node, and with the network between nodes"),
+            ("demo", "watch a web server fail over between three simulated hosts"),
+            ("install", "install Quorate on this host"),
+            ("uninstall", "remove Quorate from this host"),
+            ("cluster", "create a cluster, and add or remove nodes"),
+            ("import", "convert the configuration of an older cluster stack"),
+            ("doctor", "check this node and the cluster network for problems"),
         ],
     ),
     (
-        "Questions that only Quorate answers",
+        "Analysis and change history",
         &[
-            ("explain", "why a resource, an action or a node is as it is"),
-            ("whatif", "what the cluster would do if something happened"),
-            ("survive", "which failures of nodes the cluster survives"),
-            ("changes", "what was changed in the configuration, when and by whom"),
-            ("undo", "take such a change back"),
+            ("explain", "explain the cluster's decisions about a resource, action or node"),
+            ("whatif", "predict how the cluster would react to an event"),
+            ("survive", "check which node failures the cluster can survive"),
+            ("changes", "list configuration changes with their time and author"),
+            ("undo", "revert a configuration change"),
         ],
     ),
     (
-        "To work on Quorate",
+        "Development",
         &[
-            ("lab", "hosts in namespaces that stay"),
-            ("acceptance", "the scenarios that must hold"),
-            ("sim", "rings and clusters under random faults, replayable by seed"),
-            ("bench", "measurements"),
-            ("docs", "writes manual pages and completions"),
-            ("schemas", "writes the grammar of the configuration"),
+            ("lab", "run persistent test hosts in namespaces"),
+            ("acceptance", "run the acceptance tests"),
+            ("sim", "simulate rings and clusters with random faults, reproducible by seed"),
+            ("bench", "run benchmarks"),
+            ("docs", "generate manual pages and completions"),
+            ("schemas", "generate the CIB schemas"),
         ],
     ),
 ];

@@ -1,9 +1,8 @@
-//! The configure language: words to CIB elements (`spec/crmsh.md` §4 and §5).
+//! Parses the configuration language into CIB elements (`spec/crmsh.md` §4 and §5).
 //!
-//! A parser here makes one element as the document will hold it, with the ids that the user gave
-//! and none of the others; [`ids`](crate::ids) fills those in once the rest of the document is
-//! known. Members of groups and clones are names, because they are *moved* into the container by
-//! the [`session`](crate::session).
+//! Each parser returns one element that has only the ids given by the user; [`ids`](crate::ids)
+//! generates the others once the rest of the document is known. Members of groups and clones are
+//! returned by id, because the [`session`](crate::session) *moves* them into the container.
 
 mod alert;
 mod attrs;
@@ -22,10 +21,10 @@ use xml::Element;
 pub use cursor::{Cursor, SyntaxError};
 pub use score::{parse_score, show_score};
 
-/// A definition as it was typed.
+/// A parsed definition.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Definition {
-    /// A new object of its own: everything but what follows.
+    /// Any object that the other variants do not cover.
     Object {
         /// The element, without generated ids.
         element: Element,
@@ -34,21 +33,19 @@ pub enum Definition {
     },
     /// `property`, `rsc_defaults`, `op_defaults`: pairs that are merged into a set.
     Defaults {
-        /// Which of them.
         kind: DefaultsKind,
-        /// The attribute set; its id is the user's or the usual one.
+        /// The attribute set, with the given id or the default one.
         set: Element,
     },
     /// `fencing_topology`: replaces the whole topology.
     Fencing {
-        /// For each level in order: the target attributes (none: all nodes) and the devices.
+        /// The levels, in the order given.
         levels: Vec<FencingLevel>,
-        /// Comments of the topology, a line each.
+        /// The topology's comment lines.
         comments: Vec<String>,
     },
-    /// `monitor RSC[:ROLE] INTERVAL[:TIMEOUT]`: one more operation of an existing primitive.
+    /// `monitor RSC[:ROLE] INTERVAL[:TIMEOUT]`: adds an operation to an existing primitive.
     Monitor {
-        /// The primitive.
         resource: String,
         /// The `op` element.
         op: Element,
@@ -78,7 +75,6 @@ pub enum DefaultsKind {
 }
 
 impl DefaultsKind {
-    /// The command.
     pub fn keyword(self) -> &'static str {
         match self {
             DefaultsKind::Property => "property",
@@ -87,7 +83,7 @@ impl DefaultsKind {
         }
     }
 
-    /// What can be set there.
+    /// The settings that are valid in this kind of set.
     pub fn options(self) -> impl Iterator<Item = &'static Setting> {
         let tables: Vec<&'static [Setting]> = match self {
             DefaultsKind::Property => vec![CLUSTER],
@@ -114,7 +110,7 @@ impl DefaultsKind {
         }
     }
 
-    /// The id of the usual set.
+    /// The id of the set that is used if none is given.
     pub fn default_id(self) -> &'static str {
         match self {
             DefaultsKind::Property => "cib-bootstrap-options",
@@ -124,67 +120,102 @@ impl DefaultsKind {
     }
 }
 
-/// What the parsers need to know of the world.
+/// Lets the parsers look up installed agents.
 pub trait World {
     /// Finds class and provider for an agent typed without them (`IPaddr2`, `ocf:IPaddr2`).
     fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)>;
 }
 
-/// The words that begin a definition, each with its parser. `ms` and `master` are one.
-pub const KEYWORDS: &[&str] = &[
-    "acl_group",
-    "acl_target",
-    "alert",
-    "bundle",
-    "clone",
-    "collocation",
-    "colocation",
-    "fencing-topology",
-    "fencing_topology",
-    "group",
-    "location",
-    "master",
-    "monitor",
-    "ms",
-    "node",
-    "op_defaults",
-    "order",
-    "primitive",
-    "property",
-    "role",
-    "rsc_defaults",
-    "rsc_template",
-    "rsc_ticket",
-    "tag",
-    "xml",
-];
+/// The kinds of definitions, each with its own parser.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Keyword {
+    AclSubject,
+    Alert,
+    Bundle,
+    Clone,
+    Colocation,
+    FencingTopology,
+    Group,
+    Location,
+    Master,
+    Monitor,
+    Node,
+    OpDefaults,
+    Order,
+    Primitive,
+    Property,
+    Role,
+    RscDefaults,
+    Tag,
+    Ticket,
+    Xml,
+}
 
-/// Parses one definition. The first word decides; it is matched in any letter case.
+impl Keyword {
+    /// Looks up the first word of a definition, ignoring case.
+    pub(crate) fn parse(word: &str) -> Option<Keyword> {
+        Some(match word.to_ascii_lowercase().as_str() {
+            "acl_group" | "acl_target" => Keyword::AclSubject,
+            "alert" => Keyword::Alert,
+            "bundle" => Keyword::Bundle,
+            "clone" => Keyword::Clone,
+            "collocation" | "colocation" => Keyword::Colocation,
+            "fencing_topology" | "fencing-topology" => Keyword::FencingTopology,
+            "group" => Keyword::Group,
+            "location" => Keyword::Location,
+            "master" | "ms" => Keyword::Master,
+            "monitor" => Keyword::Monitor,
+            "node" => Keyword::Node,
+            "op_defaults" => Keyword::OpDefaults,
+            "order" => Keyword::Order,
+            "primitive" | "rsc_template" => Keyword::Primitive,
+            "property" => Keyword::Property,
+            "role" => Keyword::Role,
+            "rsc_defaults" => Keyword::RscDefaults,
+            "tag" => Keyword::Tag,
+            "rsc_ticket" => Keyword::Ticket,
+            "xml" => Keyword::Xml,
+            _ => return None,
+        })
+    }
+}
+
+/// Parses one definition. Its keyword is case-insensitive.
 pub fn parse(words: &[String], world: &dyn World) -> Result<Definition, SyntaxError> {
-    let keyword = words.first().map(|word| word.to_ascii_lowercase()).unwrap_or_default();
+    match words.first().and_then(|word| Keyword::parse(word)) {
+        Some(keyword) => parse_as(keyword, words, world),
+        None => Err(Cursor::new(words).fail("Unknown command")),
+    }
+}
+
+/// Parses a definition whose keyword, `words[0]`, has already been looked up.
+pub(crate) fn parse_as(
+    keyword: Keyword,
+    words: &[String],
+    world: &dyn World,
+) -> Result<Definition, SyntaxError> {
     let mut cursor = Cursor::new(words);
-    match keyword.as_str() {
-        "primitive" | "rsc_template" => resource::primitive(&mut cursor, world),
-        "group" => resource::group(&mut cursor),
-        "bundle" => bundle::bundle(&mut cursor),
-        "alert" => alert::alert(&mut cursor),
-        "clone" => resource::clone(&mut cursor, "clone"),
-        "ms" | "master" => resource::clone(&mut cursor, "master"),
-        "monitor" => resource::monitor(&mut cursor),
-        "location" => constraint::location(&mut cursor),
-        "colocation" | "collocation" => constraint::colocation(&mut cursor),
-        "order" => constraint::order(&mut cursor),
-        "rsc_ticket" => constraint::ticket(&mut cursor),
-        "property" => other::defaults(&mut cursor, DefaultsKind::Property),
-        "rsc_defaults" => other::defaults(&mut cursor, DefaultsKind::Resources),
-        "op_defaults" => other::defaults(&mut cursor, DefaultsKind::Operations),
-        "node" => other::node(&mut cursor),
-        "tag" => other::tag(&mut cursor),
-        "fencing_topology" | "fencing-topology" => other::fencing(&mut cursor),
-        "acl_target" | "acl_group" => other::acl_subject(&mut cursor),
-        "role" => other::acl_role(&mut cursor),
-        "xml" => other::raw_xml(&mut cursor),
-        _ => Err(cursor.fail("Unknown command")),
+    match keyword {
+        Keyword::Primitive => resource::primitive(&mut cursor, world),
+        Keyword::Group => resource::group(&mut cursor),
+        Keyword::Bundle => bundle::bundle(&mut cursor),
+        Keyword::Alert => alert::alert(&mut cursor),
+        Keyword::Clone => resource::clone(&mut cursor, "clone"),
+        Keyword::Master => resource::clone(&mut cursor, "master"),
+        Keyword::Monitor => resource::monitor(&mut cursor),
+        Keyword::Location => constraint::location(&mut cursor),
+        Keyword::Colocation => constraint::colocation(&mut cursor),
+        Keyword::Order => constraint::order(&mut cursor),
+        Keyword::Ticket => constraint::ticket(&mut cursor),
+        Keyword::Property => other::defaults(&mut cursor, DefaultsKind::Property),
+        Keyword::RscDefaults => other::defaults(&mut cursor, DefaultsKind::Resources),
+        Keyword::OpDefaults => other::defaults(&mut cursor, DefaultsKind::Operations),
+        Keyword::Node => other::node(&mut cursor),
+        Keyword::Tag => other::tag(&mut cursor),
+        Keyword::FencingTopology => other::fencing(&mut cursor),
+        Keyword::AclSubject => other::acl_subject(&mut cursor),
+        Keyword::Role => other::acl_role(&mut cursor),
+        Keyword::Xml => other::raw_xml(&mut cursor),
     }
 }
 

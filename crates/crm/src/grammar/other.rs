@@ -1,4 +1,4 @@
-//! What is neither resource nor constraint: nodes, defaults, tags, topology, ACLs, raw XML.
+//! Parses nodes, defaults, tags, fencing topologies, ACLs and raw XML.
 
 use xml::Element;
 
@@ -6,7 +6,7 @@ use super::attrs::{attr_list, description, nvpair, starts_implicit_list};
 use super::{Cursor, DefaultsKind, Definition, FencingLevel, SyntaxError, object, rule};
 
 pub(super) fn node(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(1)?;
+    cursor.require_args(1)?;
     let mut element = Element::new("node");
     if let Some(id) = cursor.eat_prefix(&["$id="]) {
         element.set("id", id.trim_end_matches(':'));
@@ -48,7 +48,7 @@ pub(super) fn defaults(
     cursor: &mut Cursor<'_>,
     kind: DefaultsKind,
 ) -> Result<Definition, SyntaxError> {
-    cursor.need(1)?;
+    cursor.require_args(1)?;
     let mut set = Element::new(kind.set_name());
     if let Some(id) = cursor.eat_prefix(&["$id="]) {
         set.set("id", id.trim_end_matches(':'));
@@ -56,7 +56,7 @@ pub(super) fn defaults(
         set.set("id", id);
         cursor.take();
     } else if let Some(word) = cursor.peek().filter(|word| !word.contains('=')) {
-        // Some guides leave out the colon behind the name of the set.
+        // Some guides omit the colon after the set's id.
         let is_name = !word.eq_ignore_ascii_case("rule") && !word.starts_with(['$', '@']);
         let is_option = is_name && kind.options().any(|setting| setting.name == word);
         if is_option {
@@ -88,7 +88,7 @@ pub(super) fn defaults(
 }
 
 pub(super) fn tag(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?.trim_end_matches(':');
     let mut element = Element::new("tag").with("id", id);
     while let Some(word) = cursor.take() {
@@ -98,7 +98,7 @@ pub(super) fn tag(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
 }
 
 pub(super) fn fencing(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(1)?;
+    cursor.require_args(1)?;
     let mut levels: Vec<FencingLevel> = Vec::new();
     let mut target: Vec<(String, String)> = Vec::new();
     let mut index = 0;
@@ -127,7 +127,7 @@ pub(super) fn fencing(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError
 }
 
 pub(super) fn acl_subject(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new(cursor.keyword().to_ascii_lowercase()).with("id", id);
     while let Some(role) = cursor.take() {
@@ -137,7 +137,7 @@ pub(super) fn acl_subject(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxE
 }
 
 pub(super) fn acl_role(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("acl_role").with("id", id);
     description(cursor, &mut element);
@@ -147,7 +147,7 @@ pub(super) fn acl_role(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxErro
             return Err(cursor.fail(format!("Expected read, write or deny, found `{right}`")));
         }
         let mut any = false;
-        // `attribute:…` stands behind the type of element that it belongs to, or before it.
+        // `attribute:…` may precede or follow the element type that it applies to.
         let mut attribute: Option<String> = None;
         while let Some(word) = cursor.peek().filter(|w| !matches!(*w, "read" | "write" | "deny")) {
             let named = word.strip_prefix("attribute:").or_else(|| word.strip_prefix("attr:"));
@@ -179,7 +179,7 @@ pub(super) fn acl_role(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxErro
             return Err(cursor.fail("attribute is only valid in combination with tag: or type:"));
         }
         if !any {
-            return Err(cursor.fail(format!("Expected what to {right}")));
+            return Err(cursor.fail(format!("Expected a target after `{right}`")));
         }
     }
     object(element)
@@ -232,9 +232,10 @@ fn acl_spec(word: &str, permission: &mut Element) -> Result<(), String> {
     Ok(())
 }
 
-/// `xml <element …>`: the words are joined again; what quoting removed was not part of the XML.
+/// Parses `xml <element …>`. The words are rejoined; quotes removed by splitting were not part of
+/// the XML.
 pub(super) fn raw_xml(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(1)?;
+    cursor.require_args(1)?;
     let mut text = String::new();
     while let Some(word) = cursor.take() {
         if !text.is_empty() {
@@ -245,7 +246,7 @@ pub(super) fn raw_xml(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError
     let element = xml::parse(&text).map_err(|error| cursor.fail(error.to_string()))?;
     let unknown =
         |element: &Element| cursor.fail(format!("Element {} not recognized", element.name()));
-    // Sets of defaults look alike; the section around them tells which they are.
+    // Resource and operation defaults use the same element; only the enclosing section differs.
     let kinds = [DefaultsKind::Resources, DefaultsKind::Operations];
     if let Some(kind) = kinds.into_iter().find(|kind| kind.section() == element.name()) {
         let mut sets = element.children();

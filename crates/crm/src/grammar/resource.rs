@@ -1,4 +1,4 @@
-//! `primitive`, `rsc_template`, `group`, `clone`, `ms`, `monitor`.
+//! Parses `primitive`, `rsc_template`, `group`, `clone`, `ms` and `monitor`.
 
 use cib::settings::{CLONE, GROUP, PRIMITIVE};
 use xml::Element;
@@ -6,7 +6,7 @@ use xml::Element;
 use super::attrs::{attr_list, description, nvpair, starts_implicit_list};
 use super::{Cursor, Definition, SyntaxError, World, object};
 
-/// Attributes of `<op>` itself; others typed behind `op NAME` are the operation's parameters.
+/// XML attributes of `<op>`. Any other pair after `op NAME` is a parameter of the operation.
 const OP_ATTRIBUTES: &[&str] = &[
     "description",
     "enabled",
@@ -24,7 +24,7 @@ pub(super) fn primitive(
     cursor: &mut Cursor<'_>,
     world: &dyn World,
 ) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let is_template = cursor.keyword().eq_ignore_ascii_case("rsc_template");
     let id = cursor.expect_id()?;
     let mut element =
@@ -42,7 +42,7 @@ pub(super) fn primitive(
         element.set("type", kind);
     }
     description(cursor, &mut element);
-    // The operations, and before which part they stand.
+    // The `operations` element, and the index at which to insert it.
     let mut operations: Option<(usize, Element)> = None;
     if starts_implicit_list(cursor) {
         element.push(attr_list(cursor, "instance_attributes")?);
@@ -103,7 +103,7 @@ fn split_agent(agent: &str, world: &dyn World) -> Option<(String, Option<String>
 }
 
 fn op(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
-    let name = cursor.expect("an operation name behind `op`")?;
+    let name = cursor.expect("an operation name after `op`")?;
     let mut op = Element::new("op").with("name", name);
     let mut params: Option<Element> = None;
     if let Some(id) = cursor.eat_prefix(&["$id="]) {
@@ -144,7 +144,7 @@ fn op(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
 }
 
 pub(super) fn group(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("group").with("id", id);
     let mut members: Vec<String> = Vec::new();
@@ -162,7 +162,7 @@ pub(super) fn group(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> 
 }
 
 pub(super) fn clone(cursor: &mut Cursor<'_>, tag: &str) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new(tag).with("id", id);
     let member = cursor.expect_id()?.to_owned();
@@ -174,8 +174,8 @@ fn is_list_keyword(word: &str) -> bool {
     ["params", "meta"].iter().any(|keyword| word.eq_ignore_ascii_case(keyword))
 }
 
-/// The lists of a container. Attributes without a keyword are for the cluster, if it knows them: the
-/// original takes all for parameters, which the cluster does not read there.
+/// Parses the attribute lists of a group or clone. Known meta-attributes given without a keyword
+/// are stored as such. crmsh stores them as parameters, where the cluster ignores them.
 fn container_lists(cursor: &mut Cursor<'_>, element: &mut Element) -> Result<(), SyntaxError> {
     description(cursor, element);
     if starts_implicit_list(cursor) {
@@ -204,7 +204,7 @@ fn container_lists(cursor: &mut Cursor<'_>, element: &mut Element) -> Result<(),
 }
 
 pub(super) fn monitor(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let target = cursor.expect_id()?;
     let (resource, role) = match target.split_once(':') {
         Some((resource, role)) => (resource, Some(role)),

@@ -1,41 +1,93 @@
-//! The table of the level `corosync`.
+//! The command table of the `corosync` level.
 
-use super::Completes::{Node, Nothing, Words};
+use super::Completion::{Node, Nothing, Words};
 use super::{Command, Level, command};
+use crate::commands::{Action, CorosyncCmd};
 
 pub(super) const COROSYNC: Level = Level {
     name: "corosync",
-    help: "Corosync management\n\nShows the engine's state and edits /etc/corosync/corosync.conf on this node. What the engine\nwould not start with is refused. push brings the file to the other nodes, reload makes the\nrunning engines read it.",
+    help: "Corosync management\n\nShows corosync's status and edits /etc/corosync/corosync.conf on this node. Invalid changes\nare rejected. Use push to copy the file to the other nodes, then reload to apply it.",
     commands: &[
         Command {
             deprecated: &["add_node"],
-            ..command("add-node", "ADDRESS [NAME]", "Add a corosync node", &[Nothing])
+            ..command(
+                "add-node",
+                Action::Corosync(CorosyncCmd::AddNode),
+                "ADDRESS [NAME]",
+                "Add a corosync node",
+                &[Nothing],
+            )
         },
         Command {
             deprecated: &["del_node"],
-            ..command("del-node", "ADDRESS|NAME", "Remove a corosync node", &[Node])
+            ..command(
+                "del-node",
+                Action::Corosync(CorosyncCmd::DelNode),
+                "ADDRESS|NAME",
+                "Remove a corosync node",
+                &[Node],
+            )
         },
-        command("diff", "[--checksum] [NODE...]", "Diffs the corosync configuration", &[Node]),
-        command("edit", "", "Edit the corosync configuration", &[]),
+        command(
+            "diff",
+            Action::Corosync(CorosyncCmd::Diff),
+            "[--checksum] [NODE...]",
+            "Diffs the corosync configuration",
+            &[Node],
+        ),
+        command(
+            "edit",
+            Action::Corosync(CorosyncCmd::Edit),
+            "",
+            "Edit the corosync configuration",
+            &[],
+        ),
         command(
             "get",
+            Action::Corosync(CorosyncCmd::Get),
             "PATH",
             "Get a corosync configuration value, such as totem.token",
             &[Nothing],
         ),
-        command("log", "", "Show the corosync log file", &[]),
-        command("pull", "NODE", "Pulls the corosync configuration", &[Node]),
-        command("push", "[NODE...]", "Push the corosync configuration", &[Node]),
-        command("reload", "", "Reload the corosync configuration", &[]),
+        command("log", Action::Corosync(CorosyncCmd::Log), "", "Show the corosync log file", &[]),
+        command(
+            "pull",
+            Action::Corosync(CorosyncCmd::Pull),
+            "NODE",
+            "Pulls the corosync configuration",
+            &[Node],
+        ),
+        command(
+            "push",
+            Action::Corosync(CorosyncCmd::Push),
+            "[NODE...]",
+            "Push the corosync configuration",
+            &[Node],
+        ),
+        command(
+            "reload",
+            Action::Corosync(CorosyncCmd::Reload),
+            "",
+            "Reload the corosync configuration",
+            &[],
+        ),
         command(
             "set",
+            Action::Corosync(CorosyncCmd::Set),
             "PATH VALUE",
             "Set a corosync configuration value, such as totem.token",
             &[Nothing],
         ),
-        command("show", "", "Display the corosync configuration", &[]),
+        command(
+            "show",
+            Action::Corosync(CorosyncCmd::Show),
+            "",
+            "Display the corosync configuration",
+            &[],
+        ),
         command(
             "status",
+            Action::Corosync(CorosyncCmd::Status),
             "[ring|quorum|qdevice|qnetd]",
             "Display the corosync status",
             &[Words(&["ring", "quorum", "qdevice", "qnetd"])],

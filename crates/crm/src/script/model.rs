@@ -1,18 +1,18 @@
-//! Scripts as they are written: `main.yml`, with everything that it includes.
+//! Loads a script's `main.yml` and everything that it includes.
 
 use std::path::PathBuf;
 
 use yaml_rust2::{Yaml, YamlLoader};
 
-use crate::ra::Installed;
+use crate::ra::InstalledAgents;
 
-/// Scripts in scripts in scripts: whoever goes further goes in a circle.
-const DEPTH: usize = 8;
+/// Maximum nesting of includes. It breaks cycles.
+const MAX_DEPTH: usize = 8;
 
-/// A value that is asked for.
+/// A value that the user can pass to a script.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Parameter {
-    /// Its name, behind those of what it belongs to: `virtual-ip:ip`.
+    /// The full name, including its scope: `virtual-ip:ip`.
     pub path: String,
     pub short: String,
     pub long: String,
@@ -20,63 +20,60 @@ pub struct Parameter {
     pub kind: String,
     pub required: bool,
     pub unique: bool,
-    /// Nobody is asked for it.
+    /// Listed only by `script show NAME all`.
     pub advanced: bool,
-    /// What holds unless somebody says something else; it may refer to others.
+    /// May refer to other parameters.
     pub default: Option<String>,
-    /// What its default refers to is looked up from here.
+    /// The scope in which names in `default` are resolved.
     pub scope: String,
     pub example: Option<String>,
-    /// Whether a primitive gets it.
-    pub is_agents: bool,
+    /// Whether the parameter is passed to the resource agent.
+    pub is_agent_parameter: bool,
 }
 
-/// Values that belong together.
+/// A group of related parameters.
 #[derive(Debug, Clone, Default)]
 pub struct Step {
     pub title: String,
-    /// What the names of its parameters begin with.
+    /// The common prefix of the parameters' names.
     pub prefix: String,
-    /// An optional one is left out if nothing of it is filled in.
+    /// An optional step is skipped if none of its parameters is given.
     pub required: bool,
     pub parameters: Vec<Parameter>,
     pub steps: Vec<Step>,
 }
 
-/// What an action does.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Deed {
-    /// Definitions for the configuration.
+pub enum ActionKind {
+    /// Loads definitions into the configuration.
     Cib(String),
-    /// A primitive of an agent: its own parameters are those of the scope.
+    /// Defines a primitive with the parameters in the action's scope.
     Agent { agent: String, ops: String },
-    /// A command of the shell.
+    /// Runs a crm command.
     Crm(String),
-    /// A text for the shell of the nodes.
+    /// Runs a shell command on the nodes.
     Call(String),
-    /// Packages.
+    /// Installs packages.
     Install(String),
-    /// Services, and what is done with each.
+    /// Controls services: pairs of unit and `systemctl` verb.
     Service(Vec<(String, String)>),
-    /// A file of the script, its place on the nodes, and whether it has names in it.
+    /// Copies one of the script's files to the nodes, substituting values if `template` is set.
     Copy { from: String, to: String, template: bool },
-    /// A program of the script that speaks with crmsh.
+    /// Runs a program that needs crmsh's Python library. Not supported.
     Program(String),
 }
 
-/// One action.
 #[derive(Debug, Clone)]
 pub struct Action {
     pub short: String,
     pub long: String,
-    /// Where it stands: names are looked up from here.
+    /// The scope in which names are resolved.
     pub scope: String,
     pub when: Option<String>,
     pub nodes: Option<String>,
-    pub deed: Deed,
+    pub kind: ActionKind,
 }
 
-/// A script.
 #[derive(Debug, Clone, Default)]
 pub struct Script {
     pub name: String,
@@ -85,16 +82,16 @@ pub struct Script {
     pub category: String,
     pub steps: Vec<Step>,
     pub actions: Vec<Action>,
-    /// The agents that it includes, by what they are called: definitions may stand in texts.
+    /// The included agents by name. `{{name}}` expands to an agent's primitive definition.
     pub agents: Vec<(String, Action)>,
-    /// Where its files lie.
+    /// The script's directory; `None` for built-in scripts.
     pub folder: Option<PathBuf>,
 }
 
-/// Finds the text of a script by its name, and its folder.
+/// Looks up a script by name and returns its text and directory.
 type Find<'a> = &'a dyn Fn(&str) -> Option<(String, Option<PathBuf>)>;
 
-/// Text, a number or a truth value as text.
+/// Converts a YAML string, number or boolean to text.
 pub fn scalar(yaml: &Yaml) -> Option<String> {
     match yaml {
         Yaml::String(text) | Yaml::Real(text) => Some(text.clone()),
@@ -112,28 +109,25 @@ fn list<'a>(yaml: &'a Yaml, key: &str) -> &'a [Yaml] {
     yaml[key].as_vec().map_or(&[], Vec::as_slice)
 }
 
-fn is_true(yaml: &Yaml, key: &str, usual: bool) -> bool {
+fn is_true(yaml: &Yaml, key: &str, default: bool) -> bool {
     let value = scalar(&yaml[key]);
-    value.map_or(usual, |value| scheduler::text::parse_bool(&value).unwrap_or(usual))
+    value.map_or(default, |value| scheduler::text::parse_bool(&value).unwrap_or(default))
 }
 
 fn below(scope: &str, name: &str) -> String {
     if scope.is_empty() { name.to_owned() } else { format!("{scope}:{name}") }
 }
 
-/// Reads a script, and what it includes.
-///
-/// # Errors
-/// There is none, or it makes no sense.
-pub fn load(name: &str, find: Find<'_>, agents: &Installed) -> Result<Script, String> {
-    part(name, "", find, agents, DEPTH)
+/// Loads a script with its includes.
+pub fn load(name: &str, find: Find<'_>, agents: &InstalledAgents) -> Result<Script, String> {
+    load_scoped(name, "", find, agents, MAX_DEPTH)
 }
 
-fn part(
+fn load_scoped(
     name: &str,
     scope: &str,
     find: Find<'_>,
-    agents: &Installed,
+    agents: &InstalledAgents,
     depth: usize,
 ) -> Result<Script, String> {
     let (text_of, folder) = find(name).ok_or_else(|| format!("Script not found: {name}"))?;
@@ -172,19 +166,19 @@ fn part(
             included(include, name, scope, find, agents, depth).map_err(&wrong)?;
         includes.push((key, actions));
         script.agents.extend(agents);
-        let is_about = step.prefix == scope;
-        if script.long.is_empty() && (is_about || script.steps.is_empty()) {
+        let is_main_agent = step.prefix == scope;
+        if script.long.is_empty() && (is_main_agent || script.steps.is_empty()) {
             script.long = long;
             if script.short.is_empty() {
                 script.short.clone_from(&step.title);
             }
         }
         match script.steps.first_mut() {
-            Some(own) if is_about && own.prefix == scope => united(own, step),
+            Some(own) if is_main_agent && own.prefix == scope => merge_steps(own, step),
             _ => script.steps.push(step),
         }
     }
-    // A script that says nothing of actions is what it includes.
+    // A script without `actions` runs those of its includes.
     if main["actions"].is_badvalue() {
         script.actions.extend(includes.iter().flat_map(|(_, actions)| actions.iter().cloned()));
     }
@@ -219,30 +213,31 @@ fn parameter(yaml: &Yaml, scope: &str) -> Parameter {
         required: is_true(yaml, "required", false),
         unique: is_true(yaml, "unique", false),
         advanced: is_true(yaml, "advanced", false),
-        // That it is not so is what holds without a word.
+        // A false boolean is the same as an unset one.
         default: default.filter(|value| !(kind == "boolean" && value == "false")),
         scope: scope.to_owned(),
         example: scalar(&yaml["example"]),
-        is_agents: false,
+        is_agent_parameter: false,
         kind,
     }
 }
 
-/// What an include is called, its values, its actions, and its agents.
+/// A loaded include.
 struct Included {
     key: String,
     step: Step,
     actions: Vec<Action>,
     agents: Vec<(String, Action)>,
-    /// What an agent says about itself.
+    /// The agent's long description.
     long: String,
 }
 
-/// The script's own parameters go before those of the agent that it is about.
-fn united(own: &mut Step, mut agents: Step) {
+/// Merges the main agent's parameters into the script's own, which take precedence.
+fn merge_steps(own: &mut Step, mut agents: Step) {
     for one in &mut own.parameters {
         let same = agents.parameters.iter().position(|agents| agents.path == one.path);
-        one.is_agents = same.is_some_and(|at| agents.parameters.remove(at).is_agents);
+        one.is_agent_parameter =
+            same.is_some_and(|at| agents.parameters.remove(at).is_agent_parameter);
     }
     own.parameters.append(&mut agents.parameters);
     own.title = agents.title;
@@ -253,7 +248,7 @@ fn included(
     script_name: &str,
     scope: &str,
     find: Find<'_>,
-    agents: &Installed,
+    agents: &InstalledAgents,
     depth: usize,
 ) -> Result<Included, String> {
     let named = yaml["name"].as_str().map(str::to_owned);
@@ -261,17 +256,17 @@ fn included(
     if let Some(agent) = yaml["agent"].as_str() {
         let kind = agent.rsplit(':').next().unwrap_or(agent).to_owned();
         let key = named.unwrap_or(kind);
-        // The values of an agent that is called as the script are the script's own.
+        // An agent with the same name as the script shares the script's scope.
         let own_scope = if key == script_name { scope.to_owned() } else { below(scope, &key) };
         let (step, long) = of_agent(yaml, agent, &own_scope, scope, agents)?;
-        let deed = Deed::Agent { agent: agent.to_owned(), ops: text(yaml, "ops") };
+        let kind = ActionKind::Agent { agent: agent.to_owned(), ops: text(yaml, "ops") };
         let action = Action {
             short: String::new(),
             long: String::new(),
             scope: own_scope,
             when: None,
             nodes: None,
-            deed,
+            kind,
         };
         return Ok(Included {
             agents: vec![(below(scope, &key), action.clone())],
@@ -281,13 +276,14 @@ fn included(
             long,
         });
     }
-    let script = yaml["script"].as_str().ok_or("an include is an agent or a script")?;
+    let script =
+        yaml["script"].as_str().ok_or("an include must have an `agent` or `script` key")?;
     let key = named.unwrap_or_else(|| script.to_owned());
     let inner_scope = below(scope, &key);
-    let mut inner = part(script, &inner_scope, find, agents, depth - 1)?;
+    let mut inner = load_scoped(script, &inner_scope, find, agents, depth - 1)?;
     for change in list(yaml, "parameters") {
         let name = text(change, "name");
-        inner.steps.iter_mut().for_each(|step| overridden(step, &name, change, scope));
+        inner.steps.iter_mut().for_each(|step| apply_override(step, &name, change, scope));
     }
     let step = Step {
         title: inner.short,
@@ -299,8 +295,9 @@ fn included(
     Ok(Included { key, step, actions: inner.actions, agents: inner.agents, long: String::new() })
 }
 
-/// What the including script says of a parameter: its value is looked up there.
-fn overridden(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
+/// Applies the including script's settings to a parameter. Its value is resolved in that script's
+/// scope.
+fn apply_override(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
     for parameter in &mut step.parameters {
         if parameter.path.rsplit(':').next() != Some(name) {
             continue;
@@ -315,16 +312,17 @@ fn overridden(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
             scope.clone_into(&mut parameter.scope);
         }
     }
-    step.steps.iter_mut().for_each(|inner| overridden(inner, name, change, scope));
+    step.steps.iter_mut().for_each(|inner| apply_override(inner, name, change, scope));
 }
 
-/// The parameters that the script names, then all others of the agent for whoever knows them.
+/// Builds the step for an included agent. Optional parameters that the script does not list are
+/// marked as advanced.
 fn of_agent(
     yaml: &Yaml,
     agent: &str,
     own_scope: &str,
     scope: &str,
-    agents: &Installed,
+    agents: &InstalledAgents,
 ) -> Result<(Step, String), String> {
     let name = agents.name(agent).filter(|name| agents.places().exists(name));
     let metadata = name.and_then(|name| agents::run::metadata(&name, agents.places()).ok());
@@ -347,24 +345,24 @@ fn of_agent(
         required: one.required,
         unique: one.unique,
         advanced: !one.required,
-        is_agents: true,
+        is_agent_parameter: true,
         scope: scope.to_owned(),
         ..Parameter::default()
     });
     parameters.extend(known);
     for one in list(yaml, "parameters") {
-        let mut told = parameter(one, own_scope);
-        scope.clone_into(&mut told.scope);
-        match parameters.iter_mut().find(|known| known.path == told.path) {
+        let mut declared = parameter(one, own_scope);
+        scope.clone_into(&mut declared.scope);
+        match parameters.iter_mut().find(|known| known.path == declared.path) {
             Some(known) => {
-                known.advanced = told.advanced;
+                known.advanced = declared.advanced;
                 known.required = is_true(one, "required", known.required);
-                known.default = told.default;
-                if !told.short.is_empty() {
-                    known.short = told.short;
+                known.default = declared.default;
+                if !declared.short.is_empty() {
+                    known.short = declared.short;
                 }
             }
-            None => parameters.push(told),
+            None => parameters.push(declared),
         }
     }
     let step = Step {
@@ -380,27 +378,27 @@ fn of_agent(
 fn action(yaml: &Yaml, scope: &str) -> Result<Action, String> {
     let of = |key: &str| scalar(&yaml[key]);
     let programs = ["collect", "validate", "apply", "apply_local", "report"];
-    let deed = if let Some(text) = of("cib") {
-        Deed::Cib(text)
+    let kind = if let Some(text) = of("cib") {
+        ActionKind::Cib(text)
     } else if let Some(line) = of("crm") {
-        Deed::Crm(line)
+        ActionKind::Crm(line)
     } else if let Some(line) = of("call") {
-        Deed::Call(line)
+        ActionKind::Call(line)
     } else if let Some(from) = of("copy") {
-        Deed::Copy { from, to: text(yaml, "to"), template: is_true(yaml, "template", false) }
+        ActionKind::Copy { from, to: text(yaml, "to"), template: is_true(yaml, "template", false) }
     } else if !yaml["install"].is_badvalue() {
-        Deed::Install(packages(&yaml["install"]))
+        ActionKind::Install(packages(&yaml["install"]))
     } else if !yaml["service"].is_badvalue() {
         let services = list(yaml, "service").iter().filter_map(Yaml::as_hash).flatten();
-        Deed::Service(
-            services.filter_map(|(name, deed)| Some((scalar(name)?, scalar(deed)?))).collect(),
+        ActionKind::Service(
+            services.filter_map(|(name, kind)| Some((scalar(name)?, scalar(kind)?))).collect(),
         )
     } else if let Some(program) = programs.iter().find_map(|key| of(key)) {
-        Deed::Program(program)
+        ActionKind::Program(program)
     } else {
         let keys = yaml.as_hash().into_iter().flatten().filter_map(|(key, _)| key.as_str());
         let keys: Vec<&str> = keys.collect();
-        return Err(format!("an action with {} does nothing that is known", keys.join(", ")));
+        return Err(format!("unknown action type (keys: {})", keys.join(", ")));
     };
     Ok(Action {
         short: text(yaml, "shortdesc"),
@@ -408,11 +406,11 @@ fn action(yaml: &Yaml, scope: &str) -> Result<Action, String> {
         scope: scope.to_owned(),
         when: of("when"),
         nodes: of("nodes"),
-        deed,
+        kind,
     })
 }
 
-/// Names of packages, or for each distribution its own.
+/// Reads a package list, which may be given per distribution.
 fn packages(yaml: &Yaml) -> String {
     let names = |list: &Yaml| -> String {
         let names = list.as_vec().into_iter().flatten().filter_map(scalar);

@@ -1,13 +1,13 @@
-//! Constraints that follow a resource into its container, and out of it again.
+//! Updates constraints when a resource moves into or out of a container.
 
 use std::collections::BTreeSet;
 
 use xml::{Element, Node};
 
+use super::index::REFERENCES;
 use super::keyword_of;
-use super::known::REFERENCES;
 
-/// Lets the constraints on a resource mean other ones. Returns what was done, a line each.
+/// Makes the constraints on `from` refer to `to`. Returns one message per change.
 pub(super) fn redirect(
     constraints: &mut Element,
     from: &str,
@@ -15,31 +15,32 @@ pub(super) fn redirect(
     defined: &BTreeSet<String>,
 ) -> Vec<String> {
     let mut notes = Vec::new();
-    let mut void: BTreeSet<String> = BTreeSet::new();
+    let mut redundant: BTreeSet<String> = BTreeSet::new();
     for constraint in constraints.children_mut() {
         let id = constraint.id().unwrap_or("").to_owned();
         if defined.contains(&id) || !follow(constraint, from, to) {
             continue;
         }
         let keyword = keyword_of(constraint.name());
-        if is_void(constraint) {
+        if is_redundant(constraint) {
             // The container itself orders its members and keeps them together.
             notes.push(format!("hanging {keyword}:{id} deleted"));
-            void.insert(id);
+            redundant.insert(id);
         } else {
             let has_sets = constraint.child("resource_set").is_some();
             let named = if has_sets { to } else { &to[..to.len().min(1)] };
             notes.push(format!("modified {keyword}:{id} from {from} to {}", named.join(" ")));
         }
     }
-    constraints.retain_children(|one| !one.id().is_some_and(|id| void.contains(id)));
+    constraints.retain_children(|one| !one.id().is_some_and(|id| redundant.contains(id)));
     notes
 }
 
-/// `true` when the constraint named the resource.
+/// Replaces `from` in one constraint. Returns whether it occurred.
 fn follow(constraint: &mut Element, from: &str, to: &[String]) -> bool {
     let mut touched = false;
-    // Where one is named, the first of several is: the others followed it in their group.
+    // An attribute holds only one id. Use the first member, which the others followed in their
+    // group.
     if let Some(first) = to.first() {
         for name in REFERENCES {
             if constraint.get(name) == Some(from) {
@@ -48,7 +49,7 @@ fn follow(constraint: &mut Element, from: &str, to: &[String]) -> bool {
             }
         }
     }
-    // A resource is in one set of a constraint, and there once.
+    // A resource may appear only once across the sets of a constraint.
     let mut seen: BTreeSet<String> = BTreeSet::new();
     let names = |set: &Element| set.children().any(|one| one.id() == Some(from));
     if constraint.children_named("resource_set").any(names) {
@@ -77,7 +78,7 @@ fn follow(constraint: &mut Element, from: &str, to: &[String]) -> bool {
 }
 
 /// Whether a constraint is between a resource and itself.
-fn is_void(constraint: &Element) -> bool {
+fn is_redundant(constraint: &Element) -> bool {
     if !matches!(constraint.name(), "rsc_order" | "rsc_colocation") {
         return false;
     }

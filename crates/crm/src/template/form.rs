@@ -1,18 +1,16 @@
-//! A form as text: `%% NAME VALUE` is to be filled in, and what stands behind `%generate` is made of it.
+//! The text format of forms. The user fills in the `%% NAME VALUE` lines, and the values are
+//! substituted into the text after `%generate`.
 
 use std::collections::BTreeMap;
 
 use crate::words::quote;
 
 const HEAD: &str = "\
-# Fill in what stands behind the names in lines that begin with %%, and change nothing else.
-# What follows %required must be there, what follows %optional may be.
+# Enter a value after the name on each line that begins with %%. Change nothing else.
+# Values under %required must be set; those under %optional may be left empty.
 ";
 
-/// A form made of templates, each behind those that it depends on.
-///
-/// # Errors
-/// A value for which there is no line.
+/// Builds a form from templates in dependency order. Fails if `values` has an unknown parameter.
 pub(super) fn new(
     name: &str,
     parts: &[(String, String)],
@@ -21,15 +19,15 @@ pub(super) fn new(
     let (mut form, mut generate) = (format!("# Configuration: {name}\n{HEAD}"), String::new());
     let mut used = vec![false; values.len()];
     for (at, (template, text)) in parts.iter().enumerate() {
-        let (questions, made) = text.split_once("\n%generate").unwrap_or((text, ""));
-        let prefix = prefix_of(questions).unwrap_or(template);
+        let (fields, body) = text.split_once("\n%generate").unwrap_or((text, ""));
+        let prefix = prefix_of(fields).unwrap_or(template);
         form.push('\n');
-        for line in questions.lines() {
+        for line in fields.lines() {
             let key = line.strip_prefix("%%").and_then(|rest| rest.split_whitespace().next());
             let value = key.and_then(|key| {
                 let given = values.iter().position(|(name, _)| *name == key);
                 given.inspect(|given| used[*given] = true).map(|given| values[given].1).or(
-                    // What was asked for has the name of the form.
+                    // The id of the requested template defaults to the form's name.
                     (key == "id" && at + 1 == parts.len()).then_some(name),
                 )
             });
@@ -38,16 +36,14 @@ pub(super) fn new(
                 None => form.push_str(&format!("{line}\n")),
             }
         }
-        if prefix_of(questions).is_none() {
+        if prefix_of(fields).is_none() {
             form.push_str(&format!("%pfx {prefix}\n"));
         }
-        generate.push_str(&made.replace("%_", &format!("%{prefix}")));
+        generate.push_str(&body.replace("%_", &format!("%{prefix}")));
     }
     match used.iter().position(|used| !used) {
         Some(at) => Err(format!("the templates have no parameter {}", values[at].0)),
-        None => Ok(format!(
-            "{form}\n# Below this line nothing is to be filled in.\n\n%generate\n{generate}"
-        )),
+        None => Ok(format!("{form}\n# Do not edit below this line.\n\n%generate\n{generate}")),
     }
 }
 
@@ -55,19 +51,16 @@ fn prefix_of(text: &str) -> Option<&str> {
     text.lines().find_map(|line| line.strip_prefix("%pfx ")).map(str::trim)
 }
 
-/// What was filled in: by prefix and name. A prefix alone stands for itself.
+/// The filled-in values, by prefix and name.
 type Values<'a> = BTreeMap<(&'a str, &'a str), &'a str>;
 
-/// The definitions that a form makes.
-///
-/// # Errors
-/// What is required and missing, a line each.
+/// Generates a form's definitions. The error has one line per missing required value.
 pub(super) fn filled(form: &str) -> Result<String, String> {
-    let (questions, made) = form.split_once("\n%generate").unwrap_or((form, ""));
+    let (fields, body) = form.split_once("\n%generate").unwrap_or((form, ""));
     let mut values = Values::new();
     let (mut prefix, mut required, mut missing) = ("", false, Vec::new());
     let mut prefixes: Vec<&str> = Vec::new();
-    for (n, line) in questions.lines().enumerate() {
+    for (n, line) in fields.lines().enumerate() {
         if let Some(name) = line.strip_prefix("%pfx ").or(line.strip_prefix("%name ")) {
             prefix = name.trim();
             prefixes.push(prefix);
@@ -90,17 +83,17 @@ pub(super) fn filled(form: &str) -> Result<String, String> {
     if !missing.is_empty() {
         return Err(missing.join("\n"));
     }
-    // The longest name first: one may begin with another.
+    // Try longer prefixes first, since one may start with another.
     prefixes.sort_by_key(|prefix| std::cmp::Reverse(prefix.len()));
-    Ok(generated(made, &prefixes, &values))
+    Ok(generated(body, &prefixes, &values))
 }
 
-fn generated(made: &str, prefixes: &[&str], values: &Values<'_>) -> String {
+fn generated(body: &str, prefixes: &[&str], values: &Values<'_>) -> String {
     let mut text = String::new();
-    // Whether the lines between `%if`, `%else` and `%fi` count.
+    // For each open `%if`, whether the current branch is active.
     let mut conditions: Vec<bool> = Vec::new();
     let mut is_open = false;
-    for line in made.lines() {
+    for line in body.lines() {
         let bare = line.trim();
         if let Some(condition) = bare.strip_prefix("%if ") {
             conditions.push(holds(condition.trim(), prefixes, values));
@@ -114,8 +107,10 @@ fn generated(made: &str, prefixes: &[&str], values: &Values<'_>) -> String {
             is_open &= !bare.is_empty();
         } else {
             let optional = bare.strip_prefix("opt ");
-            let Some(done) = put(optional.unwrap_or(bare), prefixes, values) else { continue };
-            // What is indented belongs to the definition above it.
+            let Some(done) = substitute(optional.unwrap_or(bare), prefixes, values) else {
+                continue;
+            };
+            // An indented line continues the previous definition.
             if line.starts_with(char::is_whitespace) && is_open {
                 text.push_str(" \\\n\t");
             } else if !text.is_empty() {
@@ -131,7 +126,7 @@ fn generated(made: &str, prefixes: &[&str], values: &Values<'_>) -> String {
     text
 }
 
-/// Whether a value was filled in (`%web:ip`), or a template is there (`%web`).
+/// Whether a value is set (`%web:ip`) or a template is included (`%web`).
 fn holds(condition: &str, prefixes: &[&str], values: &Values<'_>) -> bool {
     let name = condition.trim_start_matches('%');
     match name.split_once(':') {
@@ -140,18 +135,18 @@ fn holds(condition: &str, prefixes: &[&str], values: &Values<'_>) -> bool {
     }
 }
 
-/// A line with the values in the place of their names; `None` when one of them was not filled in.
-fn put(line: &str, prefixes: &[&str], values: &Values<'_>) -> Option<String> {
+/// Substitutes values into a line. Returns `None` if one of them is unset.
+fn substitute(line: &str, prefixes: &[&str], values: &Values<'_>) -> Option<String> {
     let mut out = String::new();
     let mut rest = line;
-    while let Some((before, behind)) = rest.split_once('%') {
+    while let Some((before, after)) = rest.split_once('%') {
         out.push_str(before);
-        let Some(prefix) = prefixes.iter().find(|prefix| behind.starts_with(**prefix)) else {
+        let Some(prefix) = prefixes.iter().find(|prefix| after.starts_with(**prefix)) else {
             out.push('%');
-            rest = behind;
+            rest = after;
             continue;
         };
-        rest = &behind[prefix.len()..];
+        rest = &after[prefix.len()..];
         let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
         let key = rest
             .strip_prefix(':')
@@ -161,7 +156,7 @@ fn put(line: &str, prefixes: &[&str], values: &Values<'_>) -> Option<String> {
             Some(key) => {
                 rest = &rest[key.len() + 1..];
                 let value = values.get(&(*prefix, key))?;
-                // A value that a line quotes itself is not quoted again.
+                // Do not quote a value that is already inside quotes.
                 let is_quoted = out.matches('"').count() % 2 == 1;
                 let quoted = if out.ends_with('=') { quote(value) } else { (*value).to_owned() };
                 out.push_str(if is_quoted { value } else { &quoted });
@@ -175,10 +170,10 @@ fn put(line: &str, prefixes: &[&str], values: &Values<'_>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::template::OWN;
+    use crate::template::BUILT_IN;
 
     fn parts(names: &[&str]) -> Vec<(String, String)> {
-        let of = |name: &&str| OWN.iter().find(|(known, _)| known == name).copied().unwrap();
+        let of = |name: &&str| BUILT_IN.iter().find(|(known, _)| known == name).copied().unwrap();
         names.iter().map(of).map(|(name, text)| (name.to_owned(), text.to_owned())).collect()
     }
 

@@ -1,4 +1,4 @@
-mod made_up;
+mod random;
 
 use xml::{Element, Node};
 
@@ -34,7 +34,8 @@ fn load(session: &mut Session, scope: Scope<'_>, text: &str) {
     session.take(scope, definitions).unwrap_or_else(|error| panic!("{error}\n{text}"));
 }
 
-/// What a document shows loads again: over itself it changes nothing, alone it is the same.
+/// Checks that loading the output of `show` changes nothing, and reproduces the configuration in an
+/// empty CIB.
 fn check(name: &str, document: &Element) {
     let shown = render(&Session::new(document.clone()), &[], &Heartbeat).unwrap();
     let mut same = Session::new(document.clone());
@@ -55,7 +56,7 @@ fn check(name: &str, document: &Element) {
 }
 
 #[test]
-fn values_of_every_kind_survive() {
+fn special_values_round_trip() {
     let values = [
         "",
         " ",
@@ -109,7 +110,7 @@ fn values_of_every_kind_survive() {
 }
 
 #[test]
-fn documents_of_every_shape_survive() {
+fn unusual_documents_round_trip() {
     const P: &str = "class='ocf' provider='heartbeat' type='Dummy'";
     let resources = |inside: &str| {
         cib(&format!(
@@ -215,7 +216,7 @@ fn documents_of_every_shape_survive() {
 }
 
 #[test]
-fn made_up_clusters_survive() {
+fn random_clusters_round_trip() {
     for seed in 0..150 {
         let document = scheduler::synthetic::random(&mut scheduler::synthetic::Dice::new(seed));
         check(&format!("seed {seed}"), &document);
@@ -234,7 +235,7 @@ fn the_order_of_lines_does_not_matter() {
     let ids: Vec<_> = resources.descendants().filter_map(Element::id).collect();
     assert_eq!(ids, ["c", "g", "a", "b"]);
     assert_eq!(session.object("l").unwrap().get("rsc"), Some("g"));
-    // What is new comes in the order of the text: the cluster places resources in that order.
+    // New resources keep their text order, which determines the order of placement.
     load(&mut session, Scope::Update, "primitive z Dummy\nprimitive y Dummy\n");
     let resources = session.cib().at(&["configuration", "resources"]).unwrap();
     assert_eq!(resources.children().filter_map(Element::id).collect::<Vec<_>>(), ["c", "z", "y"]);
@@ -242,7 +243,7 @@ fn the_order_of_lines_does_not_matter() {
         ("tag t a\ntag t b", "Cannot create tag with ID 't': Found existing tag with same ID."),
         ("group h a", "Cannot create group:h: Child primitive:a already in group:g"),
         ("group h nosuch", "h refers to missing object nosuch"),
-        ("group h h2\ngroup h2 h", "h is in a container that is in h itself"),
+        ("group h h2\ngroup h2 h", "h cannot contain itself, directly or indirectly"),
     ] {
         let before = session.cib().clone();
         let definitions = definitions(text, &Heartbeat).unwrap();
@@ -294,7 +295,7 @@ fn an_update_keeps_the_options_it_does_not_name() {
 }
 
 #[test]
-fn comments_belong_to_what_is_below_them() {
+fn comments_attach_to_the_next_definition() {
     let text = "# the first node\nnode 1: n1\nnode 2: n2\n# the drbd device\n# under the volume\n\
                 primitive p Dummy\n# both - - of them\ngroup g p\n# never without\nproperty \
                 cib-bootstrap-options: \\\n\tstonith-enabled=true\n";
@@ -303,15 +304,15 @@ fn comments_belong_to_what_is_below_them() {
     assert_eq!(render(&session, &[], &Heartbeat).unwrap(), text);
     let first = session.object("p").unwrap().nodes().first().cloned();
     assert_eq!(first, Some(Node::Comment("# the drbd device".into())));
-    // They go with the text, also those that another tool put before the object.
+    // Loading an object replaces its comments.
     load(&mut session, Scope::Update, "# new\nprimitive p Dummy\n");
     assert!(render(&session, &["p".into()], &Heartbeat).unwrap().starts_with("# new\nprimitive"));
 }
 
-/// By hand: `QUORATE_DOCUMENTS=FOLDER cargo test -p crm -- --ignored every_document`.
+/// Run manually: `QUORATE_DOCUMENTS=FOLDER cargo test -p crm -- --ignored every_document`.
 #[test]
-#[ignore = "wants a folder of documents in QUORATE_DOCUMENTS"]
-fn every_document_of_a_folder_survives() {
+#[ignore = "needs a directory of documents in QUORATE_DOCUMENTS"]
+fn every_document_of_a_folder_round_trips() {
     let folder = std::env::var("QUORATE_DOCUMENTS").expect("QUORATE_DOCUMENTS names a folder");
     let mut failed = Vec::new();
     let mut documents = 0;
@@ -326,8 +327,8 @@ fn every_document_of_a_folder_survives() {
     assert!(failed.is_empty() && documents > 0, "{} of {documents}: {failed:#?}", failed.len());
 }
 
-/// Processor time of this thread for loading a text of so many resources and constraints, then again
-/// with other values.
+/// This thread's CPU time to load `count` resources and constraints, and to reload them with other
+/// values.
 fn loading(count: usize) -> [std::time::Duration; 2] {
     let spent = || {
         let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
@@ -348,8 +349,8 @@ fn loading(count: usize) -> [std::time::Duration; 2] {
 }
 
 #[test]
-fn many_definitions_take_time_by_their_number() {
-    // The least of some runs: others use the machine, too.
+fn load_time_grows_linearly() {
+    // Take the minimum of several runs to reduce noise.
     let least = |count| {
         let runs = [loading(count), loading(count), loading(count)];
         [0, 1].map(|at| runs.iter().map(|run| run[at]).min().unwrap())

@@ -1,35 +1,34 @@
-//! Agents run by hand, outside of the cluster: `maintenance action`, `validate-all`, `rsctest`,
-//! `ra validate`.
+//! Runs resource agents directly, bypassing the cluster, for `maintenance action`, `validate-all`,
+//! `rsctest` and `ra validate`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use admin::source::CibLocation;
 use agents::call::Call;
 use agents::class::{AgentName, Class};
 use agents::find::Places;
 use status::{View, clock};
 use xml::Element;
 
-use crate::say;
+use crate::console;
 
 /// How long one action may take.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A primitive that an agent is run for.
+/// The parts of a primitive that are needed to run its agent.
 pub(crate) struct Primitive {
-    /// Its id.
     pub(crate) id: String,
-    /// Its agent.
     pub(crate) agent: AgentName,
-    /// The parameters that it gets.
     pub(crate) parameters: BTreeMap<String, String>,
 }
 
-/// The primitive of that id in a document; what it has from a template included.
-///
-/// # Errors
-/// There is none.
-pub(crate) fn primitive(cib: &Element, id: &str) -> Result<Primitive, String> {
+/// Looks up a primitive, including the agent and parameters that it inherits from a template.
+pub(crate) fn primitive(
+    location: &CibLocation,
+    cib: &Element,
+    id: &str,
+) -> Result<Primitive, String> {
     let view = View::new(cib.clone(), clock::now(), None);
     let rsc = view.sched.find_resource(id).ok_or_else(|| format!("Not found: {id}"))?;
     let element = &view.sched.rscs[rsc].xml;
@@ -40,15 +39,15 @@ pub(crate) fn primitive(cib: &Element, id: &str) -> Result<Primitive, String> {
     Ok(Primitive {
         id: id.to_owned(),
         agent: AgentName::new(class, element.get("provider"), kind),
-        // It is run here.
+        // The agent runs locally, so rules are evaluated for the local node.
         parameters: view
-            .parameters_on(rsc, admin::nodes::on_this_host(&view))
+            .parameters_on(rsc, admin::nodes::on_this_host(location, &view))
             .into_iter()
             .collect(),
     })
 }
 
-/// Runs an action here. What the agent says is told; its exit status is returned.
+/// Runs an action locally, prints the agent's output and returns its exit status.
 pub(crate) fn run(primitive: &Primitive, action: &str, places: &Places) -> i32 {
     let mut params = primitive.parameters.clone();
     params.insert("crm_feature_set".into(), admin::source::FEATURE_SET.into());
@@ -60,8 +59,8 @@ pub(crate) fn run(primitive: &Primitive, action: &str, places: &Places) -> i32 {
         params,
         timeout: TIMEOUT,
     };
-    let ran = agents::run::call(&call, places);
-    let said = ran.stdout.lines().chain(ran.stderr.lines());
-    said.filter(|line| !line.trim().is_empty()).for_each(say::info);
-    ran.outcome.rc
+    let result = agents::run::call(&call, places);
+    let lines = result.stdout.lines().chain(result.stderr.lines());
+    lines.filter(|line| !line.trim().is_empty()).for_each(console::info);
+    result.outcome.rc
 }

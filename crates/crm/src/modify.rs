@@ -1,5 +1,5 @@
-//! Commands of the level `configure` that change what is there without its being typed again: `set`,
-//! `filter`, `schema`, `erase`, `default-timeouts`; and the selectors of `show`.
+//! `configure` commands that modify existing objects (`set`, `filter`, `schema`, `erase`,
+//! `default-timeouts`), and the selectors of `show`.
 //!
 //! Source: `spec/crmsh-more.md` §2.3, §2.4.
 
@@ -11,27 +11,27 @@ use xml::{Element, NodePath};
 
 use crate::checks;
 use crate::programs;
-use crate::ra::Installed;
+use crate::ra::InstalledAgents;
 use crate::secrets;
 use crate::session::{Session, section_of};
 use crate::show;
 
-/// The ways from an element to those in it that are wanted, itself included.
-fn ways(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodePath> {
+/// The paths to all matching elements, including `root` itself.
+fn find_paths(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodePath> {
     fn walk(
         element: &Element,
-        way: &mut NodePath,
+        node_path: &mut NodePath,
         is_wanted: &dyn Fn(&Element) -> bool,
         found: &mut Vec<NodePath>,
     ) {
         if is_wanted(element) {
-            found.push(way.clone());
+            found.push(node_path.clone());
         }
         for (at, node) in element.nodes().iter().enumerate() {
             if let xml::Node::Element(child) = node {
-                way.push(at);
-                walk(child, way, is_wanted, found);
-                way.pop();
+                node_path.push(at);
+                walk(child, node_path, is_wanted, found);
+                node_path.pop();
             }
         }
     }
@@ -40,7 +40,8 @@ fn ways(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodePath> {
     found
 }
 
-/// `set ID.NAME VALUE`, `set ID.OPERATION[.INTERVAL].NAME VALUE`: only what has a value already.
+/// `set ID.NAME VALUE` or `set ID.OPERATION[.INTERVAL].NAME VALUE`. The attribute must already
+/// exist.
 pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), String> {
     let parts: Vec<&str> = path.split('.').collect();
     let (id, operation, interval, name) = match parts[..] {
@@ -54,14 +55,14 @@ pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), 
         }
     };
     let object = session.object(id).ok_or_else(|| format!("Object {id} not found"))?;
-    let object = ways(session.cib(), &|element| std::ptr::eq(element, object));
+    let object = find_paths(session.cib(), &|element| std::ptr::eq(element, object));
     let object = object.first().cloned().unwrap_or_default();
     let inside = session.cib().element_at(&object).cloned().unwrap_or_default();
     let target = match operation {
         None => {
             let of_name =
                 |pair: &Element| pair.name() == "nvpair" && pair.get("name") == Some(name);
-            match &ways(&inside, &of_name)[..] {
+            match &find_paths(&inside, &of_name)[..] {
                 [] => return Err(format!("Attribute not found: {path}")),
                 [one] => one.clone(),
                 many => {
@@ -71,14 +72,14 @@ pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), 
         }
         Some(operation) => {
             let of_kind = |op: &Element| op.name() == "op" && op.get("name") == Some(operation);
-            let mut found = ways(&inside, &of_kind);
+            let mut found = find_paths(&inside, &of_kind);
             if found.is_empty() {
                 return Err(format!("Operation \"{operation}\" not found for resource {id}"));
             }
             if let Some(interval) = interval {
                 let ms = base::interval::parse_ms;
-                found.retain(|way| {
-                    let own = inside.element_at(way).and_then(|op| op.get("interval"));
+                found.retain(|node_path| {
+                    let own = inside.element_at(node_path).and_then(|op| op.get("interval"));
                     own.is_some_and(|own| own == interval || ms(own) == ms(interval))
                 });
             }
@@ -106,18 +107,18 @@ pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), 
     }
 }
 
-/// What a program makes of a text.
+/// Pipes `text` through a shell command.
 pub(crate) fn filtered(program: &str, text: &str) -> Result<String, String> {
     let mut command = Command::new("/bin/sh");
     command.args(["-c", program]);
-    let said = programs::said(program, programs::gather(command, Some(text.as_bytes())));
-    if said.is_ok() {
-        return Ok(said.stdout);
+    let output = programs::decode(program, programs::capture(command, Some(text.as_bytes())));
+    if output.is_ok() {
+        return Ok(output.stdout);
     }
-    Err(format!("`{program}` ended with {}: {}", said.status, said.stderr.trim_end()))
+    Err(format!("`{program}` exited with status {}: {}", output.status, output.stderr.trim_end()))
 }
 
-/// `schema NAME`: the document is to be one of that schema.
+/// `schema NAME`: switches to that schema if the document validates against it.
 pub(crate) fn set_schema(session: &mut Session, name: &str) -> Result<(), String> {
     if session.cib().get("validate-with") == Some(name) {
         return Err(format!("already using schema {name}"));
@@ -126,13 +127,13 @@ pub(crate) fn set_schema(session: &mut Session, name: &str) -> Result<(), String
         schema::version_of(name).ok_or_else(|| format!("schema {name} does not exist"))?;
     if let Err(problems) = schema::validate_as(session.cib(), version) {
         let first = problems.first().map_or_else(String::new, ToString::to_string);
-        return Err(format!("the configuration is not valid by {name}: {first}"));
+        return Err(format!("the configuration does not validate against {name}: {first}"));
     }
     session.cib_mut().set("validate-with", name);
     Ok(())
 }
 
-/// `erase`: everything but the nodes, or the nodes alone.
+/// `erase`: deletes everything except the nodes, or only the nodes.
 pub(crate) fn erase(session: &mut Session, only_nodes: bool) {
     if let Some(configuration) = session.cib_mut().child_mut("configuration") {
         const KEPT: [&str; 4] = ["crm_config", "nodes", "resources", "constraints"];
@@ -150,7 +151,7 @@ pub(crate) fn erase(session: &mut Session, only_nodes: bool) {
 /// `default-timeouts ID…`: every operation gets the timeout that the agent advises.
 pub(crate) fn default_timeouts(
     session: &mut Session,
-    agents: &Installed,
+    agents: &InstalledAgents,
     ids: &[String],
 ) -> Result<(), String> {
     for id in ids {
@@ -159,15 +160,18 @@ pub(crate) fn default_timeouts(
             return Err(format!("element {id} is not a primitive"));
         }
         let agent = checks::agent_of(primitive).and_then(|agent| agents.name(&agent));
-        let metadata = agent
-            .and_then(|name| agents.metadata(&name))
-            .ok_or_else(|| format!("{id}: its agent tells no timeouts on this node"))?;
+        let metadata = agent.and_then(|name| agents.metadata(&name)).ok_or_else(|| {
+            format!(
+                "{id}: cannot read the advised timeouts: the agent's metadata is not available \
+                 on this node"
+            )
+        })?;
         let advised = |name: &str| metadata.action(name).and_then(|found| found.timeout.clone());
         let mut changed = primitive.clone();
         let operations = changed.child_or_new("operations");
         for name in ["start", "stop"] {
-            let is_there = operations.children().any(|op| op.get("name") == Some(name));
-            if !is_there && advised(name).is_some() {
+            let is_present = operations.children().any(|op| op.get("name") == Some(name));
+            if !is_present && advised(name).is_some() {
                 let op = Element::new("op").with("name", name).with("interval", "0");
                 operations.push(op.with("id", format!("{id}-{name}-0")));
             }
@@ -177,16 +181,18 @@ pub(crate) fn default_timeouts(
                 op.set("timeout", timeout);
             }
         }
-        let way = ways(session.cib(), &|element| std::ptr::eq(element, primitive));
-        if let Some(place) = way.first().and_then(|way| session.cib_mut().element_at_mut(way)) {
+        let node_path = find_paths(session.cib(), &|element| std::ptr::eq(element, primitive));
+        if let Some(place) =
+            node_path.first().and_then(|node_path| session.cib_mut().element_at_mut(node_path))
+        {
             *place = changed;
         }
     }
     Ok(())
 }
 
-/// What the words behind `show` stand for: ids as they are, and the objects that a selector finds.
-/// `None`: there were selectors, and nothing fits.
+/// Expands the selectors of `show` to ids; plain ids are passed through. Returns `None` if there
+/// are only selectors and none matches.
 pub(crate) fn selected(session: &Session, words: &[String]) -> Option<Vec<String>> {
     let mut ids = Vec::new();
     for word in words {
@@ -197,7 +203,9 @@ pub(crate) fn selected(session: &Session, words: &[String]) -> Option<Vec<String
         } else if let Some(id) = word.strip_prefix("related:") {
             ids.extend(related(session, id));
         } else if word.contains(['*', '?']) && session.object(word).is_none() {
-            ids.extend(session.object_ids().into_iter().filter(|id| secrets::fits(word, id)));
+            ids.extend(
+                session.object_ids().into_iter().filter(|id| secrets::glob_matches(word, id)),
+            );
         } else {
             ids.push(word.clone());
         }
@@ -293,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn a_schema_must_fit_and_erasing_keeps_the_nodes() {
+    fn schema_is_validated_and_erase_keeps_nodes() {
         let mut session = session();
         assert_eq!(set_schema(&mut session, "nosuch").unwrap_err(), "schema nosuch does not exist");
         assert!(
@@ -311,7 +319,9 @@ mod tests {
     fn a_program_filters_text() {
         assert_eq!(filtered("sed s/a/b/", "a a\n").unwrap(), "b a\n");
         assert!(
-            filtered("cat; echo no >&2; exit 3", "a").unwrap_err().contains("ended with 3: no")
+            filtered("cat; echo no >&2; exit 3", "a")
+                .unwrap_err()
+                .contains("exited with status 3: no")
         );
     }
 }

@@ -1,37 +1,39 @@
-//! The level `cibstatus`: what if? A made-up state of nodes, operations, quorum and tickets, which
-//! simulations begin with. Nothing of it reaches the cluster.
+//! The `cibstatus` level: edits a simulated status of nodes, operations, quorum and tickets, as
+//! input for simulations. It never changes the cluster.
 //! Source: `spec/crmsh-more.md` §4.2.
 
 use std::sync::Arc;
 
-use admin::{shadow, source};
+use admin::shadow;
+use admin::source::CibLocation;
 use scheduler::simulate::{Injections, inject};
 use status::{View, clock};
 use xml::Element;
 
 use crate::cib_level;
+use crate::commands::CibstatusCmd as Cmd;
+use crate::console;
 use crate::live;
-use crate::say;
+use crate::outcome::Outcome;
 use crate::simulate::{self, Depth};
-use crate::verdict::Verdict;
 
-/// The state, once it is looked at.
+/// The simulated status, loaded on first use.
 #[derive(Debug, Default)]
-pub struct Stage {
-    scene: Option<Scene>,
+pub struct SimulatedStatus {
+    snapshot: Option<Snapshot>,
 }
 
 #[derive(Debug)]
-struct Scene {
-    /// A document of which only the state counts.
+struct Snapshot {
+    /// The CIB that holds the status.
     cib: Arc<Element>,
     /// Where it came from: `live`, `shadow:NAME` or a file.
     origin: String,
-    /// What was made up, a line each.
+    /// One line of description per change.
     changes: Vec<String>,
 }
 
-/// What an operation may end with, beside numbers.
+/// Names accepted for an agent's exit status.
 const EXITS: &[(&str, i32)] = &[
     ("success", 0),
     ("ok", 0),
@@ -49,7 +51,7 @@ const EXITS: &[(&str, i32)] = &[
     ("failed_promoted", 9),
 ];
 
-/// What became of the attempt, beside numbers.
+/// Names accepted for an operation's execution status.
 const STATES: &[(&str, i32)] = &[
     ("pending", -1),
     ("done", 0),
@@ -67,25 +69,26 @@ fn number(word: &str, known: &[(&str, i32)]) -> Result<i32, String> {
     })
 }
 
-impl Scene {
-    fn new(cib: Element, origin: &str) -> Scene {
-        Scene { cib: Arc::new(cib), origin: origin.to_owned(), changes: Vec::new() }
+impl Snapshot {
+    fn new(cib: Element, origin: &str) -> Snapshot {
+        Snapshot { cib: Arc::new(cib), origin: origin.to_owned(), changes: Vec::new() }
     }
 
-    /// The state that commands see.
-    fn in_use() -> Result<Scene, String> {
-        let origin = source::shadow().map_or("live".to_owned(), |name| format!("shadow:{name}"));
-        Ok(Scene::new(live::read()?, &origin))
+    /// Loads the status of the CIB in use.
+    fn in_use(location: &CibLocation) -> Result<Snapshot, String> {
+        let origin =
+            location.shadow.as_ref().map_or("live".to_owned(), |name| format!("shadow:{name}"));
+        Ok(Snapshot::new(live::read(location)?, &origin))
     }
 
     fn view(&self) -> View {
         View::new(Element::clone(&self.cib), clock::now(), None)
     }
 
-    fn inject(&mut self, what: &Injections, told: String) {
+    fn inject(&mut self, what: &Injections, description: String) {
         let sched = self.view().sched;
         inject(&mut self.cib, what, &sched, clock::now());
-        self.changes.push(told);
+        self.changes.push(description);
     }
 
     fn node(&mut self, name: &str, state: &str) -> Result<(), String> {
@@ -110,7 +113,7 @@ impl Scene {
         Err(format!("there is no node {name} (nodes: {})", names.join(" ")))
     }
 
-    /// `OP RSC EXIT [STATUS] [NODE]`: an operation that ended so.
+    /// `OP RSC EXIT [STATUS] [NODE]`: injects an operation result.
     fn operation(&mut self, words: &[&str]) -> Result<(), String> {
         let [operation, resource, exit, more @ ..] = words else {
             return Err("expected an operation, a resource and an exit status".into());
@@ -127,16 +130,17 @@ impl Scene {
                 Err(_) => (0, Some(self.known_node(one)?)),
             },
             [state, node] => (number(state, STATES)?, Some(self.known_node(node)?)),
-            _ => return Err("too many words".into()),
+            _ => return Err("too many arguments".into()),
         };
         let place = sched.rscs[rsc].active.first().map(|node| sched.nodes[*node].name.to_string());
-        let node =
-            node.or(place).ok_or_else(|| format!("{resource} runs nowhere: name the node last"))?;
+        let node = node.or(place).ok_or_else(|| {
+            format!("{resource} is not running; specify a node as the last argument")
+        })?;
         let (task, interval) = match operation.split_once(':') {
             Some((task, interval)) => (
                 task,
                 base::interval::parse_ms(interval)
-                    .map_err(|_| format!("`{interval}` is no interval"))?,
+                    .map_err(|_| format!("`{interval}` is not a valid interval"))?,
             ),
             None if *operation == "probe" => ("monitor", 0),
             None if *operation == "monitor" => ("monitor", only_monitor(&sched.rscs[rsc].xml)?),
@@ -166,7 +170,7 @@ fn only_monitor(resource: &Element) -> Result<u32, String> {
     }
 }
 
-/// Says that the last attempt of an operation did not end as it should.
+/// Sets the execution status of a recorded operation.
 fn set_state(cib: &mut Element, node: &str, key: &str, state: i32) {
     let Some(status) = cib.child_mut("status") else { return };
     for of_node in status.children_mut().filter(|child| child.get("uname") == Some(node)) {
@@ -182,127 +186,152 @@ fn set_state(cib: &mut Element, node: &str, key: &str, state: i32) {
     }
 }
 
-impl Stage {
-    /// Another CIB is in use: its state counts.
-    pub fn forget(&mut self) {
-        self.scene = None;
+impl SimulatedStatus {
+    /// Discards the simulated status, for when the CIB in use changes.
+    pub fn reset(&mut self) {
+        self.snapshot = None;
     }
 
-    /// A configuration with the state that was made up, if one was.
-    pub fn with(&self, configuration: &Element) -> Element {
+    /// A copy of `configuration` with the simulated status, if there is one.
+    pub fn apply_to(&self, configuration: &Element) -> Element {
         let mut cib = configuration.clone();
-        if let Some(scene) = &self.scene {
-            let made_up = scene.cib.child("status").cloned();
-            *cib.child_or_new("status") = made_up.unwrap_or_else(|| Element::new("status"));
-            if let Some(quorum) = scene.cib.get("have-quorum") {
+        if let Some(snapshot) = &self.snapshot {
+            let simulated = snapshot.cib.child("status").cloned();
+            *cib.child_or_new("status") = simulated.unwrap_or_else(|| Element::new("status"));
+            if let Some(quorum) = snapshot.cib.get("have-quorum") {
                 cib.set("have-quorum", quorum);
             }
         }
         cib
     }
 
-    fn scene(&mut self) -> Result<&mut Scene, String> {
-        let scene = match self.scene.take() {
-            Some(scene) => scene,
-            None => Scene::in_use()?,
+    fn snapshot(&mut self, location: &CibLocation) -> Result<&mut Snapshot, String> {
+        let snapshot = match self.snapshot.take() {
+            Some(snapshot) => snapshot,
+            None => Snapshot::in_use(location)?,
         };
-        Ok(self.scene.insert(scene))
+        Ok(self.snapshot.insert(snapshot))
     }
 
-    /// Runs a command; `configuration` is the one under edit, if there is one.
-    pub fn run(&mut self, name: &str, args: &[String], configuration: Option<&Element>) -> Verdict {
-        match self.command(name, args, configuration) {
-            Ok(Some(well)) => Verdict::of(well),
+    /// Runs a command. `configuration` is the edited CIB, if a session is open.
+    pub fn run(
+        &mut self,
+        location: &CibLocation,
+        cmd: Cmd,
+        name: &str,
+        args: &[String],
+        configuration: Option<&Element>,
+    ) -> Outcome {
+        match self.command(location, cmd, args, configuration) {
+            Ok(Some(ok)) => Outcome::of(ok),
             Ok(None) => crate::usage("cibstatus", name),
             Err(why) => {
-                say::error(&format!("cibstatus.{name}: {why}"));
-                Verdict::Failed
+                console::error(&format!("cibstatus.{name}: {why}"));
+                Outcome::Failed
             }
         }
     }
 
-    /// `None`: these are no words for it.
     fn command(
         &mut self,
-        name: &str,
+        location: &CibLocation,
+        cmd: Cmd,
         args: &[String],
         configuration: Option<&Element>,
     ) -> Result<Option<bool>, String> {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
-        match (name, &words[..]) {
-            ("load", ["live"]) => {
-                self.scene = Some(Scene::in_use()?);
+        match (cmd, &words[..]) {
+            (Cmd::Load, ["live"]) => {
+                self.snapshot = Some(Snapshot::in_use(location)?);
             }
-            ("load", [from]) => {
+            (Cmd::Load, [from]) => {
                 let document = match from.strip_prefix("shadow:") {
-                    Some(name) => shadow::read(name).map_err(|error| error.to_string())?,
+                    Some(name) => {
+                        shadow::read(location, name).map_err(|error| error.to_string())?
+                    }
                     None => cib_level::read_input(from.as_ref())?,
                 };
-                self.scene = Some(Scene::new(document, from));
+                self.snapshot = Some(Snapshot::new(document, from));
             }
-            ("origin", []) => {
-                let scene = self.scene()?;
-                let modified = if scene.changes.is_empty() { "" } else { " (modified)" };
-                say::out(&format!("{}{modified}\n", scene.origin));
+            (Cmd::Origin, []) => {
+                let snapshot = self.snapshot(location)?;
+                let modified = if snapshot.changes.is_empty() { "" } else { " (modified)" };
+                console::out(&format!("{}{modified}\n", snapshot.origin));
             }
-            ("show", []) => {
-                let scene = self.scene()?;
-                let status = scene.cib.child("status").map_or_else(String::new, Element::to_pretty);
-                say::out(&status);
+            (Cmd::Show, []) => {
+                let snapshot = self.snapshot(location)?;
+                let status =
+                    snapshot.cib.child("status").map_or_else(String::new, Element::to_pretty);
+                console::out(&status);
             }
-            ("show", ["changed"]) => {
-                self.scene()?.changes.iter().for_each(|line| say::out(&format!("{line}\n")));
+            (Cmd::Show, ["changed"]) => {
+                self.snapshot(location)?
+                    .changes
+                    .iter()
+                    .for_each(|line| console::out(&format!("{line}\n")));
             }
-            ("save", [] | [_]) => self.save(words.first().copied())?,
-            ("node", [node, state]) => self.scene()?.node(node, state)?,
-            ("op", [_, _, _, ..]) => self.scene()?.operation(&words)?,
-            ("quorum", [value]) => {
+            (Cmd::Save, [] | [_]) => self.save(location, words.first().copied())?,
+            (Cmd::Node, [node, state]) => self.snapshot(location)?.node(node, state)?,
+            (Cmd::Op, [_, _, _, ..]) => self.snapshot(location)?.operation(&words)?,
+            (Cmd::Quorum, [value]) => {
                 let has = scheduler::text::parse_bool(value)
                     .ok_or_else(|| format!("expected true or false, found `{value}`"))?;
                 let quorum = Some(has.to_string().into());
                 let what = Injections { quorum, ..Injections::default() };
-                self.scene()?.inject(&what, format!("quorum: {has}"));
+                self.snapshot(location)?.inject(&what, format!("quorum: {has}"));
             }
-            ("ticket", [ticket, deed]) => {
+            (Cmd::Ticket, [ticket, action]) => {
                 let list = vec![(*ticket).into()];
-                let what = match *deed {
+                let what = match *action {
                     "grant" => Injections { ticket_grant: list, ..Injections::default() },
                     "revoke" => Injections { ticket_revoke: list, ..Injections::default() },
                     "standby" => Injections { ticket_standby: list, ..Injections::default() },
                     "activate" => Injections { ticket_activate: list, ..Injections::default() },
                     _ => {
                         return Err(format!(
-                            "expected grant, revoke, standby or activate, found `{deed}`"
+                            "expected grant, revoke, standby or activate, found `{action}`"
                         ));
                     }
                 };
-                self.scene()?.inject(&what, format!("{ticket} {deed}"));
+                self.snapshot(location)?.inject(&what, format!("{ticket} {action}"));
             }
-            ("run" | "simulate", _) => {
-                let own = Element::clone(&self.scene()?.cib);
-                let cib = self.with(configuration.unwrap_or(&own));
-                let depth = if name == "run" { Depth::Plan } else { Depth::Execution };
-                return simulate::document(&cib, depth, args).map(Some);
+            (Cmd::Run | Cmd::Simulate, _) => {
+                let own = Element::clone(&self.snapshot(location)?.cib);
+                let cib = self.apply_to(configuration.unwrap_or(&own));
+                let depth = if cmd == Cmd::Run { Depth::Plan } else { Depth::Execution };
+                return simulate::document(location, &cib, depth, args).map(Some);
             }
-            _ => return Ok(None),
+            (
+                Cmd::Load
+                | Cmd::Node
+                | Cmd::Op
+                | Cmd::Origin
+                | Cmd::Quorum
+                | Cmd::Save
+                | Cmd::Show
+                | Cmd::Ticket,
+                _,
+            ) => return Ok(None),
         }
         Ok(Some(true))
     }
 
-    /// Writes the made-up state; never to the cluster.
-    fn save(&mut self, to: Option<&str>) -> Result<(), String> {
-        let scene = self.scene()?;
-        if scene.changes.is_empty() {
-            say::info("apparently you didn't modify status");
+    /// Saves the simulated status to a file or shadow CIB.
+    fn save(&mut self, location: &CibLocation, to: Option<&str>) -> Result<(), String> {
+        let snapshot = self.snapshot(location)?;
+        if snapshot.changes.is_empty() {
+            console::info("apparently you didn't modify status");
             return Ok(());
         }
-        let to = to.unwrap_or(&scene.origin);
+        let to = to.unwrap_or(&snapshot.origin);
         match to.strip_prefix("shadow:") {
-            Some(name) => cib_level::keep(name, &scene.cib),
+            Some(name) => cib_level::save_shadow(location, name, &snapshot.cib),
             None if to == "live" => {
-                Err("the cluster's own state cannot be made up: name a file, or shadow:NAME".into())
+                Err("cannot save a simulated status to the live cluster; specify a file or \
+                     shadow:NAME"
+                    .into())
             }
-            None => std::fs::write(to, scene.cib.to_pretty())
+            None => std::fs::write(to, snapshot.cib.to_pretty())
                 .map_err(|error| format!("cannot write {to}: {error}")),
         }
     }

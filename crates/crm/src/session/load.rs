@@ -1,35 +1,35 @@
-//! Taking a whole text of definitions: a loaded file, or what an editor left.
+//! Loads many definitions at once, from a file or an editor.
 //!
-//! The order of the lines does not matter: resources are taken apart, each is put in place by
-//! itself, and only then the containers are filled. What says what is there already stays as it is,
-//! to the letter.
+//! Their order does not matter: the resource tree is flattened, each resource is replaced
+//! individually, and the containers are filled last. An object whose definition is equivalent to
+//! the existing one keeps its exact XML.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use xml::{Element, Node};
 
-use super::known::Known;
-use super::parts::Parts;
+use super::flat::FlatResources;
+use super::index::Index;
 use super::{EditError, Session, is_topology, keyword_of, section_of};
+use crate::equivalence::{is_equivalent, keep_ids, placeholder, placeholder_id, with_placeholders};
 use crate::grammar::{DefaultsKind, Definition};
 use crate::ids;
-use crate::same::{apart, keep_ids, mark, marked, says_the_same};
 use crate::show::is_resource;
 use crate::text;
 
-/// What a text stands for.
+/// The part of the configuration that the loaded definitions replace.
 #[derive(Debug, Clone, Copy)]
 pub enum Scope<'a> {
-    /// For itself: other objects stay, options are added to their sets.
+    /// Only the objects that are defined. Options are merged into their sets.
     Update,
-    /// For these objects: those that it does not define are deleted.
+    /// These objects. Any of them that is not defined is deleted.
     Objects(&'a [String]),
-    /// For the whole configuration, apart from nodes, which it can change but not remove.
+    /// The whole configuration. Nodes can be changed but are never removed.
     All,
 }
 
 impl Scope<'_> {
-    /// Whether the text would have the fencing levels, if there were any.
+    /// Whether the scope includes the fencing topology.
     fn has_topology(self) -> bool {
         match self {
             Scope::Update => false,
@@ -38,7 +38,7 @@ impl Scope<'_> {
         }
     }
 
-    /// Whether a set of options is all that the text says of it.
+    /// Whether an option set is replaced rather than merged.
     fn replaces(self, set: &str, kind: DefaultsKind) -> bool {
         match self {
             Scope::Update => false,
@@ -48,14 +48,14 @@ impl Scope<'_> {
     }
 }
 
-/// A resource with marks for those in it, and where it came from.
+/// A resource definition with placeholders for its members.
 struct Resource {
     element: Element,
-    /// It stood inside of another definition, as XML.
+    /// Whether it was nested in the raw XML of a container.
     is_nested: bool,
 }
 
-/// The definitions of a text, by what they are.
+/// Definitions grouped by kind.
 #[derive(Default)]
 struct Sorted {
     resources: Vec<Resource>,
@@ -66,17 +66,15 @@ struct Sorted {
 }
 
 impl Session {
-    /// Takes a text of definitions. Nothing changes when any of them cannot be taken.
-    ///
-    /// # Errors
-    /// A member that is nowhere, or in two containers; an id that is used twice.
+    /// Applies all definitions, or none if any fails: for example, if an id is used twice, or a
+    /// member is missing or in two containers.
     pub fn take(
         &mut self,
         scope: Scope<'_>,
         mut definitions: Vec<Definition>,
     ) -> Result<(), EditError> {
         for definition in &mut definitions {
-            self.unhide(definition)?;
+            self.unmask(definition)?;
         }
         let mut copy = self.clone();
         let sorted = sort(definitions);
@@ -101,8 +99,8 @@ impl Session {
             .filter(|id| !defined.contains(id))
             .filter(|id| copy.object(id).is_some_and(|object| is_deletable(object.name())))
             .collect();
-        // Containers go early, so that their members are free; other resources last, so that no
-        // container which the text still fills is emptied.
+        // Delete containers first, to release their members. Delete primitives last, so that a
+        // container that is about to get new members does not become empty.
         let is_leaf = |object: &Element| matches!(object.name(), "primitive" | "template");
         let (last, mut first): (Vec<String>, Vec<String>) =
             gone.into_iter().partition(|id| copy.object(id).is_some_and(is_leaf));
@@ -110,18 +108,18 @@ impl Session {
         for id in &first {
             copy.delete_one(id)?;
         }
-        copy.take_resources(sorted.resources, &defined)?;
-        let mut known = Known::of(&copy.cib);
+        copy.load_resources(sorted.resources, &defined)?;
+        let mut index = Index::of(&copy.cib);
         let mut seen: BTreeMap<Option<String>, Element> = BTreeMap::new();
         for element in sorted.others {
             let id = element.get("uname").or(element.id()).map(str::to_owned);
-            if let Some(twin) = seen.insert(id, element.clone()) {
-                return Err(exists(&element, twin.name()));
+            if let Some(duplicate) = seen.insert(id, element.clone()) {
+                return Err(exists(&element, duplicate.name()));
             }
-            copy.take_object(element, &mut known)?;
+            copy.load_object(element, &mut index)?;
         }
-        copy.take_sets(scope, sorted.sets)?;
-        // Levels without a target are for all nodes, those of the text among them.
+        copy.load_sets(scope, sorted.sets)?;
+        // Do this after the nodes: levels without a target also apply to newly defined nodes.
         let topology = match sorted.topology {
             Some(Definition::Object { element, .. }) => Some(element),
             Some(definition) => copy.topology_of(definition),
@@ -142,7 +140,7 @@ impl Session {
         Ok(())
     }
 
-    fn take_resources(
+    fn load_resources(
         &mut self,
         resources: Vec<Resource>,
         defined: &BTreeSet<String>,
@@ -150,20 +148,20 @@ impl Session {
         if resources.is_empty() {
             return Ok(());
         }
-        let mut parts = Parts::of(self.section_mut("resources")?);
-        let mut known = Known::of(&self.cib);
+        let mut parts = FlatResources::of(self.section_mut("resources")?);
+        let mut index = Index::of(&self.cib);
         let old: BTreeSet<String> = parts.by_id.keys().cloned().collect();
         let mut containers: Vec<String> = Vec::new();
         let mut in_text: Vec<String> = Vec::new();
-        for resource in one_of_each(resources, &parts)? {
+        for resource in deduplicate(resources, &parts)? {
             let id = resource.element.id().unwrap_or("").to_owned();
             let mut element = resource.element;
             if !old.contains(&id)
-                && let Some(other) = known.object(&id)
+                && let Some(other) = index.object(&id)
             {
                 return Err(exists(&element, other.name()));
             }
-            if element.children().any(|child| marked(child).is_some()) {
+            if element.children().any(|child| placeholder_id(child).is_some()) {
                 containers.push(id.clone());
             }
             in_text.push(id.clone());
@@ -171,38 +169,38 @@ impl Session {
             if let Some(old) = parts.by_id.get(&id) {
                 let mut shown = old.clone();
                 text::prepend(&mut shown, &outer);
-                if says_the_same(&shown, &element) {
+                if is_equivalent(&shown, &element) {
                     continue;
                 }
                 drop_comments(&mut element, &outer);
                 keep_ids(old, &mut element);
-                known.forget_ids(old);
+                index.release_ids(old);
             }
-            ids::fill(&mut element, &mut known.ids);
+            ids::fill(&mut element, &mut index.ids);
             parts.by_id.insert(id, element);
         }
-        parts.settle(&in_text, &containers)?;
+        parts.assign_parents(&in_text, &containers)?;
         let moved = parts.members_of(containers.iter().filter(|id| !old.contains(*id)));
         *self.section_mut("resources")? = parts.assemble()?;
-        // A constraint on a resource that is in a new container means the container, unless the
-        // text itself says otherwise. Containers can be in containers.
+        // Redirect constraints to new containers, except constraints that are being loaded. Repeat,
+        // because containers can be nested.
         while moved.iter().any(|(member, container)| {
             self.redirect_constraints(member, std::slice::from_ref(container), defined)
         }) {}
         Ok(())
     }
 
-    /// Puts an object that is no resource in the place of its old self, or behind the others.
-    pub(super) fn take_object(
+    /// Replaces or appends an object other than a resource.
+    pub(super) fn load_object(
         &mut self,
         mut element: Element,
-        known: &mut Known,
+        index: &mut Index,
     ) -> Result<(), EditError> {
         let mut id = element.id().unwrap_or("").to_owned();
         if let Some(uname) = element.get("uname").map(str::to_owned)
             && let Some(old) = self.node(&uname)
         {
-            // A node is known by its name; who typed no id means the one it has.
+            // Nodes are matched by name. Keep the existing id unless one was given.
             let old = old.id().unwrap_or("").to_owned();
             if id == uname {
                 element.set("id", &old);
@@ -211,38 +209,38 @@ impl Session {
         }
         let section = section_of(element.name()).unwrap_or("constraints");
         let is_node = element.name() == "node";
-        let other = known.object(&id).filter(|_| !is_node);
+        let other = index.object(&id).filter(|_| !is_node);
         if let Some(other) = other
             && section_of(other.name()) != Some(section)
         {
             return Err(exists(&element, other.name()));
         }
         let parent = self.section_mut(section)?;
-        let at = if is_node { position(parent, &id) } else { known.place(parent, &id) };
+        let at = if is_node { position(parent, &id) } else { index.position_of(parent, &id) };
         let Some((at, old)) = at.and_then(|at| Some((at, element_at(parent, at)?))) else {
-            ids::fill(&mut element, &mut known.ids);
-            known.add(&element, parent.nodes().len());
+            ids::fill(&mut element, &mut index.ids);
+            index.add(&element, parent.nodes().len());
             parent.push(element);
             return Ok(());
         };
         let outer = outer_comments(parent, at);
         let mut shown = old.clone();
         text::prepend(&mut shown, &outer);
-        if says_the_same(&shown, &element) {
+        if is_equivalent(&shown, &element) {
             return Ok(());
         }
         drop_comments(&mut element, &outer);
         keep_ids(&old, &mut element);
-        known.forget_ids(&old);
-        ids::fill(&mut element, &mut known.ids);
-        known.add(&element, at);
+        index.release_ids(&old);
+        ids::fill(&mut element, &mut index.ids);
+        index.add(&element, at);
         if let Some(node) = parent.nodes_mut().get_mut(at) {
             *node = Node::Element(element.into());
         }
         Ok(())
     }
 
-    fn take_sets(
+    fn load_sets(
         &mut self,
         scope: Scope<'_>,
         sets: Vec<(DefaultsKind, Element)>,
@@ -251,7 +249,8 @@ impl Session {
         for (kind, mut set) in sets {
             let mut id = set.id().unwrap_or(kind.default_id()).to_owned();
             let mut kind = kind;
-            // XML of a set of defaults does not say of which: the document may know it.
+            // Raw XML does not distinguish resource and operation defaults; use the existing set's
+            // section.
             let operations = DefaultsKind::Operations;
             if kind == DefaultsKind::Resources
                 && self.set(kind, &id).is_none()
@@ -266,7 +265,7 @@ impl Session {
                 let outer = outer_comments(parent, at);
                 let mut shown = old.clone();
                 text::prepend(&mut shown, &outer);
-                if says_the_same(&shown, &set) {
+                if is_equivalent(&shown, &set) {
                     done.insert(id);
                     continue;
                 }
@@ -335,7 +334,7 @@ fn is_part(name: &str) -> bool {
     is_resource(name) || name == "template"
 }
 
-/// Nodes are the cluster's, and sets are looked at by themselves.
+/// Nodes are never deleted by a load. Option sets and fencing levels are handled separately.
 fn is_deletable(name: &str) -> bool {
     !matches!(name, "node" | "cluster_property_set" | "meta_attributes" | "fencing-level")
 }
@@ -352,7 +351,7 @@ fn element_at(parent: &Element, at: usize) -> Option<Element> {
     }
 }
 
-/// Comments that stand before an object in its section, and not in it.
+/// The comments that precede an object in its section.
 pub(crate) fn outer_comments(section: &Element, at: usize) -> Vec<String> {
     let before = section.nodes().get(..at).unwrap_or(&[]);
     let from =
@@ -360,7 +359,7 @@ pub(crate) fn outer_comments(section: &Element, at: usize) -> Vec<String> {
     text::lines_of(&before[from..])
 }
 
-/// Takes the comments that stand before an object, and stay there, out of its definition.
+/// Removes comments from a definition that are already stored before the object in its section.
 fn drop_comments(element: &mut Element, outer: &[String]) {
     for line in outer {
         let at = element.nodes().iter().position(|node| {
@@ -373,46 +372,50 @@ fn drop_comments(element: &mut Element, outer: &[String]) {
     }
 }
 
-/// A definition and, where it came as XML, those inside of it.
+/// Appends a definition to `all`, followed by any resources nested in its XML.
 fn flatten(element: &Element, members: &[String], is_nested: bool, all: &mut Vec<Resource>) {
-    let mut own = apart(element);
-    members.iter().for_each(|member| own.push(mark(member)));
+    let mut own = with_placeholders(element);
+    members.iter().for_each(|member| own.push(placeholder(member)));
     all.push(Resource { element: own, is_nested });
     for member in element.children().filter(|child| is_resource(child.name())) {
         flatten(member, &[], true, all);
     }
 }
 
-/// A resource in a container that is shown as XML is shown by itself, too. The one that was changed
-/// counts.
-fn one_of_each(resources: Vec<Resource>, parts: &Parts) -> Result<Vec<Resource>, EditError> {
+/// Removes duplicates. If `show` prints a container as XML, its members appear both there and on
+/// their own lines. The copy that was edited wins.
+fn deduplicate(
+    resources: Vec<Resource>,
+    parts: &FlatResources,
+) -> Result<Vec<Resource>, EditError> {
     let mut kept: Vec<Resource> = Vec::new();
-    let mut places: BTreeMap<Option<String>, usize> = BTreeMap::new();
+    let mut positions: BTreeMap<Option<String>, usize> = BTreeMap::new();
     for resource in resources {
         let id = resource.element.id().map(str::to_owned);
-        let place = *places.entry(id.clone()).or_insert(kept.len());
-        let Some(twin) = kept.get_mut(place) else {
+        let place = *positions.entry(id.clone()).or_insert(kept.len());
+        let Some(duplicate) = kept.get_mut(place) else {
             kept.push(resource);
             continue;
         };
-        if !twin.is_nested && !resource.is_nested {
-            return Err(exists(&resource.element, twin.element.name()));
+        if !duplicate.is_nested && !resource.is_nested {
+            return Err(exists(&resource.element, duplicate.element.name()));
         }
-        // XML says it to the letter, the line by itself leaves out what can be left out.
+        // Prefer the XML, which is exact; the crm syntax omits details such as ids.
         let (xml, line) =
-            if resource.is_nested { (&resource, &*twin) } else { (&*twin, &resource) };
-        if says_the_same(&xml.element, &line.element) {
+            if resource.is_nested { (&resource, &*duplicate) } else { (&*duplicate, &resource) };
+        if is_equivalent(&xml.element, &line.element) {
             if resource.is_nested {
-                twin.element = resource.element;
+                duplicate.element = resource.element;
             }
             continue;
         }
         let is_old = |resource: &Resource| {
             let old = id.as_deref().and_then(|id| parts.by_id.get(id));
-            old.is_some_and(|old| says_the_same(old, &resource.element))
+            old.is_some_and(|old| is_equivalent(old, &resource.element))
         };
-        if is_old(twin) || (twin.is_nested && !is_old(&resource)) {
-            *twin = Resource { is_nested: twin.is_nested && resource.is_nested, ..resource };
+        if is_old(duplicate) || (duplicate.is_nested && !is_old(&resource)) {
+            *duplicate =
+                Resource { is_nested: duplicate.is_nested && resource.is_nested, ..resource };
         }
     }
     Ok(kept)

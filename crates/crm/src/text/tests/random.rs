@@ -1,14 +1,14 @@
-//! Made-up configurations with everything in them are saved, loaded, edited and loaded again.
+//! Saves, loads and edits randomly generated configurations with all kinds of objects.
 
 use scheduler::synthetic::{Dice, random};
 use xml::{Element, Node};
 
 use super::{Heartbeat, check, load};
-use crate::same::is_hollow;
+use crate::equivalence::is_empty_set;
 use crate::session::{Scope, Session};
 use crate::show::{is_resource, render};
 
-/// Names that people give: with what has a meaning elsewhere in the language.
+/// Values with characters that are special in the crm language.
 const VALUES: [&str; 9] =
     ["1", "a b", "it's \"so\"", "x=y", "ä/ö", "10.0.0.1", "", "#1", "role: a \\ b"];
 
@@ -24,7 +24,7 @@ fn pairs(dice: &mut Dice<'_>, tag: &str, id: &str) -> Element {
 
 fn alert(dice: &mut Dice<'_>, n: usize) -> Element {
     let id = format!("alert{n}");
-    let mut alert = Element::new("alert").with("id", &id).with("path", "/usr/bin/tell me");
+    let mut alert = Element::new("alert").with("id", &id).with("path", "/usr/bin/notify me");
     if dice.once_in(3) {
         alert.set("description", dice.pick(&VALUES));
     }
@@ -111,8 +111,8 @@ fn topology(dice: &mut Dice<'_>, nodes: &[String]) -> Element {
     topology
 }
 
-/// The sections that a scheduler does not care for, and what people write besides.
-fn made_up(seed: u64) -> Element {
+/// A random cluster, extended with comments and with the sections that the scheduler ignores.
+fn random_cib(seed: u64) -> Element {
     let mut dice = Dice::new(seed);
     let mut document = random(&mut dice);
     let dice = &mut dice;
@@ -155,7 +155,7 @@ fn made_up(seed: u64) -> Element {
 fn everything_survives_being_saved_loaded_and_edited() {
     let mut kinds: std::collections::BTreeMap<String, usize> = Default::default();
     for seed in 1000..1300 {
-        let document = made_up(seed);
+        let document = random_cib(seed);
         for element in document.child("configuration").into_iter().flat_map(Element::descendants) {
             *kinds.entry(element.name().to_owned()).or_default() += 1;
         }
@@ -182,7 +182,7 @@ fn everything_survives_being_saved_loaded_and_edited() {
     }
 }
 
-/// Gives an object another text, then the former one: it is as if nothing had been.
+/// Checks that editing an object and reverting the edit restores the document.
 fn edit_and_back(seed: u64, document: &Element) {
     let mut dice = Dice::new(seed);
     let mut session = Session::new(document.clone());
@@ -199,10 +199,10 @@ fn edit_and_back(seed: u64, document: &Element) {
     }
     let after = format!("{} \\\n\tmeta $id=new-set edited=yes\n", before.trim_end());
     load(&mut session, Scope::Objects(&only), &after);
-    assert!(session.is_changed(), "seed {seed}: {id} is as it was\n{after}");
+    assert!(session.is_changed(), "seed {seed}: {id} did not change\n{after}");
     load(&mut session, Scope::Objects(&only), &before);
-    // Attributes have no order; a set without any goes when its object changes.
-    let is_kept = |node: &Node| !matches!(node, Node::Element(e) if is_hollow(e));
+    // Ignore attribute order, and empty sets, which are dropped when their object changes.
+    let is_kept = |node: &Node| !matches!(node, Node::Element(e) if is_empty_set(e));
     let text = |document: &Element| {
         let mut sorted = document.clone();
         sorted.for_each_mut(&mut |element| element.nodes_mut().retain(is_kept));
@@ -211,5 +211,5 @@ fn edit_and_back(seed: u64, document: &Element) {
     };
     let (a, b) = (text(document), text(session.cib()));
     let first = a.lines().zip(b.lines()).find(|(a, b)| a != b);
-    assert!(a == b, "seed {seed}: {id} is not back: {first:?}\n{before}");
+    assert!(a == b, "seed {seed}: {id} was not restored: {first:?}\n{before}");
 }
