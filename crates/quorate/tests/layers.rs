@@ -1,118 +1,21 @@
-//! Which crate may use which. A new arrow is a decision: it belongs into this table and into
-//! ARCHITECTURE.md, or the code belongs elsewhere.
+//! The crate table in ARCHITECTURE.md must match the manifests.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// From the ground up: a crate, and those it uses. Each stands below the crates that use it, so no
-/// arrow points up.
-const LAYERS: &[(&str, &[&str])] = &[
-    ("base", &[]),
-    ("xml", &["base"]),
-    ("qb", &["base"]),
-    ("dbus", &["base"]),
-    // cores
-    ("totem", &["base"]),
-    ("knet", &["base"]),
-    ("cib", &["base", "xml"]),
-    ("scheduler", &["base", "xml", "cib"]),
-    // what talks to daemons, and what runs agents
-    ("agents", &["base", "qb", "xml", "dbus"]),
-    ("corosync-client", &["base", "qb"]),
-    ("pacemaker-client", &["base", "xml", "qb", "cib"]),
-    // the daemons
-    ("corosync-conf", &["base", "totem", "knet"]),
-    (
-        "corosync",
-        &["base", "xml", "qb", "dbus", "totem", "knet", "corosync-client", "corosync-conf"],
-    ),
-    (
-        "pacemaker",
-        &["base", "xml", "qb", "cib", "scheduler", "agents", "corosync-client", "pacemaker-client"],
-    ),
-    // what people's programs stand on
-    ("status", &["base", "xml", "cib", "scheduler", "pacemaker-client"]),
-    ("admin", &["base", "xml", "cib", "scheduler", "pacemaker-client", "status"]),
-    ("doctor", &["base", "xml", "cib", "corosync-client", "corosync-conf", "corosync", "admin"]),
-    (
-        "setup",
-        &[
-            "base",
-            "xml",
-            "qb",
-            "cib",
-            "agents",
-            "corosync-client",
-            "corosync-conf",
-            "corosync",
-            "pacemaker-client",
-            "status",
-            "admin",
-            "doctor",
-        ],
-    ),
-    // faces: they know the libraries, and not each other
-    (
-        "tools",
-        &["base", "xml", "qb", "cib", "scheduler", "agents", "pacemaker-client", "status", "admin"],
-    ),
-    (
-        "crm",
-        &[
-            "base",
-            "xml",
-            "cib",
-            "scheduler",
-            "agents",
-            "corosync-client",
-            "corosync-conf",
-            "corosync",
-            "status",
-            "admin",
-            "doctor",
-            "setup",
-        ],
-    ),
-    ("import", &["base", "xml", "cib", "corosync-conf", "crm"]),
-    ("install", &["base"]),
-    ("packages", &["cib"]),
-    ("needs", &[]),
-    ("lab", &["base", "xml", "dbus", "scheduler", "agents", "corosync-client", "install"]),
-    (
-        "sim",
-        &[
-            "base",
-            "xml",
-            "totem",
-            "knet",
-            "cib",
-            "scheduler",
-            "agents",
-            "pacemaker-client",
-            "pacemaker",
-        ],
-    ),
-    (
-        "quorate",
-        &[
-            "base",
-            "qb",
-            "corosync",
-            "pacemaker",
-            "tools",
-            "crm",
-            "doctor",
-            "setup",
-            "import",
-            "install",
-            "lab",
-            "sim",
-        ],
-    ),
-];
+/// The rows of the table: a crate and the crates that it uses.
+fn layers() -> Vec<(&'static str, BTreeSet<&'static str>)> {
+    let page = include_str!("../../../ARCHITECTURE.md");
+    let (_, table) = page.split_once("| crate | purpose | uses |\n|---|---|---|\n").unwrap();
+    let row = |line: &'static str| {
+        let cells: Vec<&str> = line.split('|').map(str::trim).collect();
+        (cells[1].trim_matches('`'), cells[3].split(", ").filter(|name| *name != "–").collect())
+    };
+    table.lines().take_while(|line| !line.is_empty()).map(row).collect()
+}
 
-/// The names in a manifest's table of dependencies. (Those of tests alone bind nobody.)
+/// The names in `[dependencies]`. Tests may use any crate.
 fn dependencies(manifest: &str) -> BTreeSet<&str> {
     let mut lines = manifest.lines().map(str::trim);
     lines.by_ref().find(|line| *line == "[dependencies]");
@@ -133,11 +36,12 @@ fn crates_use_only_what_the_table_allows() {
             manifests.insert(entry.file_name().into_string().unwrap(), text);
         }
     }
+    let layers = layers();
     let mut wrong = Vec::new();
-    for name in manifests.keys().filter(|name| LAYERS.iter().all(|(known, _)| known != name)) {
+    for name in manifests.keys().filter(|name| layers.iter().all(|(known, _)| known != name)) {
         wrong.push(format!("{name} is not in the table"));
     }
-    for (name, allowed) in LAYERS {
+    for (name, allowed) in &layers {
         let Some(manifest) = manifests.get(*name) else {
             wrong.push(format!("{name} is in the table, and not in {}", crates.display()));
             continue;
@@ -146,22 +50,21 @@ fn crates_use_only_what_the_table_allows() {
             .into_iter()
             .filter(|used| manifests.contains_key(*used))
             .collect();
-        let allowed: BTreeSet<&str> = allowed.iter().copied().collect();
-        wrong.extend(used.difference(&allowed).map(|used| format!("{name} must not use {used}")));
+        wrong.extend(used.difference(allowed).map(|used| format!("{name} must not use {used}")));
         let gone = allowed.difference(&used);
-        wrong.extend(gone.map(|gone| format!("{name} no longer uses {gone}: take it out")));
+        wrong.extend(gone.map(|gone| format!("{name} no longer uses {gone}: remove it from the table")));
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 #[test]
-fn no_arrow_of_the_table_points_up() {
+fn crates_use_only_earlier_rows() {
     let mut below = BTreeSet::new();
-    for (name, allowed) in LAYERS {
-        for used in *allowed {
-            assert!(below.contains(used), "{name} uses {used}, which does not stand below it");
+    for (name, allowed) in layers() {
+        for used in allowed {
+            assert!(below.contains(used), "{name} uses {used}, which is not listed before it");
         }
-        below.insert(*name);
+        below.insert(name);
     }
 }
 
