@@ -21,7 +21,7 @@ help:
 	@echo 'make test-clusters, test-machines, test-more, test-all   the other tests (docs/testing.md)'
 	@echo 'make acceptance      SCENARIO=NAME: one of the scenarios on whole clusters; all without (as root)'
 	@echo 'make fuzz            TARGET=NAME TIME=SECONDS: random input at every parser (docs/testing.md)'
-	@echo 'make bench           measurements beside Debian'"'"'s own stack'
+	@echo 'make bench           measurements compared with Debian'"'"'s own stack'
 	@echo 'make install [PREFIX=/usr]   puts what was built onto this machine; DESTDIR=DIR: into a folder'
 	@echo 'make deb, make rpm   packages for distributions, into target/packages (docs/install.md)'
 
@@ -30,7 +30,7 @@ demo acceptance: PROFILE = $(QUICK)
 demo: all
 	@$(OUT)/quorate demo $(if $(filter 1,$(KEEP)),--keep)
 
-# The drop-in tree that tests put over the hosts' own. Their settings shine through.
+# The tree that tests mount over each host's files. It has no settings, so the host's own apply.
 tree: all
 	@rm -rf $(TREE)
 	@$(OUT)/quorate install --root $(TREE) >/dev/null
@@ -43,14 +43,14 @@ packed: all
 	@rm -rf $(PACKED)
 	@$(OUT)/quorate install --root $(PACKED) >/dev/null
 
-# What was built before: root needs no cargo.
+# Installs the existing build, so that root needs no cargo.
 install: $(OUT)/quorate
 	@$< install --root '$(DESTDIR)' --prefix '$(PREFIX)'
 
 uninstall: $(OUT)/quorate
 	@$< uninstall --root '$(DESTDIR)' --prefix '$(PREFIX)'
 
-# REVISION tells apart packages of one version.
+# REVISION distinguishes packages of one version.
 REVISION ?= 1
 PACKAGES ?= target/packages
 deb rpm: packed
@@ -59,7 +59,7 @@ deb rpm: packed
 $(OUT)/quorate:
 	$(CARGO) build --profile $(PROFILE) -p quorate
 
-# FULL=1: everything, with the long tests as long as they can be.
+# FULL=1 runs all tiers with the long settings.
 test test-clusters test-machines test-more test-all: export FULL := $(FULL)
 test:
 	@.ci/steps $(if $(FULL),all,test)

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Installs what the tests of clusters and machines need beside the project. To be sourced.
+# Installs the packages that the cluster and machine tests need. Source it.
 
 as_root() {
     if [ "$(id -u)" = 0 ]; then "$@"; else sudo -n "$@"; fi
@@ -7,14 +7,14 @@ as_root() {
 
 can_be_root() { as_root true 2>/dev/null; }
 
-# Agents, for the scenarios and for what the pages show, and a web server. Services must not start here.
+# No service of these packages is started on this machine.
 install_packages() {
     can_be_root || { skip 'neither root nor sudo without a password'; return; }
     command -v apt-get >/dev/null || { skip 'no apt-get: what is missing has to be installed by hand'; return; }
     install_all resource-agents fence-agents apache2 iproute2 iputils-arping procps curl python3 bzip2 libxml2-utils \
         shellcheck flake8 mypy openssl zsh fish gcc libc6-dev libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev ||
         return
-    # Debian's stack, for rings and clusters mixed of both.
+    # Debian's stack, for mixed clusters.
     install_all corosync || skip 'no Debian corosync for mixed rings'
     install_all pacemaker pacemaker-cli-utils cluster-glue pcs || skip 'no Debian pacemaker for mixed clusters'
     install_all postgresql python3-psycopg2 || skip 'no PostgreSQL for the database failover'
@@ -40,7 +40,7 @@ install_all() { # package...
     return $status
 }
 
-# Debian's remote daemon out of its package, which excludes that of the cluster nodes.
+# Only unpacks pacemaker-remote, because it conflicts with the package pacemaker.
 unpack_remoted() {
     [ -x target/remoted/usr/sbin/pacemaker-remoted ] && return
     local folder=$PWD/target/remoted

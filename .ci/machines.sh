@@ -4,7 +4,7 @@
 #
 # SUITE=trixie in the environment has them run Debian 13 instead of 12.
 #
-#   machines_possible      says why not, where they cannot run
+#   machines_possible      fails and prints the reason if machines cannot run here
 #   machines_base DIR      a system to boot from, made once; DEBS are in its package cache
 #   machines_begin DIR N   boots m1..mN over it (10.0.0.1 …) and waits for them
 #   on m1 COMMAND…         runs a command there
@@ -12,13 +12,13 @@
 #   within SECONDS COMMAND…            until it succeeds
 #   says m1 PATTERN COMMAND…           whether it prints that
 #
-# The script has to run in namespaces of its own (machines_apart), with which everything ends.
+# The script must run in its own namespaces (machines_apart), so that all machines end with it.
 
 export SUITE=${SUITE:-bookworm}
 # Where the system to boot from is kept.
 base=$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../target/machines/$SUITE
 
-# What the machines have from the beginning, and what they can install without a network.
+# Packages that are installed, and packages that machines can install without a network.
 SYSTEM=systemd,systemd-sysv,dbus,iproute2,iputils-ping,logrotate,procps
 DEBS=(corosync corosync-qdevice pacemaker pacemaker-cli-utils crmsh resource-agents fence-agents rpm postgresql)
 
@@ -32,7 +32,7 @@ machines_possible() {
         { echo "no cgroups of version 2 to be mounted"; return 1; }
 }
 
-# Starts the calling script again, apart from this machine's processes, mounts and networks.
+# Restarts the calling script in new process, mount and network namespaces.
 machines_apart() { # SCRIPT ARGS…
     exec env MACHINES_APART=1 unshare --mount --net --pid --fork --kill-child --mount-proc bash "$@"
 }
@@ -103,7 +103,7 @@ power_on() {
     return 1
 }
 
-# One machine's life: a system that reboots ends with 133.
+# Runs a machine. systemd-nspawn exits with 133 when the machine reboots.
 machine() {
     local name=$1 group=/sys/fs/cgroup/${MACHINES##*/}/$1
     while
@@ -118,7 +118,7 @@ machine() {
     do :; done
 }
 
-# Process 1 of a machine: the one in its cgroup that is the first of its own.
+# Prints the pid, as seen from outside, of a machine's process 1.
 first_process() {
     local pid
     for pid in $(pgrep -f "^/(usr/)?(lib/systemd/systemd|sbin/init)"); do
@@ -136,7 +136,6 @@ on() {
         DEBIAN_FRONTEND=noninteractive PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@"
 }
 
-# The plug is pulled.
 power_off() {
     local pid
     pid=$(first_process "$1") || return 0

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the parts of `.ci/steps` do. To be sourced.
+# The functions behind the parts of `.ci/steps`. Source it.
 #
 # Two trees are installed below `target`: `tree`, built quickly, for clusters in namespaces, and `packed`,
 # optimized, for packages and machines.
@@ -40,8 +40,7 @@ unit_tests() {
     return "$status"
 }
 
-# A run is a function of its seed, so these are the same in every test. The executable is not optimized:
-# `long_simulation` has room for thousands.
+# Fixed seeds make the result repeatable. `long_simulation` runs thousands more, optimized.
 simulation() {
     $quorate sim --seeds 0..150 &&
         $quorate sim --knet --seeds 0..40 &&
@@ -49,7 +48,7 @@ simulation() {
         $quorate sim --stack --fencing --seeds 0..10
 }
 
-# It prints what the README shows.
+# Also compares the output with the README.
 demo() { # OPTION…
     $quorate demo "$@" | tee target/demo.log
     [ "${PIPESTATUS[0]}" = 0 ] && $quorate lab-shown README.md 'make demo' <target/demo.log
@@ -57,8 +56,7 @@ demo() { # OPTION…
 
 # ---- clusters
 
-# Side by side with Debian's commands. Not where our own tree lies over /usr: that would compare us with
-# ourselves.
+# Skipped if Quorate is installed in /usr: it would be compared with itself.
 compare_with_debian() {
     if ! dpkg -s pacemaker-cli-utils 2>/dev/null | grep -q '^Version: 2\.1\.5' ||
         [ "$(basename "$(readlink -f /usr/sbin/cibadmin)")" != cibadmin ]; then
@@ -105,7 +103,7 @@ acceptance() { # ARGUMENT…
     [ -n "${FULL:-}" ] &&
         settings+=(QUORATE_NOISE_SECONDS=600 QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=300)
     local log=target/acceptance.log status reason
-    # Without root the hosts have one user only, which some scenarios say.
+    # Without root, the hosts have only one user; the affected scenarios report that.
     if can_be_root; then as_root env "${settings[@]}" $quorate acceptance "$@"; else env "${settings[@]}" $quorate acceptance "$@"; fi |
         tee $log
     status=${PIPESTATUS[0]}
@@ -114,7 +112,7 @@ acceptance() { # ARGUMENT…
     return "$status"
 }
 
-# As somebody without rights, from an empty folder, with nothing but the executable.
+# Runs as an unprivileged user, in a folder that contains only the executable.
 demo_without_root() {
     local folder
     as_root setpriv --reuid 65534 --regid 65534 --clear-groups true 2>/dev/null ||
@@ -126,7 +124,7 @@ demo_without_root() {
     return $status
 }
 
-# A demo that stays ends for whoever reads it, keeps its place, and goes when it is told to.
+# `demo --keep` closes its output, prevents a second kept demo, and ends with `lab stop`.
 kept_demo() {
     local status=0
     timeout 120 sh -c "$quorate demo --keep 2>&1 | tail -n 4" || status=1
