@@ -82,6 +82,11 @@ fn main() {
                 }
                 exit(0);
             }
+            // `quorate --plan COMMAND` means `quorate COMMAND --plan`.
+            Some(tools::plan::OPTION) if args.len() > 2 => {
+                args.remove(0);
+                args.swap(0, 1);
+            }
             Some(_) => {
                 args.remove(0);
             }
