@@ -180,6 +180,13 @@ impl NodeTable {
             .filter_map(|(i, e)| e.as_ref().map(|e| (NodeIx::from_index(i), e)))
     }
 
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = (NodeIx, &mut Allowed)> {
+        self.0
+            .iter_mut()
+            .enumerate()
+            .filter_map(|(i, e)| Some((NodeIx::from_index(i), e.as_mut()?)))
+    }
+
     /// Entries to edit.
     pub fn values_mut(&mut self) -> impl Iterator<Item = &mut Allowed> {
         self.0.iter_mut().filter_map(Option::as_mut)

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use scheduler::{Input, status};
+use scheduler::{Input, PlanOptions, schedule, status};
 use xml::Element;
 
 fn cluster(count: usize) -> Arc<Element> {
@@ -52,4 +52,57 @@ fn nodes_are_found_by_id_and_name_in_any_case() {
     }
     assert_eq!(sched.find_node(Some("Node3"), Some("Id3")), None);
     assert_eq!(sched.node_by_name("node30"), None);
+}
+
+/// Checks that planning time is about linear in the length of a chain of stopped resources.
+/// `link` builds the constraint between a resource and the next one.
+fn assert_chain_scales_linearly(link: fn(&str, &str) -> Element) {
+    let input = Input { now: 1_700_000_000, ..Input::default() };
+    let options = PlanOptions { input, ..PlanOptions::default() };
+    let best_time = |length: usize| {
+        let mut cib = cluster(3);
+        let root = Arc::make_mut(&mut cib);
+        root.set("have-quorum", "1");
+        let configuration = root.child_or_new("configuration");
+        let no_fencing =
+            Element::new("nvpair").with("name", "stonith-enabled").with("value", "false");
+        configuration
+            .child_or_new("crm_config")
+            .child_or_new("cluster_property_set")
+            .push(no_fencing);
+        for index in 0..length {
+            let id = format!("r{index}");
+            let primitive =
+                Element::new("primitive").with("id", &id).with("class", "lsb").with("type", "x");
+            configuration.child_or_new("resources").push(primitive);
+            if index > 0 {
+                let constraint =
+                    link(&format!("r{}", index - 1), &id).with("id", format!("c{index}"));
+                configuration.child_or_new("constraints").push(constraint);
+            }
+        }
+        let run = || {
+            let began = Instant::now();
+            assert_eq!(schedule(&cib, options).changes.len(), length);
+            began.elapsed()
+        };
+        (0..3).map(|_| run()).min().unwrap()
+    };
+    let (short, long) = (best_time(150), best_time(2400));
+    let limit = short * 16 * 4 + Duration::from_millis(50);
+    assert!(long < limit, "{short:?} for 150, {long:?} for 2400");
+}
+
+#[test]
+fn chained_colocations_scale_linearly() {
+    assert_chain_scales_linearly(|first, then| {
+        Element::new("rsc_colocation").with("rsc", then).with("with-rsc", first).with("score", "50")
+    });
+}
+
+#[test]
+fn chained_orderings_scale_linearly() {
+    assert_chain_scales_linearly(|first, then| {
+        Element::new("rsc_order").with("first", first).with("then", then)
+    });
 }

@@ -3,29 +3,51 @@
 use hashbrown::HashSet;
 
 use crate::action::{Ordering, flag, rel};
-use crate::ids::{ActIx, RscIx};
+use crate::ids::{ActIx, Id, RscIx};
 use crate::model::{Role, Sched, Variant};
+use crate::text::op_key;
 
 impl Sched {
     pub(crate) fn order_probes(&mut self, orderings: &[Ordering]) {
         let leaves: Vec<RscIx> = self.top.iter().flat_map(|top| self.leaves(*top)).collect();
+        let mut relevant = None;
         for rsc in leaves {
-            self.order_then_probes(rsc);
+            self.order_then_probes(rsc, &mut relevant);
         }
         for ordering in orderings {
             self.order_probe_as_stop(ordering);
         }
     }
 
-    fn order_then_probes(&mut self, rsc: RscIx) {
+    /// Marks, by action index, the actions of primitives that could restart and everything ordered
+    /// before them. Searching only these keeps long chains of stopped resources cheap.
+    fn actions_before_restarts(&self) -> Vec<bool> {
+        let mut pending = Vec::new();
+        for r in self.rscs.iter().filter(|r| r.variant == Variant::Primitive) {
+            if ["stop", "demote"].iter().any(|task| r.with_key(&op_key(&r.id, task, 0)).is_some()) {
+                pending.extend_from_slice(&r.actions);
+            }
+        }
+        let mut marked = vec![false; self.actions.len()];
+        while let Some(ix) = pending.pop() {
+            if !std::mem::replace(&mut marked[ix.index()], true) {
+                pending.extend(self.actions[ix].before.iter().map(|relation| relation.action));
+            }
+        }
+        marked
+    }
+
+    /// `relevant` caches [`Self::actions_before_restarts`], which is only needed if there are probes.
+    fn order_then_probes(&mut self, rsc: RscIx, relevant: &mut Option<Vec<bool>>) {
         let key = self.rscs[rsc].task_key("monitor");
         let mut visited = HashSet::new();
         for probe in self.find_actions(rsc, &key, None) {
+            let relevant = relevant.get_or_insert_with(|| self.actions_before_restarts());
             let after = self.actions[probe].after.clone();
             for relation in after.iter().rev() {
                 self.order_instance_starts(probe, relation.action, relation.flags);
                 visited.clear();
-                self.order_restarts(probe, relation.action, &mut visited);
+                self.order_restarts(probe, relation.action, relevant, &mut visited);
             }
         }
     }
@@ -55,9 +77,15 @@ impl Sched {
     }
 
     /// What a probe may make restart waits for it.
-    fn order_restarts(&mut self, probe: ActIx, after: ActIx, visited: &mut HashSet<ActIx>) {
+    fn order_restarts(
+        &mut self,
+        probe: ActIx,
+        after: ActIx,
+        relevant: &[bool],
+        visited: &mut HashSet<ActIx>,
+    ) {
         let Some(probed) = self.actions[probe].rsc else { return };
-        if !visited.insert(after) {
+        if !relevant[after.index()] || !visited.insert(after) {
             return;
         }
         let rsc = self.actions[after].rsc;
@@ -99,7 +127,7 @@ impl Sched {
                 false
             };
             if follows {
-                self.order_restarts(probe, next, visited);
+                self.order_restarts(probe, next, relevant, visited);
             }
         }
     }

@@ -3,6 +3,8 @@
 
 use std::cmp::Ordering;
 
+use hashbrown::HashSet;
+
 use super::propagate::Mode;
 use super::stable_sort;
 use crate::ids::{Allowed, NodeIx, NodeTable, RscIx};
@@ -255,7 +257,7 @@ impl Sched {
             let colocation = &self.colocations[ix];
             let (primary, factor) = (colocation.primary, factor(colocation.score));
             let mode = Mode::default();
-            let guard = &mut Vec::new();
+            let guard = &mut HashSet::new();
             self.add_colocated(primary, instance, Some(&mut nodes), Some(ix), factor, mode, guard);
         }
         for ix in self.with_this(instance) {
@@ -265,7 +267,7 @@ impl Sched {
             let colocation = &self.colocations[ix];
             let (dependent, factor) = (colocation.dependent, factor(colocation.score));
             let mode = Mode { nonnegative: true, ..Mode::default() };
-            let guard = &mut Vec::new();
+            let guard = &mut HashSet::new();
             self.add_colocated(
                 dependent,
                 instance,

@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 
 use ecow::eco_format;
+use hashbrown::HashSet;
 
 use super::propagate::Mode;
 use super::stable_sort;
@@ -201,7 +202,7 @@ impl Sched {
             let factor = colocation.score as f32 / INFINITY as f32;
             let mode = Mode { active: true, nonnegative: true, this_with: false };
             let dependent = colocation.dependent;
-            let mut guard = vec![clone];
+            let mut guard = HashSet::from([clone]);
             let nodes = Some(&mut nodes);
             self.add_colocated(dependent, clone, nodes, Some(ix), factor, mode, &mut guard);
         }

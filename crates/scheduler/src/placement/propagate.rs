@@ -1,7 +1,10 @@
 //! How colocated resources' preferences add up along chains of constraints.
 //! Source: `spec/scheduler-placement.md` §5.3–5.5.
 
+use std::borrow::Cow;
+
 use ecow::EcoString;
+use hashbrown::HashSet;
 
 use crate::ids::{ColIx, NodeIx, NodeTable, RscIx};
 use crate::model::{Sched, Variant};
@@ -55,7 +58,7 @@ impl Sched {
         let mut nodes = std::mem::take(&mut self.rscs[primary].allowed);
         // The table is looked at through its owner, too.
         self.rscs[primary].allowed = nodes.clone();
-        let guard = &mut Vec::new();
+        let guard = &mut HashSet::new();
         self.add_colocated(dependent, primary, Some(&mut nodes), Some(ix), factor, mode, guard);
         self.rscs[primary].allowed = nodes;
         self.note(primary, |_| Source::Dependents(ix));
@@ -71,7 +74,7 @@ impl Sched {
         colocation: Option<ColIx>,
         factor: f32,
         mut mode: Mode,
-        guard: &mut Vec<RscIx>,
+        guard: &mut HashSet<RscIx>,
     ) -> Option<NodeTable> {
         let r = &self.rscs[source];
         if r.variant == Variant::Group {
@@ -83,10 +86,9 @@ impl Sched {
             let member = *member?;
             return self.add_colocated(member, target, nodes, colocation, factor, mode, guard);
         }
-        if guard.contains(&source) {
+        if !guard.insert(source) {
             return None;
         }
-        guard.push(source);
         let target = if nodes.is_none() { source } else { target };
         let mut work = match (&nodes, colocation) {
             (Some(nodes), Some(colocation)) => {
@@ -98,7 +100,15 @@ impl Sched {
             _ => r.allowed.clone(),
         };
         if self.any_available(&work) {
-            let list = if mode.this_with { self.this_with(source) } else { self.with_this(source) };
+            // The factor shrinks with every optional colocation. Once it has underflowed to zero,
+            // the rest of the chain cannot change any score.
+            let list = if factor == 0.0 {
+                Vec::new()
+            } else if mode.this_with {
+                self.this_with(source)
+            } else {
+                self.with_this(source)
+            };
             mode.active = true;
             for ix in list {
                 let other = if mode.this_with {
@@ -113,7 +123,7 @@ impl Sched {
                 self.add_colocated(other, target, Some(&mut work), Some(ix), nested, mode, guard);
             }
         } else if mode.active {
-            guard.pop();
+            guard.remove(&source);
             return None;
         }
         if mode.nonnegative {
@@ -123,7 +133,7 @@ impl Sched {
                 }
             }
         }
-        guard.pop();
+        guard.remove(&source);
         match nodes {
             Some(nodes) => {
                 *nodes = work;
@@ -145,9 +155,8 @@ impl Sched {
         let colocation = &self.colocations[ix];
         let attribute = colocation.node_attribute.as_str();
         let table = self.source_table(source, ix);
-        let nodes: Vec<NodeIx> = work.keys().collect();
-        for node in nodes {
-            let Some(current) = work.get(node).map(|entry| entry.score) else { continue };
+        for (node, entry) in work.iter_mut() {
+            let current = entry.score;
             let score = self.best_matching(&table, source, target, node, attribute);
             if factor < 0.0 && score < 0 {
                 let primary_sticks = self.rscs[colocation.primary].stickiness >= -score;
@@ -163,9 +172,7 @@ impl Sched {
             }
             let new = score::add(score::share(factor, score), current);
             if only_positive && new < 0 {
-                if current > 0
-                    && let Some(entry) = work.get_mut(node)
-                {
+                if current > 0 {
                     entry.score = SENTINEL;
                     continue;
                 }
@@ -173,15 +180,13 @@ impl Sched {
                     continue;
                 }
             }
-            if let Some(entry) = work.get_mut(node) {
-                entry.score = new;
-            }
+            entry.score = new;
         }
     }
 
     /// What the source thinks of nodes: a group's constraints do not show in the tables of its
     /// later members, so for those they are applied here.
-    fn source_table(&self, source: RscIx, ix: ColIx) -> NodeTable {
+    fn source_table(&self, source: RscIx, ix: ColIx) -> Cow<'_, NodeTable> {
         let r = &self.rscs[source];
         let colocation = &self.colocations[ix];
         if let Some(parent) = r.parent
@@ -198,9 +203,9 @@ impl Sched {
                     }
                 }
             }
-            return table;
+            return Cow::Owned(table);
         }
-        r.allowed.clone()
+        Cow::Borrowed(&r.allowed)
     }
 
     fn best_matching(

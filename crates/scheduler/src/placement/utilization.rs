@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use ecow::EcoString;
+use hashbrown::HashSet;
 
 use super::colocate::Affects;
 use super::propagate::Mode;
@@ -97,7 +98,7 @@ impl Sched {
         for rsc in self.top.iter().copied() {
             let mode = Mode { this_with: true, ..Mode::default() };
             let table = self
-                .add_colocated(rsc, rsc, None, None, 1.0, mode, &mut Vec::new())
+                .add_colocated(rsc, rsc, None, None, 1.0, mode, &mut HashSet::new())
                 .unwrap_or_default();
             let score = |node: NodeIx| table.get(node).map_or(-INFINITY, |entry| entry.score);
             let current = self.current_node(rsc).map(score);
