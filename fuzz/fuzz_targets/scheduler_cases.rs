@@ -13,6 +13,6 @@ fuzz_target!(|text: &str| {
     let input = Input { now: 1_700_000_200, show_scores: true, ..Input::default() };
     let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
     let plan = scheduler::schedule(&cib, options);
-    let _ = plan.sched.graph_text();
-    execute(&mut cib, &plan.sched, &[], 1_700_000_201);
+    let _ = plan.graph_text();
+    execute(&mut cib, &plan, &[], 1_700_000_201);
 });

@@ -14,10 +14,10 @@ fuzz_target!(|data: &[u8]| {
         Input { now: 1_700_000_200, trace: data.len().is_multiple_of(2), ..Input::default() };
     let options = PlanOptions { input, transition_id: 1, compat_2_1: true };
     for _ in 0..2 {
-        let mut plan = scheduler::schedule(&cib, options);
-        let _ = plan.sched.to_dot(true, true);
-        let text = plan.sched.graph_text();
+        let plan = scheduler::schedule(&cib, options);
+        let _ = plan.to_dot(true, true);
+        let text = plan.graph_text();
         assert!(xml::parse(&text).is_ok(), "{text}");
-        execute(&mut cib, &plan.sched, &[], 1_700_000_201);
+        execute(&mut cib, &plan, &[], 1_700_000_201);
     }
 });

@@ -53,7 +53,7 @@ fn measure(size: &str, nodes: usize, resources: usize, state: State) {
         let start = Instant::now();
         let planned = scheduler::schedule_status(sched, options);
         plan = plan.min(start.elapsed());
-        actions = planned.sched.graph.len();
+        actions = planned.graph.len();
     }
     let ms = |time: Duration| time.as_secs_f64() * 1000.0;
     println!("{size:>12} {state:>8?} {:>10.2} {:>10.2} {actions:>8}", ms(status), ms(plan));

@@ -32,8 +32,6 @@ pub mod flag {
     pub const ON_DC: u32 = 1 << 10;
     /// Guard of the search for loops.
     pub const DETECT_LOOP: u32 = 1 << 11;
-    /// Marks what the dot file shows.
-    pub const DOT_SHOWN: u32 = 1 << 12;
 }
 
 /// Flags of a relation between two actions.
@@ -153,6 +151,11 @@ pub struct Action {
 }
 
 impl Action {
+    /// Parses a meta attribute as an integer.
+    pub(crate) fn meta_int(&self, name: &str) -> Option<i64> {
+        self.meta.get(name).and_then(|value| crate::text::scan_int(value))
+    }
+
     /// True if any of the flags is set.
     pub fn is(&self, flags: u32) -> bool {
         self.flags & flags != 0

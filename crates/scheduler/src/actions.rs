@@ -11,14 +11,15 @@ mod probe;
 mod recurring;
 mod remote;
 
+use crate::Scheduler;
 use crate::ids::RscIx;
-use crate::model::{Sched, Variant};
+use crate::model::Variant;
 use crate::trace::Origin;
 
-impl Sched {
+impl Scheduler {
     /// Creates the actions of a resource as its variant demands.
     pub(crate) fn create_actions(&mut self, rsc: RscIx) {
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.create_primitive(rsc),
             Variant::Group => self.create_group(rsc),
             Variant::Clone => self.create_clone(rsc),
@@ -29,27 +30,27 @@ impl Sched {
     /// Stage I of the pipeline (`spec/scheduler.md` §3).
     pub(crate) fn create_all_actions(&mut self) {
         self.check_deferred_params();
-        if self.options.startup_probes {
-            self.because(|| Origin::Probe, Sched::schedule_probes);
+        if self.state.options.startup_probes {
+            self.because(|| Origin::Probe, Scheduler::schedule_probes);
         }
         self.clear_failcounts_of_removed();
-        for rsc in self.top.clone() {
+        for rsc in self.state.top.clone() {
             self.create_actions(rsc);
         }
     }
 
     fn clear_failcounts_of_removed(&mut self) {
         use crate::action::{End, rel};
-        for rsc in self.top.clone() {
-            if !self.rscs[rsc].removed {
+        for rsc in self.state.top.clone() {
+            if !self.state.rscs[rsc].removed {
                 continue;
             }
-            for node in self.node_order.clone() {
-                if !self.nodes[node].online || self.failcount(rsc, node, true).0 == 0 {
+            for node in self.state.node_order.clone() {
+                if !self.state.nodes[node].online || self.check_failcount(rsc, node, true).0 == 0 {
                     continue;
                 }
                 let clear = self.clear_failcount_action(rsc, node);
-                let stop = crate::text::op_key(&self.rscs[rsc].id, "stop", 0);
+                let stop = crate::text::op_key(&self.state.rscs[rsc].id, "stop", 0);
                 let first = End { action: Some(clear), ..End::default() };
                 self.order(first, End::key(rsc, stop), rel::ORDERED);
             }

@@ -8,8 +8,9 @@ use std::sync::Arc;
 use ecow::{EcoString, EcoVec, eco_format};
 use xml::Element;
 
+use crate::Scheduler;
 use crate::ids::{Allowed, NodeIx, ProbeMode, RscIx};
-use crate::model::{NodeKind, Replica, Sched, Severity};
+use crate::model::{NodeKind, Replica, Severity};
 use crate::score::INFINITY;
 use crate::text::{parse_bool, scan_int};
 use crate::trace::Source;
@@ -159,10 +160,10 @@ fn valid_id(text: &str) -> String {
         .collect()
 }
 
-impl Sched {
+impl Scheduler {
     /// Fills a bundle.
     pub(crate) fn unpack_bundle(&mut self, ix: RscIx) -> bool {
-        let xml = self.rscs[ix].xml.clone();
+        let xml = self.state.rscs[ix].xml.clone();
         let Some(mut plan) = read_plan(&xml) else { return false };
         let primitive = xml.child("primitive");
         if primitive.is_some() {
@@ -179,7 +180,7 @@ impl Sched {
             }
         }
         if plan.per_host == 1 {
-            self.rscs[ix].unique = false;
+            self.state.rscs[ix].unique = false;
         }
         let inner_xml = primitive.map(|p| self.inner_clone_xml(&plan, p));
         let mut children = EcoVec::new();
@@ -210,22 +211,23 @@ impl Sched {
             let Some(inner) = self.unpack_resource(&Arc::new(inner_xml), Some(ix), None) else {
                 return false;
             };
-            self.rscs[ix].bundle.inner = Some(inner);
-            children = self.rscs[inner].children.clone();
+            self.state.rscs[ix].bundle.inner = Some(inner);
+            children = self.state.rscs[inner].children.clone();
             for child in &children {
-                self.rscs[*child].exclusive_probes = true;
-                if self.rscs[*child].notify {
-                    self.rscs[inner].notify = true;
+                self.state.rscs[*child].exclusive_probes = true;
+                if self.state.rscs[*child].notify {
+                    self.state.rscs[inner].notify = true;
                 }
             }
             let target = children
                 .last()
-                .and_then(|c| self.rscs[*c].meta.get("container-attribute-target").cloned());
+                .and_then(|c| self.state.rscs[*c].meta.get("container-attribute-target").cloned());
             if let Some(target) = target {
                 for r in [ix, inner] {
-                    self.rscs[r].meta.insert("container-attribute-target".into(), target.clone());
+                    self.state.rscs[r]
+                        .meta
+                        .insert("container-attribute-target".into(), target.clone());
                 }
-                self.rscs[ix].bundle.attribute_target = Some(target);
             }
             plan.replicas = i32::try_from(children.len()).unwrap_or(plan.replicas);
         }
@@ -242,7 +244,7 @@ impl Sched {
             addresses.push(address);
         }
         {
-            let data = &mut self.rscs[ix].bundle;
+            let data = &mut self.state.rscs[ix].bundle;
             data.image = plan.image.clone();
             data.runtime = plan.runtime.clone();
             data.promoted_max = plan.promoted_max;
@@ -255,8 +257,8 @@ impl Sched {
                 return false;
             }
         }
-        if let Some(inner) = self.rscs[ix].bundle.inner {
-            self.rscs[ix].children.push(inner);
+        if let Some(inner) = self.state.rscs[ix].bundle.inner {
+            self.state.rscs[ix].children.push(inner);
         }
         true
     }
@@ -300,8 +302,8 @@ impl Sched {
             return false;
         };
 
-        self.rscs[container].replica_container = true;
-        self.rscs[bundle].children.push(container);
+        self.state.rscs[container].replica_container = true;
+        self.state.rscs[bundle].children.push(container);
         let mut ip = None;
         if let (Some(_), Some(address)) = (&plan.ip_start, &address) {
             let Some(rsc) =
@@ -309,7 +311,7 @@ impl Sched {
             else {
                 return false;
             };
-            self.rscs[bundle].children.push(rsc);
+            self.state.rscs[bundle].children.push(rsc);
             ip = Some(rsc);
         }
         let mut replica = Replica {
@@ -324,13 +326,14 @@ impl Sched {
         if let Some(child) = child {
             self.create_connection(bundle, plan, &mut replica, child);
             if let Some(address) = &replica.ip_address {
-                self.rscs[child].meta.insert("external-ip".into(), address.clone());
+                self.state.rscs[child].meta.insert("external-ip".into(), address.clone());
             }
-            let of_child = std::mem::take(&mut self.rscs[child].utilization);
-            let of_container = std::mem::replace(&mut self.rscs[container].utilization, of_child);
-            self.rscs[child].utilization = of_container;
+            let of_child = std::mem::take(&mut self.state.rscs[child].utilization);
+            let of_container =
+                std::mem::replace(&mut self.state.rscs[container].utilization, of_child);
+            self.state.rscs[child].utilization = of_container;
         }
-        self.rscs[bundle].bundle.replicas.push(replica);
+        self.state.rscs[bundle].bundle.replicas.push(replica);
         true
     }
 
@@ -343,23 +346,23 @@ impl Sched {
     ) {
         let n = replica.index;
         let mut id = eco_format!("{}-{n}", plan.prefix);
-        if self.find_resource(&id).is_some() {
-            id = eco_format!("pcmk-internal-{}-remote-{n}", self.rscs[child].id);
+        if self.state.find_resource(&id).is_some() {
+            id = eco_format!("pcmk-internal-{}-remote-{n}", self.state.rscs[child].id);
         }
-        let container_id = self.rscs[replica.container].id.clone();
+        let container_id = self.state.rscs[replica.container].id.clone();
         let port = plan.control_port.clone().unwrap_or_else(default_port);
         let addr = replica.ip_address.clone().unwrap_or_else(|| "#uname".into());
         let xml =
             connection_xml(&id, &container_id, None, None, None, Some(&addr), Some(&port), false);
-        let node = match self.find_node(Some(&id), Some(&id)) {
+        let node = match self.state.find_node(Some(&id), Some(&id)) {
             Some(node) => node,
             None => self.create_node(&id, &id, NodeKind::Remote, -INFINITY),
         };
-        self.nodes[node].base.probe_mode = ProbeMode::Never;
-        for top in self.top.clone() {
-            for r in self.tree(top) {
+        self.state.nodes[node].base.probe_mode = ProbeMode::Never;
+        for top in self.state.top.clone() {
+            for r in self.state.tree(top) {
                 // Nodes that only the bundle knows have no entries elsewhere.
-                if let Some(entry) = self.rscs[r].allowed.get_mut(node) {
+                if let Some(entry) = self.state.rscs[r].allowed.get_mut(node) {
                     *entry = Allowed { score: -INFINITY, probe_mode: ProbeMode::Never, count: 0 };
                     self.note(r, |_| Source::Container);
                 }
@@ -367,28 +370,33 @@ impl Sched {
         }
         replica.node = Some(node);
         let own = Allowed { score: 500, probe_mode: ProbeMode::Exclusive, count: 0 };
-        self.rscs[child].allowed = Default::default();
-        self.rscs[child].allowed.insert(node, own);
-        if let Some(inner) = self.rscs[child].parent {
-            self.rscs[inner].allowed.insert(node, Allowed { score: -INFINITY, ..own });
+        self.state.rscs[child].allowed = Default::default();
+        self.state.rscs[child].allowed.insert(node, own);
+        if let Some(inner) = self.state.rscs[child].parent {
+            self.state.rscs[inner].allowed.insert(node, Allowed { score: -INFINITY, ..own });
             self.note(inner, |_| Source::Container);
         }
         self.note(child, |_| Source::Container);
         let Some(remote) = self.unpack_resource(&Arc::new(xml), Some(bundle), None) else { return };
-        let remotes: Vec<NodeIx> =
-            self.node_order.iter().copied().filter(|n| self.is_remote_kind(*n)).collect();
+        let remotes: Vec<NodeIx> = self
+            .state
+            .node_order
+            .iter()
+            .copied()
+            .filter(|n| self.state.is_remote_kind(*n))
+            .collect();
         for other in remotes {
-            if let Some(entry) = self.rscs[remote].allowed.get_mut(other) {
+            if let Some(entry) = self.state.rscs[remote].allowed.get_mut(other) {
                 entry.score = -INFINITY;
             }
         }
         self.note(remote, |_| Source::NotOnRemote);
-        self.nodes[node].connection = Some(remote);
-        self.rscs[remote].launcher = Some(replica.container);
-        self.rscs[replica.container].launched.push(remote);
-        self.nodes[node].attrs.insert("#kind".into(), "container".into());
-        self.rscs[remote].remote_nesting_allowed = true;
-        self.rscs[bundle].children.push(remote);
+        self.state.nodes[node].connection = Some(remote);
+        self.state.rscs[remote].launcher = Some(replica.container);
+        self.state.rscs[replica.container].launched.push(remote);
+        self.state.nodes[node].attrs.insert("#kind".into(), "container".into());
+        self.state.rscs[remote].remote_nesting_allowed = true;
+        self.state.rscs[bundle].children.push(remote);
         replica.remote = Some(remote);
     }
 }

@@ -10,8 +10,9 @@ mod ticket;
 use ecow::EcoString;
 use xml::Element;
 
+use crate::Scheduler;
 use crate::ids::{NodeIx, ProbeMode, RscIx};
-use crate::model::{Attrs, Role, Sched};
+use crate::model::{Attrs, Role};
 use crate::trace::Origin;
 
 /// Where a resource should (not) run.
@@ -98,10 +99,10 @@ pub(crate) enum Target {
     Missing,
 }
 
-impl Sched {
+impl Scheduler {
     /// Reads all constraints in document order.
     pub(crate) fn unpack_constraints(&mut self) {
-        let cib = self.cib.clone();
+        let cib = self.state.cib.clone();
         let Some(constraints) = cib.at(&["configuration", "constraints"]) else { return };
         for xml in constraints.children() {
             if xml.id().is_none() {
@@ -120,16 +121,8 @@ impl Sched {
         }
     }
 
-    /// The resource that a constraint means by an id.
-    pub(crate) fn constraint_rsc(&self, id: &str) -> Option<RscIx> {
-        if let Some(rsc) = self.find_resource(id) {
-            return Some(rsc);
-        }
-        Some(self.uber(self.find_by_history_id(id)?))
-    }
-
     pub(crate) fn constraint_target(&self, id: &str) -> Target {
-        if let Some(rsc) = self.constraint_rsc(id) {
+        if let Some(rsc) = self.state.constraint_rsc(id) {
             return Target::Resource(rsc);
         }
         match self.tagged(id) {
@@ -143,7 +136,7 @@ impl Sched {
         if let Some(members) = self.templates.get(id) {
             return (!members.is_empty()).then(|| members.clone());
         }
-        self.tags.get(id).cloned()
+        self.state.tags.get(id).cloned()
     }
 
     /// A constraint's sets with tags replaced by their members.
@@ -154,7 +147,7 @@ impl Sched {
                 expanded.clear_children();
                 for reference in set.children_named("resource_ref") {
                     let id = reference.id().unwrap_or("");
-                    let members = match self.constraint_rsc(id) {
+                    let members = match self.state.constraint_rsc(id) {
                         Some(_) => None,
                         None => self.tagged(id),
                     };
@@ -185,7 +178,7 @@ impl Sched {
     /// The resources a set names; those that do not exist are `None`.
     pub(crate) fn set_members(&self, set: &Element) -> Vec<Option<RscIx>> {
         set.children_named("resource_ref")
-            .map(|reference| reference.id().and_then(|id| self.constraint_rsc(id)))
+            .map(|reference| reference.id().and_then(|id| self.state.constraint_rsc(id)))
             .collect()
     }
 }

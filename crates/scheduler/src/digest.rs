@@ -8,9 +8,11 @@ use cib::digest::{Escaping, ParameterDigest};
 use ecow::EcoString;
 use xml::Element;
 
+use crate::action_meta::action_meta;
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{Attrs, Sched};
+use crate::model::Attrs;
 use crate::rules::{RuleInput, unpack_blocks};
+use crate::{ClusterState, Scheduler};
 
 /// How the parameters of a past operation compare with today's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -92,7 +94,7 @@ pub(crate) fn filter(params: &mut Attrs, interval_ms: u32) {
     });
 }
 
-impl Sched {
+impl ClusterState {
     /// How the digests that this document leads to are written: as its DC does it.
     pub fn digest_escaping(&self) -> Escaping {
         Escaping::of_writer(&self.cib)
@@ -114,7 +116,7 @@ impl Sched {
 
     /// All parameters that an operation would get, as its digest sees them.
     fn digest_params(
-        &mut self,
+        &self,
         rsc: RscIx,
         node: NodeIx,
         task: &str,
@@ -144,7 +146,7 @@ impl Sched {
         for (name, value) in extra {
             params.insert_new(name, value);
         }
-        let meta = self.action_meta(rsc, Some(node), task, interval_ms, op.as_deref());
+        let meta = action_meta(self, rsc, Some(node), task, interval_ms, op.as_deref());
         for (name, value) in meta {
             let name = format!("CRM_meta_{}", name.as_str().replace('-', "_"));
             params.insert_new(name.into(), value);
@@ -152,6 +154,67 @@ impl Sched {
         (params, has_extra)
     }
 
+    /// The parameters without the private ones.
+    fn public_params(
+        &self,
+        rsc: RscIx,
+        raw: &Attrs,
+        filtered: &Attrs,
+        history: Option<&Element>,
+    ) -> Attrs {
+        // Without an operation the document tells who reads the digest.
+        let writer = FeatureSet::of(history.unwrap_or(&self.cib));
+        let old_versions = !writer.is_some_and(FeatureSet::has_full_secure_digest);
+        let mut params = if old_versions { raw.clone() } else { filtered.clone() };
+        let list = match history {
+            Some(history) => history.get("op-secure-params").unwrap_or(""),
+            None => " passwd password user ",
+        };
+        let names: Vec<&str> = list.split_whitespace().collect();
+        let stonith = self.rscs[rsc].fence_device;
+        params.retain(|name, _| {
+            let for_fencer = old_versions && stonith && is_fence_param(name);
+            !for_fencer && !names.contains(&name.as_str())
+        });
+        if old_versions {
+            params.remove("CRM_meta_timeout");
+            filter(&mut params, 0);
+        } else {
+            params.remove("CRM_meta_timeout");
+            filter(&mut params, 1);
+        }
+        params
+    }
+
+    /// The digests that the start (or `interval_ms` says of which repetition) of a resource on a
+    /// node has, with the parameters that are in each. `overrides` replace parameters. What is
+    /// private and what needs a restart is learnt from `history`, a past operation.
+    pub fn digest_report(
+        &self,
+        rsc: RscIx,
+        node: NodeIx,
+        (task, interval_ms): (&str, u32),
+        overrides: &Attrs,
+        history: Option<&Element>,
+    ) -> DigestReport {
+        let (mut raw, _) = self.digest_params(rsc, node, task, interval_ms);
+        for (name, value) in overrides {
+            raw.insert(name.clone(), value.clone());
+        }
+        let mut all = raw.clone();
+        filter(&mut all, interval_ms);
+        let private = self.public_params(rsc, &raw, &all, history);
+        let restart = history.and_then(|h| h.get("op-force-restart")).map(|names| {
+            let names: Vec<&str> = names.split_whitespace().collect();
+            let mut kept = all.clone();
+            kept.retain(|name, _| names.contains(&name.as_str()));
+            kept
+        });
+        DigestReport { all, nonprivate: Some(private), nonreloadable: restart }
+    }
+}
+
+impl Scheduler {
     /// Digests for an operation, compared with a history entry if given.
     pub(crate) fn digests(
         &mut self,
@@ -209,7 +272,7 @@ impl Sched {
         if let Some(known) = self.digest_cache.get(&key) {
             return known.clone();
         }
-        let (raw, of_op) = self.digest_params(rsc, node, task, interval_ms);
+        let (raw, of_op) = self.state.digest_params(rsc, node, task, interval_ms);
         let mut kept = raw.clone();
         filter(&mut kept, interval_ms);
         let all = digest_of(&kept);
@@ -234,66 +297,7 @@ impl Sched {
         filtered: &Attrs,
         history: Option<&Element>,
     ) -> ParameterDigest {
-        digest_of(&self.public_params(rsc, raw, filtered, history))
-    }
-
-    /// The parameters without the private ones.
-    fn public_params(
-        &self,
-        rsc: RscIx,
-        raw: &Attrs,
-        filtered: &Attrs,
-        history: Option<&Element>,
-    ) -> Attrs {
-        // Without an operation the document tells who reads the digest.
-        let writer = FeatureSet::of(history.unwrap_or(&self.cib));
-        let old_versions = !writer.is_some_and(FeatureSet::has_full_secure_digest);
-        let mut params = if old_versions { raw.clone() } else { filtered.clone() };
-        let list = match history {
-            Some(history) => history.get("op-secure-params").unwrap_or(""),
-            None => " passwd password user ",
-        };
-        let names: Vec<&str> = list.split_whitespace().collect();
-        let stonith = self.rscs[rsc].fence_device;
-        params.retain(|name, _| {
-            let for_fencer = old_versions && stonith && is_fence_param(name);
-            !for_fencer && !names.contains(&name.as_str())
-        });
-        if old_versions {
-            params.remove("CRM_meta_timeout");
-            filter(&mut params, 0);
-        } else {
-            params.remove("CRM_meta_timeout");
-            filter(&mut params, 1);
-        }
-        params
-    }
-
-    /// The digests that the start (or `interval_ms` says of which repetition) of a resource on a
-    /// node has, with the parameters that are in each. `overrides` replace parameters. What is
-    /// private and what needs a restart is learnt from `history`, a past operation.
-    pub fn digest_report(
-        &mut self,
-        rsc: RscIx,
-        node: NodeIx,
-        (task, interval_ms): (&str, u32),
-        overrides: &Attrs,
-        history: Option<&Element>,
-    ) -> DigestReport {
-        let (mut raw, _) = self.digest_params(rsc, node, task, interval_ms);
-        for (name, value) in overrides {
-            raw.insert(name.clone(), value.clone());
-        }
-        let mut all = raw.clone();
-        filter(&mut all, interval_ms);
-        let private = self.public_params(rsc, &raw, &all, history);
-        let restart = history.and_then(|h| h.get("op-force-restart")).map(|names| {
-            let names: Vec<&str> = names.split_whitespace().collect();
-            let mut kept = all.clone();
-            kept.retain(|name, _| names.contains(&name.as_str()));
-            kept
-        });
-        DigestReport { all, nonprivate: Some(private), nonreloadable: restart }
+        digest_of(&self.state.public_params(rsc, raw, filtered, history))
     }
 
     /// Compares a history entry with the configuration. Probes and arrivals were given the

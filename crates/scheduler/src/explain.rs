@@ -15,11 +15,15 @@ mod resource;
 pub mod text;
 mod words;
 
+use crate::Plan;
 use crate::action::flag;
 use crate::ids::{ActIx, Id, NodeIx, RscIx};
-use crate::model::Sched;
-use crate::options::NoQuorum;
 
+pub use action::explain_action;
+pub(crate) use choice::{why_unassigned, why_unmanaged};
+pub use node::explain_node;
+pub(crate) use resource::blocked_start;
+pub use resource::explain_resource;
 pub use words::list;
 
 /// One thing that counts for or against a node.
@@ -190,22 +194,27 @@ pub enum Subject {
     Action(ActIx),
 }
 
-impl Sched {
+impl Plan {
     /// What a word means: a resource, a node, an action's key or `#` and its number in the graph,
     /// in that order. `resource:`, `node:` and `action:` before it leave no doubt. With `on`,
     /// actions of other nodes are passed over.
     pub fn subject(&self, word: &str, on: Option<NodeIx>) -> Option<Subject> {
         let resource = |word: &str| {
-            self.find_resource(word)
-                .or_else(|| self.constraint_rsc(word))
+            self.state
+                .find_resource(word)
+                .or_else(|| self.state.constraint_rsc(word))
                 .or_else(|| {
                     // What a clone is made of stands for the clone.
-                    let found = self.rscs.ids().find(|r| self.rscs[*r].xml.id() == Some(word))?;
-                    Some(self.rscs[found].parent.unwrap_or(found))
+                    let found = self
+                        .state
+                        .rscs
+                        .ids()
+                        .find(|r| self.state.rscs[*r].xml.id() == Some(word))?;
+                    Some(self.state.rscs[found].parent.unwrap_or(found))
                 })
                 .map(Subject::Resource)
         };
-        let node = |word: &str| self.find_node(Some(word), Some(word)).map(Subject::Node);
+        let node = |word: &str| self.state.find_node(Some(word), Some(word)).map(Subject::Node);
         let action = |word: &str| self.action_named(word, on).map(Subject::Action);
         match word.split_once(':') {
             Some(("resource", rest)) => resource(rest),
@@ -230,54 +239,5 @@ impl Sched {
             .filter(|ix| self.actions[*ix].key.eq_ignore_ascii_case(word))
             .filter(|ix| on.is_none() || self.actions[*ix].node == on)
             .max_by_key(worth)
-    }
-
-    /// What holds for the whole cluster and explains more than any score.
-    pub fn cluster_notes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
-        if self.options.maintenance {
-            notes.push(
-                "The cluster is in maintenance mode (maintenance-mode=true): nothing is started, \
-                 stopped or moved."
-                    .to_owned(),
-            );
-        }
-        if self.options.stop_all {
-            notes.push("All resources are to be stopped (stop-all-resources=true).".to_owned());
-        }
-        if self.options.fencing && !self.have_fencing {
-            notes.push(
-                "Fencing is enabled (stonith-enabled), but no fence device is configured: the \
-                 cluster starts and moves nothing."
-                    .to_owned(),
-            );
-        }
-        if !self.quorate {
-            let consequence = match self.options.no_quorum {
-                NoQuorum::Ignore => "carries on regardless (no-quorum-policy=ignore)",
-                NoQuorum::Freeze => {
-                    "keeps what runs and starts nothing else (no-quorum-policy=freeze)"
-                }
-                NoQuorum::Stop => "stops everything (no-quorum-policy=stop)",
-                NoQuorum::Demote => {
-                    "demotes what is promoted and stops the rest (no-quorum-policy=demote)"
-                }
-                NoQuorum::Fence => "fences its own nodes (no-quorum-policy=fence)",
-            };
-            notes.push(format!("This partition of the cluster has no quorum: it {consequence}."));
-        }
-        notes
-    }
-
-    pub(crate) fn node_name(&self, node: NodeIx) -> String {
-        self.nodes[node].name.to_string()
-    }
-
-    pub(crate) fn rsc_name(&self, rsc: RscIx) -> String {
-        self.rscs[rsc].id.to_string()
-    }
-
-    pub(crate) fn names(&self, nodes: &[NodeIx]) -> Vec<String> {
-        nodes.iter().map(|node| self.node_name(*node)).collect()
     }
 }

@@ -2,11 +2,11 @@
 //! Source: `spec/scheduler-history.md` §9.
 
 use crate::ids::{NodeIx, RscIx};
-use crate::model::Sched;
 use crate::score::{self, INFINITY};
 use crate::text::{base_id, ms_to_s, parse_interval, scan_int};
+use crate::{ClusterState, Scheduler};
 
-impl Sched {
+impl ClusterState {
     /// Fail count and time of the last failure as recorded, expired or not.
     pub fn raw_failcount(&self, rsc: RscIx, node: NodeIx) -> (i32, i64) {
         let r = &self.rscs[rsc];
@@ -43,18 +43,20 @@ impl Sched {
     }
 
     /// The fail count that counts, and the time of the last failure.
-    pub fn failcount(&mut self, rsc: RscIx, node: NodeIx, launched: bool) -> (i32, i64) {
+    pub fn failcount(&self, rsc: RscIx, node: NodeIx, launched: bool) -> (i32, i64) {
         let (mut count, mut last) = self.raw_failcount(rsc, node);
-        if count > 0 && self.rscs[rsc].failure_timeout_ms > 0 && self.failure_blocks(rsc) {
-            self.rscs[rsc].failure_timeout_ms = 0;
-        }
+
         let timeout = ms_to_s(self.rscs[rsc].failure_timeout_ms);
-        if timeout > 0 && last > 0 && self.now > last.saturating_add(timeout) {
+        if timeout > 0
+            && last > 0
+            && self.now > last.saturating_add(timeout)
+            && !(count > 0 && self.failure_blocks(rsc))
+        {
             count = 0;
         }
         // A bundle's container is not the worse for the failures of the connection into it.
         if launched && !self.is_bundled(rsc) {
-            for inner in self.rscs[rsc].launched.clone() {
+            for inner in self.rscs[rsc].launched.iter().copied() {
                 let (inner_count, inner_last) = self.failcount(inner, node, false);
                 count = score::add(count, inner_count);
                 last = last.max(inner_last);
@@ -104,6 +106,34 @@ impl Sched {
                         })
                 })
         })
+    }
+}
+
+impl Scheduler {
+    /// Like [`ClusterState::failcount`], but a blocking failure also disables the resource's
+    /// failure timeout for the rest of the run.
+    pub(crate) fn check_failcount(
+        &mut self,
+        rsc: RscIx,
+        node: NodeIx,
+        launched: bool,
+    ) -> (i32, i64) {
+        self.disable_timeout_if_blocked(rsc, node);
+        if launched && !self.state.is_bundled(rsc) {
+            for inner in self.state.rscs[rsc].launched.clone() {
+                self.disable_timeout_if_blocked(inner, node);
+            }
+        }
+        self.state.failcount(rsc, node, launched)
+    }
+
+    fn disable_timeout_if_blocked(&mut self, rsc: RscIx, node: NodeIx) {
+        if self.state.rscs[rsc].failure_timeout_ms > 0
+            && self.state.raw_failcount(rsc, node).0 > 0
+            && self.state.failure_blocks(rsc)
+        {
+            self.state.rscs[rsc].failure_timeout_ms = 0;
+        }
     }
 }
 

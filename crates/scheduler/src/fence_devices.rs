@@ -14,9 +14,9 @@ use hashbrown::HashSet;
 use xml::{Element, Node};
 
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{Attrs, Sched, Variant};
+use crate::model::{Attrs, Variant};
 use crate::unpack::is_resource;
-use crate::{Input, upgrade};
+use crate::{Input, Scheduler};
 
 /// A fence device as a node sees it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -44,47 +44,45 @@ pub struct FenceDevices {
 /// devices and constraints, not with that of other resources.
 pub fn fence_devices(cib: &Arc<Element>, node: &str, input: Input) -> FenceDevices {
     let Some(slim) = without_other_resources(cib) else { return FenceDevices::default() };
-    let mut sched = Sched {
-        cib: upgrade::upgrade(&slim),
-        now: input.now,
-        local_offset: input.local_offset,
-        ..Sched::default()
-    };
+    let clock = Input { now: input.now, local_offset: input.local_offset, ..Input::default() };
+    let mut sched = Scheduler::new(&slim, clock);
     sched.unpack_configuration();
-    let is_own = |ix: &NodeIx| sched.nodes[*ix].name.eq_ignore_ascii_case(node);
-    let Some(own) = sched.node_order.iter().copied().find(is_own) else {
+    let is_own = |ix: &NodeIx| sched.state.nodes[*ix].name.eq_ignore_ascii_case(node);
+    let Some(own) = sched.state.node_order.iter().copied().find(is_own) else {
         return FenceDevices::default();
     };
     sched.unpack_constraints();
     sched.apply_locations();
     let mut seen = BTreeSet::new();
     let mut devices = Vec::new();
-    for leaf in sched.top.iter().flat_map(|top| sched.leaves(*top)) {
-        let rsc = &sched.rscs[leaf];
+    for leaf in sched.state.top.iter().flat_map(|top| sched.state.leaves(*top)) {
+        let rsc = &sched.state.rscs[leaf];
         let id = EcoString::from(rsc.xml.id().unwrap_or(&rsc.id));
         if rsc.fence_device
-            && !sched.is_disabled(leaf)
+            && !sched.state.is_disabled(leaf)
             && sched.may_use(leaf, own)
             && seen.insert(id.clone())
         {
             devices.push(FenceDevice {
                 id,
                 agent: rsc.xml.get("type").unwrap_or_default().into(),
-                params: (*sched.params(leaf, Some(own))).clone(),
+                params: (*sched.state.params(leaf, Some(own))).clone(),
                 meta: rsc.meta.clone(),
             });
         }
     }
-    let changes_at = Some(sched.recheck_by.get()).filter(|at| *at != 0);
+    let changes_at = Some(sched.state.recheck_by.get()).filter(|at| *at != 0);
     FenceDevices { devices, changes_at }
 }
 
-impl Sched {
+impl Scheduler {
     /// Members behind a group's first do not repeat the group's score, so the group counts, too.
     fn may_use(&self, rsc: RscIx, node: NodeIx) -> bool {
-        let fits = |rsc: RscIx| self.rscs[rsc].allowed.get(node).is_some_and(|at| at.score >= 0);
-        let parent = self.rscs[rsc].parent;
-        fits(rsc) && parent.is_none_or(|up| self.rscs[up].variant != Variant::Group || fits(up))
+        let fits =
+            |rsc: RscIx| self.state.rscs[rsc].allowed.get(node).is_some_and(|at| at.score >= 0);
+        let parent = self.state.rscs[rsc].parent;
+        fits(rsc)
+            && parent.is_none_or(|up| self.state.rscs[up].variant != Variant::Group || fits(up))
     }
 }
 

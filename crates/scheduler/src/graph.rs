@@ -8,8 +8,9 @@ use xml::Element;
 
 use crate::action::{flag, rel};
 use crate::ids::{ActIx, RscIx};
-use crate::model::{Sched, Variant};
+use crate::model::Variant;
 use crate::trace::Origin;
+use crate::{Plan, Scheduler};
 
 /// One action of the graph, and what it waits for.
 #[derive(Clone, Debug)]
@@ -69,10 +70,10 @@ impl Graph {
     }
 }
 
-impl Sched {
+impl Scheduler {
     /// Stage N of the pipeline: the graph.
-    pub(crate) fn create_graph(&mut self, transition_id: u32, compat_2_1: bool) {
-        let o = &self.options;
+    pub(crate) fn create_graph(&mut self, transition_id: u32, compat_2_1: bool) -> Graph {
+        let o = &self.state.options;
         let timeout = if compat_2_1 { "stonith-timeout" } else { "fencing-timeout" };
         let start_offset = if o.start_failure_fatal { "INFINITY" } else { "1" };
         let mut root = Element::new("transition_graph")
@@ -85,11 +86,11 @@ impl Sched {
         if let Some(limit) = &o.migration_limit {
             root.set("migration-limit", limit.clone());
         }
-        if self.recheck_by.get() > 0 {
-            root.set("recheck-by", self.recheck_by.get().to_string());
+        if self.state.recheck_by.get() > 0 {
+            root.set("recheck-by", self.state.recheck_by.get().to_string());
         }
         let mut builder = Graph { root, ..Graph::default() };
-        for rsc in self.top.clone() {
+        for rsc in self.state.top.clone() {
             self.add_resource(rsc, &mut builder);
         }
         self.add_maintenance(&mut builder);
@@ -97,40 +98,40 @@ impl Sched {
         for ix in all {
             self.add_action(ix, &mut builder);
         }
-        self.graph = builder;
+        builder
     }
 
     fn add_own_actions(&mut self, rsc: RscIx, builder: &mut Graph) {
-        for ix in self.rscs[rsc].actions.clone().into_iter().rev() {
+        for ix in self.state.rscs[rsc].actions.clone().into_iter().rev() {
             self.add_action(ix, builder);
         }
     }
 
     fn add_resource(&mut self, rsc: RscIx, builder: &mut Graph) {
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive | Variant::Group => {
                 self.add_own_actions(rsc, builder);
-                for child in self.rscs[rsc].children.clone() {
+                for child in self.state.rscs[rsc].children.clone() {
                     self.add_resource(child, builder);
                 }
             }
             Variant::Clone => {
-                for ix in self.rscs[rsc].actions.clone().into_iter().rev() {
+                for ix in self.state.rscs[rsc].actions.clone().into_iter().rev() {
                     let seen = self.flags_seen(ix, None);
                     let own = &mut self.actions[ix].flags;
                     *own = (*own & !flag::OPTIONAL) | (seen & flag::OPTIONAL & *own);
                 }
                 self.because(|| Origin::Notify(rsc), |sched| sched.create_notifications(rsc));
-                for child in self.rscs[rsc].children.clone() {
+                for child in self.state.rscs[rsc].children.clone() {
                     self.add_resource(child, builder);
                 }
                 self.add_own_actions(rsc, builder);
             }
             Variant::Bundle => {
-                if let Some(inner) = self.rscs[rsc].bundle.inner {
+                if let Some(inner) = self.state.rscs[rsc].bundle.inner {
                     self.add_resource(inner, builder);
                 }
-                for replica in self.rscs[rsc].bundle.replicas.clone() {
+                for replica in self.state.rscs[rsc].bundle.replicas.clone() {
                     for part in
                         [replica.ip, Some(replica.container), replica.remote].into_iter().flatten()
                     {
@@ -143,9 +144,9 @@ impl Sched {
 
     /// Tells remote nodes that their maintenance state has changed.
     fn add_maintenance(&mut self, builder: &mut Graph) {
-        let changed = self.node_order.iter().any(|node| {
-            let n = &self.nodes[*node];
-            self.is_remote_kind(*node) && n.maintenance != n.remote_maint
+        let changed = self.state.node_order.iter().any(|node| {
+            let n = &self.state.nodes[*node];
+            self.state.is_remote_kind(*node) && n.maintenance != n.remote_maint
         });
         if changed {
             let ix = self.pseudo_op("maintenance_nodes");
@@ -161,7 +162,7 @@ impl Sched {
             return false;
         }
         if let Some(rsc) = action.rsc
-            && !self.rscs[rsc].managed
+            && !self.state.rscs[rsc].managed
             && action.task != "monitor"
         {
             let recurring = action.meta.get("interval").is_some_and(|i| i != "0");
@@ -176,8 +177,8 @@ impl Sched {
         if action.is(flag::ON_DC) {
             return true;
         }
-        let n = &self.nodes[node];
-        if self.is_guest(node) && !n.remote_reset {
+        let n = &self.state.nodes[node];
+        if self.state.is_guest(node) && !n.remote_reset {
             return true;
         }
         n.online && !n.unclean
@@ -209,7 +210,7 @@ impl Sched {
         }
         self.actions[ix].flags |= flag::ADDED;
         let action = &self.actions[ix];
-        let priority = action.rsc.map_or(0, |r| self.rscs[r].priority).max(action.priority);
+        let priority = action.rsc.map_or(0, |r| self.state.rscs[r].priority).max(action.priority);
         let first_input = builder.inputs.len();
         for at in 0..self.actions[ix].before.len() {
             if self.accept_input(ix, at) {
@@ -221,6 +222,74 @@ impl Sched {
         builder.synapses.push(Synapse { action: ix, inputs, priority });
     }
 
+    /// Is a relation an input? Source: §1.3.
+    pub(crate) fn accept_input(&mut self, ix: ActIx, at: usize) -> bool {
+        let input = self.actions[ix].before[at];
+        let (flags, first) = (input.flags, &self.actions[input.action]);
+        if input.graphed {
+            return true;
+        }
+        if flags == rel::NONE {
+            return false;
+        }
+        let runnable = first.is(flag::RUNNABLE);
+        let weak = rel::ORDERED | rel::TIFG | rel::FITG;
+        if !runnable && flags & !weak == 0 {
+            return false;
+        }
+        if !runnable && flags & (rel::MIN_RUNNABLE | rel::UNMIGRATABLE_THEN_BLOCKS) != 0 {
+            return false;
+        }
+        let migratable = first.is(flag::MIGRATABLE);
+        if flags & rel::IF_FIRST_UNMIGRATABLE != 0 && migratable {
+            return false;
+        }
+        if flags == rel::ORDERED && migratable && first.key.ends_with("_stop_0") {
+            return false;
+        }
+        let then = &self.actions[ix];
+        if flags == rel::IF_ON_SAME_NODE_OR_TARGET {
+            let mut keep = first.node.is_some() && first.not(flag::OPTIONAL);
+            if let Some(rsc) = then.rsc
+                && then.task == "migrate_to"
+            {
+                let assigned = self.state.rscs[rsc].assigned.map(|placed| placed.node);
+                keep = match (first.node, assigned) {
+                    (Some(a), Some(b)) => a == b,
+                    _ => true,
+                } && first.not(flag::OPTIONAL);
+            } else if first.node != then.node {
+                keep = false;
+            }
+            if !keep {
+                self.actions[ix].before[at].flags = rel::NONE;
+                return false;
+            }
+        } else if flags == rel::IF_REQUIRED_ON_SAME_NODE {
+            let apart = first.node.is_some() && then.node.is_some() && first.node != then.node;
+            if apart || first.is(flag::OPTIONAL) {
+                self.actions[ix].before[at].flags = rel::NONE;
+                return false;
+            }
+        } else if let Some(rsc) = first.rsc
+            && first.rsc != then.rsc
+            && self.state.rscs[rsc].failed
+            && !self.state.rscs[rsc].managed
+            && first.key.ends_with("_stop_0")
+            && then.rsc.is_some_and(|r| self.state.rscs[r].variant == Variant::Clone)
+        {
+            return false;
+        } else if first.is(flag::OPTIONAL)
+            && first.not(flag::ALWAYS | flag::ADDED)
+            && !self.eligible(input.action)
+        {
+            return false;
+        }
+        true
+    }
+}
+
+impl Plan {
     fn synapse_element(&self, number: usize) -> Element {
         let entry = &self.graph.synapses[number];
         let mut synapse = Element::new("synapse").with("id", number.to_string());
@@ -271,71 +340,5 @@ impl Sched {
     /// The graph as text.
     pub fn graph_text(&self) -> String {
         self.graph_pieces().collect()
-    }
-
-    /// Is a relation an input? Source: §1.3.
-    pub(crate) fn accept_input(&mut self, ix: ActIx, at: usize) -> bool {
-        let input = self.actions[ix].before[at];
-        let (flags, first) = (input.flags, &self.actions[input.action]);
-        if input.graphed {
-            return true;
-        }
-        if flags == rel::NONE {
-            return false;
-        }
-        let runnable = first.is(flag::RUNNABLE);
-        let weak = rel::ORDERED | rel::TIFG | rel::FITG;
-        if !runnable && flags & !weak == 0 {
-            return false;
-        }
-        if !runnable && flags & (rel::MIN_RUNNABLE | rel::UNMIGRATABLE_THEN_BLOCKS) != 0 {
-            return false;
-        }
-        let migratable = first.is(flag::MIGRATABLE);
-        if flags & rel::IF_FIRST_UNMIGRATABLE != 0 && migratable {
-            return false;
-        }
-        if flags == rel::ORDERED && migratable && first.key.ends_with("_stop_0") {
-            return false;
-        }
-        let then = &self.actions[ix];
-        if flags == rel::IF_ON_SAME_NODE_OR_TARGET {
-            let mut keep = first.node.is_some() && first.not(flag::OPTIONAL);
-            if let Some(rsc) = then.rsc
-                && then.task == "migrate_to"
-            {
-                let assigned = self.rscs[rsc].assigned.map(|placed| placed.node);
-                keep = match (first.node, assigned) {
-                    (Some(a), Some(b)) => a == b,
-                    _ => true,
-                } && first.not(flag::OPTIONAL);
-            } else if first.node != then.node {
-                keep = false;
-            }
-            if !keep {
-                self.actions[ix].before[at].flags = rel::NONE;
-                return false;
-            }
-        } else if flags == rel::IF_REQUIRED_ON_SAME_NODE {
-            let apart = first.node.is_some() && then.node.is_some() && first.node != then.node;
-            if apart || first.is(flag::OPTIONAL) {
-                self.actions[ix].before[at].flags = rel::NONE;
-                return false;
-            }
-        } else if let Some(rsc) = first.rsc
-            && first.rsc != then.rsc
-            && self.rscs[rsc].failed
-            && !self.rscs[rsc].managed
-            && first.key.ends_with("_stop_0")
-            && then.rsc.is_some_and(|r| self.rscs[r].variant == Variant::Clone)
-        {
-            return false;
-        } else if first.is(flag::OPTIONAL)
-            && first.not(flag::ALWAYS | flag::ADDED)
-            && !self.eligible(input.action)
-        {
-            return false;
-        }
-        true
     }
 }

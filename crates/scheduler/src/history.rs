@@ -8,9 +8,10 @@ use ecow::EcoString;
 use hashbrown::HashMap;
 use xml::Element;
 
+use crate::Scheduler;
 use crate::action::{OnFail, flag};
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{MultipleActive, NodeKind, Role, Sched, Variant};
+use crate::model::{MultipleActive, NodeKind, Role, Variant};
 use crate::placement::stable_sort;
 use crate::score::INFINITY;
 use crate::text::{base_id, is_true, parse_interval_ms_attr, scan_int};
@@ -116,7 +117,7 @@ pub(crate) fn active_window(ops: &[Arc<Element>]) -> (i64, i64) {
     (start, stop)
 }
 
-impl Sched {
+impl Scheduler {
     pub(crate) fn unpack_node_history(&mut self, node: NodeIx, state: &Element) {
         let histories: Vec<Arc<Element>> = state
             .child("lrm")
@@ -130,11 +131,11 @@ impl Sched {
         for history in &histories {
             let is_absence = is_of_absence(history);
             let rsc = self.unpack_history(node, history, is_absence);
-            launched_removed |= rsc.is_some_and(|rsc| self.rscs[rsc].removed_launched);
+            launched_removed |= rsc.is_some_and(|rsc| self.state.rscs[rsc].removed_launched);
             let is_settled = |rsc: &RscIx| is_absence && self.is_as_configured(*rsc, history);
             absent.push(rsc.filter(is_settled));
         }
-        let n = &mut self.nodes[node];
+        let n = &mut self.state.nodes[node];
         if n.state.as_deref().is_some_and(|own| std::ptr::eq(own, state)) {
             n.absent = absent;
         }
@@ -143,13 +144,14 @@ impl Sched {
                 let (Some(container), Some(id)) = (history.get("container"), history.id()) else {
                     continue;
                 };
-                let Some(rsc) = self.find_resource(id) else { continue };
-                if !self.rscs[rsc].removed_launched || self.rscs[rsc].launcher.is_some() {
+                let Some(rsc) = self.state.find_resource(id) else { continue };
+                if !self.state.rscs[rsc].removed_launched || self.state.rscs[rsc].launcher.is_some()
+                {
                     continue;
                 }
-                if let Some(launcher) = self.find_resource(container) {
-                    self.rscs[rsc].launcher = Some(launcher);
-                    self.rscs[launcher].launched.push(rsc);
+                if let Some(launcher) = self.state.find_resource(container) {
+                    self.state.rscs[rsc].launcher = Some(launcher);
+                    self.state.rscs[launcher].launched.push(rsc);
                 }
             }
         }
@@ -157,10 +159,10 @@ impl Sched {
 
     /// Whether a history is of a resource that only it can be of, and of the agent it has now.
     fn is_as_configured(&self, rsc: RscIx, history: &Element) -> bool {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         !r.removed
             && history.id() == Some(r.id.as_str())
-            && !self.is_anonymous_clone(self.uber(rsc))
+            && !self.state.is_anonymous_clone(self.state.uber(rsc))
             && self.has_agent(rsc, history)
     }
 
@@ -172,7 +174,7 @@ impl Sched {
     ) -> Option<RscIx> {
         let id = history.id()?;
         let is_empty = !history.children().any(|op| op.name() == "lrm_rsc_op");
-        if is_empty && !self.options.shutdown_lock {
+        if is_empty && !self.state.options.shutdown_lock {
             return None;
         }
         let rsc = match self.find_for_history(node, id) {
@@ -184,18 +186,18 @@ impl Sched {
                 self.create_removed(history)?
             }
         };
-        if self.options.shutdown_lock {
+        if self.state.options.shutdown_lock {
             self.unpack_shutdown_lock(rsc, node, history);
         }
         if is_empty {
             return None;
         }
-        let saved = self.rscs[rsc].orig_role;
-        self.rscs[rsc].orig_role = Role::Unknown;
+        let saved = self.state.rscs[rsc].orig_role;
+        self.state.rscs[rsc].orig_role = Role::Unknown;
         let mut on_fail = OnFail::Ignore;
-        if is_absence && self.rscs[rsc].failure_timeout_ms == 0 {
+        if is_absence && self.state.rscs[rsc].failure_timeout_ms == 0 {
             // What `unpack_op` would come to.
-            let r = &mut self.rscs[rsc];
+            let r = &mut self.state.rscs[rsc];
             (r.orig_role, r.next_role) = (Role::Stopped, Role::Unknown);
         } else {
             let ops = sorted_ops(history);
@@ -206,13 +208,13 @@ impl Sched {
             self.note_active_recurring(rsc, node, &ops);
         }
         self.process_state(rsc, node, on_fail);
-        if let Some(target) = self.target_role(rsc) {
-            let r = &mut self.rscs[rsc];
+        if let Some(target) = self.state.target_role(rsc) {
+            let r = &mut self.state.rscs[rsc];
             if r.next_role == Role::Unknown || target < r.next_role {
                 r.next_role = target;
             }
         }
-        let r = &mut self.rscs[rsc];
+        let r = &mut self.state.rscs[rsc];
         r.orig_role = saved.max(r.orig_role);
         Some(rsc)
     }
@@ -221,12 +223,12 @@ impl Sched {
         let Some(time) = history.get("shutdown-lock").and_then(scan_int).filter(|t| *t != 0) else {
             return;
         };
-        let limit = self.options.shutdown_lock_limit_s;
-        if limit > 0 && self.now > time.saturating_add(limit) {
+        let limit = self.state.options.shutdown_lock_limit_s;
+        if limit > 0 && self.state.now > time.saturating_add(limit) {
             self.clear_history_action(rsc, node);
         } else {
-            self.rscs[rsc].lock_node = Some(node);
-            self.rscs[rsc].lock_time = time;
+            self.state.rscs[rsc].lock_node = Some(node);
+            self.state.rscs[rsc].lock_time = time;
         }
     }
 
@@ -235,7 +237,7 @@ impl Sched {
         let (start, stop) = active_window(ops);
         for (i, op) in ops.iter().enumerate() {
             let i = i as i64;
-            if !self.nodes[node].online {
+            if !self.state.nodes[node].online {
                 break;
             }
             if (start < stop && i <= stop) || i < start {
@@ -246,58 +248,53 @@ impl Sched {
                 continue;
             }
             let task = op.get("operation").unwrap_or("");
-            let key = crate::text::op_key(&self.rscs[rsc].id, task, interval);
+            let key = crate::text::op_key(&self.state.rscs[rsc].id, task, interval);
             self.action(Some(rsc), &key, task, Some(node), true);
         }
     }
 
     /// The resource that a history is about. Source: §4.1.
     fn find_for_history(&mut self, node: NodeIx, id: &str) -> Option<RscIx> {
-        let mut found = self.find_resource(id).or_else(|| self.find_by_history_id(id));
+        let mut found = self.state.find_resource(id).or_else(|| self.state.find_by_history_id(id));
         if found.is_none() {
             let first = format!("{}:0", base_id(id));
-            found = self.find_resource(&first).filter(|rsc| !self.rscs[*rsc].unique);
+            found = self.state.find_resource(&first).filter(|rsc| !self.state.rscs[*rsc].unique);
         }
         let found = found?;
-        if self.rscs[found].variant != Variant::Primitive {
+        if self.state.rscs[found].variant != Variant::Primitive {
             return None;
         }
-        let uber = self.uber(found);
+        let uber = self.state.uber(found);
         let mut rsc = found;
-        if self.is_anonymous_clone(uber) {
-            rsc = if self.is_bundled(found) {
+        if self.state.is_anonymous_clone(uber) {
+            rsc = if self.state.is_bundled(found) {
                 self.replica_child_on(uber, node)?
             } else {
                 self.anonymous_instance(uber, node, base_id(id))?
             };
         }
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if r.id != id && r.history_id.as_deref() != Some(id) {
             self.set_history_id(rsc, Some(id.into()));
         }
         Some(rsc)
     }
 
-    /// The oldest resource that the history knows by that id.
-    pub(crate) fn find_by_history_id(&self, id: &str) -> Option<RscIx> {
-        self.by_history_id.get(id)?.first().copied()
-    }
-
     fn set_history_id(&mut self, rsc: RscIx, id: Option<EcoString>) {
         if let Some(id) = &id {
-            self.by_history_id.entry(id.clone()).or_default().insert(rsc);
+            self.state.by_history_id.entry(id.clone()).or_default().insert(rsc);
         }
-        if let Some(old) = std::mem::replace(&mut self.rscs[rsc].history_id, id)
-            && self.rscs[rsc].history_id.as_ref() != Some(&old)
-            && let Some(known) = self.by_history_id.get_mut(&old)
+        if let Some(old) = std::mem::replace(&mut self.state.rscs[rsc].history_id, id)
+            && self.state.rscs[rsc].history_id.as_ref() != Some(&old)
+            && let Some(known) = self.state.by_history_id.get_mut(&old)
         {
             known.remove(&rsc);
         }
     }
 
     fn replica_child_on(&self, inner: RscIx, node: NodeIx) -> Option<RscIx> {
-        let bundle = self.rscs[inner].parent?;
-        self.rscs[bundle]
+        let bundle = self.state.rscs[inner].parent?;
+        self.state.rscs[bundle]
             .bundle
             .replicas
             .iter()
@@ -306,23 +303,24 @@ impl Sched {
     }
 
     fn member_named(&self, instance: RscIx, base: &str) -> Option<RscIx> {
-        self.tree(instance).into_iter().find(|r| {
-            self.rscs[*r].variant == Variant::Primitive && base_id(&self.rscs[*r].id) == base
+        self.state.tree(instance).into_iter().find(|r| {
+            self.state.rscs[*r].variant == Variant::Primitive
+                && base_id(&self.state.rscs[*r].id) == base
         })
     }
 
     fn anonymous_instance(&mut self, clone: RscIx, node: NodeIx, base: &str) -> Option<RscIx> {
         let (mut chosen, mut inactive, mut skip_inactive) = (None, None, false);
-        for instance in self.rscs[clone].children.clone() {
-            let mut locations = self.locations_of(instance, true);
-            if let Some(pending) = self.rscs[instance].pending_node
+        for instance in self.state.rscs[clone].children.clone() {
+            let mut locations = self.state.locations_of(instance, true);
+            if let Some(pending) = self.state.rscs[instance].pending_node
                 && !locations.contains(&pending)
             {
                 locations.push(pending);
             }
             if locations.contains(&node) {
                 let Some(member) = self.member_named(instance, base) else { continue };
-                if self.rscs[member].active.is_empty() {
+                if self.state.rscs[member].active.is_empty() {
                     chosen = Some(member);
                     break;
                 }
@@ -330,10 +328,10 @@ impl Sched {
             } else if locations.is_empty()
                 && !skip_inactive
                 && inactive.is_none()
-                && !self.rscs[instance].blocked
+                && !self.state.rscs[instance].blocked
             {
                 inactive = self.member_named(instance, base).filter(|member| {
-                    self.rscs[*member].pending_node.is_none_or(|pending| pending == node)
+                    self.state.rscs[*member].pending_node.is_none_or(|pending| pending == node)
                 });
             }
         }
@@ -341,11 +339,11 @@ impl Sched {
             chosen = inactive;
         }
         if let Some(rsc) = chosen {
-            let n = &self.nodes[node];
+            let n = &self.state.nodes[node];
             let lost = !n.online || n.unclean;
-            if !self.rscs[rsc].needs_fencing
+            if !self.state.rscs[rsc].needs_fencing
                 && lost
-                && !self.is_guest(node)
+                && !self.state.is_guest(node)
                 && !self.is_universal(clone)
             {
                 chosen = None;
@@ -366,26 +364,26 @@ impl Sched {
             xml.set(name, value);
         }
         let rsc = self.unpack_resource(&Arc::new(xml), None, None)?;
-        self.top.push(rsc);
+        self.state.top.push(rsc);
         self.register_tree(rsc);
-        self.rscs[rsc].removed = true;
-        if self.rscs[rsc].is_connection {
-            let id = self.rscs[rsc].id.clone();
-            let remote = match self.find_node(Some(&id), Some(&id)) {
+        self.state.rscs[rsc].removed = true;
+        if self.state.rscs[rsc].is_connection {
+            let id = self.state.rscs[rsc].id.clone();
+            let remote = match self.state.find_node(Some(&id), Some(&id)) {
                 Some(remote) => remote,
                 None => self.create_node(&id, &id, NodeKind::Remote, 0),
             };
             // What it runs in, if anything, is found out later.
             self.link_connections(rsc);
-            self.nodes[remote].shutdown = true;
+            self.state.nodes[remote].shutdown = true;
         }
         if history.has("container") {
-            self.rscs[rsc].removed_launched = true;
+            self.state.rscs[rsc].removed_launched = true;
         }
-        if self.options.stop_removed {
+        if self.state.options.stop_removed {
             self.ban_everywhere(rsc, &Source::Removed);
         } else {
-            self.rscs[rsc].managed = false;
+            self.state.rscs[rsc].managed = false;
         }
         Some(rsc)
     }
@@ -393,43 +391,43 @@ impl Sched {
     /// What the operations add up to. Source: §7.
     fn process_state(&mut self, rsc: RscIx, node: NodeIx, original_on_fail: OnFail) {
         let mut on_fail = original_on_fail;
-        let known_active = self.rscs[rsc].orig_role > Role::Stopped;
-        if self.rscs[rsc].orig_role != Role::Unknown {
+        let known_active = self.state.rscs[rsc].orig_role > Role::Stopped;
+        if self.state.rscs[rsc].orig_role != Role::Unknown {
             self.mark_probed(rsc, node);
         }
-        let n = &self.nodes[node];
-        if known_active && !n.online && !n.maintenance && self.rscs[rsc].managed {
+        let n = &self.state.nodes[node];
+        if known_active && !n.online && !n.maintenance && self.state.rscs[rsc].managed {
             self.fence_for_lost(rsc, node);
         }
-        if self.nodes[node].unclean {
+        if self.state.nodes[node].unclean {
             on_fail = OnFail::Ignore;
         }
         self.react(rsc, node, on_fail, known_active);
-        if self.rscs[rsc].is_connection && self.rscs[rsc].failed {
-            let id = self.rscs[rsc].id.clone();
-            if let Some(remote) = self.node_by_name(&id)
-                && self.nodes[remote].unclean
+        if self.state.rscs[rsc].is_connection && self.state.rscs[rsc].failed {
+            let id = self.state.rscs[rsc].id.clone();
+            if let Some(remote) = self.state.node_by_name(&id)
+                && self.state.nodes[remote].unclean
             {
-                self.nodes[remote].seen = true;
+                self.state.nodes[remote].seen = true;
             }
         }
         if known_active {
             self.add_active(rsc, node, original_on_fail != OnFail::Ignore);
             if on_fail != OnFail::Ignore {
-                self.rscs[rsc].failed = true;
+                self.state.rscs[rsc].failed = true;
                 if !matches!(on_fail, OnFail::Demote | OnFail::Block) {
-                    self.rscs[rsc].stop_if_failed = true;
+                    self.state.rscs[rsc].stop_if_failed = true;
                 }
             }
-        } else if self.rscs[rsc].history_id.as_deref().is_some_and(|id| id.contains(':')) {
+        } else if self.state.rscs[rsc].history_id.as_deref().is_some_and(|id| id.contains(':')) {
             self.set_history_id(rsc, None);
-        } else if !self.rscs[rsc].by_key.is_empty() {
-            let key = self.rscs[rsc].task_key("stop");
+        } else if !self.state.rscs[rsc].by_key.is_empty() {
+            let key = self.state.rscs[rsc].task_key("stop");
             for action in self.find_actions(rsc, &key, Some(node)) {
                 self.actions[action].flags |= flag::OPTIONAL;
             }
         }
-        let r = &mut self.rscs[rsc];
+        let r = &mut self.state.rscs[rsc];
         if r.orig_role == Role::Stopped
             && !r.active.is_empty()
             && r.partial_target.is_some()
@@ -442,30 +440,30 @@ impl Sched {
     fn mark_probed(&mut self, rsc: RscIx, node: NodeIx) {
         let mut at = Some(rsc);
         while let Some(current) = at {
-            let base = self.nodes[node].base;
-            self.rscs[current].probed.insert(node, base);
-            if self.rscs[current].unique {
+            let base = self.state.nodes[node].base;
+            self.state.rscs[current].probed.insert(node, base);
+            if self.state.rscs[current].unique {
                 break;
             }
-            at = self.rscs[current].parent;
+            at = self.state.rscs[current].parent;
         }
     }
 
     fn fence_for_lost(&mut self, rsc: RscIx, node: NodeIx) {
-        let id = self.rscs[rsc].id.clone();
-        let mut fence = self.options.fencing;
+        let id = self.state.rscs[rsc].id.clone();
+        let mut fence = self.state.options.fencing;
         let mut reason = format!("{id} is thought to be active there");
-        if self.is_guest(node) {
-            self.rscs[rsc].failed = true;
-            self.rscs[rsc].stop_if_failed = true;
+        if self.state.is_guest(node) {
+            self.state.rscs[rsc].failed = true;
+            self.state.rscs[rsc].stop_if_failed = true;
             fence = true;
-        } else if fence && self.is_remote_node(node) {
-            let connection = self.nodes[node].connection;
-            if connection.is_some_and(|c| !self.rscs[c].failed) {
+        } else if fence && self.state.is_remote_node(node) {
+            let connection = self.state.nodes[node].connection;
+            if connection.is_some_and(|c| !self.state.rscs[c].failed) {
                 reason = format!(
                     "{id} is active there (fencing will be revoked if remote connection can be re-established elsewhere)"
                 );
-                self.nodes[node].seen = false;
+                self.state.nodes[node].seen = false;
             }
         }
         if fence {
@@ -474,37 +472,37 @@ impl Sched {
     }
 
     fn react(&mut self, rsc: RscIx, node: NodeIx, on_fail: OnFail, known_active: bool) {
-        let id = self.rscs[rsc].id.clone();
+        let id = self.state.rscs[rsc].id.clone();
         match on_fail {
             OnFail::Ignore => {}
             OnFail::Demote => {
-                self.rscs[rsc].failed = true;
+                self.state.rscs[rsc].failed = true;
                 let key = crate::text::op_key(&id, "demote", 0);
                 self.action(Some(rsc), &key, "demote", Some(node), false);
             }
             OnFail::Fence => self.fence_node(node, &format!("{id} failed there"), false),
             OnFail::Standby => {
-                self.nodes[node].standby = true;
-                self.nodes[node].fail_standby = true;
+                self.state.nodes[node].standby = true;
+                self.state.nodes[node].fail_standby = true;
             }
             OnFail::Block => {
-                self.rscs[rsc].managed = false;
-                self.rscs[rsc].blocked = true;
+                self.state.rscs[rsc].managed = false;
+                self.state.rscs[rsc].blocked = true;
             }
             OnFail::Ban => self.add_score(rsc, node, -INFINITY, &Source::OnFail),
-            OnFail::Stop => self.rscs[rsc].next_role = Role::Stopped,
+            OnFail::Stop => self.state.rscs[rsc].next_role = Role::Stopped,
             OnFail::Restart => {
                 if known_active {
-                    self.rscs[rsc].failed = true;
-                    self.rscs[rsc].stop_if_failed = true;
+                    self.state.rscs[rsc].failed = true;
+                    self.state.rscs[rsc].stop_if_failed = true;
                     self.stop_action(rsc, node, false);
                 }
             }
             OnFail::RestartContainer => {
-                self.rscs[rsc].failed = true;
-                self.rscs[rsc].stop_if_failed = true;
-                let launcher = self.rscs[rsc].launcher;
-                if self.is_bundled(rsc) {
+                self.state.rscs[rsc].failed = true;
+                self.state.rscs[rsc].stop_if_failed = true;
+                let launcher = self.state.rscs[rsc].launcher;
+                if self.state.is_bundled(rsc) {
                     let container = launcher.or_else(|| self.container_of_child(rsc));
                     self.stop_needed.extend(container);
                 } else if let Some(launcher) = launcher {
@@ -514,13 +512,13 @@ impl Sched {
                 }
             }
             OnFail::ResetRemote => {
-                self.rscs[rsc].failed = true;
-                self.rscs[rsc].stop_if_failed = true;
-                if self.options.fencing {
-                    let remote = self.find_node(Some(&id), Some(&id));
+                self.state.rscs[rsc].failed = true;
+                self.state.rscs[rsc].stop_if_failed = true;
+                if self.state.options.fencing {
+                    let remote = self.state.find_node(Some(&id), Some(&id));
                     if let Some(remote) = remote
-                        && self.is_remote_node(remote)
-                        && !self.nodes[remote].remote_fenced
+                        && self.state.is_remote_node(remote)
+                        && !self.state.nodes[remote].remote_fenced
                     {
                         self.fence_node(remote, "remote connection is unrecoverable", false);
                     }
@@ -528,8 +526,8 @@ impl Sched {
                 if known_active {
                     self.stop_action(rsc, node, false);
                 }
-                if self.rscs[rsc].remote_reconnect_ms != 0 {
-                    self.rscs[rsc].next_role = Role::Stopped;
+                if self.state.rscs[rsc].remote_reconnect_ms != 0 {
+                    self.state.rscs[rsc].next_role = Role::Stopped;
                 }
             }
         }
@@ -537,99 +535,77 @@ impl Sched {
 
     /// The container of a bundled primitive's replica.
     pub(crate) fn container_of_child(&self, rsc: RscIx) -> Option<RscIx> {
-        let top = self.top_of(rsc, true);
-        self.rscs[top]
+        let top = self.state.top_of(rsc, true);
+        self.state.rscs[top]
             .bundle
             .replicas
             .iter()
-            .find(|r| r.child.is_some_and(|child| self.is_ancestor(child, rsc)))
+            .find(|r| r.child.is_some_and(|child| self.state.is_ancestor(child, rsc)))
             .map(|r| r.container)
     }
 
     /// Notes that a resource is active on a node. Source: §7.1.
     pub(crate) fn add_active(&mut self, rsc: RscIx, node: NodeIx, failed: bool) {
-        if self.rscs[rsc].active.contains(&node) {
+        if self.state.rscs[rsc].active.contains(&node) {
             return;
         }
-        self.rscs[rsc].active.push(node);
-        let primitive = self.rscs[rsc].variant == Variant::Primitive;
+        self.state.rscs[rsc].active.push(node);
+        let primitive = self.state.rscs[rsc].variant == Variant::Primitive;
         if primitive {
-            self.nodes[node].running.push(rsc);
+            self.state.nodes[node].running.push(rsc);
             self.add_node_priority(rsc, node, failed);
-            if self.nodes[node].maintenance {
-                self.rscs[rsc].managed = false;
-                self.rscs[rsc].maintenance = true;
+            if self.state.nodes[node].maintenance {
+                self.state.rscs[rsc].managed = false;
+                self.state.rscs[rsc].maintenance = true;
             }
         }
-        if !self.rscs[rsc].managed {
+        if !self.state.rscs[rsc].managed {
             self.add_score(rsc, node, INFINITY, &Source::Unmanaged);
-            let mut at = self.rscs[rsc].parent;
+            let mut at = self.state.rscs[rsc].parent;
             while let Some(parent) = at {
-                self.rscs[parent].active.push(node);
-                at = self.rscs[parent].parent;
+                self.state.rscs[parent].active.push(node);
+                at = self.state.rscs[parent].parent;
             }
             return;
         }
         if primitive {
-            let (_, all, clean) = self.active_choice(rsc);
-            let count = if self.rscs[rsc].needs_fencing { all } else { clean };
+            let (_, all, clean) = self.state.active_choice(rsc);
+            let count = if self.state.rscs[rsc].needs_fencing { all } else { clean };
             if count > 1 {
                 self.multiply_active(rsc);
             }
         }
-        if let Some(parent) = self.rscs[rsc].parent {
+        if let Some(parent) = self.state.rscs[rsc].parent {
             self.add_active(parent, node, false);
         }
     }
 
     fn multiply_active(&mut self, rsc: RscIx) {
-        match self.rscs[rsc].multiple_active {
+        match self.state.rscs[rsc].multiple_active {
             MultipleActive::StopStart | MultipleActive::StopUnexpected => {}
             MultipleActive::StopOnly => {
-                self.rscs[rsc].allowed = Default::default();
-                for node in self.node_order.clone() {
-                    let entry = crate::ids::Allowed { score: -INFINITY, ..self.nodes[node].base };
-                    self.rscs[rsc].allowed.insert(node, entry);
+                self.state.rscs[rsc].allowed = Default::default();
+                for node in self.state.node_order.clone() {
+                    let entry =
+                        crate::ids::Allowed { score: -INFINITY, ..self.state.nodes[node].base };
+                    self.state.rscs[rsc].allowed.insert(node, entry);
                 }
                 self.note(rsc, |_| Source::MultiplyActive);
             }
             MultipleActive::Block => {
-                self.rscs[rsc].managed = false;
-                self.rscs[rsc].blocked = true;
-                if let Some(parent) = self.rscs[rsc].parent
-                    && matches!(self.rscs[parent].variant, Variant::Group | Variant::Bundle)
-                    && self.rscs[parent].multiple_active == MultipleActive::Block
+                self.state.rscs[rsc].managed = false;
+                self.state.rscs[rsc].blocked = true;
+                if let Some(parent) = self.state.rscs[rsc].parent
+                    && matches!(self.state.rscs[parent].variant, Variant::Group | Variant::Bundle)
+                    && self.state.rscs[parent].multiple_active == MultipleActive::Block
                 {
-                    for sibling in self.rscs[parent].children.clone() {
-                        self.rscs[sibling].managed = false;
-                        self.rscs[sibling].blocked = true;
+                    for sibling in self.state.rscs[parent].children.clone() {
+                        self.state.rscs[sibling].managed = false;
+                        self.state.rscs[sibling].blocked = true;
                     }
                 }
             }
         }
-    }
-
-    /// All histories by name of the node and id. Few inputs ever ask, so the first question makes
-    /// the index.
-    pub(crate) fn histories(&self) -> &HashMap<EcoString, HistoriesOfNode> {
-        self.history_index.get_or_init(|| {
-            let mut index = HashMap::<EcoString, HistoriesOfNode>::new();
-            let status = self.cib.child("status");
-            for state in status.into_iter().flat_map(|s| s.children_named("node_state")) {
-                let Some(name) = state.get("uname") else { continue };
-                let of_node = index.entry(name.into()).or_default();
-                let lists = state.children_named("lrm");
-                for history in lists
-                    .flat_map(|lrm| lrm.children_named("lrm_resources"))
-                    .flat_map(Element::shared_children)
-                {
-                    if let Some(id) = history.id() {
-                        of_node.entry(id.into()).or_default().push(history.clone());
-                    }
-                }
-            }
-            index
-        })
     }
 
     /// The history entries of one operation, found as an exact match over the whole status.
@@ -641,7 +617,7 @@ impl Sched {
         source: Option<&str>,
         target: Option<&str>,
     ) -> Option<Arc<Element>> {
-        let histories = self.histories().get(node)?.get(rsc)?;
+        let histories = self.state.histories().get(node)?.get(rsc)?;
         let mut found = histories.iter().flat_map(|h| h.shared_children()).filter(|entry| {
             entry.get("operation") == Some(op)
                 && source.is_none_or(|s| entry.get("migrate_source") == Some(s))
@@ -653,7 +629,8 @@ impl Sched {
 
     /// All operations recorded for a resource on a node.
     pub(crate) fn history_ops(&self, rsc: &str, node: &str) -> Vec<Arc<Element>> {
-        self.histories()
+        self.state
+            .histories()
             .get(node)
             .and_then(|of_node| of_node.get(rsc))
             .into_iter()
@@ -666,6 +643,6 @@ impl Sched {
 
     /// True if a meta attribute says so.
     pub(crate) fn meta_is_true(&self, rsc: RscIx, name: &str) -> bool {
-        is_true(self.rscs[rsc].meta.get(name).map(EcoString::as_str))
+        is_true(self.state.rscs[rsc].meta.get(name).map(EcoString::as_str))
     }
 }

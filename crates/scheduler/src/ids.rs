@@ -1,6 +1,6 @@
 //! Small integer ids and the tables keyed by them.
 //!
-//! Everything the scheduler knows lives in arenas owned by [`Sched`](crate::model::Sched): a node,
+//! Everything the scheduler knows lives in arenas owned by [`Scheduler`](crate::model::Scheduler): a node,
 //! a resource or an action is a `u32` into one of them. Ids are handed out in creation order and
 //! never reused, so comparing two ids compares their age.
 

@@ -37,9 +37,11 @@ pub mod trace;
 pub mod upgrade;
 pub mod whatif;
 
+mod action_meta;
 mod actions;
 mod attrs;
 mod bundle;
+mod cluster_state;
 mod failcount;
 mod graph;
 mod history;
@@ -53,15 +55,22 @@ pub mod summary;
 mod unpack;
 mod values;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cib::FeatureSet;
-use trace::Origin;
+use ecow::EcoString;
+use hashbrown::{HashMap, HashSet};
 use xml::Element;
 
+use crate::action::{Action, Ordering};
+use crate::constraints::{Colocation, Location};
+use crate::ids::{ActIx, Arena, ColIx, LocIx, NodeIx, RscIx};
+use crate::model::{Matter, Message, Severity};
+use crate::trace::Origin;
+
+pub use cluster_state::ClusterState;
 pub use graph::Graph;
-pub use model::Sched;
-pub(crate) use orderings::base_task as orderings_base_task;
 
 /// How to look at an input.
 #[derive(Clone, Copy, Debug, Default)]
@@ -93,69 +102,149 @@ impl Input {
 
 /// Reads a CIB: configuration and status, up to and including the state of every resource. This is
 /// what status displays need.
-pub fn status(cib: &Arc<Element>, input: Input) -> Sched {
-    let mut sched = Sched {
-        cib: upgrade::upgrade(cib),
-        now: input.now,
-        local_offset: input.local_offset,
-        sanitized: input.sanitized,
-        show_scores: input.show_scores,
-        show_utilization: input.show_utilization,
-        trace: input.trace.then(Box::default),
-        feature_set: input.feature_set,
-        ..Sched::default()
-    };
-    let newest = FeatureSet::MAX;
-    if let Some(its) = FeatureSet::of(cib).filter(|its| *its > newest) {
-        let text =
-            format!("Can't process CIB with feature set '{its}' greater than our own '{newest}'");
-        sched.say(model::Severity::ConfigError, "cluster_status", text);
-        return sched;
-    }
-    sched.unpack_configuration();
-    sched.unpack_status();
-    sched.count_instances();
-    sched.have_status = true;
-    sched
+pub fn status(cib: &Arc<Element>, input: Input) -> ClusterState {
+    let mut scheduler = Scheduler::new(cib, input);
+    scheduler.unpack();
+    let state = std::mem::take(&mut scheduler.state);
+    ClusterState { paused: Some(Box::new(scheduler)), ..state }
 }
 
-impl Sched {
+/// The working data of one run. Each stage of the pipeline is a set of methods on this type.
+///
+/// The stages cannot borrow separate parts of it, because the specification interleaves them:
+/// unpacking a failure creates actions, creating an action can fence a node, and applying an
+/// ordering can unassign a resource. Action ids depend on that order.
+#[derive(Default)]
+struct Scheduler {
+    state: ClusterState,
+    /// The input is a file with sanitized parameters.
+    sanitized: bool,
+    show_scores: bool,
+    show_utilization: bool,
+    unfencing_enabled: bool,
+    have_remote_nodes: bool,
+    actions: Arena<ActIx, Action>,
+    singletons: HashMap<EcoString, ActIx>,
+    /// Pairs of related actions with the flags seen so far.
+    related: HashMap<(ActIx, ActIx), u32>,
+    locations: Arena<LocIx, Location>,
+    colocations: Arena<ColIx, Colocation>,
+    orderings: Vec<Ordering>,
+    templates: BTreeMap<EcoString, Vec<EcoString>>,
+    template_xml: HashMap<EcoString, Arc<Element>>,
+    /// Containers that a bundle's `restart-container` wants stopped.
+    stop_needed: Vec<RscIx>,
+    /// History entries whose recurring operation must be scheduled anew.
+    force_reschedule: HashSet<(NodeIx, EcoString)>,
+    /// Deferred parameter checks of bundle connections: (node, resource, entry).
+    param_checks: Vec<(RscIx, NodeIx, Arc<Element>, bool)>,
+    /// How deep propagation is nested just now.
+    update_depth: u32,
+    /// Updates of actions so far.
+    update_steps: u64,
+    /// Propagation went in circles, and was ended.
+    update_given_up: bool,
+    /// Steps that searches for loops have taken.
+    loop_steps: u32,
+    /// Lines of `crm_simulate -s` and `-U`.
+    score_lines: Vec<scores::ScoreLine>,
+    digest_cache: HashMap<digest::Operation, Arc<digest::Parameters>>,
+    rsc_defaults: Option<Arc<Element>>,
+    /// Notes of why, if wanted.
+    trace: Option<Box<trace::Trace>>,
+}
+
+impl Scheduler {
+    fn new(cib: &Arc<Element>, input: Input) -> Scheduler {
+        let state = ClusterState {
+            cib: upgrade::upgrade(cib),
+            now: input.now,
+            local_offset: input.local_offset,
+            feature_set: input.feature_set,
+            ..ClusterState::default()
+        };
+        Scheduler {
+            state,
+            sanitized: input.sanitized,
+            show_scores: input.show_scores,
+            show_utilization: input.show_utilization,
+            trace: input.trace.then(Box::default),
+            ..Scheduler::default()
+        }
+    }
+
+    fn unpack(&mut self) {
+        let newest = FeatureSet::MAX;
+        if let Some(found) = FeatureSet::of(&self.state.cib).filter(|found| *found > newest) {
+            let text = format!(
+                "Can't process CIB with feature set '{found}' greater than our own '{newest}'"
+            );
+            return self.say(Severity::ConfigError, "cluster_status", text);
+        }
+        self.unpack_configuration();
+        self.unpack_status();
+        self.count_instances();
+    }
+
     /// Places everything: stages C to H of the pipeline (`spec/scheduler.md` §3).
-    pub(crate) fn place(&mut self) {
+    fn place(&mut self) {
         self.apply_node_health();
         self.unpack_constraints();
         self.apply_node_criteria();
-        for rsc in self.top.clone() {
+        for rsc in self.state.top.clone() {
             self.internal_constraints(rsc);
         }
-        self.because(|| Origin::Config, Sched::handle_config_changes);
+        self.because(|| Origin::Config, Scheduler::handle_config_changes);
         self.assign_resources();
     }
 
     /// Everything behind placement: stages I to N.
-    pub(crate) fn plan(&mut self, transition_id: u32, compat_2_1: bool) {
+    fn plan(mut self, options: PlanOptions) -> Plan {
         self.create_all_actions();
-        self.because(|| Origin::Remote, Sched::order_remote_connections);
-        self.because(|| Origin::Fencing, Sched::schedule_fencing_and_shutdowns);
+        self.because(|| Origin::Remote, Scheduler::order_remote_connections);
+        self.because(|| Origin::Fencing, Scheduler::schedule_fencing_and_shutdowns);
         self.apply_orderings();
-        self.summary = self.transition_summary();
-        self.create_graph(transition_id, compat_2_1)
+        let changes = self.transition_summary();
+        let graph = self.create_graph(options.transition_id, options.compat_2_1);
+        Plan {
+            summary: summary::lines(&changes, 1),
+            changes,
+            graph,
+            state: self.state,
+            actions: self.actions,
+            score_lines: self.score_lines,
+            trace: self.trace,
+            locations: self.locations,
+            colocations: self.colocations,
+            compat_2_1: options.compat_2_1,
+        }
     }
 
     fn count_instances(&mut self) {
         let (mut instances, mut disabled, mut blocked) = (0, 0, 0);
-        for top in &self.top {
-            for leaf in self.leaves(*top) {
-                let r = &self.rscs[leaf];
+        for top in &self.state.top {
+            for leaf in self.state.leaves(*top) {
+                let r = &self.state.rscs[leaf];
                 if r.removed && r.orig_role == model::Role::Stopped {
                     continue;
                 }
                 instances += 1;
-                disabled += usize::from(self.is_disabled(leaf));
+                disabled += usize::from(self.state.is_disabled(leaf));
                 blocked += usize::from(r.blocked);
             }
         }
-        (self.instances, self.disabled, self.blocked) = (instances, disabled, blocked);
+        (self.state.instances, self.state.disabled, self.state.blocked) =
+            (instances, disabled, blocked);
+    }
+
+    /// Records a message.
+    fn say(&mut self, severity: Severity, source: &'static str, text: impl Into<String>) {
+        self.state.messages.push(Message {
+            matter: Matter::Other,
+            severity,
+            source,
+            text: text.into(),
+        });
     }
 }
 
@@ -165,8 +254,18 @@ pub struct Plan {
     pub summary: Vec<present::Line>,
     /// The same as facts.
     pub changes: Vec<summary::Item>,
-    /// Everything else: the graph, messages, score lines, actions.
-    pub sched: Sched,
+    pub graph: Graph,
+    /// The cluster with the planned assignments, and the messages of all stages.
+    pub state: ClusterState,
+    /// All actions, including optional and blocked ones that are not in the graph.
+    pub actions: Arena<ActIx, Action>,
+    /// Output for `crm_simulate -s` and `-U`.
+    pub score_lines: Vec<scores::ScoreLine>,
+    /// Present if [`Input::trace`] was set.
+    pub trace: Option<Box<trace::Trace>>,
+    locations: Arena<LocIx, Location>,
+    colocations: Arena<ColIx, Colocation>,
+    compat_2_1: bool,
 }
 
 /// What to plan for.
@@ -187,10 +286,8 @@ pub fn schedule(cib: &Arc<Element>, options: PlanOptions) -> Plan {
 
 /// [`schedule`] for a state that [`status`] has just read, for the same input: who has looked at
 /// the state need not have it read again. (A trace begins with reading.)
-pub fn schedule_status(mut sched: Sched, options: PlanOptions) -> Plan {
-    sched.show_scores = options.input.show_scores;
-    sched.show_utilization = options.input.show_utilization;
-    with_room(|| plan_from(sched, options))
+pub fn schedule_status(state: ClusterState, options: PlanOptions) -> Plan {
+    with_room(|| plan_from(state, options))
 }
 
 /// Address space, not memory: only what is used costs.
@@ -213,11 +310,10 @@ fn with_room<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     done.or_else(run).expect("the work was either done on the thread or is done here")
 }
 
-fn plan_from(mut sched: Sched, options: PlanOptions) -> Plan {
-    sched.compat_2_1 = options.compat_2_1;
-    sched.place();
-    sched.plan(options.transition_id, options.compat_2_1);
-    let changes = std::mem::take(&mut sched.summary);
-    let summary = summary::lines(&changes, 1);
-    Plan { summary, changes, sched }
+fn plan_from(mut state: ClusterState, options: PlanOptions) -> Plan {
+    let paused = state.paused.take().unwrap_or_default();
+    let Input { show_scores, show_utilization, .. } = options.input;
+    let mut scheduler = Scheduler { state, show_scores, show_utilization, ..*paused };
+    scheduler.place();
+    scheduler.plan(options)
 }

@@ -1,24 +1,19 @@
 //! The scheduler's model of a cluster: nodes, resources, constraints, and the state that placement
 //! and action creation build up in them. Source: `spec/scheduler.md` §2.
 //!
-//! [`Sched`] owns everything in arenas; the other modules add methods to it, one stage of the
+//! [`Scheduler`] owns everything in arenas; the other modules add methods to it, one stage of the
 //! pipeline each. Lists whose order can be observed are kept in the order of their creation;
 //! "newest first" is reading them backwards.
 
-use std::cell::{Cell, OnceCell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cib::FeatureSet;
 use ecow::{EcoString, EcoVec};
-use hashbrown::{HashMap, HashSet};
 use xml::Element;
 
-use crate::action::{Action, Ordering, SameKey};
-use crate::constraints::{Colocation, Location, Ticket, TicketConstraint};
-use crate::ids::{ActIx, Allowed, Arena, ColIx, LocIx, NodeIx, NodeTable, RscIx};
-use crate::options::Options;
-use crate::text::compare_names;
+use crate::action::SameKey;
+use crate::constraints::TicketConstraint;
+use crate::ids::{ActIx, Allowed, ColIx, LocIx, NodeIx, NodeTable, RscIx};
 
 pub use crate::attrs::Attrs;
 
@@ -164,7 +159,7 @@ pub struct CloneData {
     pub ordered: bool,
     pub instances_created: i32,
     pub promotion_scores_added: bool,
-    pub promotion_merged: bool,
+
     pub promotion_constrained: bool,
     /// Template that instances are made from.
     pub child_xml: Option<Arc<Element>>,
@@ -195,7 +190,6 @@ pub struct BundleData {
     pub replicas_per_host: i32,
     pub inner: Option<RscIx>,
     pub replicas: Vec<Replica>,
-    pub attribute_target: Option<EcoString>,
 }
 
 /// Keeps the start, stop, promote and demote notifications of a collective.
@@ -257,7 +251,6 @@ pub struct Resource {
     pub reload: bool,
     pub stop_unexpected: bool,
     pub restarting: bool,
-    pub updating_nodes: bool,
     pub ordered: bool,
     pub colocated: bool,
 
@@ -358,92 +351,6 @@ pub struct Message {
     pub text: String,
 }
 
-/// Everything.
-#[derive(Debug, Default)]
-#[allow(missing_docs)] // named as in the specification (§2.4)
-pub struct Sched {
-    /// The input, upgraded to the newest schema.
-    pub cib: Arc<Element>,
-    pub options: Options,
-    /// Effective time, seconds since the epoch.
-    pub now: i64,
-    /// Offset of times without one, seconds east of UTC.
-    pub local_offset: i32,
-    /// The input is a file with sanitized parameters.
-    pub sanitized: bool,
-    pub show_scores: bool,
-    /// Graphs are for Pacemaker 2.1.
-    pub compat_2_1: bool,
-    /// What the cluster speaks, if the document is one's.
-    pub feature_set: Option<FeatureSet>,
-    pub show_utilization: bool,
-    pub quorate: bool,
-    pub have_fencing: bool,
-    pub unfencing_enabled: bool,
-    pub shutting_down_dc: bool,
-    pub have_status: bool,
-    pub have_remote_nodes: bool,
-
-    pub nodes: Arena<NodeIx, Node>,
-    /// Nodes in name order.
-    pub node_order: Vec<NodeIx>,
-    /// Ids in lower case to nodes; of several with one id, the first in name order.
-    pub node_by_id: HashMap<String, NodeIx>,
-    pub dc: Option<NodeIx>,
-    pub rscs: Arena<RscIx, Resource>,
-    /// Top-level resources in list order.
-    pub top: Vec<RscIx>,
-    /// Ids and history ids to resources, in tree order of creation.
-    pub by_id: HashMap<EcoString, RscIx>,
-    /// [`Resource::history_id`] to resources.
-    pub by_history_id: HashMap<EcoString, BTreeSet<RscIx>>,
-    pub actions: Arena<ActIx, Action>,
-    pub singletons: HashMap<EcoString, ActIx>,
-    /// Pairs of related actions with the flags seen so far.
-    pub related: HashMap<(ActIx, ActIx), u32>,
-    pub locations: Arena<LocIx, Location>,
-    pub colocations: Arena<ColIx, Colocation>,
-    pub orderings: Vec<Ordering>,
-    pub tickets: BTreeMap<EcoString, Ticket>,
-    pub tags: BTreeMap<EcoString, Vec<EcoString>>,
-    pub templates: BTreeMap<EcoString, Vec<EcoString>>,
-    pub template_xml: HashMap<EcoString, Arc<Element>>,
-    pub failed_ops: Vec<FailedOp>,
-    pub recheck_by: Cell<i64>,
-    /// Containers that a bundle's `restart-container` wants stopped.
-    pub stop_needed: Vec<RscIx>,
-    /// History entries whose recurring operation must be scheduled anew.
-    pub force_reschedule: HashSet<(NodeIx, EcoString)>,
-    /// Deferred parameter checks of bundle connections: (node, resource, entry).
-    pub param_checks: Vec<(RscIx, NodeIx, Arc<Element>, bool)>,
-    pub disabled: usize,
-    pub blocked: usize,
-    pub instances: usize,
-    pub messages: Vec<Message>,
-    /// How deep propagation is nested just now.
-    pub update_depth: u32,
-    /// Updates of actions so far.
-    pub update_steps: u64,
-    /// Propagation went in circles, and was ended.
-    pub update_given_up: bool,
-    /// Steps that searches for loops have taken.
-    pub loop_steps: u32,
-    /// The transition.
-    pub graph: crate::graph::Graph,
-    /// The transition in words.
-    pub summary: Vec<crate::summary::Item>,
-    /// Lines of `crm_simulate -s` and `-U`.
-    pub score_lines: Vec<crate::scores::ScoreLine>,
-    pub params_cache: RefCell<HashMap<(RscIx, Option<NodeIx>), Arc<Attrs>>>,
-    pub digest_cache: HashMap<crate::digest::Operation, Arc<crate::digest::Parameters>>,
-    /// Histories by node name and resource id, once somebody asked.
-    pub history_index: OnceCell<HashMap<EcoString, crate::history::HistoriesOfNode>>,
-    pub rsc_defaults: Option<Arc<Element>>,
-    pub op_defaults: Option<Arc<Element>>,
-    /// Notes of why, if wanted.
-    pub trace: Option<Box<crate::trace::Trace>>,
-}
-
 /// The attributes that say which agent a resource has.
 pub(crate) const AGENT: [&str; 3] = ["type", "class", "provider"];
 
@@ -472,355 +379,5 @@ impl Resource {
         let key = crate::text::op_key(&self.id, task, 0);
         self.task_keys.push((task.into(), key.clone()));
         key
-    }
-}
-
-impl Sched {
-    /// Records a message.
-    pub fn say(&mut self, severity: Severity, source: &'static str, text: impl Into<String>) {
-        self.messages.push(Message { matter: Matter::Other, severity, source, text: text.into() });
-    }
-
-    /// True for nodes that run pacemaker-remoted.
-    pub fn is_remote_kind(&self, node: NodeIx) -> bool {
-        self.nodes[node].kind == NodeKind::Remote
-    }
-
-    /// True for remote nodes inside a resource.
-    pub fn is_guest(&self, node: NodeIx) -> bool {
-        self.guest_launcher(node).is_some()
-    }
-
-    /// The resource that contains a guest node.
-    pub fn guest_launcher(&self, node: NodeIx) -> Option<RscIx> {
-        let node = &self.nodes[node];
-        if node.kind != NodeKind::Remote {
-            return None;
-        }
-        self.rscs[node.connection?].launcher
-    }
-
-    /// True for remote nodes that are no guests.
-    pub fn is_remote_node(&self, node: NodeIx) -> bool {
-        self.is_remote_kind(node) && !self.is_guest(node)
-    }
-
-    /// True for guests whose connection belongs to a bundle.
-    pub fn is_bundle_node(&self, node: NodeIx) -> bool {
-        self.is_guest(node) && self.nodes[node].connection.is_some_and(|c| self.is_bundled(c))
-    }
-
-    /// Whether resources may run on a node. Source: `spec/scheduler.md` §2.1.
-    pub fn available(&self, node: NodeIx, score: Option<i32>, consider_guest: bool) -> bool {
-        let n = &self.nodes[node];
-        if !n.online || n.shutdown || n.unclean || n.standby || n.maintenance {
-            return false;
-        }
-        if score.is_some_and(|score| score < 0) {
-            return false;
-        }
-        !consider_guest || self.guest_launcher(node).is_none_or(|l| self.rscs[l].assigned.is_some())
-    }
-
-    /// The node with that id, else with that name.
-    pub fn find_node(&self, id: Option<&str>, name: Option<&str>) -> Option<NodeIx> {
-        let by_id = id.and_then(|id| self.node_by_id.get(&id.to_ascii_lowercase()));
-        by_id.copied().or_else(|| {
-            let name = name?;
-            let at = self.place_of_node(name);
-            let node = self.node_order.get(at).copied();
-            node.filter(|node| self.nodes[*node].name.eq_ignore_ascii_case(name))
-        })
-    }
-
-    /// Where a node of that name belongs in the order: before those of the same name.
-    pub(crate) fn place_of_node(&self, name: &str) -> usize {
-        let is_before = |node: &NodeIx| compare_names(&self.nodes[*node].name, name).is_lt();
-        self.node_order.partition_point(is_before)
-    }
-
-    /// The node with that name.
-    pub fn node_by_name(&self, name: &str) -> Option<NodeIx> {
-        self.find_node(None, Some(name))
-    }
-
-    /// Nodes of a table in name order.
-    pub fn in_order(&self, table: &NodeTable) -> Vec<NodeIx> {
-        self.node_order.iter().copied().filter(|n| table.get(*n).is_some()).collect()
-    }
-
-    /// The outermost ancestor; with `include_bundle` false the one just below a bundle.
-    pub fn top_of(&self, rsc: RscIx, include_bundle: bool) -> RscIx {
-        let mut at = rsc;
-        while let Some(parent) = self.rscs[at].parent {
-            if !include_bundle && self.rscs[parent].variant == Variant::Bundle {
-                break;
-            }
-            at = parent;
-        }
-        at
-    }
-
-    /// [`top_of`](Self::top_of) below bundles.
-    pub fn uber(&self, rsc: RscIx) -> RscIx {
-        self.top_of(rsc, false)
-    }
-
-    /// True for a clone whose instances are interchangeable.
-    pub fn is_anonymous_clone(&self, rsc: RscIx) -> bool {
-        let r = &self.rscs[rsc];
-        r.variant == Variant::Clone && !r.unique
-    }
-
-    /// True inside a bundle.
-    pub fn is_bundled(&self, rsc: RscIx) -> bool {
-        let mut at = self.rscs[rsc].parent;
-        while let Some(parent) = at {
-            if self.rscs[parent].variant == Variant::Bundle {
-                return true;
-            }
-            at = self.rscs[parent].parent;
-        }
-        false
-    }
-
-    /// True if `ancestor` is above `rsc` or the same.
-    pub fn is_ancestor(&self, ancestor: RscIx, rsc: RscIx) -> bool {
-        let mut at = Some(rsc);
-        while let Some(current) = at {
-            if current == ancestor {
-                return true;
-            }
-            at = self.rscs[current].parent;
-        }
-        false
-    }
-
-    /// A resource and everything below it, parents first.
-    pub fn tree(&self, rsc: RscIx) -> Vec<RscIx> {
-        let mut all = Vec::new();
-        self.add_tree(rsc, &mut all);
-        all
-    }
-
-    fn add_tree(&self, rsc: RscIx, all: &mut Vec<RscIx>) {
-        all.push(rsc);
-        for child in &self.rscs[rsc].children {
-            self.add_tree(*child, all);
-        }
-    }
-
-    /// The primitives below a resource (itself, if it is one), in order.
-    pub fn leaves(&self, rsc: RscIx) -> Vec<RscIx> {
-        self.tree(rsc).into_iter().filter(|r| self.rscs[*r].variant == Variant::Primitive).collect()
-    }
-
-    /// The id for people: without instance number unless that matters.
-    pub fn printable_id(&self, rsc: RscIx) -> &str {
-        let r = &self.rscs[rsc];
-        if r.unique { &r.id } else { r.xml.id().unwrap_or(&r.id) }
-    }
-
-    /// The name that the history knows a resource by.
-    pub fn history_name(&self, rsc: RscIx) -> &str {
-        let r = &self.rscs[rsc];
-        r.history_id.as_deref().unwrap_or(&r.id)
-    }
-
-    /// Class, provider and type.
-    pub fn agent(&self, rsc: RscIx) -> (&str, Option<&str>, &str) {
-        let [kind, class, provider] = self.rscs[rsc].agent.each_ref().map(Option::as_deref);
-        (class.unwrap_or(""), provider, kind.unwrap_or(""))
-    }
-
-    /// Active nodes by [`Resource::active`] (bundles: of all containers), with the preferred one
-    /// first picked and the counts of all and of clean ones. Source: `spec/scheduler.md` §2.2.
-    pub fn active_choice(&self, rsc: RscIx) -> (Option<NodeIx>, usize, usize) {
-        let r = &self.rscs[rsc];
-        let nodes: Vec<NodeIx> = if r.variant == Variant::Bundle {
-            let mut all: Vec<NodeIx> = Vec::new();
-            for replica in &r.bundle.replicas {
-                for node in &self.rscs[replica.container].active {
-                    if !all.contains(node) {
-                        all.push(*node);
-                    }
-                }
-            }
-            all
-        } else {
-            r.active.clone()
-        };
-        let (mut chosen, mut clean, mut keep_looking) = (None, 0, true);
-        for node in &nodes {
-            let n = &self.nodes[*node];
-            let is_clean = n.online && !n.unclean;
-            clean += usize::from(is_clean);
-            if !keep_looking {
-                continue;
-            }
-            if r.partial_source == Some(*node) {
-                chosen = Some(*node);
-                keep_looking = false;
-            } else if r.needs_fencing {
-                // The first will do, unless the source of a migration follows.
-                if chosen.is_none() {
-                    chosen = Some(*node);
-                }
-                keep_looking = r.partial_source.is_some();
-            } else {
-                let have_clean = chosen.is_some_and(|c: NodeIx| {
-                    let c = &self.nodes[c];
-                    c.online && !c.unclean
-                });
-                if chosen.is_none() || (is_clean && !have_clean) {
-                    chosen = Some(*node);
-                }
-                if is_clean && r.partial_source.is_none() {
-                    keep_looking = false;
-                }
-            }
-        }
-        (chosen, nodes.len(), clean)
-    }
-
-    /// The node a resource is considered to run on.
-    pub fn current_node(&self, rsc: RscIx) -> Option<NodeIx> {
-        self.active_choice(rsc).0
-    }
-
-    /// Where a resource will be (or, with `current`, is), as a list without duplicates.
-    pub fn locations_of(&self, rsc: RscIx, current: bool) -> Vec<NodeIx> {
-        let mut all = Vec::new();
-        self.collect_locations(rsc, current, &mut all);
-        all
-    }
-
-    fn collect_locations(&self, rsc: RscIx, current: bool, all: &mut Vec<NodeIx>) {
-        let r = &self.rscs[rsc];
-        if r.variant != Variant::Primitive {
-            for child in &r.children {
-                self.collect_locations(*child, current, all);
-            }
-            return;
-        }
-        let mut add = |node: NodeIx| {
-            if !all.contains(&node) {
-                all.push(node);
-            }
-        };
-        if current {
-            r.active.iter().for_each(|node| add(*node));
-            return;
-        }
-        if let Some(placed) = r.assigned {
-            add(placed.node);
-        }
-    }
-
-    /// The only node of [`locations_of`](Self::locations_of), `None` for none or several.
-    pub fn single_location(&self, rsc: RscIx, current: bool) -> Option<NodeIx> {
-        match self.locations_of(rsc, current).as_slice() {
-            [only] => Some(*only),
-            _ => None,
-        }
-    }
-
-    /// True if the resource is active: any of it, or with `all` everything.
-    pub fn is_active(&self, rsc: RscIx, all: bool) -> bool {
-        let r = &self.rscs[rsc];
-        match r.variant {
-            Variant::Primitive => r.active.iter().any(|node| {
-                let n = &self.nodes[*node];
-                n.unclean || n.online || !r.managed || r.maintenance || n.maintenance
-            }),
-            Variant::Bundle => {
-                for replica in &r.bundle.replicas {
-                    let parts =
-                        [replica.ip, replica.child, Some(replica.container), replica.remote];
-                    for part in parts.into_iter().flatten() {
-                        let active = self.is_active(part, all);
-                        if active != all {
-                            return active;
-                        }
-                    }
-                }
-                all
-            }
-            Variant::Group | Variant::Clone => {
-                for child in &r.children {
-                    let active = self.is_active(*child, all);
-                    if active != all {
-                        return active;
-                    }
-                }
-                all
-            }
-        }
-    }
-
-    /// The role of a resource: of a collective the highest of its members.
-    pub fn role(&self, rsc: RscIx, current: bool) -> Role {
-        let r = &self.rscs[rsc];
-        match r.variant {
-            Variant::Primitive => {
-                if current {
-                    r.orig_role
-                } else {
-                    r.next_role
-                }
-            }
-            Variant::Group | Variant::Clone => r
-                .children
-                .iter()
-                .map(|child| self.role(*child, current))
-                .max()
-                .unwrap_or(Role::Unknown),
-            Variant::Bundle => r
-                .bundle
-                .replicas
-                .iter()
-                .map(|replica| self.role(replica.container, current))
-                .max()
-                .unwrap_or(Role::Unknown),
-        }
-    }
-
-    /// A resource or something below it matching a test.
-    pub fn any_in(&self, rsc: RscIx, test: &dyn Fn(&Resource) -> bool) -> bool {
-        test(&self.rscs[rsc]) || self.rscs[rsc].children.iter().any(|c| self.any_in(*c, test))
-    }
-
-    /// Keeps the smallest interesting time after now.
-    pub fn recheck_at(&self, when: i64) {
-        let known = self.recheck_by.get();
-        if when > self.now && (known == 0 || known > when) {
-            self.recheck_by.set(when);
-        }
-    }
-
-    /// The target role, where it has an effect. Source: `spec/scheduler-unpack.md` §6.4.
-    pub fn target_role(&self, rsc: RscIx) -> Option<Role> {
-        let r = &self.rscs[rsc];
-        let value = r.meta.get("target-role")?;
-        if value.eq_ignore_ascii_case("started") || value.eq_ignore_ascii_case("default") {
-            return None;
-        }
-        let role = Role::parse(value)?;
-        match role {
-            Role::Unknown => None,
-            Role::Unpromoted | Role::Promoted => {
-                let promotable = self.rscs[self.uber(rsc)].promotable;
-                (promotable && role == Role::Unpromoted).then_some(role)
-            }
-            _ => Some(role),
-        }
-    }
-
-    /// True if people have disabled it.
-    pub fn is_disabled(&self, rsc: RscIx) -> bool {
-        self.target_role(rsc).is_some_and(|role| {
-            role == Role::Stopped
-                || (role == Role::Unpromoted && self.rscs[self.uber(rsc)].promotable)
-        })
     }
 }

@@ -8,16 +8,18 @@ use cib::digest::{Escaping, ParameterDigest};
 use ecow::{EcoString, eco_format};
 use xml::Element;
 
+use crate::Scheduler;
 use crate::action::{Action, Needs, OnFail, Pattern, Relation, SameKey, flag, task_mark};
+use crate::action_meta::action_meta;
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Attrs, NodeKind, Role, Sched};
+use crate::model::{Attrs, NodeKind, Role};
 use crate::options::NoQuorum;
 use crate::rules::{RuleInput, unpack_blocks};
 use crate::score::INFINITY;
 use crate::scores::ScoreLine;
-use crate::text::{parse_bool, parse_interval, parse_op_key, scan_int};
+use crate::text::parse_op_key;
 
-impl Sched {
+impl Scheduler {
     /// The action with that key, created if there is none. Flags are evaluated anew either way.
     pub(crate) fn action(
         &mut self,
@@ -46,7 +48,7 @@ impl Sched {
         let Some(rsc) = rsc else {
             return self.singletons.get(key).copied();
         };
-        let found = self.rscs[rsc].with_key(key)?.actions.iter().copied().find(|a| {
+        let found = self.state.rscs[rsc].with_key(key)?.actions.iter().copied().find(|a| {
             let action = &self.actions[*a];
             node.is_none() || action.node.is_none() || action.node == node
         })?;
@@ -92,7 +94,7 @@ impl Sched {
         }
         if let Some(rsc) = rsc {
             let interval = parse_op_key(key).map_or(0, |(_, _, interval)| interval);
-            let same = self.rscs[rsc].with_key_mut(key);
+            let same = self.state.rscs[rsc].with_key_mut(key);
             action.key = if same.key == key { same.key.clone() } else { key.into() };
             match same.pattern.as_ref().filter(|pattern| pattern.task == task) {
                 Some(pattern) => {
@@ -101,11 +103,12 @@ impl Sched {
                 }
                 None => {
                     let op = self.op_for(rsc, key, task, interval);
-                    action.meta = self.action_meta(rsc, node, task, interval, op.as_deref());
+                    action.meta =
+                        action_meta(&self.state, rsc, node, task, interval, op.as_deref());
                     if self.meta_is_same_everywhere(rsc, op.as_deref()) {
                         let (task, op, meta) = (task.into(), op.clone(), action.meta.clone());
                         let pattern = Pattern { task, op, meta, expecting: None };
-                        self.rscs[rsc].with_key_mut(key).pattern = Some(pattern);
+                        self.state.rscs[rsc].with_key_mut(key).pattern = Some(pattern);
                     }
                     action.op_xml = op;
                 }
@@ -118,8 +121,8 @@ impl Sched {
         let ix = self.actions.push(action);
         match rsc {
             Some(rsc) => {
-                self.rscs[rsc].actions.push(ix);
-                let same = self.rscs[rsc].with_key_mut(key);
+                self.state.rscs[rsc].actions.push(ix);
+                let same = self.state.rscs[rsc].with_key_mut(key);
                 let mark = Some(task_mark(task));
                 if same.actions.is_empty() {
                     same.mark = mark;
@@ -136,11 +139,11 @@ impl Sched {
     }
 
     fn op_for(&self, rsc: RscIx, key: &str, task: &str, interval: u32) -> Option<Arc<Element>> {
-        self.find_op(rsc, task, interval, true).or_else(|| {
+        self.state.find_op(rsc, task, interval, true).or_else(|| {
             if matches!(task, "migrate_to" | "migrate_from") {
-                self.find_op(rsc, "migrate", 0, true)
+                self.state.find_op(rsc, "migrate", 0, true)
             } else if key.contains("_notify_") {
-                self.find_op(rsc, "notify", 0, true)
+                self.state.find_op(rsc, "notify", 0, true)
             } else {
                 None
             }
@@ -149,7 +152,7 @@ impl Sched {
 
     fn update_optional(&mut self, ix: ActIx, optional: bool) {
         let action = &self.actions[ix];
-        let unmanaged = action.rsc.is_some_and(|rsc| !self.rscs[rsc].managed);
+        let unmanaged = action.rsc.is_some_and(|rsc| !self.state.rscs[rsc].managed);
         if unmanaged
             && action.node.is_some()
             && action.not(flag::PSEUDO)
@@ -172,12 +175,12 @@ impl Sched {
         }
         let mut extra = Attrs::new();
         let input = RuleInput {
-            node_attrs: Some(&self.nodes[node].attrs),
-            agent: Some(self.agent(rsc)),
-            ..self.rule_input()
+            node_attrs: Some(&self.state.nodes[node].attrs),
+            agent: Some(self.state.agent(rsc)),
+            ..self.state.rule_input()
         };
         unpack_blocks(&op, "instance_attributes", None, &input, false, &mut extra);
-        self.recheck_at(input.next_change.get());
+        self.state.recheck_at(input.next_change.get());
         self.actions[ix].extra = extra;
         self.actions[ix].flags |= flag::ATTRS_EVALUATED;
     }
@@ -193,10 +196,10 @@ impl Sched {
             return;
         };
         let on_dc = action.is(flag::ON_DC);
-        let n = &self.nodes[node];
-        if !on_dc && !n.online && (!self.is_guest(node) || n.remote_reset) {
+        let n = &self.state.nodes[node];
+        if !on_dc && !n.online && (!self.state.is_guest(node) || n.remote_reset) {
             let is_stop = action.task == "stop";
-            let fence = self.rscs[rsc].managed && is_stop && !n.unclean;
+            let fence = self.state.rscs[rsc].managed && is_stop && !n.unclean;
             self.actions[ix].flags &= !flag::RUNNABLE;
             if fence {
                 self.fence_node(node, "stop is unrunnable", false);
@@ -205,7 +208,7 @@ impl Sched {
             self.actions[ix].flags &= !flag::RUNNABLE;
         } else if action.needs == Needs::Nothing {
             self.actions[ix].reason = None;
-            if self.is_guest(node) && !self.can_fence(Some(node)) {
+            if self.state.is_guest(node) && !self.state.can_fence(Some(node)) {
                 self.actions[ix].flags &= !flag::RUNNABLE;
             } else {
                 self.actions[ix].flags |= flag::RUNNABLE;
@@ -216,12 +219,12 @@ impl Sched {
     }
 
     fn apply_quorum_policy(&mut self, ix: ActIx, rsc: RscIx) {
-        let mut policy = self.options.no_quorum;
-        if self.quorate {
+        let mut policy = self.state.options.no_quorum;
+        if self.state.quorate {
             policy = NoQuorum::Ignore;
         } else if policy == NoQuorum::Demote {
             policy = NoQuorum::Stop;
-            let r = &mut self.rscs[rsc];
+            let r = &mut self.state.rscs[rsc];
             if matches!(r.orig_role, Role::Promoted | Role::Unpromoted) {
                 if r.next_role > Role::Unpromoted {
                     r.next_role = Role::Unpromoted;
@@ -230,8 +233,8 @@ impl Sched {
             }
         }
         let frozen = policy == NoQuorum::Freeze && {
-            let r = &self.rscs[rsc];
-            !self.is_active(rsc, true) || r.next_role > r.orig_role
+            let r = &self.state.rscs[rsc];
+            !self.state.is_active(rsc, true) || r.next_role > r.orig_role
         };
         let action = &mut self.actions[ix];
         match policy {
@@ -267,7 +270,7 @@ impl Sched {
         optional: bool,
         runnable: bool,
     ) -> ActIx {
-        let key = self.rscs[rsc].task_key(task);
+        let key = self.state.rscs[rsc].task_key(task);
         let ix = self.action(Some(rsc), &key, task, None, optional);
         self.actions[ix].flags |= flag::PSEUDO;
         if runnable {
@@ -289,7 +292,7 @@ impl Sched {
         node: Option<NodeIx>,
         optional: bool,
     ) -> ActIx {
-        let key = self.rscs[rsc].task_key(task);
+        let key = self.state.rscs[rsc].task_key(task);
         self.action(Some(rsc), &key, task, node, optional)
     }
 
@@ -307,7 +310,7 @@ impl Sched {
 
     /// Actions of a resource with that key, oldest first; those without node fit every node.
     pub(crate) fn find_actions(&self, rsc: RscIx, key: &str, node: Option<NodeIx>) -> Vec<ActIx> {
-        let Some(same) = self.rscs[rsc].with_key(key) else { return Vec::new() };
+        let Some(same) = self.state.rscs[rsc].with_key(key) else { return Vec::new() };
         let fits = |ix: &ActIx| {
             let own = self.actions[*ix].node;
             node.is_none() || own.is_none() || own == node
@@ -347,13 +350,13 @@ impl Sched {
             })
         };
         if let Some(key) = key {
-            return fits(self.rscs[rsc].with_key(key)?);
+            return fits(self.state.rscs[rsc].with_key(key)?);
         }
         // Most actions are probes: by keys there are few to look at. The newest has the highest
         // number.
         let mark = task.map(task_mark);
         let may_have = |same: &&SameKey| mark.is_none() || same.mark.is_none() || same.mark == mark;
-        self.rscs[rsc].by_key.iter().filter(may_have).filter_map(fits).max()
+        self.state.rscs[rsc].by_key.iter().filter(may_have).filter_map(fits).max()
     }
 
     /// Gives an action a reason; the first one sticks.
@@ -381,163 +384,18 @@ impl Sched {
         true
     }
 
-    // --- meta attributes ----------------------------------------------------------------------
-
-    /// Meta attributes of an operation. Source: §2.
-    pub(crate) fn action_meta(
-        &self,
-        rsc: RscIx,
-        node: Option<NodeIx>,
-        task: &str,
-        interval: u32,
-        op: Option<&Element>,
-    ) -> Attrs {
-        let mut meta = Attrs::new();
-        let probe = task == "monitor" && interval == 0;
-        let input = RuleInput {
-            node_attrs: node.map(|n| &self.nodes[n].attrs),
-            agent: Some(self.agent(rsc)),
-            op: Some((task, interval)),
-            ..self.rule_input()
-        };
-        if let Some(op) = op {
-            unpack_blocks(op, "meta_attributes", None, &input, false, &mut meta);
-            for (name, value) in op.attrs() {
-                meta.insert(name.into(), value.into());
-            }
-        }
-        if probe
-            && !meta.contains_key("timeout")
-            && let Some(timeout) = self.quickest_monitor_timeout(rsc)
-        {
-            meta.insert("timeout".into(), timeout);
-        }
-        if let Some(defaults) = &self.op_defaults {
-            unpack_blocks(defaults, "meta_attributes", None, &input, false, &mut meta);
-        }
-        self.recheck_at(input.next_change.get());
-        meta.remove("id");
-        if interval > 0 {
-            meta.insert("interval".into(), eco_format!("{interval}"));
-        } else {
-            meta.remove("interval");
-        }
-        if self.rscs[rsc].fence_device
-            && (task == "start" || probe)
-            && let Some(timeout) = self.params(rsc, node).get("pcmk_monitor_timeout")
-        {
-            meta.insert("timeout".into(), timeout.clone());
-        }
-        let timeout = meta
-            .get("timeout")
-            .and_then(|t| crate::text::parse_ms(t))
-            .filter(|ms| *ms > 0)
-            .unwrap_or(20_000)
-            .min(i64::from(i32::MAX));
-        meta.insert("timeout".into(), eco_format!("{timeout}"));
-        self.validate_on_fail(rsc, task, interval, op, &mut meta);
-        self.normalize_start_delay(interval, &mut meta);
-        meta
-    }
-
     /// Meta attributes depend on the node only through rules, and through the parameters of fence
     /// devices.
     fn meta_is_same_everywhere(&self, rsc: RscIx, op: Option<&Element>) -> bool {
         let plain =
             |xml: &Element| xml.descendants().all(|e| e.name() != "rule" && !e.has("id-ref"));
-        !self.rscs[rsc].fence_device
+        !self.state.rscs[rsc].fence_device
             && op.is_none_or(plain)
-            && self.op_defaults.as_deref().is_none_or(plain)
-    }
-
-    fn quickest_monitor_timeout(&self, rsc: RscIx) -> Option<EcoString> {
-        let ops = self.ops(rsc);
-        let quickest = ops
-            .iter()
-            .filter(|op| {
-                op.get("name") == Some("monitor")
-                    && op.get("enabled").and_then(parse_bool) != Some(false)
-                    && parse_interval(op.get("interval")) > 0
-            })
-            .min_by_key(|op| parse_interval(op.get("interval")))?;
-        quickest.get("timeout").map(EcoString::from)
-    }
-
-    fn validate_on_fail(
-        &self,
-        rsc: RscIx,
-        task: &str,
-        interval: u32,
-        op: Option<&Element>,
-        meta: &mut Attrs,
-    ) {
-        let value = meta.get("on-fail").map(|v| v.to_ascii_lowercase());
-        match (task, value.as_deref()) {
-            ("stop", Some("standby" | "demote" | "stop")) => {
-                meta.remove("on-fail");
-                return;
-            }
-            ("demote", None) => {
-                for monitor in self.ops(rsc) {
-                    let promoted =
-                        monitor.get("role").and_then(Role::parse) == Some(Role::Promoted);
-                    let enabled = monitor.get("enabled").and_then(parse_bool) != Some(false);
-                    if monitor.get("name") != Some("monitor")
-                        || !promoted
-                        || !enabled
-                        || parse_interval(monitor.get("interval")) == 0
-                    {
-                        continue;
-                    }
-                    if let Some(on_fail) = monitor.get("on-fail")
-                        && !on_fail.eq_ignore_ascii_case("demote")
-                    {
-                        meta.insert("on-fail".into(), on_fail.into());
-                    }
-                }
-                return;
-            }
-            ("lrm_delete", _) => {
-                meta.insert("on-fail".into(), "ignore".into());
-                return;
-            }
-            _ => {}
-        }
-        if value.as_deref() == Some("demote") {
-            let role = op
-                .and_then(|op| op.get("role"))
-                .map(EcoString::from)
-                .or_else(|| meta.get("role").cloned());
-            let promoted = role.and_then(|r| Role::parse(&r)) == Some(Role::Promoted);
-            if task != "promote" && !(task == "monitor" && interval > 0 && promoted) {
-                meta.remove("on-fail");
-            }
-        }
-    }
-
-    fn normalize_start_delay(&self, interval: u32, meta: &mut Attrs) {
-        if let Some(delay) = meta.get("start-delay").cloned() {
-            let ms = parse_interval(Some(&delay));
-            meta.insert("start-delay".into(), eco_format!("{ms}"));
-        } else if let Some(origin) = meta.get("interval-origin").cloned()
-            && interval > 0
-        {
-            let Some(origin) = base::dates::DateTime::parse(&origin, self.now, self.local_offset)
-            else {
-                return;
-            };
-            let interval_s = i64::from(interval / 1000);
-            if interval_s == 0 {
-                return;
-            }
-            let rest = (self.now - origin.epoch) % interval_s;
-            let delay = if rest <= 0 { 0 } else { interval_s } - rest;
-            meta.insert("start-delay".into(), eco_format!("{}", delay * 1000));
-        }
+            && self.state.op_defaults.as_deref().is_none_or(plain)
     }
 
     fn needs(&self, rsc: RscIx, task: &str) -> Needs {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         match task {
             "start" | "promote" if r.needs_fencing => Needs::Fencing,
             "start" | "promote" if r.needs_quorum => Needs::Quorum,
@@ -555,14 +413,14 @@ impl Sched {
         interval: u32,
         value: Option<&str>,
     ) -> OnFail {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let probe = task == "monitor" && interval == 0;
         let needs_reset = r.is_connection && r.is_remote && !probe && task != "start";
         let value = if needs_reset && !r.managed { None } else { value };
         let explicit = value.map(str::to_ascii_lowercase).and_then(|value| {
             Some(match value.as_str() {
                 "block" => OnFail::Block,
-                "fence" if self.options.fencing => OnFail::Fence,
+                "fence" if self.state.options.fencing => OnFail::Fence,
                 "fence" => OnFail::Stop,
                 "standby" => OnFail::Standby,
                 "ignore" | "nothing" => OnFail::Ignore,
@@ -582,7 +440,7 @@ impl Sched {
         } else if needs_reset {
             if r.managed { OnFail::ResetRemote } else { OnFail::Stop }
         } else if task == "stop" {
-            if self.options.fencing { OnFail::Fence } else { OnFail::Block }
+            if self.state.options.fencing { OnFail::Fence } else { OnFail::Block }
         } else {
             OnFail::Restart
         }
@@ -592,7 +450,7 @@ impl Sched {
     pub(crate) fn role_after_failure(&self, rsc: RscIx, task: &str, on_fail: OnFail) -> Role {
         match on_fail {
             OnFail::Stop => Role::Stopped,
-            OnFail::ResetRemote if self.rscs[rsc].remote_reconnect_ms != 0 => Role::Stopped,
+            OnFail::ResetRemote if self.state.rscs[rsc].remote_reconnect_ms != 0 => Role::Stopped,
             _ if task == "promote" => Role::Unpromoted,
             _ => Role::Started,
         }
@@ -603,11 +461,12 @@ impl Sched {
     /// Fence devices that must unfence nodes, in the order in which their digests are listed.
     pub(crate) fn unfencing_devices(&self) -> Vec<RscIx> {
         let mut devices: Vec<RscIx> = self
+            .state
             .top
             .iter()
-            .flat_map(|top| self.leaves(*top))
+            .flat_map(|top| self.state.leaves(*top))
             .filter(|rsc| {
-                let r = &self.rscs[*rsc];
+                let r = &self.state.rscs[*rsc];
                 r.fence_device
                     && (r.needs_unfencing
                         || r.meta
@@ -629,13 +488,15 @@ impl Sched {
         reason: Option<&str>,
         priority_delay: bool,
     ) -> ActIx {
-        let op: EcoString = op.map_or_else(|| self.options.fencing_action.clone(), EcoString::from);
-        let key = eco_format!("stonith-{}-{op}", self.nodes[node].name);
+        let op: EcoString =
+            op.map_or_else(|| self.state.options.fencing_action.clone(), EcoString::from);
+        let key = eco_format!("stonith-{}-{op}", self.state.nodes[node].name);
         let ix = match self.singletons.get(&key) {
             Some(known) => *known,
             None => {
                 let ix = self.action(None, &key, "stonith", Some(node), true);
-                let (name, id) = (self.nodes[node].name.clone(), self.nodes[node].id.clone());
+                let (name, id) =
+                    (self.state.nodes[node].name.clone(), self.state.nodes[node].id.clone());
                 let meta = &mut self.actions[ix].meta;
                 meta.insert("on_node".into(), name);
                 meta.insert("on_node_uuid".into(), id);
@@ -646,13 +507,13 @@ impl Sched {
                 ix
             }
         };
-        if self.options.priority_fencing_delay_s > 0
+        if self.state.options.priority_fencing_delay_s > 0
             && (priority_delay || self.actions[ix].meta.contains_key("priority-fencing-delay"))
         {
             let delay = self.fencing_delay(node);
             self.actions[ix].meta.insert("priority-fencing-delay".into(), eco_format!("{delay}"));
         }
-        if !optional && self.can_fence(Some(node)) {
+        if !optional && self.state.can_fence(Some(node)) {
             self.actions[ix].flags &= !flag::OPTIONAL;
         }
         if let Some(reason) = reason
@@ -664,14 +525,15 @@ impl Sched {
     }
 
     fn fencing_delay(&self, node: NodeIx) -> i64 {
-        let n = &self.nodes[node];
+        let n = &self.state.nodes[node];
         if n.kind != NodeKind::Cluster || n.online {
             return 0;
         }
         let members: Vec<_> = self
+            .state
             .node_order
             .iter()
-            .map(|n| &self.nodes[*n])
+            .map(|n| &self.state.nodes[*n])
             .filter(|n| n.kind == NodeKind::Cluster)
             .collect();
         let online = members.iter().filter(|n| n.online).count();
@@ -683,24 +545,24 @@ impl Sched {
         if lowest == highest || n.priority < highest {
             return 0;
         }
-        self.options.priority_fencing_delay_s
+        self.state.options.priority_fencing_delay_s
     }
 
     /// Notes the digests of all unfencing devices; true if one of them has changed.
     fn add_unfencing_digests(&mut self, ix: ActIx, node: NodeIx) -> bool {
         let (mut all, mut secure, mut changed) = (EcoString::new(), EcoString::new(), false);
-        let escaping = self.digest_escaping();
+        let escaping = self.state.digest_escaping();
         for device in self.unfencing_devices() {
             let digests = self.digests(device, node, "on", 0, None, true);
-            let agent = self.rscs[device].meta.get("type").cloned().unwrap_or_default();
-            let id = self.rscs[device].id.clone();
+            let agent = self.state.rscs[device].meta.get("type").cloned().unwrap_or_default();
+            let id = self.state.rscs[device].id.clone();
             let entry = |digest: Option<&ParameterDigest>, escaping| {
                 let digest = digest.map_or("", |digest| digest.escaped(escaping));
                 eco_format!("{id}:{agent}:{digest},")
             };
             // The DC that wrote the attributes may have escaped in the other way.
             let known = |name: &str, digest: Option<&ParameterDigest>| {
-                self.nodes[node].attrs.get(name).map(|value| {
+                self.state.nodes[node].attrs.get(name).map(|value| {
                     let mut either = [Escaping::Old, Escaping::New].into_iter();
                     either.any(|escaping| value.contains(entry(digest, escaping).as_str()))
                 })
@@ -712,7 +574,7 @@ impl Sched {
             } else if same_all == Some(false) && (self.show_scores || self.show_utilization) {
                 self.score_lines.push(ScoreLine::Info(format!(
                     "Only 'private' parameters to {id} for unfencing {} changed",
-                    self.nodes[node].name
+                    self.state.nodes[node].name
                 )));
             }
             all.push_str(&entry(Some(&digests.all), escaping));
@@ -722,11 +584,6 @@ impl Sched {
         meta.insert("digests-all".into(), all);
         meta.insert("digests-secure".into(), secure);
         changed
-    }
-
-    /// An integer of an action's meta attributes.
-    pub(crate) fn action_meta_int(&self, ix: ActIx, name: &str) -> Option<i64> {
-        self.actions[ix].meta.get(name).and_then(|value| scan_int(value))
     }
 
     /// Puts an action at the end of the graph's priorities.

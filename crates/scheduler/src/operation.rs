@@ -8,12 +8,14 @@ use std::sync::Arc;
 use ecow::EcoString;
 use xml::Element;
 
+use crate::Scheduler;
 use crate::action::OnFail;
+use crate::action_meta::action_meta;
 use crate::digest::Change;
 use crate::failcount::target_rc;
 use crate::history::cmp_ops_on;
 use crate::ids::{Allowed, NodeIx, RscIx};
-use crate::model::{FailedOp, Role, Sched, Severity, Variant};
+use crate::model::{FailedOp, Role, Severity};
 use crate::score::INFINITY;
 use crate::text::{ms_to_s, parse_interval_ms_attr, scan_int};
 use crate::trace::Source;
@@ -66,7 +68,7 @@ impl Entry {
     }
 }
 
-impl Sched {
+impl Scheduler {
     /// Unpacks one operation. Source: §6.
     pub(crate) fn unpack_op(
         &mut self,
@@ -147,12 +149,12 @@ impl Sched {
             | status::NO_FENCE_DEVICE
             | status::NO_SECRETS => {
                 if entry.status == status::NOT_CONNECTED
-                    && self.is_remote_kind(node)
-                    && let Some(connection) = self.nodes[node].connection
-                    && self.rscs[connection].managed
+                    && self.state.is_remote_kind(node)
+                    && let Some(connection) = self.state.nodes[node].connection
+                    && self.state.rscs[connection].managed
                 {
-                    self.rscs[connection].failed = true;
-                    self.rscs[connection].stop_if_failed = true;
+                    self.state.rscs[connection].failed = true;
+                    self.state.rscs[connection].stop_if_failed = true;
                 }
                 self.unpack_error(&entry, last_failure, on_fail);
             }
@@ -172,7 +174,7 @@ impl Sched {
             self.say_pretended(entry);
             self.update_state(entry, entry.expected, last_failure, on_fail);
             self.record_failure(entry, entry.rc);
-            self.rscs[entry.rsc].ignore_failure = true;
+            self.state.rscs[entry.rsc].ignore_failure = true;
             if wanted == OnFail::RestartContainer && *on_fail <= OnFail::Restart {
                 *on_fail = wanted;
             }
@@ -198,15 +200,15 @@ impl Sched {
         let reason = reason.or(code.map(base::CrmExit::description)).unwrap_or("unknown");
         format!(
             "Preventing {} from restarting on {} because of hard failure ({reason}) | {}",
-            self.rscs[banned].id,
-            self.nodes[entry.node].name,
+            self.state.rscs[banned].id,
+            self.state.nodes[entry.node].name,
             entry.id()
         )
     }
 
     /// Bans of a non-unique instance hit the whole clone.
     fn ban_target(&self, rsc: RscIx) -> RscIx {
-        if self.rscs[rsc].unique { rsc } else { self.uber(rsc) }
+        if self.state.rscs[rsc].unique { rsc } else { self.state.uber(rsc) }
     }
 
     // --- expiry -------------------------------------------------------------------------------
@@ -217,37 +219,37 @@ impl Sched {
         let mut expired = false;
         let mut clear = false;
         let mut unexpired_count = 0;
-        let had_timeout = self.rscs[rsc].failure_timeout_ms > 0;
+        let had_timeout = self.state.rscs[rsc].failure_timeout_ms > 0;
         if had_timeout && let Some(changed) = last_change {
-            let timeout = ms_to_s(self.rscs[rsc].failure_timeout_ms);
-            if self.now >= changed.saturating_add(timeout) {
+            let timeout = ms_to_s(self.state.rscs[rsc].failure_timeout_ms);
+            if self.state.now >= changed.saturating_add(timeout) {
                 expired = !self.remote_monitor_pending_fence(entry);
             }
-            let (count, last) = self.failcount(rsc, entry.node, true);
+            let (count, last) = self.check_failcount(rsc, entry.node, true);
             unexpired_count = count;
             if count != 0 {
                 // Even if a blocking failure has just made the timeout void.
-                self.recheck_at(last.saturating_add(timeout).saturating_add(1));
+                self.state.recheck_at(last.saturating_add(timeout).saturating_add(1));
             } else if entry.rc != entry.expected {
                 // The count may have been lost with an attribute manager; the record expires all the same.
-                self.recheck_at(changed.saturating_add(timeout));
+                self.state.recheck_at(changed.saturating_add(timeout));
             }
         }
         let is_last_failure = entry.id().ends_with("_last_failure_0");
         if expired {
-            let (raw, _) = self.raw_failcount(rsc, entry.node);
+            let (raw, _) = self.state.raw_failcount(rsc, entry.node);
             if raw != 0 {
                 if unexpired_count == 0 {
                     clear = true;
                 } else {
                     expired = false;
                 }
-            } else if is_last_failure && self.rscs[rsc].remote_reconnect_ms != 0 {
+            } else if is_last_failure && self.state.rscs[rsc].remote_reconnect_ms != 0 {
                 clear = true;
             }
         }
         if !expired && is_last_failure && matches!(entry.task.as_str(), "start" | "monitor") {
-            if self.is_uname_connection(rsc) {
+            if self.state.is_uname_connection(rsc) {
                 self.param_checks.push((rsc, entry.node, entry.xml.clone(), true));
             } else {
                 let digests = self.compare_digests(rsc, entry.node, &entry.xml.clone());
@@ -265,9 +267,9 @@ impl Sched {
 
     fn clear_failcount_after_fencing(&mut self, rsc: RscIx, node: NodeIx) {
         let clear = self.clear_failcount_action(rsc, node);
-        if self.options.fencing && self.rscs[rsc].remote_reconnect_ms != 0 {
-            let id = self.rscs[rsc].id.clone();
-            if let Some(remote) = self.node_by_name(&id) {
+        if self.state.options.fencing && self.state.rscs[rsc].remote_reconnect_ms != 0 {
+            let id = self.state.rscs[rsc].id.clone();
+            if let Some(remote) = self.state.node_by_name(&id) {
                 let fence = self.fence_op(remote, None, true, None, false);
                 self.relate(fence, clear, crate::action::rel::FIT);
             }
@@ -275,21 +277,21 @@ impl Sched {
     }
 
     fn remote_monitor_pending_fence(&self, entry: &Entry) -> bool {
-        let r = &self.rscs[entry.rsc];
+        let r = &self.state.rscs[entry.rsc];
         if r.remote_reconnect_ms == 0
-            || !self.options.fencing
+            || !self.state.options.fencing
             || entry.interval == 0
             || entry.task != "monitor"
         {
             return false;
         }
-        let remote = self.node_by_name(&r.id);
-        remote.is_some_and(|remote| !self.nodes[remote].remote_fenced)
+        let remote = self.state.node_by_name(&r.id);
+        remote.is_some_and(|remote| !self.state.nodes[remote].remote_fenced)
     }
 
     fn handle_expired(&mut self, entry: &Entry, original_rc: i64) -> bool {
         if entry.masked && original_rc != entry.expected {
-            let r = &mut self.rscs[entry.rsc];
+            let r = &mut self.state.rscs[entry.rsc];
             if r.orig_role <= Role::Stopped {
                 r.orig_role = Role::Unknown;
             }
@@ -301,7 +303,7 @@ impl Sched {
         if entry.interval == 0 {
             return true;
         }
-        let n = &self.nodes[entry.node];
+        let n = &self.state.nodes[entry.node];
         if n.online && !n.unclean {
             self.force_reschedule.insert((entry.node, entry.id().into()));
             return true;
@@ -318,13 +320,13 @@ impl Sched {
             _ => None,
         };
         if let Some(rc) = degraded {
-            let n = &self.nodes[entry.node];
+            let n = &self.state.nodes[entry.node];
             if !entry.expired && (!n.shutdown || n.online) {
                 self.record_failure(entry, entry.rc);
             }
             entry.rc = rc;
         }
-        if !self.is_bundled(entry.rsc)
+        if !self.state.is_bundled(entry.rsc)
             && entry.is_probe()
             && (matches!(entry.rc, 5 | 2) || entry.status == status::NOT_INSTALLED)
         {
@@ -351,11 +353,11 @@ impl Sched {
                 }
             }
             7 => {
-                if probe || entry.expected == 7 || !self.rscs[entry.rsc].managed {
+                if probe || entry.expected == 7 || !self.state.rscs[entry.rsc].managed {
                     entry.status = status::DONE;
-                    self.rscs[entry.rsc].orig_role = Role::Stopped;
+                    self.state.rscs[entry.rsc].orig_role = Role::Stopped;
                     *on_fail = OnFail::Ignore;
-                    self.rscs[entry.rsc].next_role = Role::Unknown;
+                    self.state.rscs[entry.rsc].next_role = Role::Unknown;
                 }
             }
             8 => {
@@ -363,12 +365,12 @@ impl Sched {
                     entry.status = status::DONE;
                 }
                 if !entry.expired || entry.rc == entry.expected {
-                    self.rscs[entry.rsc].orig_role = Role::Promoted;
+                    self.state.rscs[entry.rsc].orig_role = Role::Promoted;
                 }
             }
             9 => {
                 if !entry.expired || entry.rc == entry.expected {
-                    self.rscs[entry.rsc].orig_role = Role::Promoted;
+                    self.state.rscs[entry.rsc].orig_role = Role::Promoted;
                 }
                 entry.status = status::ERROR;
             }
@@ -396,21 +398,25 @@ impl Sched {
     }
 
     fn block_if_unrecoverable(&mut self, entry: &Entry) {
-        if entry.task == "stop" && !self.can_fence(Some(entry.node)) {
-            self.rscs[entry.rsc].managed = false;
-            self.rscs[entry.rsc].blocked = true;
+        if entry.task == "stop" && !self.state.can_fence(Some(entry.node)) {
+            self.state.rscs[entry.rsc].managed = false;
+            self.state.rscs[entry.rsc].blocked = true;
         }
     }
 
     // --- effects ------------------------------------------------------------------------------
 
     fn active_role(&self, rsc: RscIx) -> Role {
-        if self.rscs[self.uber(rsc)].promotable { Role::Unpromoted } else { Role::Started }
+        if self.state.rscs[self.state.uber(rsc)].promotable {
+            Role::Unpromoted
+        } else {
+            Role::Started
+        }
     }
 
     fn set_active(&mut self, rsc: RscIx) {
         let role = self.active_role(rsc);
-        self.rscs[rsc].orig_role = role;
+        self.state.rscs[rsc].orig_role = role;
     }
 
     fn unpack_pending(&mut self, entry: &Entry, last_failure: &Option<Arc<Element>>) {
@@ -431,26 +437,26 @@ impl Sched {
         }
         match entry.task.as_str() {
             "start" => {
-                self.rscs[rsc].start_pending = true;
+                self.state.rscs[rsc].start_pending = true;
                 self.set_active(rsc);
             }
-            "promote" => self.rscs[rsc].orig_role = Role::Promoted,
-            "migrate_to" if self.nodes[entry.node].unclean => {
+            "promote" => self.state.rscs[rsc].orig_role = Role::Promoted,
+            "migrate_to" if self.state.nodes[entry.node].unclean => {
                 if let Some(target) = entry.xml.get("migrate_target")
-                    && let Some(target) = self.node_by_name(target)
+                    && let Some(target) = self.state.node_by_name(target)
                 {
                     self.stop_action(rsc, target, false);
                 }
             }
             _ => {}
         }
-        if self.rscs[rsc].pending_action.is_none() {
+        if self.state.rscs[rsc].pending_action.is_none() {
             if entry.is_probe() {
                 // Shown only where people ask for it.
                 return;
             }
-            self.rscs[rsc].pending_action = Some(entry.task.clone());
-            self.rscs[rsc].pending_node = Some(entry.node);
+            self.state.rscs[rsc].pending_action = Some(entry.task.clone());
+            self.state.rscs[rsc].pending_node = Some(entry.node);
         }
     }
 
@@ -464,7 +470,7 @@ impl Sched {
         let rsc = entry.rsc;
         let mut clears = false;
         if rc == 5 || entry.masked {
-            self.rscs[rsc].orig_role = Role::Stopped;
+            self.state.rscs[rsc].orig_role = Role::Stopped;
         } else if rc == 7 {
             clears = true;
         } else {
@@ -474,33 +480,33 @@ impl Sched {
                         let key = failure.get("operation_key").or_else(|| failure.id());
                         key == Some(entry.key().as_str())
                     });
-                    if self.rscs[rsc].orig_role < Role::Started {
+                    if self.state.rscs[rsc].orig_role < Role::Started {
                         self.set_active(rsc);
                     }
                 }
                 "start" => {
-                    self.rscs[rsc].orig_role = Role::Started;
+                    self.state.rscs[rsc].orig_role = Role::Started;
                     clears = true;
                 }
                 "stop" => {
-                    self.rscs[rsc].orig_role = Role::Stopped;
+                    self.state.rscs[rsc].orig_role = Role::Stopped;
                     clears = true;
                 }
                 "promote" => {
-                    self.rscs[rsc].orig_role = Role::Promoted;
+                    self.state.rscs[rsc].orig_role = Role::Promoted;
                     clears = true;
                 }
                 "demote" => {
                     clears = *on_fail == OnFail::Demote;
-                    self.rscs[rsc].orig_role = Role::Unpromoted;
+                    self.state.rscs[rsc].orig_role = Role::Unpromoted;
                 }
                 "migrate_from" => {
-                    self.rscs[rsc].orig_role = Role::Started;
+                    self.state.rscs[rsc].orig_role = Role::Started;
                     clears = true;
                 }
                 "migrate_to" => self.migrate_to_succeeded(entry),
                 _ => {
-                    if self.rscs[rsc].orig_role < Role::Started {
+                    if self.state.rscs[rsc].orig_role < Role::Started {
                         self.set_active(rsc);
                     }
                 }
@@ -514,17 +520,18 @@ impl Sched {
     fn clear_past_failure(&mut self, rsc: RscIx, on_fail: &mut OnFail) {
         match *on_fail {
             OnFail::Stop | OnFail::Ban | OnFail::Standby | OnFail::Fence => {}
-            OnFail::ResetRemote if self.rscs[rsc].remote_reconnect_ms != 0 => {}
+            OnFail::ResetRemote if self.state.rscs[rsc].remote_reconnect_ms != 0 => {}
             _ => {
                 *on_fail = OnFail::Ignore;
-                self.rscs[rsc].next_role = Role::Unknown;
+                self.state.rscs[rsc].next_role = Role::Unknown;
             }
         }
     }
 
     fn failure_response_of(&mut self, entry: &Entry) -> (OnFail, Role) {
-        let op = self.find_op(entry.rsc, &entry.task, entry.interval, true);
-        let meta = self.action_meta(
+        let op = self.state.find_op(entry.rsc, &entry.task, entry.interval, true);
+        let meta = action_meta(
+            &self.state,
             entry.rsc,
             Some(entry.node),
             &entry.task,
@@ -551,7 +558,7 @@ impl Sched {
     ) {
         let rsc = entry.rsc;
         *last_failure = Some(entry.xml.clone());
-        if self.options.symmetric || entry.rc != 5 {
+        if self.state.options.symmetric || entry.rc != 5 {
             self.say_unexpected(entry);
             self.record_failure(entry, entry.rc);
         }
@@ -560,54 +567,54 @@ impl Sched {
             "stop" => self.add_score(rsc, entry.node, -INFINITY, &entry.source()),
             "migrate_to" => self.migrate_to_failed(entry),
             "migrate_from" => self.migrate_from_failed(entry),
-            "promote" => self.rscs[rsc].orig_role = Role::Promoted,
+            "promote" => self.state.rscs[rsc].orig_role = Role::Promoted,
             "demote" => {
                 if wanted == OnFail::Block {
-                    self.rscs[rsc].orig_role = Role::Promoted;
-                    self.rscs[rsc].next_role = Role::Stopped;
+                    self.state.rscs[rsc].orig_role = Role::Promoted;
+                    self.state.rscs[rsc].next_role = Role::Stopped;
                 } else if entry.rc == 7 {
-                    self.rscs[rsc].orig_role = Role::Stopped;
+                    self.state.rscs[rsc].orig_role = Role::Stopped;
                 } else {
-                    self.rscs[rsc].orig_role = Role::Unpromoted;
+                    self.state.rscs[rsc].orig_role = Role::Unpromoted;
                 }
             }
             _ => {}
         }
         if entry.is_probe() && entry.rc == 5 {
-            self.rscs[rsc].orig_role = Role::Stopped;
-        } else if self.rscs[rsc].orig_role < Role::Started {
+            self.state.rscs[rsc].orig_role = Role::Stopped;
+        } else if self.state.rscs[rsc].orig_role < Role::Started {
             self.set_active(rsc);
         }
-        if fail_role != Role::Started && self.rscs[rsc].next_role < fail_role {
-            self.rscs[rsc].next_role = fail_role;
+        if fail_role != Role::Started && self.state.rscs[rsc].next_role < fail_role {
+            self.state.rscs[rsc].next_role = fail_role;
         }
         if fail_role == Role::Stopped {
-            let uber = self.uber(rsc);
-            let banned = if self.is_anonymous_clone(uber) { uber } else { rsc };
-            self.rscs[banned].allowed = Default::default();
-            for node in self.node_order.clone() {
-                let entry = Allowed { score: -INFINITY, ..self.nodes[node].base };
-                self.rscs[banned].allowed.insert(node, entry);
+            let uber = self.state.uber(rsc);
+            let banned = if self.state.is_anonymous_clone(uber) { uber } else { rsc };
+            self.state.rscs[banned].allowed = Default::default();
+            for node in self.state.node_order.clone() {
+                let entry = Allowed { score: -INFINITY, ..self.state.nodes[node].base };
+                self.state.rscs[banned].allowed.insert(node, entry);
             }
             self.note(banned, |_| entry.source());
         }
     }
 
     fn record_failure(&mut self, entry: &Entry, rc: i64) {
-        if !self.nodes[entry.node].online {
+        if !self.state.nodes[entry.node].online {
             return;
         }
-        let name = self.nodes[entry.node].name.clone();
+        let name = self.state.nodes[entry.node].name.clone();
         let key = entry.key();
-        let known = self.failed_ops.iter().any(|failed| {
+        let known = self.state.failed_ops.iter().any(|failed| {
             let failed_key = failed.xml.get("operation_key").or_else(|| failed.xml.id());
             failed.node.eq_ignore_ascii_case(&name) && failed_key == Some(key.as_str())
         });
         if !known {
-            self.failed_ops.push(FailedOp {
+            self.state.failed_ops.push(FailedOp {
                 xml: entry.xml.clone(),
                 node: name,
-                rsc: self.rscs[entry.rsc].id.clone(),
+                rsc: self.state.rscs[entry.rsc].id.clone(),
                 rc: rc.clamp(0, 255) as i32,
             });
         }
@@ -653,7 +660,7 @@ impl Sched {
     fn migration_ends(&self, entry: &Entry) -> Option<(EcoString, EcoString)> {
         let source = entry.xml.get("migrate_source").map(EcoString::from);
         let target = entry.xml.get("migrate_target").map(EcoString::from);
-        let here = &self.nodes[entry.node].name;
+        let here = &self.state.nodes[entry.node].name;
         let (source, target) = (source?, target?);
         let mine = if entry.task == "migrate_to" { &source } else { &target };
         (mine.eq_ignore_ascii_case(here)).then_some((source, target))
@@ -663,7 +670,7 @@ impl Sched {
         let rsc = entry.rsc;
         let Some((source, target)) = self.migration_ends(entry) else { return };
         let id: EcoString = entry.history_id(self);
-        let target_node = self.node_by_name(&target);
+        let target_node = self.state.node_by_name(&target);
         let source_node = entry.node;
         let source_newer = self.non_monitor_after(&id, &source, &entry.xml);
         let from = self.find_history_op(&id, &target, "migrate_from", Some(&source), None);
@@ -679,12 +686,12 @@ impl Sched {
         let from_rc = field("rc-code").unwrap_or(0);
         let from_status = field("op-status").unwrap_or(status::PENDING);
         if from.is_some() && from_rc == 0 && from_status == status::DONE {
-            self.rscs[rsc].orig_role = Role::Stopped;
-            self.rscs[rsc].dangling_sources.insert(0, source_node);
+            self.state.rscs[rsc].orig_role = Role::Stopped;
+            self.state.rscs[rsc].dangling_sources.insert(0, source_node);
             return;
         }
-        self.rscs[rsc].orig_role = Role::Started;
-        let target_online = target_node.is_some_and(|t| self.nodes[t].online);
+        self.state.rscs[rsc].orig_role = Role::Started;
+        let target_online = target_node.is_some_and(|t| self.state.nodes[t].online);
         let active_on_target = !target_newer && target_online;
         if from.is_some() && from_status != status::PENDING {
             if active_on_target && let Some(target) = target_node {
@@ -700,9 +707,9 @@ impl Sched {
         }
         if active_on_target && let Some(target) = target_node {
             self.add_active(rsc, target, false);
-            if self.nodes[source_node].online {
-                self.rscs[rsc].partial_target = Some(target);
-                self.rscs[rsc].partial_source = Some(source_node);
+            if self.state.nodes[source_node].online {
+                self.state.rscs[rsc].partial_target = Some(target);
+                self.state.rscs[rsc].partial_source = Some(source_node);
             }
         } else if !source_newer {
             self.migration_failed(rsc);
@@ -710,7 +717,7 @@ impl Sched {
     }
 
     fn migration_failed(&mut self, rsc: RscIx) {
-        let r = &mut self.rscs[rsc];
+        let r = &mut self.state.rscs[rsc];
         r.failed = true;
         r.stop_if_failed = true;
         r.migratable = false;
@@ -720,18 +727,18 @@ impl Sched {
         let rsc = entry.rsc;
         let Some((source, target)) = self.migration_ends(entry) else { return };
         let id = entry.history_id(self);
-        self.rscs[rsc].orig_role = Role::Started;
+        self.state.rscs[rsc].orig_role = Role::Started;
         let from = self.find_history_op(&id, &target, "migrate_from", Some(&source), None);
         if !self.unknown_on(&id, &target)
             && !self.newer_after_migrate(&id, &target, Some(&entry.xml), from.as_deref())
         {
-            if let Some(target) = self.node_by_name(&target)
-                && self.nodes[target].online
+            if let Some(target) = self.state.node_by_name(&target)
+                && self.state.nodes[target].online
             {
                 self.add_active(rsc, target, false);
             }
         } else if !self.non_monitor_after(&id, &source, &entry.xml) {
-            self.rscs[rsc].dangling_sources.insert(0, entry.node);
+            self.state.rscs[rsc].dangling_sources.insert(0, entry.node);
         }
     }
 
@@ -739,20 +746,15 @@ impl Sched {
         let rsc = entry.rsc;
         let Some((source, target)) = self.migration_ends(entry) else { return };
         let id = entry.history_id(self);
-        self.rscs[rsc].orig_role = Role::Started;
+        self.state.rscs[rsc].orig_role = Role::Started;
         let to = self.find_history_op(&id, &source, "migrate_to", None, Some(&target));
         if !self.unknown_on(&id, &source)
             && !self.newer_after_migrate(&id, &source, to.as_deref(), Some(&entry.xml))
-            && let Some(source) = self.node_by_name(&source)
-            && self.nodes[source].online
+            && let Some(source) = self.state.node_by_name(&source)
+            && self.state.nodes[source].online
         {
             self.add_active(rsc, source, true);
         }
-    }
-
-    /// True for primitives.
-    pub(crate) fn is_primitive(&self, rsc: RscIx) -> bool {
-        self.rscs[rsc].variant == Variant::Primitive
     }
 }
 
@@ -768,7 +770,7 @@ fn happened_on(op: &Element, node: &str) -> bool {
 
 impl Entry {
     /// The resource id as the status section has it.
-    fn history_id(&self, sched: &Sched) -> EcoString {
-        sched.history_name(self.rsc).into()
+    fn history_id(&self, sched: &Scheduler) -> EcoString {
+        sched.state.history_name(self.rsc).into()
     }
 }

@@ -3,13 +3,15 @@
 use std::time::Duration;
 
 use cib::settings::{self, HealthStrategy, Key, Reader, Values};
-pub use cib::settings::{NoQuorum, Placement};
 use ecow::EcoString;
 
-use crate::model::{Sched, Severity};
-use crate::rules::{self, RuleInput};
+use crate::Scheduler;
+use crate::model::Severity;
+use crate::rules;
 use crate::score::{Health, INFINITY};
 use crate::text::{ms_to_s, scan_int};
+
+pub use cib::settings::{NoQuorum, Placement};
 
 /// Cluster options, read.
 #[derive(Clone, Debug, Default)]
@@ -126,14 +128,14 @@ fn health(strategy: HealthStrategy, values: &Values<'_>) -> Health {
     }
 }
 
-impl Sched {
+impl Scheduler {
     /// Reads the cluster options.
     pub(crate) fn unpack_options(&mut self) {
-        let cib = self.cib.clone();
-        let input = self.rule_input();
+        let cib = self.state.cib.clone();
+        let input = self.state.rule_input();
         let values = Values::of(&cib, |rule| rules::passes(rule, &input));
         let change = input.next_change.get();
-        self.recheck_at(change);
+        self.state.recheck_at(change);
         let mut options = Options::read(&values);
         for text in values.complaints(Reader::Scheduler) {
             self.say(Severity::ConfigError, "cluster_option_value", text);
@@ -143,7 +145,7 @@ impl Sched {
             self.say(Severity::Caution, "unpack_config", text);
         }
         if options.have_watchdog {
-            self.have_fencing = true;
+            self.state.have_fencing = true;
         }
         let panic = cib.get("no-quorum-panic").and_then(scan_int).is_some_and(|n| n != 0);
         options.no_quorum = match options.no_quorum_configured {
@@ -155,20 +157,15 @@ impl Sched {
                 );
                 NoQuorum::Stop
             }
-            NoQuorum::Fence if !panic && !self.quorate => NoQuorum::Stop,
+            NoQuorum::Fence if !panic && !self.state.quorate => NoQuorum::Stop,
             other => other,
         };
-        if !self.quorate && options.no_quorum != NoQuorum::Ignore {
+        if !self.state.quorate && options.no_quorum != NoQuorum::Ignore {
             let text = "Fencing and resource management disabled due to lack of quorum";
             self.say(Severity::Warning, "cluster_status", text);
         }
         self.unfencing_enabled = unfencing_enabled(&cib);
-        self.options = options;
-    }
-
-    /// Input for rules that may only look at the time.
-    pub(crate) fn rule_input(&self) -> RuleInput<'static> {
-        RuleInput { now: self.now, local_offset: self.local_offset, ..RuleInput::default() }
+        self.state.options = options;
     }
 }
 

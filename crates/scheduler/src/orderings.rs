@@ -8,9 +8,10 @@ mod update;
 
 pub(crate) use flags::base_task;
 
+use crate::Scheduler;
 use crate::action::{End, flag, rel};
 use crate::ids::{ActIx, RscIx};
-use crate::model::{Role, Sched};
+use crate::model::Role;
 use crate::text::{op_key, parse_op_key};
 use crate::trace::Origin;
 
@@ -28,7 +29,7 @@ enum Ends {
     Key(RscIx, usize),
 }
 
-impl Sched {
+impl Scheduler {
     /// Stage L of the pipeline (`spec/scheduler.md` §3).
     pub(crate) fn apply_orderings(&mut self) {
         let orderings = std::mem::take(&mut self.orderings);
@@ -51,7 +52,7 @@ impl Sched {
 
     /// Where the actions are that a key of an ordering means.
     fn actions_of(&self, rsc: RscIx, key: &str) -> Option<Ends> {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let find = |key: &str| {
             let known = r.by_key.iter().position(|same| same.key.eq_ignore_ascii_case(key));
             known.filter(|at| !r.by_key[*at].actions.is_empty()).map(|at| Ends::Key(rsc, at))
@@ -75,7 +76,7 @@ impl Sched {
     fn end_at(&self, ends: &Option<Ends>, at: usize) -> Option<ActIx> {
         match ends.as_ref()? {
             Ends::One(action) => (at == 0).then_some(*action),
-            Ends::Key(rsc, key) => self.rscs[*rsc].by_key[*key].actions.get(at).copied(),
+            Ends::Key(rsc, key) => self.state.rscs[*rsc].by_key[*key].actions.get(at).copied(),
         }
     }
 
@@ -107,13 +108,13 @@ impl Sched {
     /// The first action of an ordering, if it should exist at all.
     fn create_first(&mut self, rsc: RscIx, key: &str) -> Option<ActIx> {
         let (_, task, interval) = parse_op_key(key)?;
-        let role = self.role(rsc, true);
+        let role = self.state.role(rsc, true);
         if (role == Role::Stopped && task == "stop")
             || (role == Role::Unpromoted && task == "demote")
         {
             return None;
         }
-        let key = op_key(&self.rscs[rsc].id, task, interval);
+        let key = op_key(&self.state.rscs[rsc].id, task, interval);
         Some(self.action(Some(rsc), &key, task, None, true))
     }
 
@@ -126,16 +127,16 @@ impl Sched {
             return;
         }
         let task = action.task.clone();
-        let uber = self.uber(own);
-        let rsc = self.rscs[uber].parent.unwrap_or(uber);
-        for child in &self.rscs[rsc].children {
+        let uber = self.state.uber(own);
+        let rsc = self.state.rscs[uber].parent.unwrap_or(uber);
+        for child in &self.state.rscs[rsc].children {
             match self.first_action(*child, None, Some(&task), None) {
                 Some(other) if self.actions[other].not(flag::RUNNABLE) => {}
                 _ => return,
             }
         }
-        let reason = format!("colocation with {}", self.rscs[own].id);
-        for colocation in self.rscs[rsc].with_this.clone() {
+        let reason = format!("colocation with {}", self.state.rscs[own].id);
+        for colocation in self.state.rscs[rsc].with_this.clone() {
             let c = &self.colocations[colocation];
             if c.score < crate::score::INFINITY || (is_promote && c.primary_role != Role::Promoted)
             {
@@ -148,7 +149,7 @@ impl Sched {
     }
 
     fn block_task(&mut self, rsc: RscIx, task: &str, reason: &str) {
-        for ix in self.rscs[rsc].actions.clone().into_iter().rev() {
+        for ix in self.state.rscs[rsc].actions.clone().into_iter().rev() {
             let action = &self.actions[ix];
             if action.not(flag::RUNNABLE) || action.task != task {
                 continue;
@@ -158,7 +159,7 @@ impl Sched {
             self.block_colocation_dependents(ix);
             self.update_action(ix);
         }
-        for child in self.rscs[rsc].children.clone() {
+        for child in self.state.rscs[rsc].children.clone() {
             self.block_task(child, task, reason);
         }
     }
@@ -181,7 +182,7 @@ impl Sched {
         if input.flags & rel::GUEST_ALLOWED == 0
             && first.rsc.is_some()
             && let (Some(rsc), Some(node)) = (self.actions[ix].rsc, first.node)
-            && self.guest_launcher(node) == Some(rsc)
+            && self.state.guest_launcher(node) == Some(rsc)
         {
             return true;
         }

@@ -15,8 +15,9 @@ mod utilization;
 
 use std::cmp::Ordering;
 
+use crate::Scheduler;
 use crate::ids::{NodeIx, NodeTable, RscIx};
-use crate::model::{Placed, Role, Sched, Variant};
+use crate::model::{Placed, Role, Variant};
 use crate::options::Placement;
 use crate::score::INFINITY;
 use crate::scores::ScoreLine;
@@ -52,23 +53,23 @@ fn merge_sort<T: Copy>(items: &mut [T], left: &mut Vec<T>, cmp: &mut dyn FnMut(T
     items[to..to + left.len() - a].copy_from_slice(&left[a..]);
 }
 
-impl Sched {
+impl Scheduler {
     /// Stickiness, failure thresholds, exclusive discovery. Source: `spec/scheduler.md` §3.1–3.3.
     pub(crate) fn apply_node_criteria(&mut self) {
-        if self.options.shutdown_lock {
-            for rsc in self.top.clone() {
+        if self.state.options.shutdown_lock {
+            for rsc in self.state.top.clone() {
                 self.shutdown_lock(rsc);
             }
         }
         self.apply_locations();
-        for rsc in self.top.clone() {
-            for leaf in self.leaves(rsc) {
+        for rsc in self.state.top.clone() {
+            for leaf in self.state.leaves(rsc) {
                 self.apply_stickiness(leaf);
             }
         }
         let all: Vec<(RscIx, Vec<RscIx>)> =
-            self.top.iter().map(|top| (*top, self.leaves(*top))).collect();
-        for node in self.node_order.clone() {
+            self.state.top.iter().map(|top| (*top, self.state.leaves(*top))).collect();
+        for node in self.state.node_order.clone() {
             for (rsc, leaves) in &all {
                 for leaf in leaves {
                     self.check_threshold(*leaf, node);
@@ -79,12 +80,12 @@ impl Sched {
     }
 
     fn apply_stickiness(&mut self, rsc: RscIx) {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if !r.managed || r.stickiness < 1 {
             return;
         }
         let [node] = r.active[..] else { return };
-        if !self.options.symmetric && r.allowed.get(node).is_none() {
+        if !self.state.options.symmetric && r.allowed.get(node).is_none() {
             return;
         }
         let stickiness = r.stickiness;
@@ -93,20 +94,20 @@ impl Sched {
 
     /// Has the resource failed too often there? The second value is what that bans.
     pub(crate) fn threshold_reached(&mut self, rsc: RscIx, node: NodeIx) -> Option<RscIx> {
-        let threshold = self.rscs[rsc].ban_after_failures;
-        if threshold == 0 || self.rscs[rsc].ignore_failure {
+        let threshold = self.state.rscs[rsc].ban_after_failures;
+        if threshold == 0 || self.state.rscs[rsc].ignore_failure {
             return None;
         }
-        let (count, _) = self.failcount(rsc, node, true);
+        let (count, _) = self.check_failcount(rsc, node, true);
         if count <= 0 || count < threshold {
             return None;
         }
-        Some(if self.rscs[rsc].unique { rsc } else { self.uber(rsc) })
+        Some(if self.state.rscs[rsc].unique { rsc } else { self.state.uber(rsc) })
     }
 
     fn check_threshold(&mut self, rsc: RscIx, node: NodeIx) {
-        if !self.rscs[rsc].actions.is_empty() {
-            let key = self.rscs[rsc].task_key("clear_failcount");
+        if !self.state.rscs[rsc].actions.is_empty() {
+            let key = self.state.rscs[rsc].task_key("clear_failcount");
             if !self.find_actions(rsc, &key, Some(node)).is_empty() {
                 return;
             }
@@ -121,19 +122,19 @@ impl Sched {
         if self.trace.is_none() {
             return Source::Unknown;
         }
-        let (count, _) = self.failcount(rsc, node, true);
-        Source::Threshold { failed: rsc, count, limit: self.rscs[rsc].ban_after_failures }
+        let (count, _) = self.check_failcount(rsc, node, true);
+        Source::Threshold { failed: rsc, count, limit: self.state.rscs[rsc].ban_after_failures }
     }
 
     fn apply_exclusive_probes(&mut self, rsc: RscIx, node: NodeIx) {
-        let top = self.uber(rsc);
-        if !self.rscs[rsc].exclusive_probes && !self.rscs[top].exclusive_probes {
+        let top = self.state.uber(rsc);
+        if !self.state.rscs[rsc].exclusive_probes && !self.state.rscs[top].exclusive_probes {
             return;
         }
-        for child in self.rscs[rsc].children.clone() {
+        for child in self.state.rscs[rsc].children.clone() {
             self.apply_exclusive_probes(child, node);
         }
-        if let Some(entry) = self.rscs[rsc].allowed.get_mut(node)
+        if let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
             && entry.probe_mode != crate::ids::ProbeMode::Exclusive
         {
             entry.score = -INFINITY;
@@ -143,7 +144,7 @@ impl Sched {
 
     /// Keeps resources of cleanly stopped nodes where they were. Source: §11.
     fn shutdown_lock(&mut self, rsc: RscIx) {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         match r.variant {
             Variant::Group => {
                 for member in r.children.clone() {
@@ -161,30 +162,31 @@ impl Sched {
             && !r.active.is_empty()
         {
             self.clear_history_action(rsc, locked);
-            self.rscs[rsc].lock_node = None;
-            self.rscs[rsc].lock_time = 0;
+            self.state.rscs[rsc].lock_node = None;
+            self.state.rscs[rsc].lock_time = 0;
         }
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if r.lock_node.is_none()
             && let [node] = r.active[..]
-            && self.nodes[node].shutdown
-            && !self.nodes[node].unclean
+            && self.state.nodes[node].shutdown
+            && !self.state.nodes[node].unclean
         {
-            let time = self.nodes[node]
+            let time = self.state.nodes[node]
                 .attrs
                 .get("shutdown")
                 .and_then(|v| crate::text::scan_int(v))
                 .unwrap_or(0);
-            let r = &mut self.rscs[rsc];
+            let r = &mut self.state.rscs[rsc];
             r.lock_node = Some(node);
-            r.lock_time = if time > 0 { time } else { self.now };
+            r.lock_time = if time > 0 { time } else { self.state.now };
         }
-        let Some(locked) = self.rscs[rsc].lock_node else { return };
-        let limit = self.options.shutdown_lock_limit_s;
+        let Some(locked) = self.state.rscs[rsc].lock_node else { return };
+        let limit = self.state.options.shutdown_lock_limit_s;
         if limit > 0 {
-            self.recheck_at(self.rscs[rsc].lock_time.saturating_add(limit).saturating_add(1));
+            self.state
+                .recheck_at(self.state.rscs[rsc].lock_time.saturating_add(limit).saturating_add(1));
         }
-        for node in self.node_order.clone() {
+        for node in self.state.node_order.clone() {
             if node != locked {
                 self.add_score(rsc, node, -INFINITY, &Source::ShutdownLock(locked));
             }
@@ -193,20 +195,25 @@ impl Sched {
 
     /// Assigns all resources. Source: §1.
     pub(crate) fn assign_resources(&mut self) {
-        if self.options.placement != Placement::Default {
+        if self.state.options.placement != Placement::Default {
             self.sort_by_placement();
         }
         self.show_capacities("Original");
         let connections: Vec<RscIx> = if self.have_remote_nodes {
-            self.top.iter().copied().filter(|rsc| self.rscs[*rsc].is_connection).collect()
+            self.state
+                .top
+                .iter()
+                .copied()
+                .filter(|rsc| self.state.rscs[*rsc].is_connection)
+                .collect()
         } else {
             Vec::new()
         };
         for rsc in connections.iter().copied() {
-            let prefer = self.rscs[rsc].partial_target;
+            let prefer = self.state.rscs[rsc].partial_target;
             self.assign(rsc, prefer, true);
         }
-        for rsc in self.top.clone() {
+        for rsc in self.state.top.clone() {
             if !connections.contains(&rsc) {
                 self.assign(rsc, None, true);
             }
@@ -221,7 +228,7 @@ impl Sched {
         prefer: Option<NodeIx>,
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.assign_primitive(rsc, prefer, stop_if_fail),
             Variant::Group => self.assign_group(rsc, prefer, stop_if_fail),
             Variant::Clone => self.assign_clone(rsc, prefer, stop_if_fail),
@@ -235,16 +242,16 @@ impl Sched {
         prefer: Option<NodeIx>,
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        if !self.rscs[group].unassigned {
-            return self.rscs[group].assigned.map(|placed| placed.node);
+        if !self.state.rscs[group].unassigned {
+            return self.state.rscs[group].assigned.map(|placed| placed.node);
         }
-        if self.rscs[group].assigning {
+        if self.state.rscs[group].assigning {
             return None;
         }
-        self.rscs[group].assigning = true;
-        let members = self.rscs[group].children.clone();
+        self.state.rscs[group].assigning = true;
+        let members = self.state.rscs[group].children.clone();
         if let Some(first) = members.first() {
-            self.rscs[group].orig_role = self.rscs[*first].orig_role;
+            self.state.rscs[group].orig_role = self.state.rscs[*first].orig_role;
         }
         self.show_scores(group, "pcmk__group_assign");
         let mut chosen = None;
@@ -253,22 +260,23 @@ impl Sched {
             chosen = chosen.or(node);
         }
         if let Some(first) = members.first() {
-            self.rscs[group].next_role = self.rscs[*first].next_role;
+            self.state.rscs[group].next_role = self.state.rscs[*first].next_role;
         }
-        self.rscs[group].assigning = false;
-        self.rscs[group].unassigned = false;
+        self.state.rscs[group].assigning = false;
+        self.state.rscs[group].unassigned = false;
         // A group whose members go their own ways is nowhere itself: it takes up no place of a
         // clone's instance on its first member's node. The specification leaves this open; it is
         // what Pacemaker 2.1.5 shows.
-        chosen.filter(|_| self.rscs[group].colocated)
+        chosen.filter(|_| self.state.rscs[group].colocated)
     }
 
     /// Nodes in order of preference. Source: §2.
     pub(crate) fn sorted_nodes(&self, table: &NodeTable, active: Option<NodeIx>) -> Vec<NodeIx> {
-        let mut nodes = self.in_order(table);
+        let mut nodes = self.state.in_order(table);
         // All other strategies have one order, wherever sorting begins.
-        if self.options.placement == Placement::Balanced {
-            let ids: Vec<&str> = nodes.iter().map(|node| self.nodes[*node].id.as_str()).collect();
+        if self.state.options.placement == Placement::Balanced {
+            let ids: Vec<&str> =
+                nodes.iter().map(|node| self.state.nodes[*node].id.as_str()).collect();
             nodes = listed::listed(&ids).into_iter().map(|at| nodes[at]).collect();
         }
         stable_sort(&mut nodes, &mut |a, b| self.compare_nodes(table, a, b, active));
@@ -284,20 +292,20 @@ impl Sched {
     ) -> Ordering {
         let key = |node: NodeIx| {
             let score = table.get(node).map_or(-INFINITY, |entry| entry.score);
-            if self.available(node, None, false) { score } else { -INFINITY }
+            if self.state.available(node, None, false) { score } else { -INFINITY }
         };
         let by_score = key(b).cmp(&key(a));
         if by_score.is_ne() {
             return by_score;
         }
-        if self.options.placement != Placement::Minimal {
-            if self.options.placement == Placement::Balanced {
+        if self.state.options.placement != Placement::Minimal {
+            if self.state.options.placement == Placement::Balanced {
                 let by_capacity = self.compare_capacity(a, b);
                 if by_capacity.is_ne() {
                     return by_capacity;
                 }
             }
-            let by_load = self.nodes[a].num_resources.cmp(&self.nodes[b].num_resources);
+            let by_load = self.state.nodes[a].num_resources.cmp(&self.state.nodes[b].num_resources);
             if by_load.is_ne() {
                 return by_load;
             }
@@ -307,24 +315,24 @@ impl Sched {
                 _ => {}
             }
         }
-        self.nodes[a].name.as_bytes().cmp(self.nodes[b].name.as_bytes())
+        self.state.nodes[a].name.as_bytes().cmp(self.state.nodes[b].name.as_bytes())
     }
 
     /// Score lines of a resource and all below it.
     pub(crate) fn show_scores(&mut self, rsc: RscIx, source: &'static str) {
-        if !self.show_scores || self.rscs[rsc].removed {
+        if !self.show_scores || self.state.rscs[rsc].removed {
             return;
         }
-        for node in self.in_order(&self.rscs[rsc].allowed) {
-            let score = self.rscs[rsc].allowed.get(node).map_or(0, |entry| entry.score);
+        for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
+            let score = self.state.rscs[rsc].allowed.get(node).map_or(0, |entry| entry.score);
             self.score_lines.push(ScoreLine::Allocation {
                 function: source,
-                rsc: self.rscs[rsc].id.clone(),
-                node: self.nodes[node].name.clone(),
+                rsc: self.state.rscs[rsc].id.clone(),
+                node: self.state.nodes[node].name.clone(),
                 score,
             });
         }
-        for child in self.rscs[rsc].children.clone() {
+        for child in self.state.rscs[rsc].children.clone() {
             self.show_scores(child, source);
         }
     }
@@ -337,9 +345,9 @@ impl Sched {
         force: bool,
         stop_if_fail: bool,
     ) -> bool {
-        if self.rscs[rsc].variant != Variant::Primitive {
+        if self.state.rscs[rsc].variant != Variant::Primitive {
             let mut changed = false;
-            for child in self.rscs[rsc].children.clone() {
+            for child in self.state.rscs[rsc].children.clone() {
                 changed |= self.assign_to(child, node, force, stop_if_fail);
             }
             return changed;
@@ -348,33 +356,35 @@ impl Sched {
         if let Some(wanted) = node
             && !force
         {
-            let score = self.rscs[rsc].allowed.get(wanted).map_or(0, |entry| entry.score);
-            if score < 0 || (!self.available(wanted, Some(score), false) && !self.is_guest(wanted))
+            let score = self.state.rscs[rsc].allowed.get(wanted).map_or(0, |entry| entry.score);
+            if score < 0
+                || (!self.state.available(wanted, Some(score), false)
+                    && !self.state.is_guest(wanted))
             {
                 node = None;
                 if stop_if_fail {
-                    self.rscs[rsc].next_role = Role::Stopped;
+                    self.state.rscs[rsc].next_role = Role::Stopped;
                 }
             }
         }
         self.note_placed(rsc, node);
-        let before = self.rscs[rsc].assigned.map(|placed| placed.node);
+        let before = self.state.rscs[rsc].assigned.map(|placed| placed.node);
         let changed = before != node;
         self.unassign(rsc);
-        self.rscs[rsc].unassigned = false;
+        self.state.rscs[rsc].unassigned = false;
         let Some(node) = node else {
             self.assigned_nowhere(rsc, stop_if_fail);
             return changed;
         };
-        let entry = match self.rscs[rsc].allowed.get_mut(node) {
+        let entry = match self.state.rscs[rsc].allowed.get_mut(node) {
             Some(entry) => {
                 entry.count += 1;
                 *entry
             }
-            None => self.nodes[node].base,
+            None => self.state.nodes[node].base,
         };
-        self.rscs[rsc].assigned = Some(Placed { node, entry });
-        self.nodes[node].num_resources += 1;
+        self.state.rscs[rsc].assigned = Some(Placed { node, entry });
+        self.state.nodes[node].num_resources += 1;
         self.consume_capacity(rsc, node);
         changed
     }
@@ -384,10 +394,10 @@ impl Sched {
         if !stop_if_fail {
             return;
         }
-        self.rscs[rsc].next_role = Role::Stopped;
-        for ix in self.rscs[rsc].actions.clone() {
-            let recurring = self.action_meta_int(ix, "interval").is_some_and(|ms| ms > 0);
-            let target = self.action_meta_int(ix, "op_target_rc");
+        self.state.rscs[rsc].next_role = Role::Stopped;
+        for ix in self.state.rscs[rsc].actions.clone() {
+            let recurring = self.actions[ix].meta_int("interval").is_some_and(|ms| ms > 0);
+            let target = self.actions[ix].meta_int("op_target_rc");
             let action = &mut self.actions[ix];
             match action.task.as_str() {
                 "stop" => action.flags &= !flag::OPTIONAL,
@@ -400,16 +410,16 @@ impl Sched {
 
     /// Takes an assignment back.
     pub(crate) fn unassign(&mut self, rsc: RscIx) {
-        self.rscs[rsc].unassigned = true;
-        if self.rscs[rsc].variant != Variant::Primitive {
-            for child in self.rscs[rsc].children.clone() {
+        self.state.rscs[rsc].unassigned = true;
+        if self.state.rscs[rsc].variant != Variant::Primitive {
+            for child in self.state.rscs[rsc].children.clone() {
                 self.unassign(child);
             }
             return;
         }
-        let Some(placed) = self.rscs[rsc].assigned.take() else { return };
-        self.nodes[placed.node].num_resources -= 1;
-        if let Some(entry) = self.rscs[rsc].allowed.get_mut(placed.node) {
+        let Some(placed) = self.state.rscs[rsc].assigned.take() else { return };
+        self.state.nodes[placed.node].num_resources -= 1;
+        if let Some(entry) = self.state.rscs[rsc].allowed.get_mut(placed.node) {
             entry.count -= 1;
         }
         self.release_capacity(rsc, placed.node);
@@ -417,6 +427,6 @@ impl Sched {
 
     /// True if some node of the table may be used.
     pub(crate) fn any_available(&self, table: &NodeTable) -> bool {
-        table.iter().any(|(node, entry)| self.available(node, Some(entry.score), false))
+        table.iter().any(|(node, entry)| self.state.available(node, Some(entry.score), false))
     }
 }

@@ -10,8 +10,10 @@ use std::fmt::Write;
 
 use base::text::shown_line;
 
+use crate::ClusterState;
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{NodeKind, Role, Sched, Variant};
+use crate::model::{NodeKind, Role, Variant};
+use crate::options::NoQuorum;
 use crate::text::scan_int;
 
 /// One line of a list.
@@ -126,13 +128,13 @@ pub fn render(lines: &[Line]) -> String {
 }
 
 /// A node's health as shown: −1 red, 0 yellow, 1 green.
-pub fn health(sched: &Sched, node: NodeIx) -> i32 {
-    let options = &sched.options;
+pub fn health(state: &ClusterState, node: NodeIx) -> i32 {
+    let options = &state.options;
     if options.health_strategy == "none" {
         return 1;
     }
     let mut health = 1;
-    for (name, value) in &sched.nodes[node].attrs {
+    for (name, value) in &state.nodes[node].attrs {
         if !name.starts_with("#health") {
             continue;
         }
@@ -168,7 +170,7 @@ fn exit_text(rc: i32) -> &'static str {
     }
 }
 
-impl Sched {
+impl ClusterState {
     /// How a node's state is worded.
     pub fn node_status(&self, node: NodeIx) -> &'static str {
         let n = &self.nodes[node];
@@ -705,5 +707,42 @@ impl Sched {
             lines.push(self.resource_line(shown, level + 1, text));
         }
         lines
+    }
+
+    /// What holds for the whole cluster and explains more than any score.
+    pub fn cluster_notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if self.options.maintenance {
+            notes.push(
+                "The cluster is in maintenance mode (maintenance-mode=true): nothing is started, \
+                 stopped or moved."
+                    .to_owned(),
+            );
+        }
+        if self.options.stop_all {
+            notes.push("All resources are to be stopped (stop-all-resources=true).".to_owned());
+        }
+        if self.options.fencing && !self.have_fencing {
+            notes.push(
+                "Fencing is enabled (stonith-enabled), but no fence device is configured: the \
+                 cluster starts and moves nothing."
+                    .to_owned(),
+            );
+        }
+        if !self.quorate {
+            let consequence = match self.options.no_quorum {
+                NoQuorum::Ignore => "carries on regardless (no-quorum-policy=ignore)",
+                NoQuorum::Freeze => {
+                    "keeps what runs and starts nothing else (no-quorum-policy=freeze)"
+                }
+                NoQuorum::Stop => "stops everything (no-quorum-policy=stop)",
+                NoQuorum::Demote => {
+                    "demotes what is promoted and stops the rest (no-quorum-policy=demote)"
+                }
+                NoQuorum::Fence => "fences its own nodes (no-quorum-policy=fence)",
+            };
+            notes.push(format!("This partition of the cluster has no quorum: it {consequence}."));
+        }
+        notes
     }
 }

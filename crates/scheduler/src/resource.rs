@@ -7,8 +7,9 @@ use cib::FeatureSet;
 use ecow::{EcoString, EcoVec, eco_format};
 use xml::Element;
 
+use crate::Scheduler;
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{AGENT, Attrs, MultipleActive, Resource, Role, Sched, Severity, Variant};
+use crate::model::{AGENT, Attrs, MultipleActive, Resource, Role, Severity, Variant};
 use crate::options::NoQuorum;
 use crate::rules::{RuleInput, unpack_blocks};
 use crate::score::{self, INFINITY};
@@ -31,7 +32,7 @@ pub(crate) fn capabilities(class: &str) -> Capabilities {
     Capabilities { unique: is("ocf") || is("stonith"), promotable: is("ocf") }
 }
 
-impl Sched {
+impl Scheduler {
     /// Unpacks a resource element; `None` if it is invalid.
     pub(crate) fn unpack_resource(
         &mut self,
@@ -54,7 +55,7 @@ impl Sched {
         };
         let mut rsc = new_resource(id, xml.clone(), variant, parent, clone_number);
         rsc.meta = self.meta_attributes(&rsc);
-        let ix = self.rscs.push(rsc);
+        let ix = self.state.rscs.push(rsc);
         self.fill_fields(ix);
         let valid = match variant {
             Variant::Primitive => self.unpack_primitive(ix),
@@ -65,29 +66,37 @@ impl Sched {
         if !valid {
             return None;
         }
-        let nodes: Vec<NodeIx> = if self.options.symmetric {
-            self.node_order.clone()
-        } else if self.rscs[ix].is_connection && self.rscs[ix].meta.contains_key("container") {
+        let nodes: Vec<NodeIx> = if self.state.options.symmetric {
+            self.state.node_order.clone()
+        } else if self.state.rscs[ix].is_connection
+            && self.state.rscs[ix].meta.contains_key("container")
+        {
             // Guests may run wherever their container does.
-            self.node_order.clone()
+            self.state.node_order.clone()
         } else {
             Vec::new()
         };
         for node in nodes {
-            self.add_score_unless(ix, node, 0, self.options.symmetric, &crate::trace::Source::Base);
+            self.add_score_unless(
+                ix,
+                node,
+                0,
+                self.state.options.symmetric,
+                &crate::trace::Source::Base,
+            );
         }
         let mut found = Attrs::new();
-        let input = self.rule_input();
+        let input = self.state.rule_input();
         unpack_blocks(&xml, "utilization", None, &input, false, &mut found);
-        self.recheck_at(input.next_change.get());
-        self.rscs[ix].utilization = to_numbers(found);
+        self.state.recheck_at(input.next_change.get());
+        self.state.rscs[ix].utilization = to_numbers(found);
         self.register_template(ix);
         Some(ix)
     }
 
     fn register_template(&mut self, rsc: RscIx) {
         // The expanded element no longer names its template; the marker attribute does.
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let Some(template) = r.xml.get("template").map(EcoString::from) else { return };
         let id: EcoString = r.xml.id().unwrap_or("").into();
         let list = self.templates.entry(template).or_default();
@@ -149,7 +158,7 @@ impl Sched {
             rsc.xml.get("provider"),
             rsc.xml.get("type").unwrap_or(""),
         );
-        let input = RuleInput { agent: Some(agent), ..self.rule_input() };
+        let input = RuleInput { agent: Some(agent), ..self.state.rule_input() };
         unpack_blocks(&rsc.xml, "meta_attributes", None, &input, false, &mut meta);
         let mut merge = |from: Attrs| {
             for (name, value) in from {
@@ -159,38 +168,41 @@ impl Sched {
         let mut at = rsc.parent;
         while let Some(ancestor) = at {
             let mut found = Attrs::new();
-            let xml = &self.rscs[ancestor].xml;
+            let xml = &self.state.rscs[ancestor].xml;
             unpack_blocks(xml, "meta_attributes", None, &input, false, &mut found);
             merge(found);
-            at = self.rscs[ancestor].parent;
+            at = self.state.rscs[ancestor].parent;
         }
         if let Some(defaults) = &self.rsc_defaults {
             // Into the same table: `#default` here also takes back what the resource says.
             unpack_blocks(defaults, "meta_attributes", None, &input, false, &mut meta);
         }
         if let Some(parent) = rsc.parent {
-            for (name, value) in self.rscs[parent].meta.clone() {
+            for (name, value) in self.state.rscs[parent].meta.clone() {
                 meta.insert_new(name, value);
             }
         }
         let change = input.next_change.get();
-        self.recheck_at(change);
+        self.state.recheck_at(change);
         meta
     }
 
     fn fill_fields(&mut self, ix: RscIx) {
-        let meta = self.rscs[ix].meta.clone();
+        let meta = self.state.rscs[ix].meta.clone();
         let get = |name: &str| meta.get(name).map(EcoString::as_str);
-        let health = self.options.health;
+        let health = self.state.options.health;
         let score = |name: &str| get(name).and_then(|s| score::parse(s, health));
-        let maintenance_mode = self.options.maintenance;
-        let uber = self.uber(ix);
-        let top_is_clone = self.rscs[uber].variant == Variant::Clone;
-        let params =
-            if is_connection_xml(&self.rscs[ix].xml) { Some(self.params(ix, None)) } else { None };
+        let maintenance_mode = self.state.options.maintenance;
+        let uber = self.state.uber(ix);
+        let top_is_clone = self.state.rscs[uber].variant == Variant::Clone;
+        let params = if is_connection_xml(&self.state.rscs[ix].xml) {
+            Some(self.state.params(ix, None))
+        } else {
+            None
+        };
         let is_guest_connection = params.is_some() && meta.contains_key("container");
 
-        let r = &mut self.rscs[ix];
+        let r = &mut self.state.rscs[ix];
         r.managed = !maintenance_mode;
         r.priority = score("priority").unwrap_or(0);
         r.critical = get("critical").and_then(parse_bool) != Some(false);
@@ -221,7 +233,9 @@ impl Sched {
             r.unique = match get("globally-unique") {
                 Some(value) => is_true(Some(value)),
                 // Pacemaker 2 has one instance per node then.
-                None => node_max > 1 && self.feature_set.is_none_or(FeatureSet::is_pacemaker_3),
+                None => {
+                    node_max > 1 && self.state.feature_set.is_none_or(FeatureSet::is_pacemaker_3)
+                }
             };
             r.promotable = is_true(get("promotable"));
         } else {
@@ -240,25 +254,25 @@ impl Sched {
         };
         if r.xml.get("class") == Some("stonith") {
             r.fence_device = true;
-            self.have_fencing = true;
+            self.state.have_fencing = true;
         }
         self.unpack_requires(ix, get("requires"));
-        let r = &mut self.rscs[ix];
+        let r = &mut self.state.rscs[ix];
         r.failure_timeout_ms = if r.remote_reconnect_ms != 0 {
             r.remote_reconnect_ms
         } else {
             parse_interval(get("failure-timeout"))
         };
-        if let Some(role) = self.target_role(ix) {
-            self.rscs[ix].next_role = role;
+        if let Some(role) = self.state.target_role(ix) {
+            self.state.rscs[ix].next_role = role;
         }
         self.check_values(ix);
     }
 
     fn unpack_requires(&mut self, ix: RscIx, value: Option<&str>) {
-        let fencing = self.options.fencing;
+        let fencing = self.state.options.fencing;
         let (fence_device, is_connection) = {
-            let r = &self.rscs[ix];
+            let r = &self.state.rscs[ix];
             (r.fence_device, r.is_connection && r.variant == Variant::Primitive)
         };
         let default = || {
@@ -268,7 +282,7 @@ impl Sched {
                 "unfencing"
             } else if fencing {
                 "fencing"
-            } else if self.options.no_quorum == NoQuorum::Ignore {
+            } else if self.state.options.no_quorum == NoQuorum::Ignore {
                 "nothing"
             } else {
                 "quorum"
@@ -292,65 +306,69 @@ impl Sched {
         if let Some(value) = unread {
             let text = format!(
                 "Resetting 'requires' for {} to '{wanted}' because '{value}' is not valid",
-                self.rscs[ix].id
+                self.state.rscs[ix].id
             );
             self.say(Severity::ConfigError, "unpack_requires", text);
         }
         if wanted == "fencing" && !fencing {
-            let text = format!("{} requires fencing but fencing is disabled", self.rscs[ix].id);
+            let text =
+                format!("{} requires fencing but fencing is disabled", self.state.rscs[ix].id);
             self.say(Severity::ConfigWarning, "unpack_requires", text);
         }
-        let r = &mut self.rscs[ix];
+        let r = &mut self.state.rscs[ix];
         r.needs_quorum = wanted == "quorum";
         r.needs_fencing = matches!(wanted, "fencing" | "unfencing");
         r.needs_unfencing = wanted == "unfencing";
     }
 
     fn unpack_primitive(&mut self, ix: RscIx) -> bool {
-        let uber = self.uber(ix);
-        let class: EcoString = self.rscs[ix].xml.get("class").unwrap_or("").into();
+        let uber = self.state.uber(ix);
+        let class: EcoString = self.state.rscs[ix].xml.get("class").unwrap_or("").into();
         let can = capabilities(&class);
-        if self.rscs[ix].promotable && !can.promotable {
+        if self.state.rscs[ix].promotable && !can.promotable {
             let text = format!(
                 "Resource {} is of type {class} and therefore cannot be used as a promotable clone \
                  resource",
-                self.rscs[ix].id
+                self.state.rscs[ix].id
             );
             self.say(Severity::ConfigError, "native_unpack", text);
             return false;
         }
-        if self.rscs[ix].unique && self.rscs[uber].variant == Variant::Clone && !can.unique {
+        if self.state.rscs[ix].unique
+            && self.state.rscs[uber].variant == Variant::Clone
+            && !can.unique
+        {
             self.force_anonymous(uber, ix);
         }
         if self.params_have_rules(ix) {
             // The graph names the time at which they change, so ask before it is made.
-            self.params(ix, None);
+            self.state.params(ix, None);
         }
         true
     }
 
     /// Do the instance attributes of a resource, or of what it is in, depend on rules?
     fn params_have_rules(&self, ix: RscIx) -> bool {
-        std::iter::successors(Some(ix), |rsc| self.rscs[*rsc].parent).any(|rsc| {
-            let blocks = self.rscs[rsc].xml.children_named("instance_attributes");
+        std::iter::successors(Some(ix), |rsc| self.state.rscs[*rsc].parent).any(|rsc| {
+            let blocks = self.state.rscs[rsc].xml.children_named("instance_attributes");
             blocks.into_iter().any(|block| block.child("rule").is_some())
         })
     }
 
     fn force_anonymous(&mut self, clone: RscIx, member: RscIx) {
-        let nodes = i32::try_from(self.node_order.len()).unwrap_or(i32::MAX);
-        let data = &mut self.rscs[clone].clone;
+        let nodes = i32::try_from(self.state.node_order.len()).unwrap_or(i32::MAX);
+        let data = &mut self.state.rscs[clone].clone;
         data.clone_node_max = 1;
         data.clone_max = data.clone_max.min(nodes);
         // The member (and its group) may not be among the clone's children yet.
-        let mut affected = self.tree(clone);
+        let mut affected = self.state.tree(clone);
         let mut at = Some(member);
         while let Some(rsc) = at.filter(|rsc| *rsc != clone) {
             affected.push(rsc);
-            at = self.rscs[rsc].parent;
+            at = self.state.rscs[rsc].parent;
         }
         for r in affected {
-            let r = &mut self.rscs[r];
+            let r = &mut self.state.rscs[r];
             r.unique = false;
             r.meta.insert("globally-unique".into(), "false".into());
         }
@@ -359,21 +377,21 @@ impl Sched {
     fn unpack_group(&mut self, ix: RscIx) -> bool {
         let flag =
             |meta: &Attrs, name: &str| meta.get(name).and_then(|v| parse_bool(v)) != Some(false);
-        let r = &mut self.rscs[ix];
+        let r = &mut self.state.rscs[ix];
         r.ordered = flag(&r.meta, "ordered");
         r.colocated = flag(&r.meta, "collocated");
         let (xml, number) = (r.xml.clone(), r.clone_number.clone());
         for child in xml.shared_children().filter(|c| c.name() == "primitive") {
             if let Some(member) = self.unpack_resource(child, Some(ix), number.clone()) {
-                self.rscs[ix].children.push(member);
+                self.state.rscs[ix].children.push(member);
             }
         }
-        !self.rscs[ix].children.is_empty()
+        !self.state.rscs[ix].children.is_empty()
     }
 
     fn unpack_clone(&mut self, ix: RscIx) -> bool {
-        let nodes = i32::try_from(self.node_order.len()).unwrap_or(i32::MAX).max(1);
-        let r = &mut self.rscs[ix];
+        let nodes = i32::try_from(self.state.node_order.len()).unwrap_or(i32::MAX).max(1);
+        let r = &mut self.state.rscs[ix];
         let get = |name: &str| r.meta.get(name).map(EcoString::as_str);
         let non_negative =
             // What is not a number counts as 0.
@@ -415,94 +433,38 @@ impl Sched {
 
     /// Adds an instance to a clone.
     pub(crate) fn create_instance(&mut self, clone: RscIx) -> Option<RscIx> {
-        let data = &mut self.rscs[clone].clone;
+        let data = &mut self.state.rscs[clone].clone;
         let number = data.instances_created;
         data.instances_created += 1;
         let beyond = number >= data.clone_max;
         let xml = data.child_xml.clone()?;
         let child = self.unpack_resource(&xml, Some(clone), Some(eco_format!("{number}")))?;
         if beyond {
-            for r in self.tree(child) {
-                self.rscs[r].removed = true;
+            for r in self.state.tree(child) {
+                self.state.rscs[r].removed = true;
             }
         }
-        let clone_max = eco_format!("{}", self.rscs[clone].clone.clone_max);
-        self.rscs[child].meta.insert("clone-max".into(), clone_max);
-        self.rscs[clone].children.push(child);
+        let clone_max = eco_format!("{}", self.state.rscs[clone].clone.clone_max);
+        self.state.rscs[child].meta.insert("clone-max".into(), clone_max);
+        self.state.rscs[clone].children.push(child);
         Some(child)
-    }
-
-    /// Instance attributes of a resource, with the attributes of a node for rules.
-    pub fn params(&self, rsc: RscIx, node: Option<NodeIx>) -> Arc<Attrs> {
-        if let Some(known) = self.params_cache.borrow().get(&(rsc, node)) {
-            return known.clone();
-        }
-        let found = Arc::new(self.params_with(rsc, node.map(|n| &self.nodes[n].attrs)));
-        self.params_cache.borrow_mut().insert((rsc, node), found.clone());
-        found
-    }
-
-    /// Instance attributes of a resource where nothing is known of a node but its cluster.
-    pub fn params_of_cluster(&self, rsc: RscIx) -> Attrs {
-        let name = self.options.cluster_name.clone().unwrap_or_default();
-        self.params_with(rsc, Some(&Attrs::from([("#cluster-name".into(), name)])))
-    }
-
-    fn params_with(&self, rsc: RscIx, node_attrs: Option<&Attrs>) -> Attrs {
-        let mut found = Attrs::new();
-        let input = RuleInput { node_attrs, agent: Some(self.agent(rsc)), ..self.rule_input() };
-        let mut at = Some(rsc);
-        while let Some(current) = at {
-            let r = &self.rscs[current];
-            unpack_blocks(&r.xml, "instance_attributes", None, &input, false, &mut found);
-            at = r.parent;
-        }
-        self.recheck_at(input.next_change.get());
-        found
-    }
-
-    /// Configured operations of a resource in document order.
-    pub(crate) fn ops(&self, rsc: RscIx) -> Vec<Arc<Element>> {
-        self.rscs[rsc]
-            .xml
-            .child("operations")
-            .map(|ops| ops.shared_children().filter(|op| op.name() == "op").cloned().collect())
-            .unwrap_or_default()
-    }
-
-    /// The configured operation of that name and interval.
-    pub(crate) fn find_op(
-        &self,
-        rsc: RscIx,
-        name: &str,
-        interval_ms: u32,
-        include_disabled: bool,
-    ) -> Option<Arc<Element>> {
-        let ops = self.rscs[rsc].xml.child("operations")?;
-        ops.shared_children()
-            .find(|op| {
-                op.get("name") == Some(name)
-                    && parse_interval(op.get("interval")) == interval_ms
-                    && (include_disabled || op.get("enabled").and_then(parse_bool) != Some(false))
-            })
-            .cloned()
     }
 
     /// Is this the number of a clone's nodes and is it on all of them?
     pub(crate) fn is_universal(&self, clone: RscIx) -> bool {
-        usize::try_from(self.rscs[clone].clone.clone_max) == Ok(self.node_order.len())
+        usize::try_from(self.state.rscs[clone].clone.clone_max) == Ok(self.state.node_order.len())
     }
 
     /// Sorts a collective's children by instance number.
     pub(crate) fn sort_children_by_number(&mut self, rsc: RscIx) {
-        let mut children = std::mem::take(&mut self.rscs[rsc].children);
-        children.make_mut().sort_by_key(|child| instance_number(&self.rscs[*child].id));
-        self.rscs[rsc].children = children;
+        let mut children = std::mem::take(&mut self.state.rscs[rsc].children);
+        children.make_mut().sort_by_key(|child| instance_number(&self.state.rscs[*child].id));
+        self.state.rscs[rsc].children = children;
     }
 
     /// An integer meta attribute, not negative.
     pub(crate) fn meta_int(&self, rsc: RscIx, name: &str) -> Option<i32> {
-        self.rscs[rsc].meta.get(name).map(|v| scan_min_int(Some(v), 0))
+        self.state.rscs[rsc].meta.get(name).map(|v| scan_min_int(Some(v), 0))
     }
 }
 
@@ -568,7 +530,7 @@ fn new_resource(
         reload: false,
         stop_unexpected: false,
         restarting: false,
-        updating_nodes: false,
+
         ordered: false,
         colocated: false,
         orig_role: Role::Stopped,

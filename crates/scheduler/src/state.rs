@@ -5,16 +5,17 @@ use std::sync::Arc;
 
 use xml::Element;
 
+use crate::Scheduler;
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{NodeKind, Role, Sched, Severity};
+use crate::model::{NodeKind, Role, Severity};
 use crate::options::NoQuorum;
 use crate::score::INFINITY;
 use crate::text::{is_true, parse_bool, scan_int};
 
-impl Sched {
+impl Scheduler {
     /// Reads the status section.
     pub(crate) fn unpack_status(&mut self) {
-        let cib = self.cib.clone();
+        let cib = self.state.cib.clone();
         let Some(status) = cib.child("status") else {
             self.finish_remote_states();
             return;
@@ -31,9 +32,9 @@ impl Sched {
             }
         }
         while self.unpack_histories(&states, false) {}
-        self.unpack_histories(&states, self.options.fencing);
+        self.unpack_histories(&states, self.state.options.fencing);
         for container in std::mem::take(&mut self.stop_needed) {
-            if let Some(node) = self.current_node(container) {
+            if let Some(node) = self.state.current_node(container) {
                 self.stop_action(container, node, false);
             }
         }
@@ -41,16 +42,16 @@ impl Sched {
     }
 
     fn finish_remote_states(&mut self) {
-        for node in self.node_order.clone() {
-            if !self.is_remote_kind(node) {
+        for node in self.state.node_order.clone() {
+            if !self.state.is_remote_kind(node) {
                 continue;
             }
-            if self.nodes[node].shutdown
-                && let Some(connection) = self.nodes[node].connection
+            if self.state.nodes[node].shutdown
+                && let Some(connection) = self.state.nodes[node].connection
             {
-                self.rscs[connection].next_role = Role::Stopped;
+                self.state.rscs[connection].next_role = Role::Stopped;
             }
-            if !self.nodes[node].unpacked {
+            if !self.state.nodes[node].unpacked {
                 self.remote_online_state(node);
             }
             if self.is_being_fenced(node) {
@@ -62,7 +63,7 @@ impl Sched {
     /// Whether a DC had this remote node fenced and could not yet write that it is done. Neither its
     /// history nor the failure of its connection need be there any more.
     pub(crate) fn is_being_fenced(&self, node: NodeIx) -> bool {
-        let state = self.nodes[node].state.as_ref();
+        let state = self.state.nodes[node].state.as_ref();
         state
             .and_then(|state| state.get("node_fencing")?.parse::<u32>().ok())
             .is_some_and(|n| n > 0)
@@ -71,7 +72,7 @@ impl Sched {
     fn unpack_ticket_states(&mut self, tickets: &Element) {
         for state in tickets.children_named("ticket_state") {
             let Some(id) = state.id() else { continue };
-            let ticket = self.tickets.entry(id.into()).or_default();
+            let ticket = self.state.tickets.entry(id.into()).or_default();
             for (name, value) in state.attrs() {
                 match name {
                     "id" => {}
@@ -87,25 +88,25 @@ impl Sched {
     }
 
     fn unpack_node_state(&mut self, state: &Arc<Element>) {
-        let Some(node) = self.find_node(state.id(), state.get("uname")) else { return };
-        self.nodes[node].state = Some(state.clone());
-        if self.is_remote_kind(node) {
-            self.nodes[node].remote_fenced =
+        let Some(node) = self.state.find_node(state.id(), state.get("uname")) else { return };
+        self.state.nodes[node].state = Some(state.clone());
+        if self.state.is_remote_kind(node) {
+            self.state.nodes[node].remote_fenced =
                 state.get("node_fenced").and_then(scan_int).is_some_and(|n| n != 0);
             return;
         }
         if let Some(attrs) = state.child("transient_attributes") {
             self.overwrite_node_attrs(node, attrs);
         }
-        let attr = |sched: &Sched, name: &str| sched.nodes[node].attrs.get(name).cloned();
+        let attr = |sched: &Scheduler, name: &str| sched.state.nodes[node].attrs.get(name).cloned();
         if is_true(attr(self, "standby").as_deref()) {
-            self.nodes[node].standby = true;
+            self.state.nodes[node].standby = true;
         }
         if is_true(attr(self, "maintenance").as_deref()) {
-            self.nodes[node].maintenance = true;
+            self.state.nodes[node].maintenance = true;
         }
         let shutdown = attr(self, "shutdown").is_some_and(|value| value != "0");
-        let n = &mut self.nodes[node];
+        let n = &mut self.state.nodes[node];
         n.unclean = false;
         n.seen = true;
         let expected = state.get("expected").unwrap_or("");
@@ -118,7 +119,7 @@ impl Sched {
             None => -1,
             Some(text) => {
                 match parse_bool(text).filter(|_| scan_int(text).is_none() || text.len() == 1) {
-                    Some(true) => self.now,
+                    Some(true) => self.state.now,
                     Some(false) => 0,
                     None => scan_int(text).filter(|when| *when >= 0).unwrap_or(-1),
                 }
@@ -127,20 +128,20 @@ impl Sched {
         let online = match state.get("crmd") {
             None => 0,
             Some(text) if text.eq_ignore_ascii_case("offline") => 0,
-            Some(text) if text.eq_ignore_ascii_case("online") => self.now.max(1),
+            Some(text) if text.eq_ignore_ascii_case("online") => self.state.now.max(1),
             Some(text) => scan_int(text).filter(|when| *when >= 0).unwrap_or(0),
         };
-        let online = if self.options.fencing {
+        let online = if self.state.options.fencing {
             self.online_with_fencing(node, state, member, online)
         } else {
             self.online_without_fencing(node, state, member, online)
         };
-        let n = &mut self.nodes[node];
+        let n = &mut self.state.nodes[node];
         n.online = online;
         if !n.online || n.shutdown {
             n.base.score = -INFINITY;
         }
-        if online && !self.quorate && self.options.no_quorum == NoQuorum::Fence {
+        if online && !self.state.quorate && self.state.options.no_quorum == NoQuorum::Fence {
             self.fence_node(node, "cluster does not have quorum", false);
         }
     }
@@ -158,7 +159,7 @@ impl Sched {
         if online > 0 {
             return state.get("join").is_some_and(|join| join.eq_ignore_ascii_case("member"));
         }
-        if self.nodes[node].expected_up {
+        if self.state.nodes[node].expected_up {
             self.fence_node(node, "peer is unexpectedly down", false);
         }
         false
@@ -174,11 +175,11 @@ impl Sched {
         let join = state.get("join").unwrap_or("down");
         let expected = state.get("expected").unwrap_or("down");
         let join_is = |word: &str| join.eq_ignore_ascii_case(word);
-        let terminate = self.nodes[node].attrs.get("terminate").is_some_and(|value| {
+        let terminate = self.state.nodes[node].attrs.get("terminate").is_some_and(|value| {
             parse_bool(value).unwrap_or_else(|| scan_int(value).is_some_and(|n| n > 0))
         });
-        let timeout = self.options.node_pending_timeout_s;
-        if self.nodes[node].shutdown {
+        let timeout = self.state.options.node_pending_timeout_s;
+        if self.state.nodes[node].shutdown {
             return online > 0;
         }
         if member < 0 {
@@ -193,20 +194,20 @@ impl Sched {
             }
         } else if expected == "down" {
             if timeout > 0 && member > 0 && online <= 0 {
-                if self.now >= member.saturating_add(timeout) {
+                if self.state.now >= member.saturating_add(timeout) {
                     self.fence_node(
                         node,
                         "peer pending timed out on joining the process group",
                         true,
                     );
                 } else {
-                    self.recheck_at(member.saturating_add(timeout));
-                    self.nodes[node].standby = true;
-                    self.nodes[node].pending = true;
+                    self.state.recheck_at(member.saturating_add(timeout));
+                    self.state.nodes[node].standby = true;
+                    self.state.nodes[node].pending = true;
                 }
             } else if member > 0 || online > 0 {
-                self.nodes[node].standby = true;
-                self.nodes[node].pending = true;
+                self.state.nodes[node].standby = true;
+                self.state.nodes[node].pending = true;
             }
         } else if member <= 0 {
             self.fence_node(node, "peer is no longer part of the cluster", true);
@@ -215,8 +216,8 @@ impl Sched {
         } else if join_is("member") {
             // As it should be.
         } else if join_is("pending") || join_is("down") {
-            self.nodes[node].standby = true;
-            self.nodes[node].pending = true;
+            self.state.nodes[node].standby = true;
+            self.state.nodes[node].pending = true;
         } else {
             self.fence_node(node, "peer was in an unknown state", false);
         }
@@ -231,15 +232,15 @@ impl Sched {
             if id.is_none() || name.is_none() {
                 continue;
             }
-            let Some(node) = self.find_node(id, name) else { continue };
-            if self.nodes[node].unpacked || !(all || self.history_counts(node)) {
+            let Some(node) = self.state.find_node(id, name) else { continue };
+            if self.state.nodes[node].unpacked || !(all || self.history_counts(node)) {
                 continue;
             }
-            if self.is_remote_kind(node) {
+            if self.state.is_remote_kind(node) {
                 self.remote_online_state(node);
                 self.remote_attrs(node, state);
             }
-            self.nodes[node].unpacked = true;
+            self.state.nodes[node].unpacked = true;
             found = true;
             self.unpack_node_history(node, state);
         }
@@ -247,24 +248,24 @@ impl Sched {
     }
 
     fn history_counts(&self, node: NodeIx) -> bool {
-        let n = &self.nodes[node];
+        let n = &self.state.nodes[node];
         if n.kind == NodeKind::Cluster {
-            return n.online || self.options.fencing || self.options.shutdown_lock;
+            return n.online || self.state.options.fencing || self.state.options.shutdown_lock;
         }
         let Some(connection) = n.connection else { return false };
-        let started = |rsc: RscIx| self.rscs[rsc].orig_role == Role::Started;
-        match self.rscs[connection].launcher {
+        let started = |rsc: RscIx| self.state.rscs[rsc].orig_role == Role::Started;
+        match self.state.rscs[connection].launcher {
             Some(launcher) => started(connection) && started(launcher),
-            None => self.options.shutdown_lock || started(connection),
+            None => self.state.options.shutdown_lock || started(connection),
         }
     }
 
     fn remote_online_state(&mut self, node: NodeIx) {
-        let Some(connection) = self.nodes[node].connection else {
-            self.nodes[node].online = false;
+        let Some(connection) = self.state.nodes[node].connection else {
+            self.state.nodes[node].online = false;
             return;
         };
-        let c = &self.rscs[connection];
+        let c = &self.state.rscs[connection];
         let launcher = c.launcher;
         // Where its connection is; the container may be thought to run elsewhere, too.
         let host = match c.active.as_slice() {
@@ -273,10 +274,12 @@ impl Sched {
         };
         let (started, stopped) = (c.orig_role == Role::Started, c.orig_role == Role::Stopped);
         let (failed, stopping) = (c.failed, c.next_role == Role::Stopped);
-        let launcher_failed = launcher.is_some_and(|l| self.rscs[l].failed);
-        let launcher_stopped = launcher.is_some_and(|l| self.rscs[l].orig_role == Role::Stopped);
-        let host_lost = host.is_some_and(|h| !self.nodes[h].online && self.nodes[h].unclean);
-        let n = &mut self.nodes[node];
+        let launcher_failed = launcher.is_some_and(|l| self.state.rscs[l].failed);
+        let launcher_stopped =
+            launcher.is_some_and(|l| self.state.rscs[l].orig_role == Role::Stopped);
+        let host_lost =
+            host.is_some_and(|h| !self.state.nodes[h].online && self.state.nodes[h].unclean);
+        let n = &mut self.state.nodes[node];
         if started {
             n.online = true;
             if stopping {
@@ -299,72 +302,73 @@ impl Sched {
 
     fn remote_attrs(&mut self, node: NodeIx, state: &Element) {
         let maintenance = state.get("node_in_maintenance").and_then(scan_int);
-        self.nodes[node].remote_maint = maintenance.is_some_and(|n| n != 0);
-        if !self.nodes[node].remote_reset {
-            self.nodes[node].unclean = false;
-            self.nodes[node].seen = true;
+        self.state.nodes[node].remote_maint = maintenance.is_some_and(|n| n != 0);
+        if !self.state.nodes[node].remote_reset {
+            self.state.nodes[node].unclean = false;
+            self.state.nodes[node].seen = true;
         }
         self.set_own_attrs(node);
         if let Some(attrs) = state.child("transient_attributes") {
             self.overwrite_node_attrs(node, attrs);
         }
-        let attr = |sched: &Sched, name: &str| sched.nodes[node].attrs.get(name).cloned();
+        let attr = |sched: &Scheduler, name: &str| sched.state.nodes[node].attrs.get(name).cloned();
         if attr(self, "shutdown").is_some_and(|value| value != "0") {
-            self.nodes[node].shutdown = true;
+            self.state.nodes[node].shutdown = true;
         }
         if is_true(attr(self, "standby").as_deref()) {
-            self.nodes[node].standby = true;
+            self.state.nodes[node].standby = true;
         }
         let connection_unmanaged =
-            self.nodes[node].connection.is_some_and(|c| !self.rscs[c].managed);
+            self.state.nodes[node].connection.is_some_and(|c| !self.state.rscs[c].managed);
         if is_true(attr(self, "maintenance").as_deref()) || connection_unmanaged {
-            self.nodes[node].maintenance = true;
+            self.state.nodes[node].maintenance = true;
         }
         if let Some(value) = attr(self, "resource-discovery-enabled")
             && !is_true(Some(&value))
-            && (!self.is_remote_node(node) || self.options.fencing)
+            && (!self.state.is_remote_node(node) || self.state.options.fencing)
         {
-            self.nodes[node].probes_allowed = false;
+            self.state.nodes[node].probes_allowed = false;
         }
     }
 
     /// Marks a node for fencing. Source: §5.
     pub(crate) fn fence_node(&mut self, node: NodeIx, reason: &str, priority_delay: bool) {
-        if let Some(launcher) = self.guest_launcher(node) {
-            if !self.rscs[launcher].failed && self.rscs[launcher].managed {
-                self.nodes[node].remote_reset = true;
-                self.rscs[launcher].failed = true;
-                self.rscs[launcher].stop_if_failed = true;
+        if let Some(launcher) = self.state.guest_launcher(node) {
+            if !self.state.rscs[launcher].failed && self.state.rscs[launcher].managed {
+                self.state.nodes[node].remote_reset = true;
+                self.state.rscs[launcher].failed = true;
+                self.state.rscs[launcher].stop_if_failed = true;
             }
             return;
         }
-        let connection = self.nodes[node].connection;
-        if self.is_remote_kind(node)
+        let connection = self.state.nodes[node].connection;
+        if self.state.is_remote_kind(node)
             && let Some(c) = connection
         {
-            if self.rscs[c].removed_launched {
-                self.rscs[c].failed = true;
-                self.rscs[c].stop_if_failed = true;
+            if self.state.rscs[c].removed_launched {
+                self.state.rscs[c].failed = true;
+                self.state.rscs[c].stop_if_failed = true;
                 return;
             }
-            if self.rscs[c].managed && !self.nodes[node].remote_reset {
-                self.nodes[node].remote_reset = true;
+            if self.state.rscs[c].managed && !self.state.nodes[node].remote_reset {
+                self.state.nodes[node].remote_reset = true;
             }
-            self.nodes[node].unclean = true;
+            self.state.nodes[node].unclean = true;
             self.fence_op(node, None, true, Some(reason), priority_delay);
             return;
         }
-        if self.nodes[node].unclean {
+        if self.state.nodes[node].unclean {
             return;
         }
-        if !self.can_fence(Some(node)) {
-            let text = format!("Cluster node {} is unclean: {reason}", self.nodes[node].name);
+        if !self.state.can_fence(Some(node)) {
+            let text = format!("Cluster node {} is unclean: {reason}", self.state.nodes[node].name);
             self.say(Severity::Warning, "pe_fence_node", text);
         } else {
-            let text = format!("Cluster node {} will be fenced: {reason}", self.nodes[node].name);
+            let text =
+                format!("Cluster node {} will be fenced: {reason}", self.state.nodes[node].name);
             self.say(Severity::Warning, "pe_fence_node", text);
         }
-        self.nodes[node].unclean = true;
+        self.state.nodes[node].unclean = true;
         self.fence_op(node, None, true, Some(reason), priority_delay);
     }
 
@@ -373,20 +377,20 @@ impl Sched {
         if failed {
             return;
         }
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let promoted = i32::from(r.orig_role == Role::Promoted);
         let priority = crate::score::add(r.priority, 0);
         if priority == 0 && promoted == 0 {
             return;
         }
         let priority = if priority == 0 { 0 } else { priority + promoted };
-        let hosts = match self.guest_launcher(node) {
-            Some(launcher) => self.rscs[launcher].active.clone(),
+        let hosts = match self.state.guest_launcher(node) {
+            Some(launcher) => self.state.rscs[launcher].active.clone(),
             None => Vec::new(),
         };
         for n in std::iter::once(node).chain(hosts) {
-            let sum = self.nodes[n].priority.saturating_add(priority);
-            self.nodes[n].priority = sum;
+            let sum = self.state.nodes[n].priority.saturating_add(priority);
+            self.state.nodes[n].priority = sum;
         }
     }
 }

@@ -1,9 +1,10 @@
 //! The transition in words: one line for each resource that changes, one for each node fenced.
 //! Source: `spec/scheduler-graph.md` §6.
 
+use crate::Scheduler;
 use crate::action::flag;
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Role, Sched, Variant};
+use crate::model::{Role, Variant};
 use crate::present::Line;
 
 /// One line of the summary.
@@ -106,7 +107,7 @@ pub fn lines(items: &[Item], level: usize) -> Vec<Line> {
     items.iter().map(|item| Line::plain(level, text(item))).collect()
 }
 
-impl Sched {
+impl Scheduler {
     /// The items of the transition summary.
     pub(crate) fn transition_summary(&mut self) -> Vec<Item> {
         let mut items = Vec::new();
@@ -116,12 +117,12 @@ impl Sched {
                 continue;
             }
             let (Some(node), Some(reason)) = (action.node, &action.reason) else { continue };
-            let mut name = self.nodes[node].name.to_string();
+            let mut name = self.state.nodes[node].name.to_string();
             let task = match action.task.as_str() {
                 "do_shutdown" => "Shutdown".to_owned(),
                 "stonith" => {
-                    if let Some(launcher) = self.guest_launcher(node) {
-                        name.push_str(&format!(" (resource: {})", self.rscs[launcher].id));
+                    if let Some(launcher) = self.state.guest_launcher(node) {
+                        name.push_str(&format!(" (resource: {})", self.state.rscs[launcher].id));
                     }
                     let op = action.meta.get("stonith_action").map_or("", |op| op.as_str());
                     format!("Fence ({op})")
@@ -131,7 +132,7 @@ impl Sched {
             items.push(Item::Node { task, node: name, reason: reason.to_string() });
         }
         let mut changes = Vec::new();
-        for rsc in self.top.clone() {
+        for rsc in self.state.top.clone() {
             self.summarize(rsc, &mut changes);
         }
         items.extend(changes.into_iter().map(Item::Rsc));
@@ -139,15 +140,15 @@ impl Sched {
     }
 
     fn summarize(&mut self, rsc: RscIx, out: &mut Vec<Change>) {
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.summarize_primitive(rsc, out),
             Variant::Group | Variant::Clone => {
-                for child in self.rscs[rsc].children.clone() {
+                for child in self.state.rscs[rsc].children.clone() {
                     self.summarize(child, out);
                 }
             }
             Variant::Bundle => {
-                for replica in self.rscs[rsc].bundle.replicas.clone() {
+                for replica in self.state.rscs[rsc].bundle.replicas.clone() {
                     let parts =
                         [replica.ip, Some(replica.container), replica.remote, replica.child];
                     for part in parts.into_iter().flatten() {
@@ -159,7 +160,7 @@ impl Sched {
     }
 
     fn task_on(&mut self, rsc: RscIx, task: &str, node: Option<NodeIx>) -> Option<ActIx> {
-        let key = crate::text::op_key(&self.rscs[rsc].id, task, 0);
+        let key = crate::text::op_key(&self.state.rscs[rsc].id, task, 0);
         self.claim_actions(rsc, &key, node).first().copied()
     }
 
@@ -168,12 +169,12 @@ impl Sched {
     }
 
     fn summarize_primitive(&mut self, rsc: RscIx, out: &mut Vec<Change>) {
-        let next = self.rscs[rsc].assigned.map(|placed| placed.node);
-        let current = self.current_node(rsc);
-        if current.is_some() && self.rscs[rsc].orig_role == Role::Stopped {
-            self.rscs[rsc].orig_role = Role::Started;
+        let next = self.state.rscs[rsc].assigned.map(|placed| placed.node);
+        let current = self.state.current_node(rsc);
+        if current.is_some() && self.state.rscs[rsc].orig_role == Role::Stopped {
+            self.state.rscs[rsc].orig_role = Role::Started;
         }
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if (current.is_none() && next.is_none() && r.removed) || !r.managed {
             return;
         }
@@ -214,7 +215,7 @@ impl Sched {
         out: &mut Vec<Change>,
     ) {
         let migrate = next.and_then(|n| self.task_on(rsc, "migrate_from", Some(n)));
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let mut line = |verb, from, to, action: Option<ActIx>, source: Option<ActIx>| {
             out.extend(self.change(verb, rsc, from, to, action, source));
         };
@@ -250,7 +251,7 @@ impl Sched {
         demote: Option<ActIx>,
         out: &mut Vec<Change>,
     ) {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let stopping =
             stop.is_some() && (r.next_role == Role::Stopped || self.is_off(start, flag::RUNNABLE));
         if stopping {
@@ -290,11 +291,11 @@ impl Sched {
         action: Option<ActIx>,
         source: Option<ActIx>,
     ) -> Option<Change> {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if from.is_none() && to.is_none() {
             return None;
         }
-        let name = |node: NodeIx| self.nodes[node].name.to_string();
+        let name = |node: NodeIx| self.state.nodes[node].name.to_string();
         let source = source.or(action);
         Some(Change {
             verb,

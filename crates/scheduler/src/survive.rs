@@ -14,12 +14,12 @@ use std::sync::Arc;
 use ecow::EcoString;
 use xml::Element;
 
-use crate::explain::list;
+use crate::explain::{blocked_start, explain_resource, list, why_unassigned, why_unmanaged};
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{NodeKind, Role, Sched};
+use crate::model::{NodeKind, Role};
 use crate::options::NoQuorum;
 use crate::whatif::{Events, Placement, Play, Settled, apply, settle};
-use crate::{Input, PlanOptions, schedule, status};
+use crate::{ClusterState, Input, Plan, PlanOptions, schedule, status};
 
 /// Why a resource need not run after a failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -95,7 +95,7 @@ pub struct Study {
 /// Tries sets of one study; each thread has one of its own.
 pub struct Trial<'a> {
     study: &'a Study,
-    sched: Sched,
+    state: ClusterState,
 }
 
 /// A resource that should run and does not, or not as it should.
@@ -137,38 +137,38 @@ pub struct Verdict {
 impl Study {
     /// Lets a state come to rest.
     pub fn new(cib: &Arc<Element>, input: Input, quorum: Quorum) -> Study {
-        let Settled { cib, sched, stable, .. } = settle(cib, Play { input, ..Play::default() });
-        let is_member = |node: &NodeIx| sched.nodes[*node].kind == NodeKind::Cluster;
-        let is_up = |node: &NodeIx| sched.nodes[*node].online && !sched.nodes[*node].unclean;
-        let members: Vec<NodeIx> = sched.node_order.iter().copied().filter(is_member).collect();
+        let Settled { cib, state, stable, .. } = settle(cib, Play { input, ..Play::default() });
+        let is_member = |node: &NodeIx| state.nodes[*node].kind == NodeKind::Cluster;
+        let is_up = |node: &NodeIx| state.nodes[*node].online && !state.nodes[*node].unclean;
+        let members: Vec<NodeIx> = state.node_order.iter().copied().filter(is_member).collect();
         let mut study = Study {
             input,
             quorum,
-            notes: sched.cluster_notes(),
-            quorate: sched.quorate,
+            notes: state.cluster_notes(),
+            quorate: state.quorate,
             members: members.len(),
             nodes: members.into_iter().filter(is_up).collect(),
-            placement: sched.placement(),
+            placement: state.placement(),
             cib,
             stable,
             exempt: BTreeMap::new(),
             idle: BTreeMap::new(),
             cloned: Vec::new(),
         };
-        study.sort_out(&sched);
+        study.sort_out(&state);
         study
     }
 
     /// Finds out what need not survive.
-    fn sort_out(&mut self, sched: &Sched) {
+    fn sort_out(&mut self, state: &ClusterState) {
         // Spare instances of a clone say nothing about the others.
         let mut units: BTreeMap<EcoString, Option<Exempt>> = BTreeMap::new();
-        for rsc in sched.primitives() {
-            let unit = sched.unit(rsc);
-            if sched.instance_of(rsc).is_some() && !self.cloned.contains(&unit) {
+        for rsc in state.primitives() {
+            let unit = state.unit(rsc);
+            if state.instance_of(rsc).is_some() && !self.cloned.contains(&unit) {
                 self.cloned.push(unit.clone());
             }
-            let why = sched.exempt(rsc);
+            let why = exemption(state, rsc);
             units.entry(unit).and_modify(|known| *known = known.and(why)).or_insert(why);
         }
         let mut idle = Vec::new();
@@ -185,7 +185,7 @@ impl Study {
 
     /// Begins to try sets.
     pub fn trial(&self) -> Trial<'_> {
-        Trial { study: self, sched: status(&self.cib, self.input) }
+        Trial { study: self, state: status(&self.cib, self.input) }
     }
 
     /// All sets of up to `failures` nodes that leave a node, the small ones first.
@@ -261,7 +261,7 @@ impl Trial<'_> {
     pub fn try_set(&self, failed: &[NodeIx]) -> Verdict {
         let study = self.study;
         let names: Vec<EcoString> =
-            failed.iter().map(|node| self.sched.nodes[*node].name.clone()).collect();
+            failed.iter().map(|node| self.state.nodes[*node].name.clone()).collect();
         let quorate = study.has_quorum_without(failed);
         let mut cib = study.cib.clone();
         let events = Events {
@@ -269,7 +269,7 @@ impl Trial<'_> {
             quorum: (quorate != study.quorate).then_some(quorate),
             ..Events::default()
         };
-        let applied = apply(&mut cib, &events, &self.sched, study.input.now);
+        let applied = apply(&mut cib, &events, &self.state, study.input.now);
         debug_assert!(applied.is_ok(), "the nodes are out of the state itself");
         self.elect(&mut cib, failed);
         let end = settle(&cib, Play { input: study.input, brief: true, ..Play::default() });
@@ -290,10 +290,10 @@ impl Trial<'_> {
 
     /// If the DC is among the failed, another node takes over.
     fn elect(&self, cib: &mut Arc<Element>, failed: &[NodeIx]) {
-        let lost = self.sched.dc.is_some_and(|dc| failed.contains(&dc));
+        let lost = self.state.dc.is_some_and(|dc| failed.contains(&dc));
         let next = self.study.nodes.iter().find(|node| !failed.contains(node));
         if let Some(next) = next.filter(|_| lost) {
-            let id = self.sched.nodes[*next].id.clone();
+            let id = self.state.nodes[*next].id.clone();
             Arc::make_mut(cib).set("dc-uuid", id);
         }
     }
@@ -310,80 +310,78 @@ pub fn reasons(
     }
     let input = Input { trace: true, ..input };
     let plan = schedule(cib, PlanOptions { input, ..PlanOptions::default() });
-    let sched = &plan.sched;
+    let state = &plan.state;
     let mut found: BTreeMap<EcoString, String> = BTreeMap::new();
-    for rsc in sched.primitives() {
-        let unit = sched.unit(rsc);
+    for rsc in state.primitives() {
+        let unit = state.unit(rsc);
         if units.contains(&unit) && !found.contains_key(&unit) {
-            let why = sched.why_not_running(rsc);
+            let why = why_not_running(&plan, rsc);
             found.insert(unit, why);
         }
     }
     found
 }
 
-impl Sched {
-    /// Why the cluster need not run a resource.
-    pub(crate) fn exempt(&self, rsc: RscIx) -> Option<Exempt> {
-        let r = &self.rscs[rsc];
-        if r.removed {
-            Some(Exempt::Removed)
-        } else if self.is_disabled_above(rsc) {
-            Some(Exempt::Disabled)
-        } else if !r.managed {
-            Some(Exempt::Unmanaged)
-        } else {
-            None
-        }
+/// Why the cluster need not run a resource.
+pub(crate) fn exemption(state: &ClusterState, rsc: RscIx) -> Option<Exempt> {
+    let r = &state.rscs[rsc];
+    if r.removed {
+        Some(Exempt::Removed)
+    } else if state.is_disabled_above(rsc) {
+        Some(Exempt::Disabled)
+    } else if !r.managed {
+        Some(Exempt::Unmanaged)
+    } else {
+        None
     }
+}
 
-    /// Why a resource does not run (or, running, is not promoted), in a sentence.
-    pub fn why_not_running(&self, rsc: RscIx) -> String {
-        let quorate = self.quorate || self.options.no_quorum == NoQuorum::Ignore;
-        if !quorate && self.rscs[rsc].managed && self.rscs[rsc].assigned.is_some() {
-            return "This partition has no quorum (no-quorum-policy).".into();
-        }
-        let lost: Vec<String> = self.rscs[rsc]
-            .active
-            .iter()
-            .filter(|node| self.nodes[**node].unclean)
-            .map(|node| self.node_name(*node))
-            .collect();
-        if !lost.is_empty() && self.rscs[rsc].managed {
-            let why = if quorate { "cannot be fenced" } else { "may not be fenced without quorum" };
-            return format!(
-                "It may still run on {}, which {why}, so it cannot be started elsewhere.",
-                list(&lost)
-            );
-        }
-        match self.rscs[rsc].assigned {
-            _ if !self.rscs[rsc].managed => {
-                format!("The cluster leaves it alone: {}.", self.why_unmanaged(rsc))
-            }
-            None => self.nowhere(rsc),
-            Some(placed) => match self.blocked_start(rsc, placed.node) {
-                Some(why) => {
-                    let node = &self.nodes[placed.node].name;
-                    format!("It should start on {node}, but cannot: {why}.")
-                }
-                None => self.why_not_promoted(rsc),
-            },
-        }
+/// Why a resource does not run (or, running, is not promoted), in a sentence.
+fn why_not_running(plan: &Plan, rsc: RscIx) -> String {
+    let quorate = plan.state.quorate || plan.state.options.no_quorum == NoQuorum::Ignore;
+    if !quorate && plan.state.rscs[rsc].managed && plan.state.rscs[rsc].assigned.is_some() {
+        return "This partition has no quorum (no-quorum-policy).".into();
     }
-
-    fn why_not_promoted(&self, rsc: RscIx) -> String {
-        let outcome = self.trace.as_ref().and_then(|trace| {
-            let own = |p: &&crate::trace::Promotion| self.is_ancestor(p.rsc, rsc);
-            trace.promoted.iter().rev().find(own)
-        });
-        match outcome {
-            Some(outcome) => {
-                let report = self.explain_resource(outcome.rsc, None);
-                report
-                    .promotion
-                    .map_or_else(String::new, |p| format!("It is not promoted: {}.", p.text))
-            }
-            None => "It would be started in the next transition.".into(),
+    let lost: Vec<String> = plan.state.rscs[rsc]
+        .active
+        .iter()
+        .filter(|node| plan.state.nodes[**node].unclean)
+        .map(|node| plan.state.node_name(*node))
+        .collect();
+    if !lost.is_empty() && plan.state.rscs[rsc].managed {
+        let why = if quorate { "cannot be fenced" } else { "may not be fenced without quorum" };
+        return format!(
+            "It may still run on {}, which {why}, so it cannot be started elsewhere.",
+            list(&lost)
+        );
+    }
+    match plan.state.rscs[rsc].assigned {
+        _ if !plan.state.rscs[rsc].managed => {
+            format!("The cluster leaves it alone: {}.", why_unmanaged(&plan.state, rsc))
         }
+        None => why_unassigned(plan, rsc),
+        Some(placed) => match blocked_start(plan, rsc, placed.node) {
+            Some(why) => {
+                let node = &plan.state.nodes[placed.node].name;
+                format!("It should start on {node}, but cannot: {why}.")
+            }
+            None => why_not_promoted(plan, rsc),
+        },
+    }
+}
+
+fn why_not_promoted(plan: &Plan, rsc: RscIx) -> String {
+    let outcome = plan.trace.as_ref().and_then(|trace| {
+        let own = |p: &&crate::trace::Promotion| plan.state.is_ancestor(p.rsc, rsc);
+        trace.promoted.iter().rev().find(own)
+    });
+    match outcome {
+        Some(outcome) => {
+            let report = explain_resource(plan, outcome.rsc, None);
+            report
+                .promotion
+                .map_or_else(String::new, |p| format!("It is not promoted: {}.", p.text))
+        }
+        None => "It would be started in the next transition.".into(),
     }
 }

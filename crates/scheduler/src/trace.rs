@@ -1,8 +1,8 @@
 //! The trace: why resources go where they go, and why actions are done.
 //!
-//! Off unless [`Input::trace`](crate::Input::trace) asks for it; then [`Sched::trace`] is `Some`,
+//! Off unless [`Input::trace`](crate::Input::trace) asks for it; then [`Scheduler::trace`] is `Some`,
 //! and the stages of the pipeline leave notes in it. Scores are followed with a copy of each
-//! resource's table: a stage that changed the table says why ([`Sched::note`]), and what differs
+//! resource's table: a stage that changed the table says why ([`Scheduler::note`]), and what differs
 //! from the copy is put down to that. Nothing in here is ever read by the scheduler itself, so a
 //! plan is the same with and without it (`tests/all/trace.rs`). [`explain`](crate::explain) turns the
 //! notes into words.
@@ -313,7 +313,7 @@ pub struct Trace {
     pub blocked_by: HashMap<ActIx, ActIx>,
     /// Where relations of actions come from.
     pub relations: HashMap<(ActIx, ActIx), Vec<Origin>>,
-    /// Parallel to [`Sched::orderings`].
+    /// Parallel to [`Scheduler::orderings`].
     ordering_origins: Vec<Option<Origin>>,
     /// What the stage at work stands for.
     origin: Option<Origin>,

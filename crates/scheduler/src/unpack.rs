@@ -7,19 +7,19 @@ use ecow::EcoString;
 use xml::Element;
 
 use crate::ids::{Allowed, NodeIx, ProbeMode, RscIx};
-use crate::model::{Matter, Message, Node, NodeKind, Sched, Severity, Variant};
+use crate::model::{Matter, Message, Node, NodeKind, Severity};
 use crate::rules::unpack_blocks;
 use crate::score::{self, INFINITY};
-use crate::text;
 use crate::trace::Source;
+use crate::{Scheduler, text};
 
-impl Sched {
+impl Scheduler {
     /// Reads everything below `configuration` that describes nodes and resources.
     pub(crate) fn unpack_configuration(&mut self) {
-        let cib = self.cib.clone();
-        self.quorate = text::is_true(cib.get("have-quorum"));
+        let cib = self.state.cib.clone();
+        self.state.quorate = text::is_true(cib.get("have-quorum"));
         self.rsc_defaults = only_section(&cib, "rsc_defaults");
-        self.op_defaults = only_section(&cib, "op_defaults");
+        self.state.op_defaults = only_section(&cib, "op_defaults");
         self.unpack_options();
         let Some(configuration) = cib.child("configuration") else { return };
         if let Some(nodes) = configuration.child("nodes") {
@@ -34,13 +34,13 @@ impl Sched {
     }
 
     fn check_fencing_setup(&mut self) {
-        if self.options.fencing && !self.have_fencing {
+        if self.state.options.fencing && !self.state.have_fencing {
             for line in [
                 "Resource start-up disabled since no STONITH resources have been defined",
                 "Either configure some or disable STONITH with the stonith-enabled option",
                 "NOTE: Clusters with shared data need STONITH to ensure data integrity",
             ] {
-                self.messages.push(Message {
+                self.state.messages.push(Message {
                     matter: Matter::NoFencing,
                     severity: Severity::ConfigError,
                     source: "unpack_resources",
@@ -65,12 +65,14 @@ impl Sched {
                 Some("remote") => NodeKind::Remote,
                 Some(_) => return,
             };
-            let score =
-                xml.get("score").and_then(|s| score::parse(s, self.options.health)).unwrap_or(0);
+            let score = xml
+                .get("score")
+                .and_then(|s| score::parse(s, self.state.options.health))
+                .unwrap_or(0);
             let name = xml.get("uname").unwrap_or(id);
             let node = self.create_node(id, name, kind, score);
             if kind == NodeKind::Cluster {
-                self.nodes[node].unclean = self.options.startup_fencing;
+                self.state.nodes[node].unclean = self.state.options.startup_fencing;
             }
             self.add_node_attrs(node, xml);
             self.add_node_utilization(node, xml);
@@ -85,7 +87,7 @@ impl Sched {
         kind: NodeKind,
         score: i32,
     ) -> NodeIx {
-        let is_dc = self.cib.get("dc-uuid").is_some_and(|dc| dc.eq_ignore_ascii_case(id));
+        let is_dc = self.state.cib.get("dc-uuid").is_some_and(|dc| dc.eq_ignore_ascii_case(id));
         let mut node = Node {
             id: id.into(),
             name: name.into(),
@@ -123,14 +125,14 @@ impl Sched {
             set("#kind", "cluster");
         }
         node.is_dc = is_dc;
-        let ix = self.nodes.push(node);
+        let ix = self.state.nodes.push(node);
         if is_dc {
-            self.dc = Some(ix);
+            self.state.dc = Some(ix);
         }
-        let at = self.place_of_node(name);
-        self.node_order.insert(at, ix);
-        let same_id = self.node_by_id.entry(id.to_ascii_lowercase()).or_insert(ix);
-        if text::compare_names(name, &self.nodes[*same_id].name).is_le() {
+        let at = self.state.place_of_node(name);
+        self.state.node_order.insert(at, ix);
+        let same_id = self.state.node_by_id.entry(id.to_ascii_lowercase()).or_insert(ix);
+        if text::compare_names(name, &self.state.nodes[*same_id].name).is_le() {
             *same_id = ix;
         }
         ix
@@ -140,17 +142,17 @@ impl Sched {
     /// connection tells of has none of them before its part of the status was read, not even a
     /// name; to colocations such nodes are all the same. This is what Pacemaker 2.1.5 does.
     pub(crate) fn set_own_attrs(&mut self, node: NodeIx) {
-        let n = &mut self.nodes[node];
+        let n = &mut self.state.nodes[node];
         n.attrs.insert("#uname".into(), n.name.clone());
         n.attrs.insert("#id".into(), n.id.clone());
         n.attrs.insert("#is_dc".into(), if n.is_dc { "true" } else { "false" }.into());
-        if let Some(cluster) = &self.options.cluster_name {
+        if let Some(cluster) = &self.state.options.cluster_name {
             n.attrs.insert("#cluster-name".into(), cluster.as_str().into());
         }
     }
 
     fn set_site_name(&mut self, node: NodeIx) {
-        let attrs = &mut self.nodes[node].attrs;
+        let attrs = &mut self.state.nodes[node].attrs;
         let site = attrs.get("site-name").or_else(|| attrs.get("#cluster-name")).cloned();
         if let Some(site) = site {
             attrs.insert("#site-name".into(), site);
@@ -160,26 +162,26 @@ impl Sched {
     /// Permanent attributes.
     fn add_node_attrs(&mut self, node: NodeIx, xml: &Element) {
         self.set_own_attrs(node);
-        let mut attrs = std::mem::take(&mut self.nodes[node].attrs);
+        let mut attrs = std::mem::take(&mut self.state.nodes[node].attrs);
         let current = attrs.clone();
-        let mut input = self.rule_input();
+        let mut input = self.state.rule_input();
         input.node_attrs = Some(&current);
         unpack_blocks(xml, "instance_attributes", None, &input, false, &mut attrs);
         let change = input.next_change.get();
-        self.nodes[node].attrs = attrs;
-        self.recheck_at(change);
+        self.state.nodes[node].attrs = attrs;
+        self.state.recheck_at(change);
         self.set_site_name(node);
     }
 
     /// Transient attributes, which win.
     pub(crate) fn overwrite_node_attrs(&mut self, node: NodeIx, xml: &Element) {
-        let mut attrs = std::mem::take(&mut self.nodes[node].attrs);
+        let mut attrs = std::mem::take(&mut self.state.nodes[node].attrs);
         let current = attrs.clone();
-        let mut input = self.rule_input();
+        let mut input = self.state.rule_input();
         input.node_attrs = Some(&current);
         unpack_blocks(xml, "instance_attributes", None, &input, true, &mut attrs);
-        self.recheck_at(input.next_change.get());
-        self.nodes[node].attrs = attrs;
+        self.state.recheck_at(input.next_change.get());
+        self.state.nodes[node].attrs = attrs;
         self.set_site_name(node);
         // Capacities may be transient, too.
         self.add_node_utilization(node, xml);
@@ -187,12 +189,12 @@ impl Sched {
 
     fn add_node_utilization(&mut self, node: NodeIx, xml: &Element) {
         let mut found = Default::default();
-        let attrs = self.nodes[node].attrs.clone();
-        let mut input = self.rule_input();
+        let attrs = self.state.nodes[node].attrs.clone();
+        let mut input = self.state.rule_input();
         input.node_attrs = Some(&attrs);
         unpack_blocks(xml, "utilization", None, &input, false, &mut found);
-        self.recheck_at(input.next_change.get());
-        self.nodes[node].utilization.extend(to_numbers(found));
+        self.state.recheck_at(input.next_change.get());
+        self.state.nodes[node].utilization.extend(to_numbers(found));
     }
 
     /// Creates the nodes that resources provide, and the connections of guests.
@@ -205,7 +207,7 @@ impl Sched {
             let primitives: Vec<&Element> = match xml.name() {
                 "primitive" if is_connection_xml(xml) => {
                     if let Some(id) = xml.id()
-                        && self.find_node(Some(id), Some(id)).is_none()
+                        && self.state.find_node(Some(id), Some(id)).is_none()
                     {
                         self.create_node(id, id, NodeKind::Remote, 0);
                     }
@@ -222,7 +224,7 @@ impl Sched {
                     continue;
                 }
                 connections.push(connection);
-                if self.find_node(Some(&name), Some(&name)).is_none() {
+                if self.state.find_node(Some(&name), Some(&name)).is_none() {
                     self.create_node(&name, &name, NodeKind::Remote, 0);
                 }
             }
@@ -249,7 +251,7 @@ impl Sched {
             }
             match self.unpack_resource(xml, None, None) {
                 Some(rsc) => {
-                    self.top.push(rsc);
+                    self.state.top.push(rsc);
                     self.register_tree(rsc);
                 }
                 None => {
@@ -262,55 +264,57 @@ impl Sched {
                 }
             }
         }
-        for rsc in self.top.clone() {
+        for rsc in self.state.top.clone() {
             self.link_launchers(rsc);
         }
-        for rsc in self.top.clone() {
+        for rsc in self.state.top.clone() {
             self.link_connections(rsc);
         }
         self.sort_top_by_priority();
     }
 
     fn sort_top_by_priority(&mut self) {
-        let mut top = std::mem::take(&mut self.top);
-        top.sort_by_key(|rsc| std::cmp::Reverse(self.rscs[*rsc].priority));
-        self.top = top;
+        let mut top = std::mem::take(&mut self.state.top);
+        top.sort_by_key(|rsc| std::cmp::Reverse(self.state.rscs[*rsc].priority));
+        self.state.top = top;
     }
 
     /// Makes a resource and what is below it findable by id.
     pub(crate) fn register_tree(&mut self, rsc: RscIx) {
-        for r in self.tree(rsc) {
-            let id = self.rscs[r].id.clone();
-            self.by_id.entry(id).or_insert(r);
+        for r in self.state.tree(rsc) {
+            let id = self.state.rscs[r].id.clone();
+            self.state.by_id.entry(id).or_insert(r);
         }
     }
 
     /// Meta attribute `container` makes a resource live inside another.
     pub(crate) fn link_launchers(&mut self, rsc: RscIx) {
-        for leaf in self.leaves(rsc) {
-            let Some(container) = self.rscs[leaf].meta.get("container").cloned() else { continue };
-            let Some(launcher) = self.find_resource(&container) else { continue };
-            if launcher == leaf || self.rscs[leaf].launcher.is_some() {
+        for leaf in self.state.leaves(rsc) {
+            let Some(container) = self.state.rscs[leaf].meta.get("container").cloned() else {
+                continue;
+            };
+            let Some(launcher) = self.state.find_resource(&container) else { continue };
+            if launcher == leaf || self.state.rscs[leaf].launcher.is_some() {
                 continue;
             }
-            self.rscs[leaf].launcher = Some(launcher);
-            self.rscs[launcher].launched.push(leaf);
+            self.state.rscs[leaf].launcher = Some(launcher);
+            self.state.rscs[launcher].launched.push(leaf);
         }
     }
 
     /// Connections know their node and the reverse.
     pub(crate) fn link_connections(&mut self, rsc: RscIx) {
-        for leaf in self.leaves(rsc) {
-            if !self.rscs[leaf].is_connection {
+        for leaf in self.state.leaves(rsc) {
+            if !self.state.rscs[leaf].is_connection {
                 continue;
             }
-            let id = self.rscs[leaf].id.clone();
-            let Some(node) = self.find_node(Some(&id), Some(&id)) else { continue };
-            self.nodes[node].connection = Some(leaf);
-            if self.rscs[leaf].launcher.is_none() {
-                self.nodes[node].unclean = self.options.startup_fencing;
+            let id = self.state.rscs[leaf].id.clone();
+            let Some(node) = self.state.find_node(Some(&id), Some(&id)) else { continue };
+            self.state.nodes[node].connection = Some(leaf);
+            if self.state.rscs[leaf].launcher.is_none() {
+                self.state.nodes[node].unclean = self.state.options.startup_fencing;
             } else {
-                self.nodes[node].attrs.insert("#kind".into(), "container".into());
+                self.state.nodes[node].attrs.insert("#kind".into(), "container".into());
             }
         }
     }
@@ -318,18 +322,13 @@ impl Sched {
     fn unpack_tags(&mut self, configuration: &Element) {
         for tag in configuration.child("tags").into_iter().flat_map(|t| t.children_named("tag")) {
             let Some(id) = tag.id() else { continue };
-            let list = self.tags.entry(id.into()).or_default();
+            let list = self.state.tags.entry(id.into()).or_default();
             for reference in tag.children_named("obj_ref").filter_map(Element::id) {
                 if !list.iter().any(|known| known == reference) {
                     list.push(reference.into());
                 }
             }
         }
-    }
-
-    /// A resource by id or history id.
-    pub fn find_resource(&self, id: &str) -> Option<RscIx> {
-        self.by_id.get(id).copied()
     }
 
     /// Adds to a resource's score on a node, and to those of all below it.
@@ -347,11 +346,11 @@ impl Sched {
         default: bool,
         source: &Source,
     ) {
-        let special =
-            self.rscs[rsc].exclusive_probes || self.nodes[node].base.probe_mode == ProbeMode::Never;
+        let special = self.state.rscs[rsc].exclusive_probes
+            || self.state.nodes[node].base.probe_mode == ProbeMode::Never;
         if !(default && special) {
-            let base = Allowed { count: 0, ..self.nodes[node].base };
-            let table = &mut self.rscs[rsc].allowed;
+            let base = Allowed { count: 0, ..self.state.nodes[node].base };
+            let table = &mut self.state.rscs[rsc].allowed;
             if table.get(node).is_none() {
                 table.insert(node, base);
             }
@@ -360,14 +359,14 @@ impl Sched {
             }
             self.note_added(rsc, node, score, |_| source.clone());
         }
-        for child in self.rscs[rsc].children.clone() {
+        for child in self.state.rscs[rsc].children.clone() {
             self.add_score_unless(child, node, score, default, source);
         }
     }
 
     /// Adds to a resource's score on all nodes.
     pub(crate) fn add_score_everywhere(&mut self, rsc: RscIx, score: i32, source: &Source) {
-        for node in self.node_order.clone() {
+        for node in self.state.node_order.clone() {
             self.add_score(rsc, node, score, source);
         }
     }
@@ -375,40 +374,6 @@ impl Sched {
     /// Bans a resource (and all below it) from every node it is allowed on.
     pub(crate) fn ban_everywhere(&mut self, rsc: RscIx, source: &Source) {
         self.add_score_everywhere(rsc, -INFINITY, source);
-    }
-
-    /// Can a node be fenced, should that become necessary? Source: `spec/scheduler-unpack.md` §4.
-    pub(crate) fn can_fence(&self, node: Option<NodeIx>) -> bool {
-        self.can_fence_below(node, 0)
-    }
-
-    /// `depth` guards against containers that are said to run inside themselves.
-    fn can_fence_below(&self, node: Option<NodeIx>, depth: u32) -> bool {
-        use crate::options::NoQuorum;
-        if let Some(node) = node
-            && let Some(launcher) = self.guest_launcher(node)
-        {
-            return self.rscs[launcher].active.iter().all(|host| {
-                self.nodes[*host].online
-                    || (depth < 8 && self.can_fence_below(Some(*host), depth + 1))
-            });
-        }
-        if !self.options.fencing || !self.have_fencing {
-            return false;
-        }
-        if self.quorate || self.options.no_quorum == NoQuorum::Ignore {
-            return true;
-        }
-        let Some(node) = node else { return false };
-        if !self.nodes[node].online {
-            return false;
-        }
-        if self.is_remote_kind(node) && !self.options.fence_remote_without_quorum {
-            return self.nodes[node]
-                .connection
-                .is_none_or(|c| self.rscs[c].allowed.keys().all(|n| self.nodes[n].online));
-        }
-        true
     }
 
     /// A node attribute; for guests optionally that of the host. Source: `spec/…-unpack.md` §9.
@@ -420,21 +385,16 @@ impl Sched {
         assigned: bool,
     ) -> Option<&EcoString> {
         let host = target.is_some_and(|t| t.eq_ignore_ascii_case("host"));
-        if host && let Some(launcher) = self.guest_launcher(node) {
-            let launcher = &self.rscs[launcher];
+        if host && let Some(launcher) = self.state.guest_launcher(node) {
+            let launcher = &self.state.rscs[launcher];
             let host = if assigned {
                 launcher.assigned.map(|placed| placed.node)
             } else {
                 launcher.active.first().copied()
             };
-            return self.nodes[host?].attrs.get(name);
+            return self.state.nodes[host?].attrs.get(name);
         }
-        self.nodes[node].attrs.get(name)
-    }
-
-    /// True if the collective this belongs to is a bundle.
-    pub(crate) fn parent_is_bundle(&self, rsc: RscIx) -> bool {
-        self.rscs[rsc].parent.is_some_and(|p| self.rscs[p].variant == Variant::Bundle)
+        self.state.nodes[node].attrs.get(name)
     }
 }
 

@@ -8,10 +8,10 @@ use ecow::EcoString;
 use xml::Element;
 
 use crate::ids::RscIx;
-use crate::model::{Role, Sched, Severity, Variant};
+use crate::model::{Role, Severity, Variant};
 use crate::rules::is_range;
-use crate::score;
 use crate::text::{parse_bool, parse_interval, readable_interval, scan_int};
+use crate::{Scheduler, score};
 
 /// Booleans, and what an unreadable one counts as.
 const BOOLEANS: [(&str, &str); 11] = [
@@ -54,12 +54,12 @@ fn is_time(text: &str) -> bool {
     base::interval::parse(text).is_ok() || text.starts_with('P') && parse_interval(Some(text)) > 0
 }
 
-impl Sched {
+impl Scheduler {
     /// Names what cannot be read of a resource's meta attributes and operations.
     pub(crate) fn check_values(&mut self, rsc: RscIx) {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let id = r.id.clone();
-        let parent = r.parent.map(|parent| &self.rscs[parent].meta);
+        let parent = r.parent.map(|parent| &self.state.rscs[parent].meta);
         // What is inherited was named where it stands.
         let own = r.meta.iter().filter(|(name, value)| {
             parent.is_none_or(|parent| parent.get(name.as_str()) != Some(*value))
@@ -86,14 +86,14 @@ impl Sched {
         name: &str,
         value: &EcoString,
     ) -> Option<(Severity, &'static str, String)> {
-        let id = &self.rscs[rsc].id;
+        let id = &self.state.rscs[rsc].id;
         let warning = |text: String| Some((Severity::ConfigWarning, "unpack_meta", text));
         if name == "target-role" {
             let error = |why: &str| {
                 let text = format!("Ignoring 'target-role' for {id} because '{value}' {why}");
                 Some((Severity::ConfigError, "get_target_role", text))
             };
-            let is_promotable = self.rscs[self.uber(rsc)].promotable;
+            let is_promotable = self.state.rscs[self.state.uber(rsc)].promotable;
             return match Role::parse(value) {
                 _ if value.eq_ignore_ascii_case("default") => None,
                 None | Some(Role::Unknown) => error("is not valid"),
@@ -115,7 +115,7 @@ impl Sched {
             };
         }
         if let Some((_, default)) = SCORES.iter().find(|(known, _)| *known == name) {
-            return match score::parse(value, self.options.health) {
+            return match score::parse(value, self.state.options.health) {
                 Some(_) => None,
                 None => warning(format!(
                     "Using default ({default}) for resource {id} {name} because '{value}' is not a \

@@ -12,10 +12,11 @@ use ecow::EcoString;
 use xml::Element;
 
 use crate::ids::RscIx;
-use crate::model::{Role, Sched, Variant};
+use crate::model::{Role, Variant};
 use crate::present::Line;
 use crate::simulate::{Injections, OpSpec, Step, execute, inject};
-use crate::{Input, PlanOptions, schedule, status};
+use crate::survive::exemption;
+use crate::{ClusterState, Input, PlanOptions, schedule, status};
 
 /// Transitions after which a cluster that has not come to rest never will.
 const ROUNDS_MAX: usize = 8;
@@ -96,7 +97,7 @@ pub struct Settled {
     /// The document then.
     pub cib: Arc<Element>,
     /// The state then.
-    pub sched: Sched,
+    pub state: ClusterState,
     /// The summary of each transition.
     pub transitions: Vec<Vec<Line>>,
     /// Nodes that were fenced (not: unfenced), in order.
@@ -128,7 +129,7 @@ pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
     let mut cib = cib.clone();
     let mut settled = Settled {
         cib: cib.clone(),
-        sched: Sched::default(),
+        state: ClusterState::default(),
         transitions: Vec::new(),
         fenced: Vec::new(),
         operations: 0,
@@ -138,10 +139,10 @@ pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
         input: play.input,
     };
     let options = PlanOptions { input: play.input, ..PlanOptions::default() };
-    let mut before: Option<(Placement, Sched)> = None;
+    let mut before: Option<(Placement, ClusterState)> = None;
     for _ in 0..ROUNDS_MAX {
         let plan = schedule(&cib, options);
-        let done = execute(&mut cib, &plan.sched, play.op_fail, play.input.now);
+        let done = execute(&mut cib, &plan, play.op_fail, play.input.now);
         if done.steps.iter().all(|step| matches!(step, Step::Pseudo { .. })) {
             // Markers alone change nothing.
             settled.stable = !done.invalid;
@@ -156,7 +157,7 @@ pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
         }
         let after = status(&cib, play.input);
         let placement = after.placement();
-        let fulfilled = play.brief && plan.sched.is_fulfilled_by(&after);
+        let fulfilled = play.brief && plan.state.is_fulfilled_by(&after);
         // Checks may go on for ever where nobody records their results.
         let only_checks = !visible && before.as_ref().is_some_and(|(was, _)| *was == placement);
         before = Some((placement, after));
@@ -166,7 +167,7 @@ pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
         }
     }
     // What the last round left is what there is: markers change nothing.
-    settled.sched = before.map_or_else(|| status(&cib, play.input), |(_, sched)| sched);
+    settled.state = before.map_or_else(|| status(&cib, play.input), |(_, state)| state);
     settled.cib = cib;
     settled
 }
@@ -203,21 +204,21 @@ impl Settled {
 
     /// Where everything runs then.
     pub fn placement(&self) -> Placement {
-        self.sched.placement()
+        self.state.placement()
     }
 
     /// Why resources do not run then, each in a sentence.
     pub fn reasons(&self, units: &[EcoString]) -> BTreeMap<EcoString, String> {
         let input =
-            Input { now: self.sched.now, local_offset: self.sched.local_offset, ..self.input };
+            Input { now: self.state.now, local_offset: self.state.local_offset, ..self.input };
         crate::survive::reasons(&self.cib, input, units)
     }
 }
 
-impl Sched {
+impl ClusterState {
     /// Does everything run (or rest) in `after` as this plan wants it? Then the next plan would
     /// find nothing to do.
-    fn is_fulfilled_by(&self, after: &Sched) -> bool {
+    fn is_fulfilled_by(&self, after: &ClusterState) -> bool {
         let mut wanted = Placement::default();
         for rsc in self.primitives() {
             let places = wanted.0.entry(self.unit(rsc)).or_default();
@@ -245,7 +246,7 @@ impl Sched {
 
     /// Whether a resource of a [`Placement`] should run: it is configured and nobody disabled it.
     pub fn is_wanted(&self, unit: &str) -> bool {
-        self.primitives().any(|rsc| self.unit(rsc) == unit && self.exempt(rsc).is_none())
+        self.primitives().any(|rsc| self.unit(rsc) == unit && exemption(self, rsc).is_none())
     }
 
     /// The clone that a primitive belongs to.
@@ -329,19 +330,19 @@ impl Placement {
     }
 }
 
-/// Puts events into a state; `sched` is that state, read. Returns what happens, for people.
+/// Puts events into a state; `state` is that state, read. Returns what happens, for people.
 ///
 /// # Errors
 /// Names a node or resource that does not exist (or does not run).
 pub fn apply(
     cib: &mut Arc<Element>,
     events: &Events,
-    sched: &Sched,
+    state: &ClusterState,
     now: i64,
 ) -> Result<Vec<String>, EventError> {
     let name_of = |word: &String| -> Result<EcoString, EventError> {
-        let node = sched.find_node(Some(word), Some(word));
-        node.map(|node| sched.nodes[node].name.clone())
+        let node = state.find_node(Some(word), Some(word));
+        node.map(|node| state.nodes[node].name.clone())
             .ok_or_else(|| EventError::NoNode(word.clone()))
     };
     let names = |words: &[String]| words.iter().map(name_of).collect::<Result<Vec<_>, _>>();
@@ -349,7 +350,7 @@ pub fn apply(
     let mut op_inject = Vec::new();
     for (word, node) in &events.resource_fail {
         let node = node.as_ref().map(name_of).transpose()?;
-        op_inject.push(sched.failure_of(word, node)?);
+        op_inject.push(state.failure_of(word, node)?);
     }
     let injections = Injections {
         quorum: events.quorum.map(|quorum| if quorum { "true" } else { "false" }.into()),
@@ -376,13 +377,13 @@ pub fn apply(
     }
     for word in &events.standby {
         let name = name_of(word)?;
-        set_standby(cib, sched, &name, "on");
+        set_standby(cib, state, &name, "on");
         told.push(format!("{name} goes into standby"));
     }
     for word in &events.online {
-        set_standby(cib, sched, &name_of(word)?, "off");
+        set_standby(cib, state, &name_of(word)?, "off");
     }
-    let steps = inject(cib, &injections, sched, now);
+    let steps = inject(cib, &injections, state, now);
     told.extend(steps.iter().filter_map(event_text));
     Ok(told)
 }
@@ -407,9 +408,9 @@ fn event_text(step: &Step) -> Option<String> {
 }
 
 /// Sets a node's permanent `standby`, and forgets the transient one.
-fn set_standby(cib: &mut Arc<Element>, sched: &Sched, name: &str, value: &str) {
-    let Some(node) = sched.node_by_name(name) else { return };
-    let id = sched.nodes[node].id.clone();
+fn set_standby(cib: &mut Arc<Element>, state: &ClusterState, name: &str, value: &str) {
+    let Some(node) = state.node_by_name(name) else { return };
+    let id = state.nodes[node].id.clone();
     let document = Arc::make_mut(cib);
     let of_node = |element: &Element| element.id() == Some(id.as_str());
     let states = document.child_or_new("status");
@@ -442,7 +443,7 @@ fn set_standby(cib: &mut Arc<Element>, sched: &Sched, name: &str, value: &str) {
     set.push(pair);
 }
 
-impl Sched {
+impl ClusterState {
     /// The result of an operation by which a resource's failure shows: its monitor finds it gone.
     fn failure_of(&self, word: &str, node: Option<EcoString>) -> Result<EcoString, EventError> {
         let rsc = self

@@ -1,8 +1,9 @@
 //! Pseudo actions of groups, clones and bundles. Source: `spec/scheduler-actions.md` §7.2.
 
+use crate::Scheduler;
 use crate::action::{flag, rel};
 use crate::ids::RscIx;
-use crate::model::{NotifySet, Sched, Variant};
+use crate::model::{NotifySet, Variant};
 
 /// What the instances of a collective are up to.
 #[derive(Default)]
@@ -13,9 +14,9 @@ struct Doing {
     restarting: bool,
 }
 
-impl Sched {
+impl Scheduler {
     pub(crate) fn create_group(&mut self, group: RscIx) {
-        for member in self.rscs[group].children.clone() {
+        for member in self.state.rscs[group].children.clone() {
             self.create_actions(member);
         }
         for task in ["start", "running", "stop", "stopped"] {
@@ -29,10 +30,10 @@ impl Sched {
     }
 
     fn look_at_instance(&self, instance: RscIx, doing: &mut Doing) {
-        for leaf in self.leaves(instance) {
+        for leaf in self.state.leaves(instance) {
             let (mut starting, mut stopping) = (false, false);
-            doing.active |= !self.rscs[leaf].active.is_empty();
-            for ix in &self.rscs[leaf].actions {
+            doing.active |= !self.state.rscs[leaf].active.is_empty();
+            for ix in &self.state.rscs[leaf].actions {
                 let action = &self.actions[*ix];
                 if action.is(flag::OPTIONAL) {
                     continue;
@@ -67,25 +68,25 @@ impl Sched {
         if !doing.restarting {
             self.actions[stop].flags |= flag::MIGRATABLE;
         }
-        if self.rscs[collective].variant == Variant::Clone {
+        if self.state.rscs[collective].variant == Variant::Clone {
             self.create_start_stop_notifications(collective, start, started, stop, stopped);
         }
     }
 
     pub(crate) fn create_clone(&mut self, clone: RscIx) {
-        let children = self.rscs[clone].children.clone();
+        let children = self.state.rscs[clone].children.clone();
         self.create_instances(clone, &children);
-        if self.rscs[clone].promotable {
+        if self.state.rscs[clone].promotable {
             self.create_promotable(clone);
         }
     }
 
     fn create_promotable(&mut self, clone: RscIx) {
         let (mut promoting, mut demoting) = (false, false);
-        for child in self.rscs[clone].children.clone() {
+        for child in self.state.rscs[clone].children.clone() {
             self.create_actions(child);
-            for leaf in self.leaves(child) {
-                for ix in &self.rscs[leaf].actions {
+            for leaf in self.state.leaves(child) {
+                for ix in &self.state.rscs[leaf].actions {
                     let action = &self.actions[*ix];
                     if action.not(flag::OPTIONAL) {
                         promoting |= action.task == "promote";
@@ -98,13 +99,13 @@ impl Sched {
         let promoted = self.pseudo_action(clone, "promoted", !promoting, true);
         self.give_top_priority(promoted);
         let set = self.notify_set(clone, "promote", Some(promote), Some(promoted));
-        self.rscs[clone].notify_sets[2] = set;
+        self.state.rscs[clone].notify_sets[2] = set;
         let demote = self.pseudo_action(clone, "demote", !demoting, true);
         let demoted = self.pseudo_action(clone, "demoted", !demoting, true);
         self.give_top_priority(demoted);
         let set = self.notify_set(clone, "demote", Some(demote), Some(demoted));
-        self.rscs[clone].notify_sets[3] = set;
-        let [start, stop, promote, demote] = self.rscs[clone].notify_sets;
+        self.state.rscs[clone].notify_sets[3] = set;
+        let [start, stop, promote, demote] = self.state.rscs[clone].notify_sets;
         let mut order = |first: NotifySet, then: NotifySet| {
             if let (Some(first), Some(then)) = (first.post_done, then.pre) {
                 self.relate(first, then, rel::ORDERED);
@@ -115,14 +116,14 @@ impl Sched {
         order(demote, promote);
         order(demote, start);
         order(demote, stop);
-        let priority = self.rscs[clone].priority;
-        for child in self.rscs[clone].children.clone() {
-            self.rscs[child].priority = priority;
+        let priority = self.state.rscs[clone].priority;
+        for child in self.state.rscs[clone].children.clone() {
+            self.state.rscs[child].priority = priority;
         }
     }
 
     pub(crate) fn create_bundle(&mut self, bundle: RscIx) {
-        let replicas = self.rscs[bundle].bundle.replicas.clone();
+        let replicas = self.state.rscs[bundle].bundle.replicas.clone();
         for replica in &replicas {
             for part in [replica.ip, Some(replica.container), replica.remote].into_iter().flatten()
             {
@@ -131,9 +132,9 @@ impl Sched {
         }
         let containers: Vec<RscIx> = replicas.iter().map(|r| r.container).collect();
         self.create_instances(bundle, &containers);
-        let Some(inner) = self.rscs[bundle].bundle.inner else { return };
+        let Some(inner) = self.state.rscs[bundle].bundle.inner else { return };
         self.create_actions(inner);
-        if self.rscs[inner].promotable {
+        if self.state.rscs[inner].promotable {
             for (task, completed) in [("promote", "promoted"), ("demote", "demoted")] {
                 self.pseudo_action(bundle, task, true, true);
                 let completed = self.pseudo_action(bundle, completed, true, true);

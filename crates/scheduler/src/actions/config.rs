@@ -6,22 +6,23 @@ use ecow::{EcoString, eco_format};
 use hashbrown::HashMap;
 use xml::Element;
 
+use crate::Scheduler;
 use crate::action::{End, flag, rel};
 use crate::digest::Change;
 use crate::history::{active_window, sorted_ops};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{AGENT, Sched, Variant};
+use crate::model::{AGENT, Variant};
 use crate::scores::ScoreLine;
 use crate::text::{op_key, parse_interval_ms_attr};
 
 const DEFINITION: &str = "resource definition change";
 
-impl Sched {
+impl Scheduler {
     /// Compares all histories with the configuration.
     pub(crate) fn handle_config_changes(&mut self) {
         let mut index: HashMap<EcoString, Vec<RscIx>> = HashMap::new();
-        for rsc in self.top.iter().flat_map(|top| self.tree(*top)) {
-            let r = &self.rscs[rsc];
+        for rsc in self.state.top.iter().flat_map(|top| self.state.tree(*top)) {
+            let r = &self.state.rscs[rsc];
             if r.variant != Variant::Primitive {
                 continue;
             }
@@ -30,17 +31,17 @@ impl Sched {
                 index.entry(history).or_default().push(rsc);
             }
         }
-        for node in self.node_order.clone() {
-            if !self.nodes[node].maintenance && !self.available(node, None, false) {
+        for node in self.state.node_order.clone() {
+            if !self.state.nodes[node].maintenance && !self.state.available(node, None, false) {
                 continue;
             }
-            let Some(state) = self.nodes[node].state.clone() else { continue };
+            let Some(state) = self.state.nodes[node].state.clone() else { continue };
             let Some(histories) = state.at(&["lrm", "lrm_resources"]) else { continue };
-            let absent = std::mem::take(&mut self.nodes[node].absent);
+            let absent = std::mem::take(&mut self.state.nodes[node].absent);
             let mut absent = absent.into_iter();
             for history in histories.children_named("lrm_resource") {
                 if let Some(rsc) = absent.next().flatten()
-                    && !self.rscs[rsc].active.contains(&node)
+                    && !self.state.rscs[rsc].active.contains(&node)
                 {
                     continue;
                 }
@@ -55,14 +56,14 @@ impl Sched {
     }
 
     fn check_history(&mut self, history: &Element, rsc: RscIx, node: NodeIx) {
-        if self.rscs[rsc].removed {
-            let uber = self.uber(rsc);
-            if !self.is_anonymous_clone(uber) {
+        if self.state.rscs[rsc].removed {
+            let uber = self.state.uber(rsc);
+            if !self.state.is_anonymous_clone(uber) {
                 self.schedule_cleanup(rsc, node);
             }
             return;
         }
-        if !self.rscs[rsc].active.contains(&node) {
+        if !self.state.rscs[rsc].active.contains(&node) {
             if self.agent_changed(rsc, node, history, false) {
                 self.schedule_cleanup(rsc, node);
             }
@@ -97,11 +98,11 @@ impl Sched {
     /// to run at all.
     fn reschedule(&mut self, rsc: RscIx, node: NodeIx, op: &Element) -> bool {
         let (task, interval) = (op.get("operation").unwrap_or(""), parse_interval_ms_attr(op));
-        let is_wanted = !self.rscs[rsc].maintenance
-            && !self.nodes[node].maintenance
-            && self.find_op(rsc, task, interval, false).is_some();
+        let is_wanted = !self.state.rscs[rsc].maintenance
+            && !self.state.nodes[node].maintenance
+            && self.state.find_op(rsc, task, interval, false).is_some();
         if is_wanted {
-            let key = op_key(&self.rscs[rsc].id, task, interval);
+            let key = op_key(&self.state.rscs[rsc].id, task, interval);
             let action = self.action(Some(rsc), &key, task, Some(node), true);
             self.actions[action].flags |= flag::RESCHEDULE;
         }
@@ -111,7 +112,8 @@ impl Sched {
     fn check_op(&mut self, rsc: RscIx, node: NodeIx, op: &Arc<Element>) {
         let interval = parse_interval_ms_attr(op);
         let task: EcoString = op.get("operation").unwrap_or("").into();
-        if interval > 0 && (self.rscs[rsc].maintenance || self.nodes[node].maintenance) {
+        if interval > 0 && (self.state.rscs[rsc].maintenance || self.state.nodes[node].maintenance)
+        {
             self.schedule_cancel(rsc, op.get("call-id"), &task, interval, node);
             return;
         }
@@ -120,9 +122,11 @@ impl Sched {
         {
             return;
         }
-        if self.is_uname_connection(rsc) {
+        if self.state.is_uname_connection(rsc) {
             self.param_checks.push((rsc, node, op.clone(), false));
-        } else if self.config_changed(rsc, node, op) && self.failcount(rsc, node, false).0 != 0 {
+        } else if self.config_changed(rsc, node, op)
+            && self.check_failcount(rsc, node, false).0 != 0
+        {
             self.clear_failcount_action(rsc, node);
         }
     }
@@ -135,7 +139,8 @@ impl Sched {
                 if matches!(digests.change, Change::Restart | Change::Mismatch) {
                     self.clear_failcount_action(rsc, node);
                 }
-            } else if self.config_changed(rsc, node, &op) && self.failcount(rsc, node, false).0 != 0
+            } else if self.config_changed(rsc, node, &op)
+                && self.check_failcount(rsc, node, false).0 != 0
             {
                 self.clear_failcount_action(rsc, node);
             }
@@ -144,7 +149,7 @@ impl Sched {
 
     /// Whether a history is of the agent that the resource has now.
     pub(crate) fn has_agent(&self, rsc: RscIx, history: &Element) -> bool {
-        let own = &self.rscs[rsc].agent;
+        let own = &self.state.rscs[rsc].agent;
         AGENT.into_iter().zip(own).all(|(name, own)| own.as_deref() == history.get(name))
     }
 
@@ -155,7 +160,7 @@ impl Sched {
         }
         if changed && active {
             self.stop_action(rsc, node, false);
-            self.rscs[rsc].start_pending = true;
+            self.state.rscs[rsc].start_pending = true;
         }
         changed
     }
@@ -163,8 +168,8 @@ impl Sched {
     fn config_changed(&mut self, rsc: RscIx, node: NodeIx, op: &Arc<Element>) -> bool {
         let interval = parse_interval_ms_attr(op);
         let task: EcoString = op.get("operation").unwrap_or("").into();
-        if interval > 0 && self.find_op(rsc, &task, interval, false).is_none() {
-            if self.options.cancel_removed {
+        if interval > 0 && self.state.find_op(rsc, &task, interval, false).is_none() {
+            if self.state.options.cancel_removed {
                 self.schedule_cancel(rsc, op.get("call-id"), &task, interval, node);
             }
             return true;
@@ -185,8 +190,8 @@ impl Sched {
                 self.score_lines.push(ScoreLine::Info(format!(
                     "Only 'private' parameters to {}-interval {task} for {} on {} changed: {}",
                     crate::text::readable_interval(interval),
-                    self.rscs[rsc].id,
-                    self.nodes[node].name,
+                    self.state.rscs[rsc].id,
+                    self.state.nodes[node].name,
                     op.get("transition-magic").unwrap_or("")
                 )));
             }
@@ -205,7 +210,7 @@ impl Sched {
                         node,
                         "Device parameters changed (reschedule)",
                     );
-                    let key = op_key(&self.rscs[rsc].id, &task, interval);
+                    let key = op_key(&self.state.rscs[rsc].id, &task, interval);
                     let action = self.action(Some(rsc), &key, &task, Some(node), true);
                     self.actions[action].flags |= flag::RESCHEDULE;
                 } else if op.has("op-restart-digest") {
@@ -225,13 +230,13 @@ impl Sched {
     }
 
     fn force_restart(&mut self, rsc: RscIx, task: &str, interval: u32) {
-        let key = op_key(&self.rscs[rsc].id, task, interval);
+        let key = op_key(&self.state.rscs[rsc].id, task, interval);
         let action = self.action(Some(rsc), &key, task, None, false);
         self.set_reason(action, DEFINITION, true);
     }
 
     fn schedule_reload(&mut self, rsc: RscIx, node: NodeIx) {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if !r.managed || r.failed {
             return;
         }
@@ -239,19 +244,19 @@ impl Sched {
             self.stop_action(rsc, node, false);
             return;
         }
-        self.rscs[rsc].reload = true;
+        self.state.rscs[rsc].reload = true;
         let reload = self.task_action(rsc, "reload-agent", Some(node), false);
         self.set_reason(reload, DEFINITION, false);
         for task in ["stop", "demote"] {
-            let then = End::key(rsc, op_key(&self.rscs[rsc].id, task, 0));
+            let then = End::key(rsc, op_key(&self.state.rscs[rsc].id, task, 0));
             let first = End { action: Some(reload), ..End::default() };
             self.order(first, then, rel::ORDERED | rel::THEN_CANCELS_FIRST);
         }
     }
 
     fn schedule_cleanup(&mut self, rsc: RscIx, node: NodeIx) {
-        let n = &self.nodes[node];
-        if self.rscs[rsc].failed || n.unclean || !n.online {
+        let n = &self.state.nodes[node];
+        if self.state.rscs[rsc].failed || n.unclean || !n.online {
             return;
         }
         self.task_action(rsc, "delete", Some(node), false);
@@ -267,9 +272,9 @@ impl Sched {
         interval: u32,
         node: NodeIx,
     ) -> ActIx {
-        let key = op_key(&self.rscs[rsc].id, task, interval);
+        let key = op_key(&self.state.rscs[rsc].id, task, interval);
         let ix = self.action(Some(rsc), &key, "cancel", Some(node), false);
-        self.rscs[rsc].with_key_mut(&key).mark = None;
+        self.state.rscs[rsc].with_key_mut(&key).mark = None;
         let action = &mut self.actions[ix];
         action.task = "cancel".into();
         action.cancel_task = Some(task.into());
@@ -290,17 +295,17 @@ impl Sched {
         if let Some(call_id) = call_id {
             self.actions[cancel].meta.insert("call-id".into(), call_id.into());
         }
-        let stop = End::key(rsc, op_key(&self.rscs[rsc].id, "stop", 0));
+        let stop = End::key(rsc, op_key(&self.state.rscs[rsc].id, "stop", 0));
         self.order(stop, End { action: Some(cancel), ..End::default() }, rel::ORDERED);
     }
 
     /// Makes a node be unfenced, because of a device or because of itself.
     pub(crate) fn trigger_unfencing(&mut self, rsc: Option<RscIx>, node: NodeIx, reason: &str) {
-        if !self.unfencing_enabled || rsc.is_some_and(|rsc| !self.rscs[rsc].fence_device) {
+        if !self.unfencing_enabled || rsc.is_some_and(|rsc| !self.state.rscs[rsc].fence_device) {
             return;
         }
-        let suitable = |sched: &Sched, n: NodeIx| {
-            let n = &sched.nodes[n];
+        let suitable = |sched: &Scheduler, n: NodeIx| {
+            let n = &sched.state.nodes[n];
             n.online && !n.unclean && !n.shutdown
         };
         if suitable(self, node) && rsc.is_none() {
@@ -312,7 +317,7 @@ impl Sched {
                 self.fence_op(node, Some("on"), false, Some(reason), false);
                 return;
             }
-            for other in self.in_order(&self.rscs[rsc].allowed) {
+            for other in self.state.in_order(&self.state.rscs[rsc].allowed) {
                 if suitable(self, other) {
                     self.fence_op(other, Some("on"), false, Some(reason), false);
                 }

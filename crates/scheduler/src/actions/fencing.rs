@@ -2,32 +2,35 @@
 
 use ecow::eco_format;
 
+use crate::Scheduler;
 use crate::action::{End, Needs, flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::Severity;
-use crate::model::{Sched, Variant};
+use crate::model::{Severity, Variant};
 use crate::text::op_key;
 use crate::trace::Origin;
 
-impl Sched {
+impl Scheduler {
     pub(crate) fn schedule_fencing_and_shutdowns(&mut self) {
-        let have_managed = self.top.iter().any(|rsc| self.rscs[*rsc].managed);
+        let have_managed = self.state.top.iter().any(|rsc| self.state.rscs[*rsc].managed);
         let (mut fencings, mut shutdowns): (Vec<ActIx>, Vec<ActIx>) = (Vec::new(), Vec::new());
         let mut dc_action = None;
-        for node in self.node_order.clone() {
-            if self.is_guest(node) {
-                if self.nodes[node].remote_reset && have_managed && self.can_fence(Some(node)) {
+        for node in self.state.node_order.clone() {
+            if self.state.is_guest(node) {
+                if self.state.nodes[node].remote_reset
+                    && have_managed
+                    && self.state.can_fence(Some(node))
+                {
                     self.fence_guest(node);
                 }
                 continue;
             }
-            let unclean = self.nodes[node].unclean;
-            if unclean && have_managed && self.can_fence(Some(node)) {
+            let unclean = self.state.nodes[node].unclean;
+            if unclean && have_managed && self.state.can_fence(Some(node)) {
                 let fence = self.fence_op(node, None, false, Some("node is unclean"), false);
                 self.order_vs_fencing(node, fence);
-                if self.nodes[node].is_dc {
+                if self.state.nodes[node].is_dc {
                     dc_action = Some(fence);
-                } else if self.options.concurrent_fencing {
+                } else if self.state.options.concurrent_fencing {
                     fencings.push(fence);
                 } else {
                     if let Some(previous) = fencings.last() {
@@ -35,20 +38,20 @@ impl Sched {
                     }
                     fencings = vec![fence];
                 }
-            } else if self.nodes[node].online
-                && self.nodes[node].shutdown
-                && !self.is_remote_kind(node)
+            } else if self.state.nodes[node].online
+                && self.state.nodes[node].shutdown
+                && !self.state.is_remote_kind(node)
             {
                 let shutdown = self.because(|| Origin::Shutdown, |sched| sched.shutdown_op(node));
-                if self.nodes[node].is_dc {
+                if self.state.nodes[node].is_dc {
                     dc_action = Some(shutdown);
                 } else {
                     shutdowns.push(shutdown);
                 }
             }
-            if unclean && !(have_managed && self.can_fence(Some(node))) {
+            if unclean && !(have_managed && self.state.can_fence(Some(node))) {
                 let text =
-                    format!("Node {} is unclean but cannot be fenced", self.nodes[node].name);
+                    format!("Node {} is unclean but cannot be fenced", self.state.nodes[node].name);
                 self.say(Severity::ConfigWarning, "schedule_fencing_and_shutdowns", text);
             }
         }
@@ -65,7 +68,7 @@ impl Sched {
     }
 
     fn shutdown_op(&mut self, node: NodeIx) -> ActIx {
-        let key = eco_format!("do_shutdown-{}", self.nodes[node].name);
+        let key = eco_format!("do_shutdown-{}", self.state.nodes[node].name);
         let shutdown = self.action(None, &key, "do_shutdown", Some(node), false);
         self.actions[shutdown].meta.insert("op_no_wait".into(), "true".into());
         let all: Vec<ActIx> = self.actions.ids().rev().collect();
@@ -75,7 +78,7 @@ impl Sched {
             if action.node != Some(node) || action.task != "stop" {
                 continue;
             }
-            let r = &self.rscs[rsc];
+            let r = &self.state.rscs[rsc];
             if r.maintenance || (!r.managed && !r.blocked) {
                 continue;
             }
@@ -89,8 +92,8 @@ impl Sched {
 
     /// Recovering a guest's container "fences" the guest. The action is a marker.
     fn fence_guest(&mut self, node: NodeIx) {
-        let Some(launcher) = self.guest_launcher(node) else { return };
-        let id = self.rscs[launcher].id.clone();
+        let Some(launcher) = self.state.guest_launcher(node) else { return };
+        let id = self.state.rscs[launcher].id.clone();
         let stop = self.first_action(launcher, Some(&op_key(&id, "stop", 0)), None, None);
         let start = self.first_action(launcher, Some(&op_key(&id, "start", 0)), None, None);
         let op = if start.is_some() { "reboot" } else { "off" };
@@ -104,16 +107,16 @@ impl Sched {
             Some(stop) => {
                 let host = self.actions[stop].node;
                 let name = host.map(|host| {
-                    let action = self.options.fencing_action.clone();
-                    eco_format!("stonith-{}-{action}", self.nodes[host].name)
+                    let action = self.state.options.fencing_action.clone();
+                    eco_format!("stonith-{}-{action}", self.state.nodes[host].name)
                 });
                 if let Some(host_fence) = name.and_then(|key| self.singletons.get(&key).copied()) {
                     self.relate(host_fence, fence, rel::UFB | rel::FIT);
                 }
             }
             None => {
-                if let Some(connection) = self.nodes[node].connection {
-                    let key = op_key(&self.rscs[connection].id, "stop", 0);
+                if let Some(connection) = self.state.nodes[node].connection {
+                    let key = op_key(&self.state.rscs[connection].id, "stop", 0);
                     if let Some(stop) = self.first_action(connection, Some(&key), None, None) {
                         self.relate(stop, fence, rel::ORDERED);
                     }
@@ -130,8 +133,8 @@ impl Sched {
         if !self.may_run_somewhere(launcher) {
             return;
         }
-        for rsc in self.nodes[guest].running.clone() {
-            let leaves = self.rscs[rsc].assigned.is_some_and(|placed| placed.node != guest);
+        for rsc in self.state.nodes[guest].running.clone() {
+            let leaves = self.state.rscs[rsc].assigned.is_some_and(|placed| placed.node != guest);
             if leaves {
                 self.order_tasks(launcher, "monitor", rsc, "start", rel::ORDERED);
             }
@@ -140,19 +143,19 @@ impl Sched {
 
     /// Source: §10.1.
     fn order_vs_fencing(&mut self, node: NodeIx, fence: ActIx) {
-        for top in self.top.clone() {
+        for top in self.state.top.clone() {
             self.order_tree_vs_fencing(top, node, fence);
         }
     }
 
     fn order_tree_vs_fencing(&mut self, rsc: RscIx, node: NodeIx, fence: ActIx) {
-        if self.rscs[rsc].variant != Variant::Primitive {
-            for child in self.rscs[rsc].children.clone() {
+        if self.state.rscs[rsc].variant != Variant::Primitive {
+            for child in self.state.rscs[rsc].children.clone() {
                 self.order_tree_vs_fencing(child, node, fence);
             }
             return;
         }
-        if !self.rscs[rsc].managed {
+        if !self.state.rscs[rsc].managed {
             return;
         }
         self.order_starts_vs_fencing(rsc, node, fence);
@@ -160,14 +163,14 @@ impl Sched {
     }
 
     fn order_starts_vs_fencing(&mut self, rsc: RscIx, node: NodeIx, fence: ActIx) {
-        for ix in self.rscs[rsc].actions.clone().into_iter().rev() {
+        for ix in self.state.rscs[rsc].actions.clone().into_iter().rev() {
             match self.actions[ix].needs {
                 Needs::Nothing => {}
                 Needs::Fencing => {
                     self.relate(fence, ix, rel::ORDERED);
                 }
                 Needs::Quorum => {
-                    let r = &self.rscs[rsc];
+                    let r = &self.state.rscs[rsc];
                     if self.actions[ix].task == "start"
                         && r.allowed.get(node).is_some()
                         && !self.is_known_on(rsc, node)
@@ -183,9 +186,13 @@ impl Sched {
     /// Whether a guest's container is to be looked for behind a connection. That search comes before
     /// the end of the container, and so cannot wait for it.
     fn leads_to_search(&self, connection: RscIx, guest: NodeIx) -> bool {
-        let Some(launcher) = self.guest_launcher(guest) else { return false };
-        let behind = self.nodes.ids().find(|node| self.nodes[*node].connection == Some(connection));
-        let probe = op_key(&self.rscs[launcher].id, "monitor", 0);
+        let Some(launcher) = self.state.guest_launcher(guest) else { return false };
+        let behind = self
+            .state
+            .nodes
+            .ids()
+            .find(|node| self.state.nodes[*node].connection == Some(connection));
+        let probe = op_key(&self.state.rscs[launcher].id, "monitor", 0);
         behind.is_some_and(|node| !self.find_actions(launcher, &probe, Some(node)).is_empty())
     }
 
@@ -193,18 +200,19 @@ impl Sched {
     /// it of each other, those of a cloned group do not: of that only a part may be known. Pacemaker
     /// 2.1.5 was seen to do the same.
     fn is_known_on(&self, rsc: RscIx, node: NodeIx) -> bool {
-        let known = |rsc: &RscIx| self.rscs[*rsc].probed.get(node).is_some();
-        let siblings = self.rscs[rsc].parent.filter(|parent| {
-            self.rscs[*parent].variant == Variant::Clone && !self.rscs[*parent].unique
+        let known = |rsc: &RscIx| self.state.rscs[*rsc].probed.get(node).is_some();
+        let siblings = self.state.rscs[rsc].parent.filter(|parent| {
+            self.state.rscs[*parent].variant == Variant::Clone && !self.state.rscs[*parent].unique
         });
-        known(&rsc) || siblings.is_some_and(|clone| self.rscs[clone].children.iter().any(known))
+        known(&rsc)
+            || siblings.is_some_and(|clone| self.state.rscs[clone].children.iter().any(known))
     }
 
     fn order_stops_vs_fencing(&mut self, rsc: RscIx, node: NodeIx, fence: ActIx) {
-        let id = self.rscs[rsc].id.clone();
-        let implicit = self.rscs[rsc].needs_fencing || self.is_guest(node);
-        let bundled = self.is_bundled(rsc);
-        let uber = self.uber(rsc);
+        let id = self.state.rscs[rsc].id.clone();
+        let implicit = self.state.rscs[rsc].needs_fencing || self.state.is_guest(node);
+        let bundled = self.state.is_bundled(rsc);
+        let uber = self.state.uber(rsc);
         let parent_stop = self.first_action(uber, None, Some("stop"), None);
         for stop in self.find_actions(rsc, &op_key(&id, "stop", 0), Some(node)) {
             self.actions[stop].flags |= flag::PSEUDO | flag::RUNNABLE;
@@ -216,12 +224,12 @@ impl Sched {
                     self.relate(fence, parent_stop, rel::GUEST_ALLOWED);
                 }
             }
-            if self.rscs[rsc].notify {
+            if self.state.rscs[rsc].notify {
                 self.notify_after_fencing(rsc, fence);
             }
         }
-        let n = &self.nodes[node];
-        let lost = !n.online || n.unclean || self.rscs[rsc].failed;
+        let n = &self.state.nodes[node];
+        let lost = !n.online || n.unclean || self.state.rscs[rsc].failed;
         for demote in self.find_actions(rsc, &op_key(&id, "demote", 0), Some(node)) {
             if !lost {
                 continue;

@@ -1,25 +1,26 @@
 //! Live migration. Source: `spec/scheduler-actions.md` §7.3.
 
+use crate::Scheduler;
 use crate::action::{flag, rel};
 use crate::ids::{NodeIx, RscIx};
-use crate::model::Sched;
 
-impl Sched {
+impl Scheduler {
     pub(crate) fn can_migrate(&self, rsc: RscIx, current: Option<NodeIx>) -> bool {
-        let r = &self.rscs[rsc];
-        let clean = current.is_some_and(|n| self.nodes[n].online && !self.nodes[n].unclean);
+        let r = &self.state.rscs[rsc];
+        let clean =
+            current.is_some_and(|n| self.state.nodes[n].online && !self.state.nodes[n].unclean);
         r.migratable
             && r.managed
             && !r.failed
             && !r.start_pending
             && clean
-            && r.assigned.is_some_and(|placed| !self.nodes[placed.node].unclean)
+            && r.assigned.is_some_and(|placed| !self.state.nodes[placed.node].unclean)
     }
 
     pub(crate) fn create_migration(&mut self, rsc: RscIx, source: NodeIx, target: NodeIx) {
         let start = self.task_action(rsc, "start", Some(target), true);
         let stop = self.stop_action(rsc, source, true);
-        let continuing = self.rscs[rsc].partial_target.is_some();
+        let continuing = self.state.rscs[rsc].partial_target.is_some();
         let migrate_to = if continuing {
             None
         } else {
@@ -41,9 +42,9 @@ impl Sched {
         }
         self.order_tasks(rsc, "migrate_from", rsc, "stop", strict);
         self.order_tasks(rsc, "migrate_from", rsc, "start", strict | rel::FIRST_ELSE_THEN);
-        let source_name = self.nodes[source].name.clone();
-        let target_name = self.nodes[target].name.clone();
-        let connection = self.rscs[rsc].is_connection;
+        let source_name = self.state.nodes[source].name.clone();
+        let target_name = self.state.nodes[target].name.clone();
+        let connection = self.state.rscs[rsc].is_connection;
         for action in [migrate_to, Some(migrate_from)].into_iter().flatten() {
             let meta = &mut self.actions[action].meta;
             meta.insert("migrate_source".into(), source_name.clone());

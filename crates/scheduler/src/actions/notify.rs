@@ -3,9 +3,10 @@
 
 use ecow::{EcoString, eco_format};
 
+use crate::Scheduler;
 use crate::action::{flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Attrs, NotifySet, Role, Sched, Variant};
+use crate::model::{Attrs, NotifySet, Role, Variant};
 use crate::text::{notify_key, op_key};
 
 /// An instance, and where what concerns it happens.
@@ -24,11 +25,11 @@ struct Facts {
     demote: Vec<Entry>,
 }
 
-impl Sched {
+impl Scheduler {
     fn notify_pseudo(&mut self, rsc: RscIx, base: ActIx, task: &str, kind: &str) -> ActIx {
         let base_task = self.actions[base].task.clone();
         let optional = self.actions[base].is(flag::OPTIONAL);
-        let key = notify_key(&self.rscs[rsc].id, kind, &base_task);
+        let key = notify_key(&self.state.rscs[rsc].id, kind, &base_task);
         let ix = self.action(Some(rsc), &key, task, None, optional);
         let action = &mut self.actions[ix];
         action.flags |= flag::PSEUDO;
@@ -52,7 +53,7 @@ impl Sched {
         complete: Option<ActIx>,
     ) -> NotifySet {
         let mut set = NotifySet::default();
-        if !self.rscs[rsc].notify {
+        if !self.state.rscs[rsc].notify {
             return set;
         }
         if let Some(action) = action {
@@ -101,14 +102,14 @@ impl Sched {
         if let (Some(first), Some(then)) = (stops.post_done, starts.pre) {
             self.relate(first, then, rel::ORDERED);
         }
-        self.rscs[clone].notify_sets[0] = starts;
-        self.rscs[clone].notify_sets[1] = stops;
+        self.state.rscs[clone].notify_sets[0] = starts;
+        self.state.rscs[clone].notify_sets[1] = stops;
     }
 
     /// Instances are told when a node's fencing has stopped one of them. Source: §12.4.
     pub(crate) fn notify_after_fencing(&mut self, rsc: RscIx, fence: ActIx) {
         let set = self.notify_set(rsc, "stop", None, Some(fence));
-        let uber = self.uber(rsc);
+        let uber = self.state.uber(rsc);
         // Only what stops is told now; the clone's own notifications tell the rest.
         let facts = self.facts(uber);
         let nothing_stops = facts.stop.is_empty();
@@ -122,8 +123,8 @@ impl Sched {
 
     fn facts(&self, rsc: RscIx) -> Facts {
         let mut facts = Facts::default();
-        for leaf in self.leaves(rsc) {
-            let r = &self.rscs[leaf];
+        for leaf in self.state.leaves(rsc) {
+            let r = &self.state.rscs[leaf];
             if r.orig_role == Role::Stopped && r.next_role == Role::Stopped && r.actions.is_empty()
             {
                 facts.inactive.push((leaf, None));
@@ -149,7 +150,7 @@ impl Sched {
                 if !happens || action.node.is_none() {
                     continue;
                 }
-                let on_unclean = action.node.is_some_and(|n| self.nodes[n].unclean);
+                let on_unclean = action.node.is_some_and(|n| self.state.nodes[n].unclean);
                 let entry = (leaf, action.node);
                 if action.not(flag::RUNNABLE) && !(action.task == "stop" && on_unclean) {
                     continue;
@@ -168,10 +169,13 @@ impl Sched {
 
     /// Resources and nodes of a list as the agents see them.
     fn list(&self, mut entries: Vec<Entry>, single: bool) -> (EcoString, EcoString) {
-        let id_of = |entry: &Entry| self.rscs[entry.0].id.clone();
+        let id_of = |entry: &Entry| self.state.rscs[entry.0].id.clone();
         entries.sort_by(|a, b| {
-            let node = |e: &Entry| e.1.map(|n| self.nodes[n].id.clone()).unwrap_or_default();
-            self.rscs[a.0].id.cmp(&self.rscs[b.0].id).then_with(|| node(a).cmp(&node(b)))
+            let node = |e: &Entry| e.1.map(|n| self.state.nodes[n].id.clone()).unwrap_or_default();
+            self.state.rscs[a.0]
+                .id
+                .cmp(&self.state.rscs[b.0].id)
+                .then_with(|| node(a).cmp(&node(b)))
         });
         let (mut resources, mut names) = (String::new(), String::new());
         let mut last: Option<EcoString> = None;
@@ -192,7 +196,7 @@ impl Sched {
                 if !names.is_empty() {
                     names.push(' ');
                 }
-                names.push_str(&self.nodes[node].name);
+                names.push_str(&self.state.nodes[node].name);
             }
         }
         let or_blank = |text: String| if text.is_empty() { " ".into() } else { text.into() };
@@ -218,19 +222,21 @@ impl Sched {
         let (inactive, _) = self.list(facts.inactive, true);
         keys.insert("notify_inactive_resource".into(), inactive);
         let names = |nodes: Vec<NodeIx>| {
-            let names: Vec<&str> = nodes.iter().map(|n| self.nodes[*n].name.as_str()).collect();
+            let names: Vec<&str> =
+                nodes.iter().map(|n| self.state.nodes[*n].name.as_str()).collect();
             if names.is_empty() { EcoString::from(" ") } else { names.join(" ").into() }
         };
-        let available = self.in_order(&self.rscs[rsc].allowed);
+        let available = self.state.in_order(&self.state.rscs[rsc].allowed);
         keys.insert("notify_available_uname".into(), names(available));
-        keys.insert("notify_all_uname".into(), names(self.node_order.clone()));
-        let target = self.rscs[rsc].meta.get("container-attribute-target");
+        keys.insert("notify_all_uname".into(), names(self.state.node_order.clone()));
+        let target = self.state.rscs[rsc].meta.get("container-attribute-target");
         if target.is_some_and(|t| t.eq_ignore_ascii_case("host")) {
             let hosts: Vec<NodeIx> = self
+                .state
                 .node_order
                 .iter()
-                .map(|n| match self.guest_launcher(*n) {
-                    Some(l) => self.rscs[l].active.first().copied().unwrap_or(*n),
+                .map(|n| match self.state.guest_launcher(*n) {
+                    Some(l) => self.state.rscs[l].active.first().copied().unwrap_or(*n),
                     None => *n,
                 })
                 .collect();
@@ -241,12 +247,12 @@ impl Sched {
 
     /// Creates the notifications of a clone's instances, at the time of the graph. Source: §12.2.
     pub(crate) fn create_notifications(&mut self, clone: RscIx) {
-        if !self.rscs[clone].notify {
+        if !self.state.rscs[clone].notify {
             return;
         }
         // Demotions are announced last but collected with their promotions.
         for (at, task) in [(0, "start"), (1, "stop"), (2, "promote"), (3, "demote")] {
-            let set = self.rscs[clone].notify_sets[at];
+            let set = self.state.rscs[clone].notify_sets[at];
             if set.pre.is_some() || set.post.is_some() {
                 self.fill_set(clone, task, set);
             }
@@ -254,7 +260,7 @@ impl Sched {
     }
 
     fn fill_set(&mut self, clone: RscIx, task: &str, set: NotifySet) {
-        if !self.rscs[clone].notify {
+        if !self.state.rscs[clone].notify {
             return;
         }
         let facts = self.facts(clone);
@@ -287,7 +293,7 @@ impl Sched {
                 self.actions[ix].flags &= !flag::OPTIONAL;
             }
         }
-        for leaf in self.leaves(clone) {
+        for leaf in self.state.leaves(clone) {
             self.notify_leaf(leaf, task, set, keys, own_empty);
         }
     }
@@ -300,7 +306,7 @@ impl Sched {
         keys: &Attrs,
         own_empty: bool,
     ) {
-        for ix in self.rscs[leaf].actions.clone() {
+        for ix in self.state.rscs[leaf].actions.clone() {
             let action = &mut self.actions[ix];
             if action.not(flag::OPTIONAL)
                 && matches!(action.task.as_str(), "start" | "stop" | "promote" | "demote")
@@ -314,14 +320,14 @@ impl Sched {
             "start" | "promote" | "demote" if own_empty => return,
             _ => {}
         }
-        let r = &self.rscs[leaf];
+        let r = &self.state.rscs[leaf];
         if matches!(task, "stop" | "demote") {
             if r.orig_role == Role::Stopped {
                 return;
             }
             for node in r.active.clone() {
                 let stop = self.first_action(leaf, None, Some("stop"), None);
-                let n = &self.nodes[node];
+                let n = &self.state.nodes[node];
                 if (n.unclean || n.remote_reset)
                     && stop.is_some_and(|s| self.actions[s].is(flag::PSEUDO))
                 {
@@ -340,10 +346,10 @@ impl Sched {
         }
         let start = self.first_action(leaf, None, Some("start"), None);
         let Some(node) = r.assigned.map(|placed| placed.node) else { return };
-        if self.is_remote_kind(node)
-            && let Some(connection) = self.nodes[node].connection
+        if self.state.is_remote_kind(node)
+            && let Some(connection) = self.state.nodes[node].connection
         {
-            let key = op_key(&self.rscs[connection].id, "start", 0);
+            let key = op_key(&self.state.rscs[connection].id, "start", 0);
             let lost = self
                 .find_actions(connection, &key, None)
                 .into_iter()
@@ -371,7 +377,7 @@ impl Sched {
         keys: &Attrs,
     ) {
         let (Some(pseudo), Some(done)) = (pseudo, done) else { return };
-        if !self.nodes[node].online {
+        if !self.state.nodes[node].online {
             return;
         }
         if self.actions[pseudo].is(flag::RUNNABLE) {
@@ -383,8 +389,8 @@ impl Sched {
             }
         }
         let Some(post_done) = set.post_done.filter(|_| post) else { return };
-        for other in self.rscs[leaf].actions.clone().into_iter().rev() {
-            let recurring = self.action_meta_int(other, "interval").is_some_and(|ms| ms != 0);
+        for other in self.state.rscs[leaf].actions.clone().into_iter().rev() {
+            let recurring = self.actions[other].meta_int("interval").is_some_and(|ms| ms != 0);
             if recurring && self.actions[other].task != "cancel" {
                 self.relate(post_done, other, rel::ORDERED);
             }
@@ -395,7 +401,8 @@ impl Sched {
     fn notification(&mut self, leaf: RscIx, node: NodeIx, pseudo: ActIx, keys: &Attrs) -> ActIx {
         let inherited = self.actions[pseudo].meta.clone();
         let word = |name: &str| inherited.get(name).cloned().unwrap_or_default();
-        let key = notify_key(&self.rscs[leaf].id, &word("notify_type"), &word("notify_operation"));
+        let key =
+            notify_key(&self.state.rscs[leaf].id, &word("notify_type"), &word("notify_operation"));
         let optional = self.actions[pseudo].is(flag::OPTIONAL);
         let task = self.actions[pseudo].task.clone();
         let ix = self.action(Some(leaf), &key, &task, Some(node), optional);
@@ -411,7 +418,8 @@ impl Sched {
 
     /// Is it a collective whose completion includes notifications?
     pub(crate) fn notifies(&self, rsc: RscIx) -> bool {
-        let r = &self.rscs[rsc];
-        r.notify && (matches!(r.variant, Variant::Clone | Variant::Bundle) || self.is_bundled(rsc))
+        let r = &self.state.rscs[rsc];
+        r.notify
+            && (matches!(r.variant, Variant::Clone | Variant::Bundle) || self.state.is_bundled(rsc))
     }
 }

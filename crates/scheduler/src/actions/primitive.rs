@@ -1,8 +1,9 @@
 //! The steps of a primitive from its role to the next. Source: `spec/scheduler-actions.md` §7.1.
 
+use crate::Scheduler;
 use crate::action::{flag, rel};
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{MultipleActive, Role, Sched};
+use crate::model::{MultipleActive, Role};
 use crate::trace::{Origin, Restart};
 
 /// The role on the way from one to another.
@@ -26,7 +27,7 @@ fn next_step(from: Role, to: Role) -> Role {
     }
 }
 
-impl Sched {
+impl Scheduler {
     /// Does what leads from one role to the next; false if nothing does.
     fn step(
         &mut self,
@@ -53,7 +54,7 @@ impl Sched {
     }
 
     fn is_expected(&self, rsc: RscIx, node: Option<NodeIx>) -> bool {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         r.stop_unexpected
             && r.restarting
             && r.next_role > Role::Stopped
@@ -62,29 +63,29 @@ impl Sched {
     }
 
     fn step_stop(&mut self, rsc: RscIx, optional: bool) {
-        let assigned = self.rscs[rsc].assigned.map(|placed| placed.node);
-        for node in self.rscs[rsc].active.clone() {
+        let assigned = self.state.rscs[rsc].assigned.map(|placed| placed.node);
+        for node in self.state.rscs[rsc].active.clone() {
             if self.is_expected(rsc, Some(node)) {
                 continue;
             }
             let mut optional = optional;
-            if let Some(target) = self.rscs[rsc].partial_target {
+            if let Some(target) = self.state.rscs[rsc].partial_target {
                 if target == node && assigned == Some(node) {
                     continue;
                 }
                 optional = false;
             }
             let stop = self.stop_action(rsc, node, optional);
-            let r = &self.rscs[rsc];
+            let r = &self.state.rscs[rsc];
             if assigned.is_none() {
                 self.set_reason(stop, "node availability", true);
             } else if r.restarting && r.stop_unexpected {
                 self.set_reason(stop, "being multiply active", true);
             }
-            if !self.rscs[rsc].managed {
+            if !self.state.rscs[rsc].managed {
                 self.actions[stop].flags &= !flag::RUNNABLE;
             }
-            if self.rscs[rsc].needs_unfencing {
+            if self.state.rscs[rsc].needs_unfencing {
                 let unfence = self.fence_op(node, Some("on"), true, None, false);
                 self.relate(stop, unfence, rel::TIF);
             }
@@ -105,7 +106,7 @@ impl Sched {
     }
 
     fn step_promote(&mut self, rsc: RscIx, node: Option<NodeIx>, optional: bool) {
-        let key = crate::text::op_key(&self.rscs[rsc].id, "start", 0);
+        let key = crate::text::op_key(&self.state.rscs[rsc].id, "start", 0);
         let startable = self
             .find_actions(rsc, &key, node)
             .into_iter()
@@ -117,14 +118,14 @@ impl Sched {
             }
             return;
         }
-        let key = crate::text::op_key(&self.rscs[rsc].id, "promote", 0);
+        let key = crate::text::op_key(&self.state.rscs[rsc].id, "promote", 0);
         for promote in self.claim_actions(rsc, &key, node) {
             self.actions[promote].flags &= !flag::RUNNABLE;
         }
     }
 
     fn step_demote(&mut self, rsc: RscIx, optional: bool) {
-        for node in self.rscs[rsc].active.clone() {
+        for node in self.state.rscs[rsc].active.clone() {
             if !self.is_expected(rsc, Some(node)) {
                 self.task_action(rsc, "demote", Some(node), optional);
             }
@@ -132,13 +133,13 @@ impl Sched {
     }
 
     pub(crate) fn create_primitive(&mut self, rsc: RscIx) {
-        let assigned = self.rscs[rsc].assigned.map(|placed| placed.node);
-        if self.rscs[rsc].next_role == Role::Unknown {
-            self.rscs[rsc].next_role =
+        let assigned = self.state.rscs[rsc].assigned.map(|placed| placed.node);
+        if self.state.rscs[rsc].next_role == Role::Unknown {
+            self.state.rscs[rsc].next_role =
                 if assigned.is_none() { Role::Stopped } else { Role::Started };
         }
-        let (current, all, clean) = self.active_choice(rsc);
-        for node in self.rscs[rsc].dangling_sources.clone() {
+        let (current, all, clean) = self.state.active_choice(rsc);
+        for node in self.state.rscs[rsc].dangling_sources.clone() {
             let stop = self.stop_action(rsc, node, false);
             self.actions[stop].flags |= flag::MIGRATION_ABORT;
         }
@@ -147,14 +148,14 @@ impl Sched {
         if current.is_some()
             && assigned.is_some()
             && current != assigned
-            && self.rscs[rsc].next_role >= Role::Started
+            && self.state.rscs[rsc].next_role >= Role::Started
         {
             moving = true;
             need_stop = true;
             migrate = self.can_migrate(rsc, current);
             self.note_restart(rsc, if migrate { Restart::Migrate } else { Restart::Move });
         }
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if r.partial_source.is_some()
             && r.partial_target.is_some()
             && migrate
@@ -167,7 +168,7 @@ impl Sched {
             need_stop = true;
             migrate = false;
             self.note_restart(rsc, Restart::PartialMigration);
-            let r = &mut self.rscs[rsc];
+            let r = &mut self.state.rscs[rsc];
             r.partial_source = None;
             r.partial_target = None;
         } else {
@@ -183,16 +184,16 @@ impl Sched {
                     MultipleActive::StopOnly | MultipleActive::Block => {}
                 }
             }
-            self.rscs[rsc].stop_unexpected = unexpected;
+            self.state.rscs[rsc].stop_unexpected = unexpected;
             if multiply_active && need_stop {
                 self.note_restart(rsc, Restart::MultiplyActive);
             }
         }
-        if self.rscs[rsc].start_pending {
+        if self.state.rscs[rsc].start_pending {
             let start = self.task_action(rsc, "start", assigned, true);
             self.actions[start].flags |= flag::ALWAYS;
         }
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if moving {
             // The move restarts it anyway.
         } else if r.failed {
@@ -232,8 +233,8 @@ impl Sched {
         need_stop: bool,
         need_promote: bool,
     ) {
-        self.rscs[rsc].restarting = true;
-        let mut role = self.rscs[rsc].orig_role;
+        self.state.rscs[rsc].restarting = true;
+        let mut role = self.state.rscs[rsc].orig_role;
         while role != Role::Stopped {
             let next = next_step(role, Role::Stopped);
             if !self.step(rsc, role, next, current, !need_stop) {
@@ -241,24 +242,24 @@ impl Sched {
             }
             role = next;
         }
-        while self.rscs[rsc].orig_role <= self.rscs[rsc].next_role
-            && role != self.rscs[rsc].orig_role
-            && !self.rscs[rsc].blocked
+        while self.state.rscs[rsc].orig_role <= self.state.rscs[rsc].next_role
+            && role != self.state.rscs[rsc].orig_role
+            && !self.state.rscs[rsc].blocked
         {
-            let next = next_step(role, self.rscs[rsc].orig_role);
+            let next = next_step(role, self.state.rscs[rsc].orig_role);
             let required = need_stop || (next == Role::Promoted && need_promote);
             if next == role || !self.step(rsc, role, next, assigned, !required) {
                 break;
             }
             role = next;
         }
-        self.rscs[rsc].restarting = false;
+        self.state.rscs[rsc].restarting = false;
     }
 
     fn role_steps(&mut self, rsc: RscIx, assigned: Option<NodeIx>) {
-        let mut role = self.rscs[rsc].orig_role;
-        while role != self.rscs[rsc].next_role {
-            let next = next_step(role, self.rscs[rsc].next_role);
+        let mut role = self.state.rscs[rsc].orig_role;
+        while role != self.state.rscs[rsc].next_role {
+            let next = next_step(role, self.state.rscs[rsc].next_role);
             if next == role || !self.step(rsc, role, next, assigned, false) {
                 break;
             }

@@ -1,39 +1,44 @@
 //! Probes: finding out what runs where nothing is known. Source: `spec/scheduler-actions.md` §5.
 
+use crate::Scheduler;
 use crate::action::{End, flag, rel};
 use crate::ids::{ActIx, NodeIx, ProbeMode, RscIx};
-use crate::model::{Resource, Role, Sched, Variant};
+use crate::model::{Resource, Role, Variant};
 use crate::text::op_key;
 
-impl Sched {
+impl Scheduler {
     pub(crate) fn schedule_probes(&mut self) {
         // Of big transitions they are the greatest part.
-        let missing = self.node_order.iter().filter(|node| self.nodes[**node].online).map(|node| {
-            let unknown =
-                |r: &&Resource| r.variant == Variant::Primitive && r.probed.get(*node).is_none();
-            self.rscs.iter().filter(unknown).count()
-        });
+        let missing =
+            self.state.node_order.iter().filter(|node| self.state.nodes[**node].online).map(
+                |node| {
+                    let unknown = |r: &&Resource| {
+                        r.variant == Variant::Primitive && r.probed.get(*node).is_none()
+                    };
+                    self.state.rscs.iter().filter(unknown).count()
+                },
+            );
         let missing = missing.sum();
         self.actions.reserve(missing);
         self.orderings.reserve(2 * missing);
-        for node in self.node_order.clone() {
-            if !self.nodes[node].online {
-                if self.is_remote_kind(node) && self.connection_failed(node) {
+        for node in self.state.node_order.clone() {
+            if !self.state.nodes[node].online {
+                if self.state.is_remote_kind(node) && self.connection_failed(node) {
                     self.fence_node(node, "the connection is unrecoverable", false);
                 }
                 continue;
             }
-            if self.nodes[node].unclean || !self.nodes[node].probes_allowed {
+            if self.state.nodes[node].unclean || !self.state.nodes[node].probes_allowed {
                 continue;
             }
-            for rsc in self.top.clone() {
+            for rsc in self.state.top.clone() {
                 self.probe(rsc, node);
             }
         }
     }
 
     fn probe(&mut self, rsc: RscIx, node: NodeIx) -> bool {
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.create_probe(rsc, node),
             Variant::Group => self.probe_all(rsc, node),
             Variant::Clone => self.probe_clone(rsc, node),
@@ -43,38 +48,40 @@ impl Sched {
 
     fn probe_all(&mut self, rsc: RscIx, node: NodeIx) -> bool {
         let mut any = false;
-        for child in self.rscs[rsc].children.clone() {
+        for child in self.state.rscs[rsc].children.clone() {
             any |= self.probe(child, node);
         }
         any
     }
 
     fn probe_clone(&mut self, clone: RscIx, node: NodeIx) -> bool {
-        if self.rscs[clone].exclusive_probes {
-            let exclusive = self.rscs[clone]
+        if self.state.rscs[clone].exclusive_probes {
+            let exclusive = self.state.rscs[clone]
                 .allowed
                 .get(node)
                 .is_some_and(|entry| entry.probe_mode == ProbeMode::Exclusive);
             if !exclusive {
-                self.rscs[clone].allowed.remove(node);
+                self.state.rscs[clone].allowed.remove(node);
                 return false;
             }
         }
         self.sort_children_by_number(clone);
-        if self.rscs[clone].unique {
+        if self.state.rscs[clone].unique {
             return self.probe_all(clone, node);
         }
-        let children = self.rscs[clone].children.clone();
+        let children = self.state.rscs[clone].children.clone();
         let known = |child: &RscIx| {
-            self.tree(*child).iter().any(|r| {
-                self.rscs[*r].variant == Variant::Primitive
-                    && self.rscs[*r].probed.get(node).is_some()
+            self.state.tree(*child).iter().any(|r| {
+                self.state.rscs[*r].variant == Variant::Primitive
+                    && self.state.rscs[*r].probed.get(node).is_some()
             })
         };
         let chosen = children
             .iter()
             .find(|child| known(child))
-            .or_else(|| children.iter().find(|c| self.single_location(**c, false) == Some(node)))
+            .or_else(|| {
+                children.iter().find(|c| self.state.single_location(**c, false) == Some(node))
+            })
             .or(children.first())
             .copied();
         chosen.is_some_and(|child| self.probe(child, node))
@@ -82,7 +89,7 @@ impl Sched {
 
     fn probe_bundle(&mut self, bundle: RscIx, node: NodeIx) -> bool {
         let mut any = false;
-        let replicas = self.rscs[bundle].bundle.replicas.clone();
+        let replicas = self.state.rscs[bundle].bundle.replicas.clone();
         for replica in &replicas {
             if let Some(ip) = replica.ip {
                 any |= self.probe(ip, node);
@@ -94,7 +101,7 @@ impl Sched {
             }
             if self.probe(replica.container, node) {
                 any = true;
-                if self.rscs[bundle].bundle.replicas_per_host == 1 {
+                if self.state.rscs[bundle].bundle.replicas_per_host == 1 {
                     for other in &replicas {
                         if other.container != replica.container {
                             self.order_tasks(
@@ -112,9 +119,9 @@ impl Sched {
                 && self.probe(remote, node)
             {
                 any = true;
-                let key = op_key(&self.rscs[remote].id, "monitor", 0);
+                let key = op_key(&self.state.rscs[remote].id, "monitor", 0);
                 if let Some(probe) = self.first_action(remote, Some(&key), None, Some(node)) {
-                    let start = op_key(&self.rscs[replica.container].id, "start", 0);
+                    let start = op_key(&self.state.rscs[replica.container].id, "start", 0);
                     self.order(
                         End::key(replica.container, start),
                         End { action: Some(probe), ..End::default() },
@@ -128,26 +135,26 @@ impl Sched {
 
     /// Whether a node has yet to be asked whether a resource that counts as stopped runs there.
     pub(crate) fn may_run_somewhere(&self, rsc: RscIx) -> bool {
-        let probed = &self.rscs[rsc].probed;
-        let is_asked = |node: NodeIx| self.is_remote_kind(node) || probed.get(node).is_some();
-        self.nodes.ids().any(|node| self.nodes[node].online && !is_asked(node))
+        let probed = &self.state.rscs[rsc].probed;
+        let is_asked = |node: NodeIx| self.state.is_remote_kind(node) || probed.get(node).is_some();
+        self.state.nodes.ids().any(|node| self.state.nodes[node].online && !is_asked(node))
     }
 
     /// Will the guest's container go away?
     fn guest_will_stop(&self, node: NodeIx, launcher: RscIx) -> bool {
-        let n = &self.nodes[node];
-        let l = &self.rscs[launcher];
+        let n = &self.state.nodes[node];
+        let l = &self.state.rscs[launcher];
         let moving = l.assigned.is_some_and(|placed| !l.active.contains(&placed.node));
         n.remote_reset || n.unclean || l.failed || l.next_role == Role::Stopped || moving
     }
 
     fn create_probe(&mut self, rsc: RscIx, node: NodeIx) -> bool {
-        let uber = self.uber(rsc);
-        let top = if self.rscs[uber].variant == Variant::Clone { uber } else { rsc };
-        let r = &self.rscs[rsc];
-        if self.is_remote_kind(node) {
-            let guest_on_guest =
-                self.is_guest(node) && r.launched.iter().any(|l| self.rscs[*l].is_connection);
+        let uber = self.state.uber(rsc);
+        let top = if self.state.rscs[uber].variant == Variant::Clone { uber } else { rsc };
+        let r = &self.state.rscs[rsc];
+        if self.state.is_remote_kind(node) {
+            let guest_on_guest = self.state.is_guest(node)
+                && r.launched.iter().any(|l| self.state.rscs[*l].is_connection);
             if r.fence_device || guest_on_guest || r.is_connection {
                 return false;
             }
@@ -156,21 +163,23 @@ impl Sched {
             return false;
         }
         let entry = r.allowed.get(node).copied();
-        if r.exclusive_probes || self.rscs[top].exclusive_probes {
+        if r.exclusive_probes || self.state.rscs[top].exclusive_probes {
             let Some(entry) = entry else { return false };
             if entry.probe_mode != ProbeMode::Exclusive {
                 return false;
             }
         }
-        if entry.unwrap_or(self.nodes[node].base).probe_mode == ProbeMode::Never {
+        if entry.unwrap_or(self.state.nodes[node].base).probe_mode == ProbeMode::Never {
             return false;
         }
-        if let Some(launcher) = self.guest_launcher(node) {
-            if self.rscs[launcher].orig_role == Role::Stopped {
-                let unprobed = self.rscs[launcher]
+        if let Some(launcher) = self.state.guest_launcher(node) {
+            if self.state.rscs[launcher].orig_role == Role::Stopped {
+                let unprobed = self.state.rscs[launcher]
                     .assigned
-                    .is_some_and(|p| self.rscs[launcher].probed.get(p.node).is_none());
-                if unprobed || (!self.is_bundle_node(node) && self.may_run_somewhere(launcher)) {
+                    .is_some_and(|p| self.state.rscs[launcher].probed.get(p.node).is_none());
+                if unprobed
+                    || (!self.state.is_bundle_node(node) && self.may_run_somewhere(launcher))
+                {
                     self.order_tasks(launcher, "monitor", top, "start", rel::ORDERED);
                 }
                 return false;
@@ -183,7 +192,7 @@ impl Sched {
         let probe = self.task_action(rsc, "monitor", Some(node), false);
         self.actions[probe].flags &= !flag::OPTIONAL;
         self.order_vs_unfence(rsc, node, probe, rel::ORDERED);
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let target = if !r.active.contains(&node) {
             Some("7")
         } else if r.orig_role == Role::Promoted {
@@ -195,11 +204,11 @@ impl Sched {
             self.expect_result(rsc, probe, target);
         }
         let mut flags = rel::ORDERED;
-        if self.actions[probe].not(flag::RUNNABLE) && self.rscs[top].active.is_empty() {
+        if self.actions[probe].not(flag::RUNNABLE) && self.state.rscs[top].active.is_empty() {
             flags |= rel::UFB;
         }
-        let start = self.rscs[top].task_key("start");
-        let reload = self.rscs[rsc].task_key("reload-agent");
+        let start = self.state.rscs[top].task_key("start");
+        let reload = self.state.rscs[rsc].task_key("reload-agent");
         let first = End { action: Some(probe), ..End::default() };
         self.order(first.clone(), End::key(top, start), flags);
         self.order(first, End::key(rsc, reload), rel::ORDERED);
@@ -210,7 +219,7 @@ impl Sched {
     /// shared.
     fn expect_result(&mut self, rsc: RscIx, probe: ActIx, target: &'static str) {
         let action = &mut self.actions[probe];
-        let pattern = self.rscs[rsc].with_key_mut(&action.key).pattern.as_mut();
+        let pattern = self.state.rscs[rsc].with_key_mut(&action.key).pattern.as_mut();
         let pattern = pattern.filter(|pattern| pattern.meta.shares_with(&action.meta));
         if let Some((known, meta)) = pattern.as_ref().and_then(|pattern| pattern.expecting.as_ref())
             && *known == target
@@ -226,15 +235,16 @@ impl Sched {
 
     /// Orders unfencing of a node before an action that needs it.
     pub(crate) fn order_vs_unfence(&mut self, rsc: RscIx, node: NodeIx, action: ActIx, flags: u32) {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if !((r.fence_device && self.unfencing_enabled) || r.needs_unfencing) {
             return;
         }
         let unfence = self.fence_op(node, Some("on"), true, None, false);
         self.relate(unfence, action, flags);
-        let fenced = self.nodes[node].attrs.get("#node-unfenced").is_none_or(|v| v == "0");
+        let fenced = self.state.nodes[node].attrs.get("#node-unfenced").is_none_or(|v| v == "0");
         if fenced {
-            let reason = format!("required by {} {}", self.rscs[rsc].id, self.actions[action].task);
+            let reason =
+                format!("required by {} {}", self.state.rscs[rsc].id, self.actions[action].task);
             self.trigger_unfencing(None, node, &reason);
         }
     }

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use ecow::EcoString;
 use xml::Element;
 
+use crate::Scheduler;
 use crate::action::{End, flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Role, Sched};
+use crate::model::Role;
 use crate::text::{op_key, parse_interval};
 
 struct Recurring {
@@ -17,7 +18,7 @@ struct Recurring {
     role: Role,
 }
 
-impl Sched {
+impl Scheduler {
     /// A configured operation that is to recur.
     fn recurring_op(&self, rsc: RscIx, op: &Arc<Element>) -> Option<Recurring> {
         let interval = parse_interval(op.get("interval"));
@@ -43,6 +44,7 @@ impl Sched {
             return None;
         }
         let twins = self
+            .state
             .ops(rsc)
             .iter()
             .filter(|other| {
@@ -61,24 +63,24 @@ impl Sched {
                 role => role,
             },
         };
-        self.find_op(rsc, name, interval, false)?;
-        let key = op_key(&self.rscs[rsc].id, name, interval);
+        self.state.find_op(rsc, name, interval, false)?;
+        let key = op_key(&self.state.rscs[rsc].id, name, interval);
         Some(Recurring { name: name.to_owned(), interval, key, role })
     }
 
     pub(crate) fn create_recurring(&mut self, rsc: RscIx) {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if r.blocked || r.maintenance {
             return;
         }
         let assigned = r.assigned.map(|placed| placed.node);
         let start = match assigned {
             None => None,
-            Some(node) if self.nodes[node].maintenance => None,
+            Some(node) if self.state.nodes[node].maintenance => None,
             Some(_) if r.next_role == Role::Stopped && r.managed => None,
             Some(node) => Some(self.task_action(rsc, "start", Some(node), true)),
         };
-        for op in self.ops(rsc) {
+        for op in self.state.ops(rsc) {
             let Some(op) = self.recurring_op(rsc, &op) else { continue };
             if op.role == Role::Stopped {
                 self.recurring_inactive(rsc, assigned, &op);
@@ -98,7 +100,7 @@ impl Sched {
     }
 
     fn exact_actions(&self, rsc: RscIx, key: &str, node: NodeIx) -> Vec<ActIx> {
-        self.rscs[rsc]
+        self.state.rscs[rsc]
             .actions
             .iter()
             .copied()
@@ -110,7 +112,7 @@ impl Sched {
     }
 
     fn recurring_active(&mut self, rsc: RscIx, start: ActIx, node: Option<NodeIx>, op: &Recurring) {
-        let next_role = self.rscs[rsc].next_role;
+        let next_role = self.state.rscs[rsc].next_role;
         let optional = self.keep_optional(rsc, node, &op.key, start);
         let role_fits = match op.role {
             Role::Unknown => next_role != Role::Promoted,
@@ -123,24 +125,24 @@ impl Sched {
             return;
         }
         let monitor = self.action(Some(rsc), &op.key, &op.name, node, optional);
-        let lost = node.is_none_or(|n| !self.nodes[n].online || self.nodes[n].unclean);
+        let lost = node.is_none_or(|n| !self.state.nodes[n].online || self.state.nodes[n].unclean);
         if self.actions[start].not(flag::RUNNABLE) || lost {
             self.actions[monitor].flags &= !flag::RUNNABLE;
         }
         if next_role == Role::Promoted {
             self.actions[monitor].meta.insert("op_target_rc".into(), "8".into());
         }
-        if node.is_none() || self.rscs[rsc].managed {
-            let id = self.rscs[rsc].id.clone();
+        if node.is_none() || self.state.rscs[rsc].managed {
+            let id = self.state.rscs[rsc].id.clone();
             let then = End { rsc: Some(rsc), key: None, action: Some(monitor) };
-            let after = |sched: &mut Sched, task: &str, flags: u32| {
+            let after = |sched: &mut Scheduler, task: &str, flags: u32| {
                 sched.order(End::key(rsc, op_key(&id, task, 0)), then.clone(), flags);
             };
             after(self, "start", rel::FIT | rel::UFB);
             after(self, "reload-agent", rel::FIT | rel::UFB);
             if next_role == Role::Promoted {
                 after(self, "promote", rel::ORDERED | rel::UFB);
-            } else if self.rscs[rsc].orig_role == Role::Promoted {
+            } else if self.state.rscs[rsc].orig_role == Role::Promoted {
                 after(self, "demote", rel::ORDERED | rel::UFB);
             }
         }
@@ -148,7 +150,7 @@ impl Sched {
 
     fn cancel_for_role(&mut self, rsc: RscIx, node: NodeIx, op: &Recurring) {
         let cancel = self.cancel_action(rsc, &op.name, op.interval, node);
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let after = match (r.orig_role, r.next_role) {
             (Role::Unpromoted | Role::Started, Role::Promoted) => "promote",
             (_, Role::Stopped) => "stop",
@@ -162,17 +164,17 @@ impl Sched {
     }
 
     fn recurring_inactive(&mut self, rsc: RscIx, assigned: Option<NodeIx>, op: &Recurring) {
-        if !self.rscs[rsc].unique {
+        if !self.state.rscs[rsc].unique {
             return;
         }
-        let next_role = self.rscs[rsc].next_role;
-        for node in self.node_order.clone() {
+        let next_role = self.state.rscs[rsc].next_role;
+        for node in self.state.node_order.clone() {
             let known = !self.exact_actions(rsc, &op.key, node).is_empty();
             if assigned == Some(node) {
                 if known {
                     let cancel = self.cancel_action(rsc, &op.name, op.interval, node);
                     if matches!(next_role, Role::Started | Role::Unpromoted) {
-                        let start = End::key(rsc, op_key(&self.rscs[rsc].id, "start", 0));
+                        let start = End::key(rsc, op_key(&self.state.rscs[rsc].id, "start", 0));
                         self.order(End { action: Some(cancel), ..End::default() }, start, rel::UFB);
                     }
                 }
@@ -185,15 +187,15 @@ impl Sched {
     fn inactive_monitor(&mut self, rsc: RscIx, node: NodeIx, op: &Recurring, optional: bool) {
         let monitor = self.action(Some(rsc), &op.key, &op.name, Some(node), optional);
         self.actions[monitor].meta.insert("op_target_rc".into(), "7".into());
-        let managed = self.rscs[rsc].managed;
+        let managed = self.state.rscs[rsc].managed;
         if managed {
-            let key = op_key(&self.rscs[rsc].id, "monitor", 0);
+            let key = op_key(&self.state.rscs[rsc].id, "monitor", 0);
             for probe in self.find_actions(rsc, &key, Some(node)) {
                 self.relate(probe, monitor, rel::UFB);
             }
         }
         let mut runnable = true;
-        let key = op_key(&self.rscs[rsc].id, "stop", 0);
+        let key = op_key(&self.state.rscs[rsc].id, "stop", 0);
         for stop in self.find_actions(rsc, &key, Some(node)) {
             if self.actions[stop].not(flag::OPTIONAL | flag::RUNNABLE) {
                 runnable = false;
@@ -206,7 +208,7 @@ impl Sched {
                 );
             }
         }
-        let n = &self.nodes[node];
+        let n = &self.state.nodes[node];
         if !runnable || !n.online || n.unclean {
             self.actions[monitor].flags &= !flag::RUNNABLE;
         }

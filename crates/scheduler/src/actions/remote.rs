@@ -3,9 +3,10 @@
 use cib::presence::Place;
 use xml::Element;
 
+use crate::Scheduler;
 use crate::action::{End, flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Role, Sched, Variant};
+use crate::model::{Role, Variant};
 use crate::text::op_key;
 
 /// How a remote connection is.
@@ -18,19 +19,21 @@ enum Connection {
     Stopped,
 }
 
-impl Sched {
+impl Scheduler {
     fn connection_state(&self, node: NodeIx) -> Connection {
-        let Some(connection) = self.nodes[node].connection else { return Connection::Unknown };
-        let c = &self.rscs[connection];
-        let (current, count, _) = self.active_choice(connection);
+        let Some(connection) = self.state.nodes[node].connection else {
+            return Connection::Unknown;
+        };
+        let c = &self.state.rscs[connection];
+        let (current, count, _) = self.state.active_choice(connection);
         if c.next_role == Role::Stopped || c.assigned.is_none() {
-            if current.is_some_and(|host| self.nodes[host].unclean) {
+            if current.is_some_and(|host| self.state.nodes[host].unclean) {
                 return Connection::Failed;
             }
             if !c.failed {
                 return Connection::Stopped;
             }
-            let n = &self.nodes[node];
+            let n = &self.state.nodes[node];
             if c.next_role == Role::Stopped
                 && c.remote_reconnect_ms != 0
                 && n.remote_fenced
@@ -41,7 +44,7 @@ impl Sched {
             return Connection::Failed;
         }
         let Some(host) = current else { return Connection::Unknown };
-        let host = &self.nodes[host];
+        let host = &self.state.nodes[host];
         if host.unclean || !host.online {
             return Connection::Resting;
         }
@@ -60,20 +63,21 @@ impl Sched {
     /// controller that had its connection may have started something there in its last moment. What
     /// counts as stopped is started elsewhere only once the node is there, and can be asked.
     fn order_after_reconnecting(&mut self) {
-        let primitives: Vec<RscIx> = self.top.iter().flat_map(|top| self.leaves(*top)).collect();
-        for node in self.node_order.clone() {
-            let Some(connection) = self.nodes[node].connection else { continue };
-            let (n, c) = (&self.nodes[node], &self.rscs[connection]);
+        let primitives: Vec<RscIx> =
+            self.state.top.iter().flat_map(|top| self.state.leaves(*top)).collect();
+        for node in self.state.node_order.clone() {
+            let Some(connection) = self.state.nodes[node].connection else { continue };
+            let (n, c) = (&self.state.nodes[node], &self.state.rscs[connection]);
             let was_used = |state: &Element| Place::Ring.has(state) && state.child("lrm").is_some();
             let was_up = n.state.as_deref().is_some_and(was_used);
             let is_lost = c.active.is_empty() && !c.failed && c.next_role == Role::Started;
-            if self.is_guest(node) || !was_up || n.remote_fenced || !is_lost {
+            if self.state.is_guest(node) || !was_up || n.remote_fenced || !is_lost {
                 continue;
             }
             for rsc in primitives.iter().copied() {
-                let r = &self.rscs[rsc];
+                let r = &self.state.rscs[rsc];
                 let may_be_there = r.allowed.get(node).is_some_and(|entry| entry.score >= 0)
-                    && self.rscs[self.uber(rsc)].variant < Variant::Clone;
+                    && self.state.rscs[self.state.uber(rsc)].variant < Variant::Clone;
                 let is_elsewhere = r.assigned.is_some_and(|placed| placed.node != node);
                 if may_be_there && is_elsewhere && r.active.is_empty() && !r.is_connection {
                     self.order_tasks(connection, "start", rsc, "start", rel::ORDERED);
@@ -91,10 +95,10 @@ impl Sched {
         for ix in all {
             let action = &self.actions[ix];
             let Some(rsc) = action.rsc else { continue };
-            if self.rscs[rsc].is_connection && action.task == "clear_failcount" {
-                let id = self.rscs[rsc].id.clone();
+            if self.state.rscs[rsc].is_connection && action.task == "clear_failcount" {
+                let id = self.state.rscs[rsc].id.clone();
                 let clear = End { action: Some(ix), ..End::default() };
-                if self.rscs[rsc].failed && self.rscs[rsc].launcher.is_some() {
+                if self.state.rscs[rsc].failed && self.state.rscs[rsc].launcher.is_some() {
                     // Forgotten before that, a lost connection into a guest would count as there if
                     // this plan is given up on the way.
                     self.order(End::key(rsc, op_key(&id, "stop", 0)), clear.clone(), rel::ORDERED);
@@ -103,14 +107,14 @@ impl Sched {
                 continue;
             }
             let Some(node) = action.node else { continue };
-            if !self.is_remote_kind(node) || action.is(flag::PSEUDO) {
+            if !self.state.is_remote_kind(node) || action.is(flag::PSEUDO) {
                 continue;
             }
-            let Some(connection) = self.nodes[node].connection else { continue };
+            let Some(connection) = self.state.nodes[node].connection else { continue };
             if action.task == "start" {
                 self.order_start_before_other_stops(rsc, node, connection);
             }
-            if self.is_guest(node) {
+            if self.state.is_guest(node) {
                 self.order_on_guest(ix, node, connection);
             } else {
                 self.order_on_remote(ix, node, connection);
@@ -120,22 +124,22 @@ impl Sched {
 
     /// A start that moves a resource to a remote node must not leave it without a place.
     fn order_start_before_other_stops(&mut self, rsc: RscIx, node: NodeIx, connection: RscIx) {
-        for other in self.rscs[rsc].actions.clone() {
+        for other in self.state.rscs[rsc].actions.clone() {
             let action = &self.actions[other];
             if action.node.is_none() || action.node == Some(node) || action.task != "stop" {
                 continue;
             }
-            let start = End::key(connection, op_key(&self.rscs[connection].id, "start", 0));
+            let start = End::key(connection, op_key(&self.state.rscs[connection].id, "start", 0));
             self.order(start, End { action: Some(other), ..End::default() }, rel::ORDERED);
         }
     }
 
     fn is_recurring(&self, ix: ActIx) -> bool {
-        self.action_meta_int(ix, "interval").is_some_and(|ms| ms > 0)
+        self.actions[ix].meta_int("interval").is_some_and(|ms| ms > 0)
     }
 
     fn connection_start_first(&mut self, connection: RscIx, ix: ActIx, flags: u32) {
-        let start = End::key(connection, op_key(&self.rscs[connection].id, "start", 0));
+        let start = End::key(connection, op_key(&self.state.rscs[connection].id, "start", 0));
         self.order(
             start,
             End { action: Some(ix), ..End::default() },
@@ -144,27 +148,27 @@ impl Sched {
     }
 
     fn connection_stop_last(&mut self, connection: RscIx, ix: ActIx, flags: u32) {
-        let stop = End::key(connection, op_key(&self.rscs[connection].id, "stop", 0));
+        let stop = End::key(connection, op_key(&self.state.rscs[connection].id, "stop", 0));
         self.order(End { action: Some(ix), ..End::default() }, stop, flags | rel::ORDERED);
     }
 
     fn order_on_guest(&mut self, ix: ActIx, node: NodeIx, connection: RscIx) {
-        let Some(launcher) = self.rscs[connection].launcher else { return };
-        let launcher_failed = self.rscs[launcher].failed;
+        let Some(launcher) = self.state.rscs[connection].launcher else { return };
+        let launcher_failed = self.state.rscs[launcher].failed;
         if launcher_failed {
             self.fence_node(node, "container failed", false);
         }
         let task = self.actions[ix].task.clone();
         let as_stop = matches!(task.as_str(), "stop" | "demote" | "migrate_to" | "migrate_from");
         if matches!(task.as_str(), "start" | "promote") {
-            let start = End::key(launcher, op_key(&self.rscs[launcher].id, "start", 0));
+            let start = End::key(launcher, op_key(&self.state.rscs[launcher].id, "start", 0));
             let then = End { action: Some(ix), ..End::default() };
             self.order(start, then.clone(), rel::FIT | rel::UFB | rel::GUEST_ALLOWED);
-            let start = End::key(connection, op_key(&self.rscs[connection].id, "start", 0));
+            let start = End::key(connection, op_key(&self.state.rscs[connection].id, "start", 0));
             self.order(start, then, rel::UFB | rel::GUEST_ALLOWED);
         } else if as_stop {
             if !launcher_failed {
-                let stop = End::key(connection, op_key(&self.rscs[connection].id, "stop", 0));
+                let stop = End::key(connection, op_key(&self.state.rscs[connection].id, "stop", 0));
                 let first = End { action: Some(ix), ..End::default() };
                 self.order(first, stop, rel::GUEST_ALLOWED);
             }
@@ -192,9 +196,9 @@ impl Sched {
             }
             "stop" => {
                 if state == Connection::Alive
-                    && self.rscs[connection].failed
-                    && self.nodes[node].unclean
-                    && !self.options.fencing
+                    && self.state.rscs[connection].failed
+                    && self.state.nodes[node].unclean
+                    && !self.state.options.fencing
                 {
                     // Nobody can stop the resource, and without fencing nobody will say that it is
                     // dead. Upstream's connection waits for that for ever. It may be restored.
@@ -206,7 +210,7 @@ impl Sched {
                         "resources are active but connection is unrecoverable",
                         false,
                     );
-                } else if self.rscs[connection].next_role == Role::Stopped {
+                } else if self.state.rscs[connection].next_role == Role::Stopped {
                     self.connection_stop_last(connection, ix, rel::TIF);
                 } else {
                     self.connection_start_first(connection, ix, rel::NONE);
@@ -226,7 +230,7 @@ impl Sched {
                         false,
                     );
                 }
-                let host = self.current_node(connection);
+                let host = self.state.current_node(connection);
                 if host.is_some() && state == Connection::Stopped {
                     self.connection_stop_last(connection, ix, rel::UFB);
                 } else {

@@ -6,13 +6,14 @@ use ecow::EcoString;
 use xml::Element;
 
 use super::{Colocation, Target, constraint_role};
+use crate::Scheduler;
 use crate::action::{End, rel};
 use crate::ids::{ColIx, RscIx};
-use crate::model::{Role, Sched, Severity};
+use crate::model::{Role, Severity};
 use crate::score::{self, INFINITY};
 use crate::text::{op_key, parse_bool};
 
-impl Sched {
+impl Scheduler {
     /// Creates a colocation and files it with both resources.
     pub(crate) fn new_colocation(&mut self, colocation: Colocation) {
         if colocation.score == 0 || colocation.dependent == colocation.primary {
@@ -20,12 +21,12 @@ impl Sched {
         }
         let Colocation { dependent, primary, score, dependent_role, primary_role, .. } = colocation;
         let ix = self.colocations.push(colocation);
-        let mut list = std::mem::take(&mut self.rscs[dependent].this_with);
+        let mut list = std::mem::take(&mut self.state.rscs[dependent].this_with);
         self.insert_this_with(&mut list, ix);
-        self.rscs[dependent].this_with = list;
-        let mut list = std::mem::take(&mut self.rscs[primary].with_this);
+        self.state.rscs[dependent].this_with = list;
+        let mut list = std::mem::take(&mut self.state.rscs[primary].with_this);
         self.insert_with_this(&mut list, ix);
-        self.rscs[primary].with_this = list;
+        self.state.rscs[primary].with_this = list;
         if score <= -INFINITY {
             self.anti_colocation_order(dependent, dependent_role, primary, primary_role);
             self.anti_colocation_order(primary, primary_role, dependent, dependent_role);
@@ -47,7 +48,7 @@ impl Sched {
     }
 
     fn cmp_colocated(&self, a: RscIx, b: RscIx) -> Ordering {
-        let (a, b) = (&self.rscs[a], &self.rscs[b]);
+        let (a, b) = (&self.state.rscs[a], &self.state.rscs[b]);
         b.priority
             .cmp(&a.priority)
             .then(b.variant.cmp(&a.variant))
@@ -81,8 +82,8 @@ impl Sched {
         for first_task in firsts {
             for then_task in thens {
                 self.order(
-                    End::key(first, op_key(&self.rscs[first].id, first_task, 0)),
-                    End::key(then, op_key(&self.rscs[then].id, then_task, 0)),
+                    End::key(first, op_key(&self.state.rscs[first].id, first_task, 0)),
+                    End::key(then, op_key(&self.state.rscs[then].id, then_task, 0)),
                     rel::IF_REQUIRED_ON_SAME_NODE,
                 );
             }
@@ -105,23 +106,26 @@ impl Sched {
                 self.simple_colocation(xml, &id, dependent, primary);
             }
             (Target::Several(members), Target::Resource(_)) => {
-                let mut first = Sched::set_of(&format!("{id}-rsc"), &members, false);
+                let mut first = Scheduler::set_of(&format!("{id}-rsc"), &members, false);
                 copy(xml, "rsc-role", &mut first, "role");
-                let mut second = Sched::set_of(&format!("{id}-with"), &[primary.into()], true);
+                let mut second = Scheduler::set_of(&format!("{id}-with"), &[primary.into()], true);
                 copy(xml, "with-rsc-role", &mut second, "role");
                 self.colocation_sets(xml, &[first, second]);
             }
             (Target::Resource(_), Target::Several(members)) => {
-                let mut first = Sched::set_of(&format!("{id}-rsc"), &[dependent.into()], true);
+                let mut first = Scheduler::set_of(&format!("{id}-rsc"), &[dependent.into()], true);
                 copy(xml, "rsc-role", &mut first, "role");
-                let mut second = Sched::set_of(&format!("{id}-with"), &members, false);
+                let mut second = Scheduler::set_of(&format!("{id}-with"), &members, false);
                 copy(xml, "with-rsc-role", &mut second, "role");
                 self.colocation_sets(xml, &[first, second]);
             }
             (Target::Several(_), Target::Several(_)) => {}
             (Target::Missing, _) | (_, Target::Missing) => {
-                let missing =
-                    if self.constraint_rsc(dependent).is_some() { primary } else { dependent };
+                let missing = if self.state.constraint_rsc(dependent).is_some() {
+                    primary
+                } else {
+                    dependent
+                };
                 let text = format!(
                     "Ignoring constraint '{id}' because resource '{missing}' does not exist"
                 );
@@ -155,12 +159,12 @@ impl Sched {
     fn constraint_score(&self, text: Option<&str>) -> Option<i32> {
         match text {
             None => Some(0),
-            Some(text) => score::parse(text, self.options.health),
+            Some(text) => score::parse(text, self.state.options.health),
         }
     }
 
     fn influence(&self, explicit: Option<&str>, rsc: RscIx) -> bool {
-        explicit.and_then(parse_bool).unwrap_or(self.rscs[rsc].critical)
+        explicit.and_then(parse_bool).unwrap_or(self.state.rscs[rsc].critical)
     }
 
     fn colocation_sets(&mut self, xml: &Element, sets: &[Element]) {
@@ -199,7 +203,7 @@ impl Sched {
 
     fn colocate_set(&mut self, id: &str, set: &Element, score: i32, influence: Option<&str>) {
         let score = match set.get("score") {
-            Some(text) => match score::parse(text, self.options.health) {
+            Some(text) => match score::parse(text, self.state.options.health) {
                 Some(score) => score,
                 None => return,
             },
@@ -276,14 +280,14 @@ impl Sched {
     pub(crate) fn has_influence(&self, ix: ColIx, rsc: Option<RscIx>) -> bool {
         let colocation = &self.colocations[ix];
         let rsc = rsc.unwrap_or(colocation.primary);
-        let dependent = &self.rscs[colocation.dependent];
+        let dependent = &self.state.rscs[colocation.dependent];
         if dependent.remote_nesting_allowed
-            && !self.rscs[rsc].failed
-            && self.rscs[rsc].active.len() == 1
+            && !self.state.rscs[rsc].failed
+            && self.state.rscs[rsc].active.len() == 1
         {
             return false;
         }
-        colocation.influence || self.rscs[rsc].active.is_empty()
+        colocation.influence || self.state.rscs[rsc].active.is_empty()
     }
 }
 

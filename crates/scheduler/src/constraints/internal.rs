@@ -4,18 +4,19 @@
 use cib::connections;
 
 use super::Colocation;
+use crate::Scheduler;
 use crate::action::{End, flag, rel};
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{Role, Sched, Variant};
+use crate::model::{Role, Variant};
 use crate::options::Placement;
 use crate::score::INFINITY;
 use crate::text::op_key;
 use crate::trace::{Origin, Source};
 
-impl Sched {
+impl Scheduler {
     /// Everything a resource implies, depth first.
     pub(crate) fn internal_constraints(&mut self, rsc: RscIx) {
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.because(|| Origin::Own(rsc), |s| s.primitive_internal(rsc)),
             Variant::Group => self.because(|| Origin::Group(rsc), |s| s.group_internal(rsc)),
             Variant::Clone => self.because(|| Origin::Clone(rsc), |s| s.clone_internal(rsc)),
@@ -28,43 +29,43 @@ impl Sched {
     }
 
     fn primitive_internal(&mut self, rsc: RscIx) {
-        if !self.rscs[rsc].managed {
+        if !self.state.rscs[rsc].managed {
             return;
         }
-        let check_unfencing = !self.rscs[rsc].fence_device
+        let check_unfencing = !self.state.rscs[rsc].fence_device
             && self.unfencing_enabled
-            && self.rscs[rsc].needs_unfencing;
-        let check_utilization =
-            !self.rscs[rsc].utilization.is_empty() && self.options.placement != Placement::Default;
+            && self.state.rscs[rsc].needs_unfencing;
+        let check_utilization = !self.state.rscs[rsc].utilization.is_empty()
+            && self.state.options.placement != Placement::Default;
         self.own(rsc, "stop", "start", rel::ORDERED | rel::FIT | rel::INTERMEDIATE_STOP);
-        let top = self.uber(rsc);
-        if self.rscs[top].promotable || self.rscs[rsc].orig_role > Role::Unpromoted {
+        let top = self.state.uber(rsc);
+        if self.state.rscs[top].promotable || self.state.rscs[rsc].orig_role > Role::Unpromoted {
             self.own(rsc, "demote", "stop", rel::PROMOTED_TIF);
             self.own(rsc, "start", "promote", rel::UFB);
         }
         self.own(rsc, "lrm_delete", "monitor", rel::IF_ON_SAME_NODE | rel::THEN_CANCELS_FIRST);
-        let allowed = self.in_order(&self.rscs[rsc].allowed);
+        let allowed = self.state.in_order(&self.state.rscs[rsc].allowed);
         if check_unfencing {
             self.order_unfencing(rsc, &allowed);
         }
         if check_utilization {
             self.order_load(rsc, &allowed);
         }
-        if let Some(launcher) = self.rscs[rsc].launcher {
+        if let Some(launcher) = self.state.rscs[rsc].launcher {
             self.launched_internal(rsc, launcher);
         }
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if r.is_connection || r.fence_device {
-            for node in self.in_order(&self.rscs[rsc].allowed) {
-                if self.nodes[node].connection.is_some()
-                    && let Some(entry) = self.rscs[rsc].allowed.get_mut(node)
+            for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
+                if self.state.nodes[node].connection.is_some()
+                    && let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
                 {
                     entry.score = -INFINITY;
                 }
             }
             self.note(rsc, |_| Source::NotOnRemote);
         }
-        if self.rscs[rsc].is_connection {
+        if self.state.rscs[rsc].is_connection {
             self.only_where_held(rsc);
         }
     }
@@ -73,10 +74,10 @@ impl Sched {
     /// says comes too late: until all nodes are probed, a virtual machine would follow the hope for
     /// its guest node's connection from one to the next.
     fn only_where_held(&mut self, rsc: RscIx) {
-        for node in self.in_order(&self.rscs[rsc].allowed) {
-            let held = self.nodes[node].attrs.get(connections::ATTRIBUTE);
+        for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
+            let held = self.state.nodes[node].attrs.get(connections::ATTRIBUTE);
             if held.is_some_and(|held| held == connections::NONE)
-                && let Some(entry) = self.rscs[rsc].allowed.get_mut(node)
+                && let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
             {
                 entry.score = -INFINITY;
             }
@@ -87,8 +88,8 @@ impl Sched {
     fn order_unfencing(&mut self, rsc: RscIx, allowed: &[NodeIx]) {
         for node in allowed {
             let unfence = self.fence_op(*node, Some("on"), true, None, false);
-            let stop = End::key(rsc, op_key(&self.rscs[rsc].id, "stop", 0));
-            let start = End::key(rsc, op_key(&self.rscs[rsc].id, "start", 0));
+            let stop = End::key(rsc, op_key(&self.state.rscs[rsc].id, "stop", 0));
+            let start = End::key(rsc, op_key(&self.state.rscs[rsc].id, "start", 0));
             let end = End { action: Some(unfence), ..End::default() };
             self.order(stop, end.clone(), rel::ORDERED | rel::IF_ON_SAME_NODE);
             self.order(end, start, rel::FIRST_IMPLIES_SAME_NODE_THEN | rel::IF_ON_SAME_NODE);
@@ -96,7 +97,7 @@ impl Sched {
     }
 
     fn load_stopped(&mut self, node: NodeIx) -> crate::ids::ActIx {
-        let name = format!("load_stopped_{}", self.nodes[node].name);
+        let name = format!("load_stopped_{}", self.state.nodes[node].name);
         let ix = self.pseudo_op(&name);
         if self.actions[ix].node.is_none() {
             self.actions[ix].node = Some(node);
@@ -107,32 +108,33 @@ impl Sched {
 
     fn order_load(&mut self, rsc: RscIx, allowed: &[NodeIx]) {
         let flags = rel::IF_ON_SAME_NODE_OR_TARGET;
-        for node in self.rscs[rsc].active.clone() {
+        for node in self.state.rscs[rsc].active.clone() {
             let load = self.load_stopped(node);
-            let stop = End::key(rsc, op_key(&self.rscs[rsc].id, "stop", 0));
+            let stop = End::key(rsc, op_key(&self.state.rscs[rsc].id, "stop", 0));
             self.order(stop, End { action: Some(load), ..End::default() }, flags);
         }
         for node in allowed {
             let load = self.load_stopped(*node);
             for task in ["start", "migrate_to"] {
-                let then = End::key(rsc, op_key(&self.rscs[rsc].id, task, 0));
+                let then = End::key(rsc, op_key(&self.state.rscs[rsc].id, task, 0));
                 self.order(End { action: Some(load), ..End::default() }, then, flags);
             }
         }
     }
 
     fn launched_internal(&mut self, rsc: RscIx, launcher: RscIx) {
-        let nesting = self.rscs[rsc].remote_nesting_allowed;
-        let is_connection = self.rscs[rsc].is_connection;
+        let nesting = self.state.rscs[rsc].remote_nesting_allowed;
+        let is_connection = self.state.rscs[rsc].is_connection;
         if is_connection {
             if !nesting {
                 let remotes: Vec<NodeIx> = self
-                    .in_order(&self.rscs[launcher].allowed)
+                    .state
+                    .in_order(&self.state.rscs[launcher].allowed)
                     .into_iter()
-                    .filter(|n| self.is_remote_kind(*n))
+                    .filter(|n| self.state.is_remote_kind(*n))
                     .collect();
                 for node in remotes {
-                    if let Some(entry) = self.rscs[launcher].allowed.get_mut(node) {
+                    if let Some(entry) = self.state.rscs[launcher].allowed.get_mut(node) {
                         entry.score = -INFINITY;
                     }
                 }
@@ -142,15 +144,19 @@ impl Sched {
         }
         let remote = if is_connection {
             None
-        } else if self.rscs[launcher].is_connection {
+        } else if self.state.rscs[launcher].is_connection {
             Some(launcher)
         } else {
-            self.rscs[launcher].launched.iter().copied().find(|r| self.rscs[*r].is_connection)
+            self.state.rscs[launcher]
+                .launched
+                .iter()
+                .copied()
+                .find(|r| self.state.rscs[*r].is_connection)
         };
         if let Some(remote) = remote {
-            for node in self.in_order(&self.rscs[rsc].allowed) {
-                if self.nodes[node].connection != Some(remote)
-                    && let Some(entry) = self.rscs[rsc].allowed.get_mut(node)
+            for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
+                if self.state.nodes[node].connection != Some(remote)
+                    && let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
                 {
                     entry.score = -INFINITY;
                 }
@@ -177,11 +183,12 @@ impl Sched {
         self.own(group, "stop", "stopped", rel::UFB);
         self.own(group, "stopped", "start", rel::ORDERED);
         self.own(group, "start", "running", rel::UFB);
-        let (ordered, colocated) = (self.rscs[group].ordered, self.rscs[group].colocated);
-        let promotable = self.rscs[self.uber(group)].promotable;
+        let (ordered, colocated) =
+            (self.state.rscs[group].ordered, self.state.rscs[group].colocated);
+        let promotable = self.state.rscs[self.state.uber(group)].promotable;
         let mut previous: Option<RscIx> = None;
         let mut last_active: Option<RscIx> = None;
-        for member in self.rscs[group].children.clone() {
+        for member in self.state.rscs[group].children.clone() {
             self.internal_constraints(member);
             if let Some(previous) = previous.filter(|_| colocated) {
                 self.new_colocation(Colocation {
@@ -193,7 +200,7 @@ impl Sched {
                     primary_role: Role::Unknown,
                     node_attribute: "#uname".into(),
                     explicit: false,
-                    influence: self.rscs[member].critical,
+                    influence: self.state.rscs[member].critical,
                 });
             }
             let (mut down, mut post_down) = (rel::TIFG, rel::FITG);
@@ -221,11 +228,11 @@ impl Sched {
             } else if let Some(previous) = previous {
                 self.order_member(previous, member, promotable);
             }
-            let active = !self.rscs[member].active.is_empty();
+            let active = !self.state.rscs[member].active.is_empty();
             if active
                 && ordered
                 && let Some(previous) = previous
-                && self.rscs[previous].active.is_empty()
+                && self.state.rscs[previous].active.is_empty()
                 && let Some(last) = last_active
             {
                 self.order_tasks(member, "stop", last, "stop", rel::ORDERED);
@@ -240,7 +247,8 @@ impl Sched {
     fn order_member(&mut self, previous: RscIx, member: RscIx, promotable: bool) {
         self.order_tasks(previous, "start", member, "start", rel::FIT | rel::UFB);
         self.order_tasks(member, "stop", previous, "stop", rel::ORDERED | rel::INTERMEDIATE_STOP);
-        if !self.rscs[member].active.is_empty() && self.rscs[previous].active.is_empty() {
+        if !self.state.rscs[member].active.is_empty() && self.state.rscs[previous].active.is_empty()
+        {
             self.order_tasks(member, "stop", previous, "start", rel::TIF | rel::UFB);
         }
         if promotable {
@@ -253,8 +261,8 @@ impl Sched {
         self.own(clone, "stopped", "start", rel::ORDERED);
         self.own(clone, "start", "running", rel::UFB);
         self.own(clone, "stop", "stopped", rel::UFB);
-        let promotable = self.rscs[clone].promotable;
-        let ordered = self.rscs[clone].clone.ordered;
+        let promotable = self.state.rscs[clone].promotable;
+        let ordered = self.state.rscs[clone].clone.ordered;
         if promotable {
             self.own(clone, "demoted", "stop", rel::ORDERED);
             self.own(clone, "running", "promote", rel::UFB);
@@ -262,7 +270,7 @@ impl Sched {
         if ordered {
             self.sort_children_by_number(clone);
         }
-        let children = self.rscs[clone].children.clone();
+        let children = self.state.rscs[clone].children.clone();
         for (n, child) in children.iter().copied().enumerate() {
             self.internal_constraints(child);
             self.order_tasks(clone, "start", child, "start", rel::UFB | rel::TIFG);
@@ -316,7 +324,7 @@ impl Sched {
     }
 
     fn bundle_internal(&mut self, bundle: RscIx) {
-        for replica in self.rscs[bundle].bundle.replicas.clone() {
+        for replica in self.state.rscs[bundle].bundle.replicas.clone() {
             let container = replica.container;
             self.internal_constraints(container);
             self.order_tasks(bundle, "start", container, "start", rel::UFB | rel::TIFG);
@@ -346,13 +354,13 @@ impl Sched {
                 self.internal_constraints(remote);
             }
         }
-        let Some(inner) = self.rscs[bundle].bundle.inner else { return };
+        let Some(inner) = self.state.rscs[bundle].bundle.inner else { return };
         self.order_tasks(bundle, "start", inner, "start", rel::TIFG);
         self.order_tasks(inner, "running", bundle, "running", rel::FITG);
         self.order_tasks(bundle, "stop", inner, "stop", rel::TIFG);
         self.order_tasks(inner, "stopped", bundle, "stopped", rel::FITG);
         self.internal_constraints(inner);
-        if self.rscs[inner].promotable {
+        if self.state.rscs[inner].promotable {
             self.restart_set(bundle);
             self.order_tasks(bundle, "demote", inner, "demote", rel::TIFG);
             self.order_tasks(inner, "demoted", bundle, "demoted", rel::FITG);

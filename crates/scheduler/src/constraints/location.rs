@@ -6,30 +6,30 @@ use xml::Element;
 
 use super::{Location, Target};
 use crate::ids::{Allowed, LocIx, NodeIx, ProbeMode, RscIx};
-use crate::model::{Role, Sched, Severity, Variant};
+use crate::model::{Role, Severity, Variant};
 use crate::rules::{RuleInput, expand_submatches, passes};
-use crate::score;
 use crate::trace::Source;
+use crate::{Scheduler, score};
 
-impl Sched {
+impl Scheduler {
     /// Scores from node health, before all constraints.
     pub(crate) fn apply_node_health(&mut self) {
-        let strategy = self.options.health_strategy.clone();
+        let strategy = self.state.options.health_strategy.clone();
         if strategy == "none" {
             return;
         }
-        let base = if strategy == "progressive" { self.options.health_base } else { 0 };
-        for node in self.node_order.clone() {
-            let sum = self.nodes[node]
+        let base = if strategy == "progressive" { self.state.options.health_base } else { 0 };
+        for node in self.state.node_order.clone() {
+            let sum = self.state.nodes[node]
                 .attrs
                 .iter()
                 .filter(|(name, _)| name.starts_with("#health"))
-                .filter_map(|(_, value)| score::parse(value, self.options.health))
+                .filter_map(|(_, value)| score::parse(value, self.state.options.health))
                 .fold(base, score::add);
             if sum == 0 {
                 continue;
             }
-            for rsc in self.top.clone() {
+            for rsc in self.state.top.clone() {
                 if sum < 0 && self.meta_is_true(rsc, "allow-unhealthy-nodes") {
                     continue;
                 }
@@ -54,7 +54,7 @@ impl Sched {
         probe_mode: ProbeMode,
     ) -> LocIx {
         if probe_mode == ProbeMode::Exclusive {
-            self.rscs[rsc].exclusive_probes = true;
+            self.state.rscs[rsc].exclusive_probes = true;
         }
         let ix = self.locations.push(Location {
             id: id.into(),
@@ -64,7 +64,7 @@ impl Sched {
             probe_mode,
             health: false,
         });
-        self.rscs[rsc].locations.push(ix);
+        self.state.rscs[rsc].locations.push(ix);
         ix
     }
 
@@ -75,7 +75,7 @@ impl Sched {
                 Target::Resource(rsc) => self.location_of(xml, rsc, None, None, &[]),
                 Target::Several(members) => {
                     for member in members {
-                        if let Some(rsc) = self.constraint_rsc(&member) {
+                        if let Some(rsc) = self.state.constraint_rsc(&member) {
                             self.location_of(xml, rsc, None, None, &[]);
                         }
                     }
@@ -113,8 +113,8 @@ impl Sched {
             self.say(Severity::ConfigError, "unpack_rsc_location", text);
             return;
         };
-        for rsc in self.top.clone() {
-            let id = self.rscs[rsc].id.clone();
+        for rsc in self.state.top.clone() {
+            let id = self.state.rscs[rsc].id.clone();
             let captures = regex.captures(&id);
             if captures.is_some() == invert {
                 continue;
@@ -152,13 +152,13 @@ impl Sched {
         let node_name = xml.get("node");
         let score_text = score_text.or_else(|| xml.get("score"));
         if let (Some(node), Some(score)) = (node_name, score_text) {
-            let Some(score) = score::parse(score, self.options.health) else {
+            let Some(score) = score::parse(score, self.state.options.health) else {
                 let text = format!(
                     "Ignoring location constraint {id} because '{score}' is not a valid score"
                 );
                 return self.say(Severity::ConfigError, "unpack_rsc_location", text);
             };
-            let Some(node) = self.find_node(Some(node), Some(node)) else { return };
+            let Some(node) = self.state.find_node(Some(node), Some(node)) else { return };
             let Some(role) = read_role(role.or_else(|| xml.get("role"))) else { return };
             self.new_location(id, rsc, vec![(node, score)], role, probe_mode);
             return;
@@ -180,21 +180,21 @@ impl Sched {
         submatches: &[EcoString],
     ) -> Vec<(NodeIx, i32)> {
         let (fixed, attribute) = match (rule.get("score"), rule.get("score-attribute")) {
-            (Some(text), _) => (score::parse(text, self.options.health).or(Some(0)), None),
+            (Some(text), _) => (score::parse(text, self.state.options.health).or(Some(0)), None),
             (None, Some(name)) => (None, Some(expand_submatches(name, submatches))),
             (None, None) => (Some(0), None),
         };
         let mut nodes = Vec::new();
         let mut change = 0;
-        for node in self.node_order.clone() {
-            let params = self.params(rsc, Some(node));
+        for node in self.state.node_order.clone() {
+            let params = self.state.params(rsc, Some(node));
             let input = RuleInput {
-                node_attrs: Some(&self.nodes[node].attrs),
-                agent: Some(self.agent(rsc)),
+                node_attrs: Some(&self.state.nodes[node].attrs),
+                agent: Some(self.state.agent(rsc)),
                 params: Some(&params),
-                meta: Some(&self.rscs[rsc].meta),
+                meta: Some(&self.state.rscs[rsc].meta),
                 submatches,
-                ..self.rule_input()
+                ..self.state.rule_input()
             };
             let passed = passes(rule, &input);
             let next = input.next_change.get();
@@ -206,9 +206,10 @@ impl Sched {
             }
             let score = match (&attribute, fixed) {
                 (Some(name), _) => {
-                    let target = self.rscs[rsc].meta.get("container-attribute-target").cloned();
+                    let target =
+                        self.state.rscs[rsc].meta.get("container-attribute-target").cloned();
                     let value = self.node_attr(node, name, target.as_deref(), false);
-                    value.and_then(|v| score::parse(v, self.options.health))
+                    value.and_then(|v| score::parse(v, self.state.options.health))
                 }
                 (None, fixed) => fixed,
             };
@@ -216,7 +217,7 @@ impl Sched {
                 nodes.insert(0, (node, score));
             }
         }
-        self.recheck_at(change);
+        self.state.recheck_at(change);
         nodes
     }
 
@@ -231,24 +232,24 @@ impl Sched {
 
     /// Applies a location constraint to a resource as its variant demands.
     pub(crate) fn apply_location(&mut self, rsc: RscIx, location: LocIx) {
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.apply_location_to(rsc, location, false),
             Variant::Group => {
                 self.apply_location_to(rsc, location, false);
-                let colocated = self.rscs[rsc].colocated;
-                for (i, member) in self.rscs[rsc].children.clone().into_iter().enumerate() {
+                let colocated = self.state.rscs[rsc].colocated;
+                for (i, member) in self.state.rscs[rsc].children.clone().into_iter().enumerate() {
                     self.apply_location_to(member, location, colocated && i > 0);
                 }
             }
             Variant::Clone => {
                 self.apply_location_to(rsc, location, false);
-                for child in self.rscs[rsc].children.clone() {
+                for child in self.state.rscs[rsc].children.clone() {
                     self.apply_location(child, location);
                 }
             }
             Variant::Bundle => {
                 self.apply_location_to(rsc, location, false);
-                for replica in self.rscs[rsc].bundle.replicas.clone() {
+                for replica in self.state.rscs[rsc].bundle.replicas.clone() {
                     self.apply_location(replica.container, location);
                     if let Some(ip) = replica.ip {
                         self.apply_location(ip, location);
@@ -256,10 +257,10 @@ impl Sched {
                 }
                 let role = self.locations[location].role;
                 if matches!(role, Role::Promoted | Role::Unpromoted)
-                    && let Some(inner) = self.rscs[rsc].bundle.inner
+                    && let Some(inner) = self.state.rscs[rsc].bundle.inner
                 {
                     self.apply_location(inner, location);
-                    self.rscs[inner].locations.push(location);
+                    self.state.rscs[inner].locations.push(location);
                 }
             }
         }
@@ -267,14 +268,14 @@ impl Sched {
 
     fn apply_location_to(&mut self, rsc: RscIx, location: LocIx, without_score: bool) {
         let Location { role, probe_mode, nodes, .. } = self.locations[location].clone();
-        if role != Role::Unknown && role != self.rscs[rsc].next_role {
+        if role != Role::Unknown && role != self.state.rscs[rsc].next_role {
             return;
         }
         for (node, score) in nodes {
             let score = if without_score { 0 } else { score };
             let mut exclusive = false;
-            let base = self.nodes[node].base;
-            let table = &mut self.rscs[rsc].allowed;
+            let base = self.state.nodes[node].base;
+            let table = &mut self.state.rscs[rsc].allowed;
             match table.get_mut(node) {
                 Some(entry) => entry.score = score::add(entry.score, score),
                 None => table.insert(node, Allowed { score, count: 0, ..base }),
@@ -286,7 +287,7 @@ impl Sched {
                 exclusive = probe_mode == ProbeMode::Exclusive;
             }
             if exclusive {
-                self.rscs[rsc].exclusive_probes = true;
+                self.state.rscs[rsc].exclusive_probes = true;
             }
             self.note_added(rsc, node, score, |_| Source::Location(location));
         }

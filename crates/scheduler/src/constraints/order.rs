@@ -6,9 +6,9 @@ use xml::Element;
 use super::Target;
 use crate::action::{End, Ordering, rel};
 use crate::ids::{ActIx, RscIx};
-use crate::model::{Sched, Severity, Variant};
-use crate::score;
+use crate::model::{Severity, Variant};
 use crate::text::{parse_bool, parse_op_key};
+use crate::{Scheduler, score};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
@@ -57,7 +57,7 @@ fn flags_for(kind: Kind, task: &str, symmetry: Symmetry) -> u32 {
     flags
 }
 
-impl Sched {
+impl Scheduler {
     /// Adds an ordering (and, for resources that migrate, its companions).
     pub(crate) fn order(&mut self, first: End, then: End, flags: u32) {
         if (first.action.is_none() && first.rsc.is_none())
@@ -65,7 +65,7 @@ impl Sched {
         {
             return;
         }
-        let rsc_of = |sched: &Sched, end: &End| {
+        let rsc_of = |sched: &Scheduler, end: &End| {
             end.rsc.or_else(|| end.action.and_then(|a| sched.actions[a].rsc))
         };
         let (first_rsc, then_rsc) = (rsc_of(self, &first), rsc_of(self, &then));
@@ -74,9 +74,9 @@ impl Sched {
         let moving = match (first_rsc, then_rsc) {
             (Some(a), Some(b))
                 if a != b
-                    && (self.rscs[a].migratable || self.rscs[b].migratable)
-                    && !self.is_ancestor(a, b)
-                    && !self.is_ancestor(b, a) =>
+                    && (self.state.rscs[a].migratable || self.state.rscs[b].migratable)
+                    && !self.state.is_ancestor(a, b)
+                    && !self.state.is_ancestor(b, a) =>
             {
                 self.task_of(&first).zip(self.task_of(&then)).map(|tasks| (a, b, tasks))
             }
@@ -99,10 +99,11 @@ impl Sched {
 
     /// What an ordering means when one of its resources migrates. Source: §8.
     fn order_migration(&mut self, a: RscIx, b: RscIx, first_task: &str, then_task: &str) {
-        let (first_moves, then_moves) = (self.rscs[a].migratable, self.rscs[b].migratable);
+        let (first_moves, then_moves) =
+            (self.state.rscs[a].migratable, self.state.rscs[b].migratable);
         let optional =
             if first_moves { rel::ORDERED | rel::IF_FIRST_UNMIGRATABLE } else { rel::ORDERED };
-        let partial = self.rscs[b].partial_target.is_some();
+        let partial = self.state.rscs[b].partial_target.is_some();
         match (first_task, then_task) {
             ("start", "start") => {
                 if first_moves && then_moves {
@@ -140,19 +141,19 @@ impl Sched {
         then_task: &str,
         flags: u32,
     ) {
-        let first_key = self.rscs[first].task_key(first_task);
-        let then_key = self.rscs[then].task_key(then_task);
+        let first_key = self.state.rscs[first].task_key(first_task);
+        let then_key = self.state.rscs[then].task_key(then_task);
         self.order(End::key(first, first_key), End::key(then, then_key), flags);
     }
 
     fn order_action_to_task(&mut self, first: ActIx, then: RscIx, task: &str, flags: u32) {
-        let key = self.rscs[then].task_key(task);
+        let key = self.state.rscs[then].task_key(task);
         let end = End { action: Some(first), ..End::default() };
         self.order(end, End::key(then, key), flags);
     }
 
     fn order_task_to_action(&mut self, first: RscIx, task: &str, then: ActIx, flags: u32) {
-        let key = self.rscs[first].task_key(task);
+        let key = self.state.rscs[first].task_key(task);
         let end = End { action: Some(then), ..End::default() };
         self.order(End::key(first, key), end, flags);
     }
@@ -162,7 +163,8 @@ impl Sched {
             Some("Optional") => Kind::Optional,
             Some("Serialize") => Kind::Serialize,
             Some(_) => Kind::Mandatory,
-            None => match xml.get("score").and_then(|s| score::parse(s, self.options.health)) {
+            None => match xml.get("score").and_then(|s| score::parse(s, self.state.options.health))
+            {
                 Some(0) => Kind::Optional,
                 _ => Kind::Mandatory,
             },
@@ -180,7 +182,7 @@ impl Sched {
     pub(super) fn unpack_order(&mut self, xml: &Element) {
         let id: EcoString = xml.id().unwrap_or("").into();
         let kind = self.order_kind(xml);
-        let symmetry = Sched::symmetry(xml, kind);
+        let symmetry = Scheduler::symmetry(xml, kind);
         let sets = self.expanded_sets(xml);
         if !sets.is_empty() {
             self.order_sets(&id, &sets, kind, symmetry);
@@ -194,7 +196,7 @@ impl Sched {
                 return;
             }
             (Target::Missing, _) | (_, Target::Missing) => {
-                let missing = if self.constraint_rsc(first).is_some() { then } else { first };
+                let missing = if self.state.constraint_rsc(first).is_some() { then } else { first };
                 let text = format!(
                     "Ignoring constraint '{id}' because resource '{missing}' does not exist"
                 );
@@ -204,8 +206,10 @@ impl Sched {
             (a, b) => (a, b),
         };
         let side = |target: Target, plain: &str, suffix: &str| match target {
-            Target::Several(members) => Sched::set_of(&format!("{id}-{suffix}"), &members, false),
-            _ => Sched::set_of(&format!("{id}-{suffix}"), &[plain.into()], true),
+            Target::Several(members) => {
+                Scheduler::set_of(&format!("{id}-{suffix}"), &members, false)
+            }
+            _ => Scheduler::set_of(&format!("{id}-{suffix}"), &[plain.into()], true),
         };
         let mut first_set = side(first_members, first, "first");
         let mut then_set = side(then_members, then, "then");
@@ -262,7 +266,7 @@ impl Sched {
     }
 
     fn clone_min(&self, rsc: RscIx, xml: &Element) -> i32 {
-        if self.rscs[rsc].variant != Variant::Clone {
+        if self.state.rscs[rsc].variant != Variant::Clone {
             return 0;
         }
         if let Some(min) = self.meta_int(rsc, "clone-min") {
@@ -283,7 +287,7 @@ impl Sched {
     ) {
         let gate = self.pseudo_op(&format!("clone-one-or-more:{id}"));
         self.actions[gate].required_runnable_before = min;
-        for child in self.rscs[first].children.clone() {
+        for child in self.state.rscs[first].children.clone() {
             self.order_task_to_action(child, first_task, gate, rel::MIN_RUNNABLE | rel::FITG);
         }
         self.order_action_to_task(gate, then, then_task, flags | rel::UFB);

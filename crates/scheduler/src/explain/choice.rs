@@ -1,184 +1,272 @@
 //! What a resource thinks of each node, and whether an instance is promoted.
 
-use super::words::unusable;
+use super::words::{list, score_term, unusable, why_stopped};
 use super::{NodeView, PromotionView, Term};
 use crate::ids::{NodeIx, RscIx};
-use crate::model::Sched;
 use crate::score::{self, INFINITY};
-use crate::trace::{Candidate, Decision, PromotionSource, Source, TieBreak, Verdict};
+use crate::trace::{Candidate, Decision, How, PromotionSource, Source, TieBreak, Verdict};
+use crate::{ClusterState, Plan};
 
-impl Sched {
-    // --- node by node -------------------------------------------------------------------------
+/// More nodes than these that have the same against a resource are not named one by one.
+const MANY_NODES: usize = 3;
 
-    pub(super) fn node_views(&self, rsc: RscIx, on: Option<NodeIx>) -> Vec<NodeView> {
-        let decision = self.trace.as_ref().and_then(|trace| trace.decision(rsc));
-        let mut order: Vec<NodeIx> =
-            decision.map(|d| d.candidates.iter().map(|c| c.node).collect()).unwrap_or_default();
-        // The winner leads even where a tie was broken against the order.
-        if let Some(chosen) = decision.and_then(|d| d.chosen)
-            && let Some(at) = order.iter().position(|node| *node == chosen)
-        {
-            order[..=at].rotate_right(1);
-        }
-        for node in &self.node_order {
-            if !order.contains(node) {
-                order.push(*node);
-            }
-        }
-        order
-            .into_iter()
-            .filter(|node| match on {
-                Some(on) => on == *node,
-                // Guests are no places for most resources: tell only of those that were looked at.
-                None => {
-                    !self.is_remote_kind(*node)
-                        || self.rscs[rsc].allowed.get(*node).is_some_and(|e| e.score > -INFINITY)
-                }
-            })
-            .map(|node| self.node_view(rsc, node, decision))
-            .collect()
+pub(super) fn node_views(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<NodeView> {
+    let decision = plan.trace.as_ref().and_then(|trace| trace.decision(rsc));
+    let mut order: Vec<NodeIx> =
+        decision.map(|d| d.candidates.iter().map(|c| c.node).collect()).unwrap_or_default();
+    // The winner leads even where a tie was broken against the order.
+    if let Some(chosen) = decision.and_then(|d| d.chosen)
+        && let Some(at) = order.iter().position(|node| *node == chosen)
+    {
+        order[..=at].rotate_right(1);
     }
-
-    fn node_view(&self, rsc: RscIx, node: NodeIx, decision: Option<&Decision>) -> NodeView {
-        let candidate =
-            decision.and_then(|d| d.candidates.iter().find(|c| c.node == node)).cloned();
-        let chosen = self.rscs[rsc].assigned.map(|placed| placed.node);
-        let table = self.rscs[rsc].allowed.get(node).map(|entry| entry.score);
-        let candidate = candidate.or_else(|| {
-            table.map(|score| Candidate {
-                node,
-                score,
-                unusable: self.nodes[node].unusable(),
-                load: self.nodes[node].num_resources,
-                lost_by: None,
-            })
-        });
-        let terms = self.terms(rsc, node);
-        let (verdict, text) = match &candidate {
-            _ if chosen == Some(node) => ("chosen", "chosen".to_owned()),
-            None if self.options.symmetric => {
-                ("not-considered", "not considered for this resource".to_owned())
-            }
-            None => (
-                "not-considered",
-                "no location constraint allows it (symmetric-cluster=false)".to_owned(),
-            ),
-            Some(Candidate { unusable: Some(why), .. }) => {
-                ("unusable", format!("the node {}", unusable(*why)))
-            }
-            Some(candidate) if candidate.score <= -INFINITY => ("banned", "not allowed".to_owned()),
-            Some(candidate) if candidate.score < 0 => {
-                ("banned", "not allowed, because the score is negative".to_owned())
-            }
-            Some(candidate) => ("possible", self.lost(candidate, chosen, decision)),
-        };
-        NodeView {
-            node: self.node_name(node),
-            score: candidate.map(|c| c.score),
-            verdict,
-            text,
-            terms,
+    for node in &plan.state.node_order {
+        if !order.contains(node) {
+            order.push(*node);
         }
     }
-
-    fn lost(
-        &self,
-        candidate: &Candidate,
-        chosen: Option<NodeIx>,
-        decision: Option<&Decision>,
-    ) -> String {
-        let Some(winner) = chosen else { return "possible, but not chosen".into() };
-        let name = &self.nodes[winner].name;
-        let best = decision.and_then(|d| d.candidates.iter().find(|c| c.node == winner));
-        match (candidate.lost_by, best) {
-            (Some(TieBreak::Score), Some(best)) => format!(
-                "possible, but {name} is better ({} against {})",
-                score::text(best.score),
-                score::text(candidate.score)
-            ),
-            (Some(TieBreak::Load), Some(best)) => format!(
-                "as good, but {name} has fewer resources ({} against {})",
-                best.load, candidate.load
-            ),
-            (Some(TieBreak::Capacity), _) => format!("as good, but {name} has more room"),
-            (Some(TieBreak::Running), _) => format!("as good, but it runs on {name} already"),
-            (Some(TieBreak::Asked), _) => format!("as good, but {name} is its place"),
-            (Some(TieBreak::Name), _) => format!("as good, but the name {name} comes first"),
-            _ => format!("possible, but {name} was chosen"),
-        }
-    }
-
-    fn terms(&self, rsc: RscIx, node: NodeIx) -> Vec<Term> {
-        let Some(trace) = &self.trace else { return Vec::new() };
-        trace
-            .contributions(rsc, node)
-            .filter(|c| c.source != Source::Base || c.after != Some(0))
-            .map(|c| self.term(c))
-            .collect()
-    }
-
-    // --- promotion ----------------------------------------------------------------------------
-
-    pub(super) fn promotion_view(&self, rsc: RscIx) -> Option<PromotionView> {
-        let trace = self.trace.as_ref()?;
-        let outcome = trace.promoted.iter().rev().find(|p| p.rsc == rsc)?;
-        let clone = self.rscs[rsc].parent?;
-        let clone_id = &self.rscs[clone].id;
-        let text = match outcome.verdict {
-            Verdict::Promoted => format!("it is one of the {} best", outcome.max),
-            Verdict::Negative => "its promotion score is negative".into(),
-            Verdict::Max => format!(
-                "others of {clone_id} come first, and only {} may be promoted (promoted-max)",
-                outcome.max
-            ),
-            Verdict::Frozen => "there is no quorum (no-quorum-policy=freeze)".into(),
-            Verdict::NoPlace => "it runs nowhere, or its node is not fit for it".into(),
-        };
-        let steps = trace.promotion.iter().filter(|step| step.rsc == rsc);
-        let terms = steps
-            .map(|step| {
-                let (source, id, text) = match &step.source {
-                    PromotionSource::Attribute => (
-                        "promotion-score",
-                        None,
-                        "promotion score of the node (its agent sets it)".into(),
-                    ),
-                    PromotionSource::NoAttribute => (
-                        "no-promotion-score",
-                        None,
-                        "its agent has set no promotion score for the node".into(),
-                    ),
-                    PromotionSource::Role => {
-                        ("target-role", None, "it is not to be promoted (target-role)".into())
-                    }
-                    PromotionSource::Location(ix) => {
-                        let id = self.locations[*ix].id.to_string();
-                        let text = format!("location constraint {id} for the promoted role");
-                        ("location", Some(id), text)
-                    }
-                    PromotionSource::Colocation(ix) => {
-                        let id = self.colocations[*ix].id.to_string();
-                        let text = format!("colocation constraint {id} for the promoted role");
-                        ("colocation", Some(id), text)
-                    }
-                    PromotionSource::Clone => (
-                        "clone",
-                        None,
-                        "with the clone's scores for the node and what depends on the promoted \
-                         instance"
-                            .into(),
-                    ),
-                };
-                Term { source, id, with: None, change: None, score: Some(step.after), text }
-            })
-            .collect();
-        Some(PromotionView {
-            score: outcome.score,
-            promoted: outcome.verdict == Verdict::Promoted,
-            text,
-            terms,
+    order
+        .into_iter()
+        .filter(|node| match on {
+            Some(on) => on == *node,
+            // Guests are no places for most resources: tell only of those that were looked at.
+            None => {
+                !plan.state.is_remote_kind(*node)
+                    || plan.state.rscs[rsc].allowed.get(*node).is_some_and(|e| e.score > -INFINITY)
+            }
         })
+        .map(|node| node_view(plan, rsc, node, decision))
+        .collect()
+}
+
+fn node_view(plan: &Plan, rsc: RscIx, node: NodeIx, decision: Option<&Decision>) -> NodeView {
+    let candidate = decision.and_then(|d| d.candidates.iter().find(|c| c.node == node)).cloned();
+    let chosen = plan.state.rscs[rsc].assigned.map(|placed| placed.node);
+    let table = plan.state.rscs[rsc].allowed.get(node).map(|entry| entry.score);
+    let candidate = candidate.or_else(|| {
+        table.map(|score| Candidate {
+            node,
+            score,
+            unusable: plan.state.nodes[node].unusable(),
+            load: plan.state.nodes[node].num_resources,
+            lost_by: None,
+        })
+    });
+    let terms = score_terms(plan, rsc, node);
+    let (verdict, text) = match &candidate {
+        _ if chosen == Some(node) => ("chosen", "chosen".to_owned()),
+        None if plan.state.options.symmetric => {
+            ("not-considered", "not considered for this resource".to_owned())
+        }
+        None => (
+            "not-considered",
+            "no location constraint allows it (symmetric-cluster=false)".to_owned(),
+        ),
+        Some(Candidate { unusable: Some(why), .. }) => {
+            ("unusable", format!("the node {}", unusable(*why)))
+        }
+        Some(candidate) if candidate.score <= -INFINITY => ("banned", "not allowed".to_owned()),
+        Some(candidate) if candidate.score < 0 => {
+            ("banned", "not allowed, because the score is negative".to_owned())
+        }
+        Some(candidate) => ("possible", why_not_chosen(&plan.state, candidate, chosen, decision)),
+    };
+    NodeView {
+        node: plan.state.node_name(node),
+        score: candidate.map(|c| c.score),
+        verdict,
+        text,
+        terms,
     }
+}
+
+fn why_not_chosen(
+    state: &ClusterState,
+    candidate: &Candidate,
+    chosen: Option<NodeIx>,
+    decision: Option<&Decision>,
+) -> String {
+    let Some(winner) = chosen else { return "possible, but not chosen".into() };
+    let name = &state.nodes[winner].name;
+    let best = decision.and_then(|d| d.candidates.iter().find(|c| c.node == winner));
+    match (candidate.lost_by, best) {
+        (Some(TieBreak::Score), Some(best)) => format!(
+            "possible, but {name} is better ({} against {})",
+            score::text(best.score),
+            score::text(candidate.score)
+        ),
+        (Some(TieBreak::Load), Some(best)) => format!(
+            "as good, but {name} has fewer resources ({} against {})",
+            best.load, candidate.load
+        ),
+        (Some(TieBreak::Capacity), _) => format!("as good, but {name} has more room"),
+        (Some(TieBreak::Running), _) => format!("as good, but it runs on {name} already"),
+        (Some(TieBreak::Asked), _) => format!("as good, but {name} is its place"),
+        (Some(TieBreak::Name), _) => format!("as good, but the name {name} comes first"),
+        _ => format!("possible, but {name} was chosen"),
+    }
+}
+
+fn score_terms(plan: &Plan, rsc: RscIx, node: NodeIx) -> Vec<Term> {
+    let Some(trace) = &plan.trace else { return Vec::new() };
+    trace
+        .contributions(rsc, node)
+        .filter(|c| c.source != Source::Base || c.after != Some(0))
+        .map(|c| score_term(plan, c))
+        .collect()
+}
+
+// --- promotion ----------------------------------------------------------------------------
+
+pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
+    let trace = plan.trace.as_ref()?;
+    let outcome = trace.promoted.iter().rev().find(|p| p.rsc == rsc)?;
+    let clone = plan.state.rscs[rsc].parent?;
+    let clone_id = &plan.state.rscs[clone].id;
+    let text = match outcome.verdict {
+        Verdict::Promoted => format!("it is one of the {} best", outcome.max),
+        Verdict::Negative => "its promotion score is negative".into(),
+        Verdict::Max => format!(
+            "others of {clone_id} come first, and only {} may be promoted (promoted-max)",
+            outcome.max
+        ),
+        Verdict::Frozen => "there is no quorum (no-quorum-policy=freeze)".into(),
+        Verdict::NoPlace => "it runs nowhere, or its node is not fit for it".into(),
+    };
+    let steps = trace.promotion.iter().filter(|step| step.rsc == rsc);
+    let terms = steps
+        .map(|step| {
+            let (source, id, text) = match &step.source {
+                PromotionSource::Attribute => (
+                    "promotion-score",
+                    None,
+                    "promotion score of the node (its agent sets it)".into(),
+                ),
+                PromotionSource::NoAttribute => (
+                    "no-promotion-score",
+                    None,
+                    "its agent has set no promotion score for the node".into(),
+                ),
+                PromotionSource::Role => {
+                    ("target-role", None, "it is not to be promoted (target-role)".into())
+                }
+                PromotionSource::Location(ix) => {
+                    let id = plan.locations[*ix].id.to_string();
+                    let text = format!("location constraint {id} for the promoted role");
+                    ("location", Some(id), text)
+                }
+                PromotionSource::Colocation(ix) => {
+                    let id = plan.colocations[*ix].id.to_string();
+                    let text = format!("colocation constraint {id} for the promoted role");
+                    ("colocation", Some(id), text)
+                }
+                PromotionSource::Clone => (
+                    "clone",
+                    None,
+                    "with the clone's scores for the node and what depends on the promoted \
+                     instance"
+                        .into(),
+                ),
+            };
+            Term { source, id, with: None, change: None, score: Some(step.after), text }
+        })
+        .collect();
+    Some(PromotionView {
+        score: outcome.score,
+        promoted: outcome.verdict == Verdict::Promoted,
+        text,
+        terms,
+    })
+}
+
+/// Why the cluster does not touch it.
+pub(crate) fn why_unmanaged(state: &ClusterState, rsc: RscIx) -> String {
+    let r = &state.rscs[rsc];
+    if state.options.maintenance {
+        return "the cluster is in maintenance mode".into();
+    }
+    if let Some(node) = r.active.iter().find(|node| state.nodes[**node].maintenance) {
+        return format!("node {} is in maintenance mode", state.nodes[*node].name);
+    }
+    if r.blocked {
+        return "it is blocked, because an operation failed that on-fail=block is set for (or \
+                fencing would be needed and is disabled), or because of multiple-active or a \
+                ticket; people have to look after it"
+            .into();
+    }
+    let mut at = Some(rsc);
+    while let Some(current) = at {
+        let meta = &state.rscs[current].meta;
+        let says = |name: &str, value: bool| {
+            meta.get(name).and_then(|v| crate::text::parse_bool(v)) == Some(value)
+        };
+        let id = state.printable_id(current);
+        if says("is-managed", false) {
+            return format!("{id} is not managed (is-managed=false)");
+        }
+        if says("maintenance", true) {
+            return format!("{id} is in maintenance mode");
+        }
+        at = state.rscs[current].parent;
+    }
+    if state.options.fencing && !state.have_fencing {
+        return "fencing is enabled (stonith-enabled), but there is no fence device".into();
+    }
+    if r.removed {
+        return "it is no longer configured, and stop-orphan-resources=false".into();
+    }
+    "it is not managed".into()
+}
+
+/// Why a resource runs nowhere, in a sentence.
+pub(crate) fn why_unassigned(plan: &Plan, rsc: RscIx) -> String {
+    let r = &plan.state.rscs[rsc];
+    if plan.state.options.stop_all {
+        return "It is stopped, as all resources (stop-all-resources=true).".into();
+    }
+    let decision = plan.trace.as_ref().and_then(|trace| trace.decision(rsc));
+    match decision.map(|d| d.how) {
+        Some(How::NoPartner(ix)) => {
+            let c = &plan.colocations[ix];
+            return format!(
+                "It must run with an instance of {} (colocation constraint {}), and none is \
+                 left for it.",
+                plan.state.rscs[c.primary].id, c.id
+            );
+        }
+        Some(How::NoPeer(first)) => {
+            return format!(
+                "It has to follow an instance of {} on the same node, and there is none.",
+                plan.state.rscs[first].id
+            );
+        }
+        _ => {}
+    }
+    if plan.state.is_disabled_above(rsc) {
+        return format!("It is stopped: {}.", why_stopped(&plan.state, rsc));
+    }
+    if r.removed {
+        return "It is stopped: it is no longer configured.".into();
+    }
+    let mut reasons: Vec<(String, Vec<String>)> = Vec::new();
+    for view in node_views(plan, rsc, None) {
+        let short = view.short();
+        match reasons.iter_mut().find(|(text, _)| *text == short) {
+            Some((_, nodes)) => nodes.push(view.node),
+            None => reasons.push((short, vec![view.node])),
+        }
+    }
+    if reasons.is_empty() {
+        return "It cannot run: no node may run it.".into();
+    }
+    let all: Vec<String> =
+        reasons.iter().map(|(text, nodes)| format!("{}: {text}", list(nodes))).collect();
+    if let [(text, nodes)] = reasons.as_slice()
+        && nodes.len() > MANY_NODES
+    {
+        return format!("It cannot run on any node. All of them: {text}.");
+    }
+    format!("It cannot run on any node. {}.", all.join("; "))
 }
 
 impl NodeView {

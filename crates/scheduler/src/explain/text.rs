@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
+use super::words::change_text;
 use super::{ActionReport, NodeReport, NodeView, PromotionView, ResourceReport, Term};
-use crate::model::Sched;
 use crate::score;
 
 /// A report on a resource; `detail` also tells of nodes without any say and of monitors.
@@ -78,7 +78,7 @@ fn write_terms(out: &mut String, terms: &[Term], depth: usize) {
     for term in terms {
         let change = match term.change {
             None => term.score.map_or_else(String::new, |s| format!("= {}", score::text(s))),
-            change => Sched::change_text(change),
+            change => change_text(change),
         };
         line(out, depth, &format!("{change:>9}  {}", term.text));
     }

@@ -2,22 +2,22 @@
 
 use std::fmt::Write;
 
+use crate::Plan;
 use crate::action::{flag, rel};
 use crate::ids::{ActIx, Id};
-use crate::model::Sched;
 use crate::text::notify_key;
 
-impl Sched {
+impl Plan {
     fn dot_name(&self, ix: ActIx, verbose: bool) -> String {
         let action = &self.actions[ix];
         let host = match action.node {
-            Some(node) => Some(self.nodes[node].name.as_str()),
+            Some(node) => Some(self.state.nodes[node].name.as_str()),
             None if action.not(flag::PSEUDO) => Some("<none>"),
             None => None,
         };
         let prefix =
             if action.cancel_task.is_some() && action.task == "cancel" { "Cancel " } else { "" };
-        let history = action.rsc.and_then(|r| self.rscs[r].history_id.as_ref());
+        let history = action.rsc.and_then(|r| self.state.rscs[r].history_id.as_ref());
         let mut name = if let Some(history) = history {
             let key = if matches!(action.task.as_str(), "notify" | "notified") {
                 let field = |name: &str| action.meta.get(name).map_or("", |v| v.as_str());
@@ -46,15 +46,16 @@ impl Sched {
     }
 
     /// Writes the graph. With `all_actions` also what is optional.
-    pub fn to_dot(&mut self, all_actions: bool, verbose: bool) -> String {
+    pub fn to_dot(&self, all_actions: bool, verbose: bool) -> String {
         let mut out = String::from(" digraph \"g\" {\n");
+        let mut shown = vec![false; self.actions.len()];
         let all: Vec<ActIx> = self.actions.ids().rev().collect();
         for ix in &all {
             let action = &self.actions[*ix];
             let mut font = if action.is(flag::PSEUDO) { "orange" } else { "black" };
             let (style, color) = if action.is(flag::ADDED) {
                 ("bold", "green")
-            } else if action.rsc.is_some_and(|r| !self.rscs[r].managed) {
+            } else if action.rsc.is_some_and(|r| !self.state.rscs[r].managed) {
                 if !all_actions {
                     continue;
                 }
@@ -71,17 +72,16 @@ impl Sched {
             let name = self.dot_name(*ix, verbose);
             let _ =
                 writeln!(out, "\"{name}\" [ style={style} color=\"{color}\" fontcolor=\"{font}\"]");
-            self.actions[*ix].flags |= flag::DOT_SHOWN | flag::ADDED;
+            shown[ix.index()] = true;
         }
         for ix in &all {
             for relation in &self.actions[*ix].before {
-                let before = &self.actions[relation.action];
                 let style = if relation.graphed {
                     "bold"
                 } else if relation.flags == rel::NONE {
                     continue;
-                } else if self.actions[*ix].is(flag::ADDED)
-                    && before.is(flag::ADDED)
+                } else if shown[ix.index()]
+                    && shown[relation.action.index()]
                     && relation.flags != rel::IF_ON_SAME_NODE_OR_TARGET
                     || all_actions
                 {

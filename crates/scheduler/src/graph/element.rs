@@ -4,19 +4,20 @@ use cib::FeatureSet;
 use ecow::{EcoString, eco_format};
 use xml::Element;
 
+use crate::Plan;
 use crate::action::flag;
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Attrs, Sched, Variant};
-use crate::orderings_base_task as base_task;
+use crate::model::{Attrs, Variant};
+use crate::orderings::base_task;
 use crate::text::{notify_key, op_key};
 
-impl Sched {
+impl Plan {
     /// The key that the executor will report, where it differs from the action's own.
     pub(crate) fn history_key(&self, ix: ActIx) -> Option<EcoString> {
         let action = &self.actions[ix];
-        let name = self.rscs[action.rsc?].history_id.as_ref()?;
+        let name = self.state.rscs[action.rsc?].history_id.as_ref()?;
         let interval =
-            self.action_meta_int(ix, "interval").unwrap_or(0).clamp(0, i64::from(u32::MAX));
+            self.actions[ix].meta_int("interval").unwrap_or(0).clamp(0, i64::from(u32::MAX));
         let interval = interval as u32;
         Some(if action.task == "notify" {
             let field = |name: &str| action.meta.get(name).map_or("", |v| v.as_str());
@@ -31,12 +32,12 @@ impl Sched {
     /// The cluster node that executes an action on a remote or guest node.
     fn router(&self, ix: ActIx, node: NodeIx) -> Option<NodeIx> {
         let action = &self.actions[ix];
-        if !self.is_remote_kind(node) || action.task == "stonith" {
+        if !self.state.is_remote_kind(node) || action.task == "stonith" {
             return None;
         }
-        let connection = self.nodes[node].connection?;
-        let began = self.current_node(connection);
-        let ended = self.rscs[connection].assigned.map(|placed| placed.node);
+        let connection = self.state.nodes[node].connection?;
+        let began = self.state.current_node(connection);
+        let ended = self.state.rscs[connection].assigned.map(|placed| placed.node);
         let (began, ended) = match (began, ended) {
             (None, other) | (other, None) => return other,
             (Some(a), Some(b)) if a == b => return Some(a),
@@ -47,10 +48,10 @@ impl Sched {
         } else {
             action.task.as_str()
         };
-        let partial = self.rscs[connection].partial_target.is_some();
+        let partial = self.state.rscs[connection].partial_target.is_some();
         let before = match task {
             "cancel" | "stop" | "demote" | "migrate_to" | "migrate_from" => {
-                !(partial && self.rscs[connection].launcher.is_none())
+                !(partial && self.state.rscs[connection].launcher.is_none())
             }
             _ => false,
         };
@@ -81,10 +82,10 @@ impl Sched {
             None => xml.set("operation_key", action.key.clone()),
         }
         if let Some(node) = self.element_node(ix) {
-            xml.set("on_node", self.nodes[node].name.clone());
-            xml.set("on_node_uuid", self.nodes[node].id.clone());
+            xml.set("on_node", self.state.nodes[node].name.clone());
+            xml.set("on_node_uuid", self.state.nodes[node].id.clone());
             if let Some(router) = self.router(ix, node) {
-                xml.set("router_node", self.nodes[router].name.clone());
+                xml.set("router_node", self.state.nodes[router].name.clone());
             }
         }
         if full {
@@ -110,9 +111,9 @@ impl Sched {
         self.add_downed(ix, xml);
         if self.actions[ix].task == "maintenance_nodes" {
             let mut list = Element::new("maintenance");
-            for node in self.node_order.iter().copied() {
-                let n = &self.nodes[node];
-                if self.is_remote_kind(node) && n.maintenance != n.remote_maint {
+            for node in self.state.node_order.iter().copied() {
+                let n = &self.state.nodes[node];
+                if self.state.is_remote_kind(node) && n.maintenance != n.remote_maint {
                     list.push(
                         Element::new("node")
                             .with("id", n.id.clone())
@@ -125,10 +126,10 @@ impl Sched {
     }
 
     fn add_primitive(&self, ix: ActIx, rsc: RscIx, xml: &mut Element) {
-        let (action, r) = (&self.actions[ix], &self.rscs[rsc]);
+        let (action, r) = (&self.actions[ix], &self.state.rscs[rsc]);
         if let (Some(locked), Some(node)) = (r.lock_node, action.node)
             && locked == node
-            && !(self.nodes[node].shutdown && action.task != "stop")
+            && !(self.state.nodes[node].shutdown && action.task != "stop")
         {
             xml.set("shutdown-lock", r.lock_time.to_string());
         }
@@ -162,7 +163,7 @@ impl Sched {
         let mut attrs = Attrs::new();
         let mut digits: Vec<(EcoString, EcoString)> = Vec::new();
         let usual = if self.compat_2_1 { FeatureSet::MIN } else { FeatureSet::MAX };
-        let feature_set = self.feature_set.unwrap_or(usual);
+        let feature_set = self.state.feature_set.unwrap_or(usual);
         attrs.insert("crm_feature_set".into(), eco_format!("{feature_set}"));
         let mut add = |name: &EcoString, value: &EcoString| {
             if name.starts_with(|c: char| c.is_ascii_digit()) {
@@ -175,24 +176,24 @@ impl Sched {
             add(name, value);
         }
         if let Some(rsc) = action.rsc {
-            if self.is_uname_connection(rsc)
-                && let Some(host) = self.bundle_remote_host(rsc)
+            if self.state.is_uname_connection(rsc)
+                && let Some(host) = self.state.bundle_remote_host(rsc)
             {
-                add(&"addr".into(), &self.nodes[host].name);
+                add(&"addr".into(), &self.state.nodes[host].name);
             }
             if let Some(node) = action.node {
-                for (name, value) in self.params(rsc, Some(node)).iter() {
+                for (name, value) in self.state.params(rsc, Some(node)).iter() {
                     add(name, value);
                 }
-            } else if self.is_primitive(rsc) {
-                for (name, value) in self.params(rsc, None).iter() {
+            } else if self.state.is_primitive(rsc) {
+                for (name, value) in self.state.params(rsc, None).iter() {
                     add(name, value);
                 }
             }
         }
         if let Some(node) = self.element_node(ix) {
-            add(&"CRM_meta_on_node".into(), &self.nodes[node].name);
-            add(&"CRM_meta_on_node_uuid".into(), &self.nodes[node].id);
+            add(&"CRM_meta_on_node".into(), &self.state.nodes[node].name);
+            add(&"CRM_meta_on_node_uuid".into(), &self.state.nodes[node].id);
         }
         for (name, value) in action.meta.iter() {
             if name.contains(['#', ':']) {
@@ -204,7 +205,7 @@ impl Sched {
         let mut at = action.rsc;
         while let Some(rsc) = at {
             self.add_environment(rsc, &mut add);
-            at = self.rscs[rsc].parent;
+            at = self.state.rscs[rsc].parent;
         }
         self.add_host(ix, &mut add);
         let mut element = Element::new("attributes");
@@ -219,7 +220,7 @@ impl Sched {
 
     /// What agents learn of the collective they belong to.
     fn add_environment(&self, rsc: RscIx, add: &mut dyn FnMut(&EcoString, &EcoString)) {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         match r.variant {
             Variant::Primitive => {
                 for (meta, name) in [
@@ -233,10 +234,10 @@ impl Sched {
                 }
                 let mut at = Some(rsc);
                 while let Some(current) = at {
-                    if let Some(launcher) = self.rscs[current].launcher {
-                        add(&"CRM_meta_container".into(), &self.rscs[launcher].id);
+                    if let Some(launcher) = self.state.rscs[current].launcher {
+                        add(&"CRM_meta_container".into(), &self.state.rscs[launcher].id);
                     }
-                    at = self.rscs[current].parent;
+                    at = self.state.rscs[current].parent;
                 }
             }
             Variant::Clone => {
@@ -263,51 +264,52 @@ impl Sched {
     fn add_host(&self, ix: ActIx, add: &mut dyn FnMut(&EcoString, &EcoString)) {
         let action = &self.actions[ix];
         let (Some(rsc), Some(node)) = (action.rsc, action.node) else { return };
-        let Some(launcher) = self.guest_launcher(node) else { return };
+        let Some(launcher) = self.state.guest_launcher(node) else { return };
         let task = if matches!(action.task.as_str(), "notify" | "notified") {
             action.meta.get("notify_operation").map_or("", |t| t.as_str())
         } else {
             action.task.as_str()
         };
         let host = match base_task(task) {
-            "stop" | "demote" => self.current_node(launcher),
-            "start" | "monitor" | "promote" => self.rscs[launcher].assigned.map(|p| p.node),
+            "stop" | "demote" => self.state.current_node(launcher),
+            "start" | "monitor" | "promote" => self.state.rscs[launcher].assigned.map(|p| p.node),
             _ => None,
         };
         let Some(host) = host else { return };
-        if let Some(target) = self.rscs[rsc].meta.get("container-attribute-target") {
+        if let Some(target) = self.state.rscs[rsc].meta.get("container-attribute-target") {
             add(&"CRM_meta_container_attribute_target".into(), target);
         }
-        add(&"CRM_meta_physical_host".into(), &self.nodes[host].name);
+        add(&"CRM_meta_physical_host".into(), &self.state.nodes[host].name);
     }
 
     fn add_downed(&self, ix: ActIx, xml: &mut Element) {
         let action = &self.actions[ix];
         let mut downed: Vec<EcoString> = Vec::new();
         match action.task.as_str() {
-            "do_shutdown" => downed.extend(action.node.map(|n| self.nodes[n].id.clone())),
+            "do_shutdown" => downed.extend(action.node.map(|n| self.state.nodes[n].id.clone())),
             "stonith" => {
                 let op = action.meta.get("stonith_action").map_or("", |op| op.as_str());
                 if matches!(op, "off" | "reboot") {
-                    downed.extend(action.node.map(|n| self.nodes[n].id.clone()));
-                    let running = action.node.map(|n| self.nodes[n].running.clone());
+                    downed.extend(action.node.map(|n| self.state.nodes[n].id.clone()));
+                    let running = action.node.map(|n| self.state.nodes[n].running.clone());
                     for rsc in running.into_iter().flatten() {
-                        let guest =
-                            self.node_order.iter().copied().find(|n| {
-                                self.nodes[*n].connection == Some(rsc) && self.is_guest(*n)
-                            });
-                        downed.extend(guest.map(|n| self.nodes[n].id.clone()));
+                        let guest = self.state.node_order.iter().copied().find(|n| {
+                            self.state.nodes[*n].connection == Some(rsc) && self.state.is_guest(*n)
+                        });
+                        downed.extend(guest.map(|n| self.state.nodes[n].id.clone()));
                     }
                 }
             }
             "stop" if action.not(flag::PSEUDO) => {
-                let Some(rsc) = action.rsc.filter(|r| self.rscs[*r].is_connection) else { return };
+                let Some(rsc) = action.rsc.filter(|r| self.state.rscs[*r].is_connection) else {
+                    return;
+                };
                 let migrating = action.before.iter().any(|relation| {
                     let input = &self.actions[relation.action];
                     input.rsc == Some(rsc) && input.task == "migrate_from"
                 });
                 if !migrating {
-                    downed.push(self.rscs[rsc].id.clone());
+                    downed.push(self.state.rscs[rsc].id.clone());
                 }
             }
             _ => {}

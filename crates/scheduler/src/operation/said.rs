@@ -4,10 +4,11 @@ use base::agent_word;
 use base::dates::DateTime;
 
 use super::Entry;
-use crate::model::{Sched, Severity};
+use crate::Scheduler;
+use crate::model::Severity;
 use crate::text::scan_int;
 
-impl Sched {
+impl Scheduler {
     /// Says that an operation failed.
     pub(super) fn say_unexpected(&mut self, entry: &Entry) {
         let (result, of, facts) = self.failure(entry);
@@ -34,7 +35,7 @@ impl Sched {
             result.push_str(reason);
         }
         let task = if entry.is_probe() { "probe" } else { entry.task.as_str() };
-        let (rsc, node) = (&self.rscs[entry.rsc].id, &self.nodes[entry.node].name);
+        let (rsc, node) = (&self.state.rscs[entry.rsc].id, &self.state.nodes[entry.node].name);
         let when = self.when(entry);
         (
             result,
@@ -49,7 +50,7 @@ impl Sched {
             ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
         let changed = entry.xml.get("last-rc-change").and_then(scan_int).filter(|at| *at > 0);
         let Some(epoch) = changed else { return "unknown time".to_owned() };
-        let time = DateTime { epoch, offset: self.local_offset }.fields();
+        let time = DateTime { epoch, offset: self.state.local_offset }.fields();
         let month = usize::try_from(time.month - 1).ok().and_then(|at| MONTHS.get(at));
         format!(
             "{} {:2} {:02}:{:02}:{:02} {}",

@@ -4,16 +4,19 @@
 use ecow::EcoVec;
 
 use super::update::{FIRST, THEN};
+use crate::Scheduler;
 use crate::action::{flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Role, Sched, Variant};
+use crate::model::{Role, Variant};
 use crate::trace::How;
 
-impl Sched {
+impl Scheduler {
     fn collective_instances(&self, rsc: RscIx) -> EcoVec<RscIx> {
-        match self.rscs[rsc].variant {
-            Variant::Bundle => self.rscs[rsc].bundle.replicas.iter().map(|r| r.container).collect(),
-            _ => self.rscs[rsc].children.clone(),
+        match self.state.rscs[rsc].variant {
+            Variant::Bundle => {
+                self.state.rscs[rsc].bundle.replicas.iter().map(|r| r.container).collect()
+            }
+            _ => self.state.rscs[rsc].children.clone(),
         }
     }
 
@@ -21,7 +24,9 @@ impl Sched {
         let (Some(a), Some(b)) = (self.actions[first].rsc, self.actions[then].rsc) else {
             return false;
         };
-        if a == b || self.rscs[a].variant < Variant::Clone || self.rscs[b].variant < Variant::Clone
+        if a == b
+            || self.state.rscs[a].variant < Variant::Clone
+            || self.state.rscs[b].variant < Variant::Clone
         {
             return false;
         }
@@ -62,7 +67,7 @@ impl Sched {
 
     /// The replica's inner resource, where that is what really acts.
     fn acting(&self, instance: RscIx, task: &str, is_first: bool) -> RscIx {
-        if !self.rscs[instance].replica_container {
+        if !self.state.rscs[instance].replica_container {
             return instance;
         }
         let inner = if is_first {
@@ -74,10 +79,10 @@ impl Sched {
         if !inner {
             return instance;
         }
-        self.rscs[instance]
+        self.state.rscs[instance]
             .parent
             .and_then(|bundle| {
-                self.rscs[bundle].bundle.replicas.iter().find(|r| r.container == instance)
+                self.state.rscs[bundle].bundle.replicas.iter().find(|r| r.container == instance)
             })
             .and_then(|replica| replica.child)
             .unwrap_or(instance)

@@ -3,9 +3,10 @@
 
 use ecow::EcoVec;
 
+use crate::Scheduler;
 use crate::action::flag;
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Sched, Variant};
+use crate::model::Variant;
 use crate::text::parse_op_key;
 
 /// The task that a completion completes.
@@ -30,7 +31,7 @@ pub(crate) fn completed_task(task: &str) -> Option<&'static str> {
     })
 }
 
-impl Sched {
+impl Scheduler {
     /// The task of instances that a collective's action stands for. Only primitives have no
     /// completions of their own.
     pub(crate) fn instance_task(&self, ix: ActIx) -> String {
@@ -41,10 +42,10 @@ impl Sched {
             .and_then(|(_, kind, _)| kind.split_once("_notify_"));
         let task = notified.map_or(action.task.as_str(), |(_, task)| task);
         let primitives = action.rsc.is_some_and(|rsc| {
-            let r = &self.rscs[rsc];
+            let r = &self.state.rscs[rsc];
             match r.variant {
                 Variant::Bundle => true,
-                _ => r.children.first().is_some_and(|child| self.is_primitive(*child)),
+                _ => r.children.first().is_some_and(|child| self.state.is_primitive(*child)),
             }
         });
         if primitives { base_task(task).to_owned() } else { task.to_owned() }
@@ -53,20 +54,20 @@ impl Sched {
     /// Flags of an action as its resource's variant sees them.
     pub(crate) fn flags_seen(&mut self, ix: ActIx, node: Option<NodeIx>) -> u32 {
         let Some(rsc) = self.actions[ix].rsc else { return self.actions[ix].flags };
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.actions[ix].flags,
             Variant::Group => self.group_flags(rsc, ix, node),
             Variant::Clone => {
-                let children = self.rscs[rsc].children.clone();
+                let children = self.state.rscs[rsc].children.clone();
                 self.collective_flags(&children, ix, node)
             }
             Variant::Bundle => {
                 let task = self.instance_task(ix);
                 let notify = matches!(self.actions[ix].task.as_str(), "notify" | "notified");
                 let inner = notify || matches!(task.as_str(), "promote" | "demote");
-                let instances: EcoVec<RscIx> = match self.rscs[rsc].bundle.inner {
-                    Some(clone) if inner => self.rscs[clone].children.clone(),
-                    _ => self.rscs[rsc].bundle.replicas.iter().map(|r| r.container).collect(),
+                let instances: EcoVec<RscIx> = match self.state.rscs[rsc].bundle.inner {
+                    Some(clone) if inner => self.state.rscs[clone].children.clone(),
+                    _ => self.state.rscs[rsc].bundle.replicas.iter().map(|r| r.container).collect(),
                 };
                 self.collective_flags(&instances, ix, node)
             }
@@ -77,7 +78,7 @@ impl Sched {
         let mut flags = flag::OPTIONAL | flag::RUNNABLE | flag::PSEUDO;
         let task = self.actions[ix].task.clone();
         let base = base_task(&task).to_owned();
-        for member in self.rscs[group].children.clone() {
+        for member in self.state.rscs[group].children.clone() {
             match self.first_action(member, None, Some(&base), node) {
                 Some(action) => {
                     let seen = self.flags_seen(action, node);
@@ -107,7 +108,7 @@ impl Sched {
         let task = self.instance_task(ix);
         let mut any_runnable = false;
         for instance in instances {
-            let at = if self.is_primitive(*instance) { node } else { None };
+            let at = if self.state.is_primitive(*instance) { node } else { None };
             let Some(action) = self.first_action(*instance, None, Some(&task), at) else {
                 continue;
             };
@@ -131,7 +132,7 @@ impl Sched {
     pub(crate) fn flags_for_relation(&mut self, ix: ActIx, node: Option<NodeIx>) -> u32 {
         let Some(rsc) = self.actions[ix].rsc else { return self.actions[ix].flags };
         let flags = self.flags_seen(ix, None);
-        if node.is_none() || self.rscs[rsc].variant != Variant::Clone {
+        if node.is_none() || self.state.rscs[rsc].variant != Variant::Clone {
             return flags;
         }
         let on_node = self.flags_seen(ix, node);

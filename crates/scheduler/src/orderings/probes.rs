@@ -2,14 +2,16 @@
 
 use hashbrown::HashSet;
 
+use crate::Scheduler;
 use crate::action::{Ordering, flag, rel};
 use crate::ids::{ActIx, Id, RscIx};
-use crate::model::{Role, Sched, Variant};
+use crate::model::{Role, Variant};
 use crate::text::op_key;
 
-impl Sched {
+impl Scheduler {
     pub(crate) fn order_probes(&mut self, orderings: &[Ordering]) {
-        let leaves: Vec<RscIx> = self.top.iter().flat_map(|top| self.leaves(*top)).collect();
+        let leaves: Vec<RscIx> =
+            self.state.top.iter().flat_map(|top| self.state.leaves(*top)).collect();
         let mut relevant = None;
         for rsc in leaves {
             self.order_then_probes(rsc, &mut relevant);
@@ -23,7 +25,7 @@ impl Sched {
     /// before them. Searching only these keeps long chains of stopped resources cheap.
     fn actions_before_restarts(&self) -> Vec<bool> {
         let mut pending = Vec::new();
-        for r in self.rscs.iter().filter(|r| r.variant == Variant::Primitive) {
+        for r in self.state.rscs.iter().filter(|r| r.variant == Variant::Primitive) {
             if ["stop", "demote"].iter().any(|task| r.with_key(&op_key(&r.id, task, 0)).is_some()) {
                 pending.extend_from_slice(&r.actions);
             }
@@ -39,7 +41,7 @@ impl Sched {
 
     /// `relevant` caches [`Self::actions_before_restarts`], which is only needed if there are probes.
     fn order_then_probes(&mut self, rsc: RscIx, relevant: &mut Option<Vec<bool>>) {
-        let key = self.rscs[rsc].task_key("monitor");
+        let key = self.state.rscs[rsc].task_key("monitor");
         let mut visited = HashSet::new();
         for probe in self.find_actions(rsc, &key, None) {
             let relevant = relevant.get_or_insert_with(|| self.actions_before_restarts());
@@ -56,7 +58,7 @@ impl Sched {
     fn order_instance_starts(&mut self, probe: ActIx, after: ActIx, flags: u32) {
         let action = &self.actions[after];
         let Some(clone) = action.rsc else { return };
-        if self.rscs[clone].variant < Variant::Clone
+        if self.state.rscs[clone].variant < Variant::Clone
             || action.task != "start"
             || self.actions[probe].is(flag::RUNNABLE)
             || flags & rel::UFB != 0
@@ -66,8 +68,8 @@ impl Sched {
         let following: Vec<ActIx> = action.after.iter().rev().map(|r| r.action).collect();
         for then in following {
             let Some(rsc) = self.actions[then].rsc else { continue };
-            if !self.rscs[rsc].active.is_empty()
-                || self.uber(rsc) != clone
+            if !self.state.rscs[rsc].active.is_empty()
+                || self.state.uber(rsc) != clone
                 || self.actions[then].task != "start"
             {
                 continue;
@@ -92,14 +94,14 @@ impl Sched {
         let mut compatible = None;
         let mut interleaved = false;
         if let Some(rsc) = rsc {
-            if self.rscs[rsc].variant == Variant::Primitive && rsc != probed {
+            if self.state.rscs[rsc].variant == Variant::Primitive && rsc != probed {
                 let reverse = match self.actions[after].task.as_str() {
                     "start" => Some("stop"),
                     "promote" => Some("demote"),
                     _ => None,
                 };
                 if let Some(reverse) = reverse {
-                    let key = self.rscs[rsc].task_key(reverse);
+                    let key = self.state.rscs[rsc].task_key(reverse);
                     for then in self.find_actions(rsc, &key, None) {
                         if self.actions[then].not(flag::PSEUDO) {
                             self.relate(probe, then, rel::ORDERED);
@@ -107,7 +109,9 @@ impl Sched {
                     }
                 }
             }
-            if self.rscs[rsc].variant >= Variant::Clone && self.meta_is_true(rsc, "interleave") {
+            if self.state.rscs[rsc].variant >= Variant::Clone
+                && self.meta_is_true(rsc, "interleave")
+            {
                 interleaved = true;
                 compatible = self.compatible_instance(probed, rsc, Role::Unknown, false);
             }
@@ -119,9 +123,9 @@ impl Sched {
             let follows = if relation.flags & rel::FIT != 0 {
                 true
             } else if let (Some(rsc), Some(child)) = (rsc, self.actions[next].rsc) {
-                self.rscs[rsc].variant > Variant::Primitive
-                    && self.rscs[probed].parent != Some(rsc)
-                    && self.rscs[child].parent == Some(rsc)
+                self.state.rscs[rsc].variant > Variant::Primitive
+                    && self.state.rscs[probed].parent != Some(rsc)
+                    && self.state.rscs[child].parent == Some(rsc)
                     && (!interleaved || compatible == Some(child))
             } else {
                 false
@@ -140,7 +144,7 @@ impl Sched {
         }
         // Comparing is cheaper than making keys for each of many orderings.
         let is_stop_of =
-            |key: &str, rsc: RscIx| key.strip_prefix(&*self.rscs[rsc].id) == Some("_stop_0");
+            |key: &str, rsc: RscIx| key.strip_prefix(&*self.state.rscs[rsc].id) == Some("_stop_0");
         let is_stop = match (ordering.first.action, &ordering.first.key) {
             (Some(action), _) => self.actions[action].task == "stop",
             (None, Some(key)) => is_stop_of(key, first),
@@ -154,11 +158,11 @@ impl Sched {
             (None, Some(rsc), Some(key)) => is_stop_of(key, rsc),
             _ => false,
         };
-        let launcher = self.rscs[first].launcher;
+        let launcher = self.state.rscs[first].launcher;
         if launcher.is_some() && launcher == ordering.then.rsc && then_stops {
             return;
         }
-        let monitor = self.rscs[first].task_key("monitor");
+        let monitor = self.state.rscs[first].task_key("monitor");
         let probes = self.find_actions(first, &monitor, None);
         if probes.is_empty() {
             return;

@@ -1,8 +1,9 @@
 //! The propagation along relations. Source: `spec/scheduler-actions.md` §11.1 and §11.5.
 
+use crate::Scheduler;
 use crate::action::{flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Role, Sched, Severity, Variant};
+use crate::model::{Role, Severity, Variant};
 use crate::orderings::flags::completed_task;
 use crate::text::{notify_key, op_key, parse_op_key};
 
@@ -20,7 +21,7 @@ const STEPS_PER_ACTION: u64 = 200;
 /// See [`FIRST`].
 pub(crate) const THEN: u8 = 2;
 
-impl Sched {
+impl Scheduler {
     /// Updates an action from all that comes before it, and all that follows from that.
     pub(crate) fn update_action(&mut self, then: ActIx) {
         self.update_steps += 1;
@@ -82,9 +83,9 @@ impl Sched {
     fn relation_node(&self, ix: ActIx) -> Option<NodeIx> {
         let action = &self.actions[ix];
         if let Some(rsc) = action.rsc
-            && self.rscs[rsc].variant == Variant::Group
+            && self.state.rscs[rsc].variant == Variant::Group
             && action.task == "start"
-            && let Some(node) = self.single_location(rsc, false)
+            && let Some(node) = self.state.single_location(rsc, false)
         {
             return Some(node);
         }
@@ -109,12 +110,12 @@ impl Sched {
             if self.actions[first].task == "reload-agent"
                 && let Some(rsc) = self.actions[first].rsc
             {
-                self.rscs[rsc].reload = false;
+                self.state.rscs[rsc].reload = false;
             }
         }
         if let (Some(a), Some(b)) = (self.actions[first].rsc, self.actions[then].rsc)
             && a != b
-            && !self.is_ancestor(a, b)
+            && !self.state.is_ancestor(a, b)
         {
             first = self.ordered_as(first);
         }
@@ -136,12 +137,12 @@ impl Sched {
     fn ordered_as(&self, ix: ActIx) -> ActIx {
         let action = &self.actions[ix];
         let Some(rsc) = action.rsc else { return ix };
-        if self.rscs[rsc].variant == Variant::Primitive || action.key.contains("notify") {
+        if self.state.rscs[rsc].variant == Variant::Primitive || action.key.contains("notify") {
             return ix;
         }
         let Some((_, task, 0)) = parse_op_key(&action.key) else { return ix };
         let Some(completed) = completed_task(task) else { return ix };
-        let id = &self.rscs[rsc].id;
+        let id = &self.state.rscs[rsc].id;
         let key = if self.notifies(rsc) {
             notify_key(id, "confirmed-post", completed)
         } else {
@@ -255,7 +256,7 @@ impl Sched {
         if flags & rel::NESTED_REMOTE_PROBE != 0
             && let Some(rsc) = then_rsc
         {
-            let active = first_rsc.is_some_and(|r| !self.rscs[r].active.is_empty());
+            let active = first_rsc.is_some_and(|r| !self.state.rscs[r].active.is_empty());
             if first_flags & flag::RUNNABLE == 0 && active {
                 self.actions[then].before[at].flags = rel::NONE;
             } else {
@@ -309,7 +310,7 @@ impl Sched {
             && self.actions[first].not(flag::RUNNABLE)
             && self.actions[first]
                 .rsc
-                .is_some_and(|r| !self.rscs[r].managed && self.rscs[r].blocked);
+                .is_some_and(|r| !self.state.rscs[r].managed && self.state.rscs[r].blocked);
         if flags & (rel::FIT | rel::TIF | rel::INTERMEDIATE_STOP) != 0
             && blocked_stop
             && self.actions[then].is(flag::RUNNABLE)
@@ -332,12 +333,12 @@ impl Sched {
         filter: u32,
         kind: u32,
     ) -> u8 {
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.update_base(first, then, flags, filter, kind),
             Variant::Group => {
                 let mut changed = self.update_base(first, then, flags, filter, kind);
                 let task = self.actions[then].task.clone();
-                for member in self.rscs[rsc].children.clone() {
+                for member in self.state.rscs[rsc].children.clone() {
                     if let Some(action) = self.first_action(member, None, Some(&task), node) {
                         changed |=
                             self.update_pair(member, first, action, node, flags, filter, kind);
@@ -368,7 +369,7 @@ impl Sched {
         };
         let cause = &self.actions[cause];
         let reason = match cause.rsc {
-            Some(rsc) => format!("{word} {} {}", self.rscs[rsc].id, cause.task),
+            Some(rsc) => format!("{word} {} {}", self.state.rscs[rsc].id, cause.task),
             None => format!("{word} {}", cause.task),
         };
         self.set_reason(action, reason, false);
@@ -404,7 +405,9 @@ impl Sched {
         if kind & rel::PROMOTED_TIF != 0
             && filter & flag::OPTIONAL != 0
             && then_required
-            && self.actions[then].rsc.is_some_and(|r| self.rscs[r].orig_role == Role::Promoted)
+            && self.actions[then]
+                .rsc
+                .is_some_and(|r| self.state.rscs[r].orig_role == Role::Promoted)
         {
             self.clear_because(first, flag::OPTIONAL, then);
             if first_flags & flag::MIGRATABLE != 0 && !then_migratable {
@@ -449,7 +452,7 @@ impl Sched {
         let mut changed = 0;
         if self.actions[then].flags != then_flags {
             changed |= THEN;
-            if self.actions[then].rsc.is_some_and(|r| self.rscs[r].parent.is_some()) {
+            if self.actions[then].rsc.is_some_and(|r| self.state.rscs[r].parent.is_some()) {
                 self.update_action(then);
             }
         }
@@ -466,15 +469,15 @@ impl Sched {
         }
         let action = &self.actions[then];
         if action.is(flag::OPTIONAL) {
-            let role = self.role(rsc, true);
+            let role = self.state.role(rsc, true);
             if role == Role::Stopped && action.task == "stop" {
                 return;
             }
             if role >= Role::Started
                 && action.task == "start"
                 && action.node.is_some()
-                && self.rscs[rsc].active.len() == 1
-                && self.rscs[rsc].active.first().copied() == action.node
+                && self.state.rscs[rsc].active.len() == 1
+                && self.state.rscs[rsc].active.first().copied() == action.node
             {
                 return;
             }
@@ -488,7 +491,7 @@ impl Sched {
         let required = filter & flag::OPTIONAL != 0 && t.not(flag::OPTIONAL);
         let impossible = filter & flag::RUNNABLE != 0
             && t.not(flag::RUNNABLE)
-            && t.rsc.is_some_and(|r| self.rscs[r].managed)
+            && t.rsc.is_some_and(|r| self.state.rscs[r].managed)
             && t.rsc == self.actions[first].rsc;
         if !required && !impossible {
             return;

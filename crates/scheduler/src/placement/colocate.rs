@@ -3,8 +3,9 @@
 use ecow::{EcoString, EcoVec};
 
 use super::propagate::same_value;
+use crate::Scheduler;
 use crate::ids::{ColIx, NodeIx, RscIx};
-use crate::model::{Role, Sched, Variant};
+use crate::model::{Role, Variant};
 use crate::score::{self, INFINITY};
 use crate::trace::{How, Source};
 
@@ -16,7 +17,7 @@ pub(crate) enum Affects {
     Role,
 }
 
-impl Sched {
+impl Scheduler {
     /// Applies a colocation; returns what it adds to the dependent's priority.
     pub(crate) fn apply_colocation(
         &mut self,
@@ -26,13 +27,13 @@ impl Sched {
         for_dependent: bool,
     ) -> i32 {
         if for_dependent {
-            return match self.rscs[dependent].variant {
+            return match self.state.rscs[dependent].variant {
                 Variant::Primitive => self.apply_colocation(dependent, primary, ix, false),
                 Variant::Group => self.apply_to_group(dependent, primary, ix),
                 Variant::Clone | Variant::Bundle => 0,
             };
         }
-        match self.rscs[primary].variant {
+        match self.state.rscs[primary].variant {
             Variant::Primitive => match self.colocation_affects(dependent, primary, ix, false) {
                 Affects::Nothing => 0,
                 Affects::Location => {
@@ -48,11 +49,12 @@ impl Sched {
     }
 
     fn apply_to_group(&mut self, group: RscIx, primary: RscIx, ix: ColIx) -> i32 {
-        if self.rscs[group].colocated {
-            let Some(first) = self.rscs[group].children.first().copied() else { return 0 };
+        if self.state.rscs[group].colocated {
+            let Some(first) = self.state.rscs[group].children.first().copied() else { return 0 };
             let delta = self.apply_colocation(first, primary, ix, true);
             if delta != 0 {
-                self.rscs[group].priority = score::add(self.rscs[group].priority, delta);
+                self.state.rscs[group].priority =
+                    score::add(self.state.rscs[group].priority, delta);
             }
             return delta;
         }
@@ -60,23 +62,23 @@ impl Sched {
             return 0;
         }
         let mut sum = 0;
-        for member in self.rscs[group].children.clone() {
+        for member in self.state.rscs[group].children.clone() {
             let delta = self.apply_colocation(member, primary, ix, false);
             sum = score::add(sum, delta);
         }
         if sum != 0 {
-            self.rscs[group].priority = score::add(self.rscs[group].priority, sum);
+            self.state.rscs[group].priority = score::add(self.state.rscs[group].priority, sum);
         }
         sum
     }
 
     fn apply_group(&mut self, dependent: RscIx, group: RscIx, ix: ColIx) -> i32 {
-        if self.rscs[group].unassigned {
+        if self.state.rscs[group].unassigned {
             return 0;
         }
         let mandatory = self.colocations[ix].score >= INFINITY;
-        let members = self.rscs[group].children.clone();
-        if self.rscs[group].colocated {
+        let members = self.state.rscs[group].children.clone();
+        if self.state.rscs[group].colocated {
             let member = if mandatory { members.last() } else { members.first() };
             return member.map_or(0, |m| self.apply_colocation(dependent, *m, ix, false));
         }
@@ -89,27 +91,27 @@ impl Sched {
     }
 
     fn per_node_max(&self, rsc: RscIx) -> i32 {
-        match self.rscs[rsc].variant {
-            Variant::Bundle => self.rscs[rsc].bundle.replicas_per_host,
-            _ => self.rscs[rsc].clone.clone_node_max,
+        match self.state.rscs[rsc].variant {
+            Variant::Bundle => self.state.rscs[rsc].bundle.replicas_per_host,
+            _ => self.state.rscs[rsc].clone.clone_node_max,
         }
     }
 
     fn interleaves(&self, ix: ColIx) -> bool {
         let colocation = &self.colocations[ix];
         let dependent = colocation.dependent;
-        matches!(self.rscs[dependent].variant, Variant::Clone | Variant::Bundle)
+        matches!(self.state.rscs[dependent].variant, Variant::Clone | Variant::Bundle)
             && self.meta_is_true(dependent, "interleave")
             && self.per_node_max(dependent) == self.per_node_max(colocation.primary)
     }
 
     fn apply_clone(&mut self, dependent: RscIx, clone: RscIx, ix: ColIx) -> i32 {
-        if self.rscs[clone].unassigned {
+        if self.state.rscs[clone].unassigned {
             return 0;
         }
         let colocation = self.colocations[ix].clone();
-        if self.rscs[clone].promotable && colocation.primary_role != Role::Unknown {
-            if self.rscs[dependent].unassigned {
+        if self.state.rscs[clone].promotable && colocation.primary_role != Role::Unknown {
+            if self.state.rscs[dependent].unassigned {
                 self.apply_promoted_location(dependent, clone, ix);
                 return 0;
             }
@@ -130,9 +132,9 @@ impl Sched {
         }
         if colocation.score >= INFINITY {
             let mut nodes = Vec::new();
-            for instance in self.rscs[clone].children.clone() {
-                if let Some(node) = self.single_location(instance, false)
-                    && !self.any_in(instance, &|r| r.blocked)
+            for instance in self.state.rscs[clone].children.clone() {
+                if let Some(node) = self.state.single_location(instance, false)
+                    && !self.state.any_in(instance, &|r| r.blocked)
                 {
                     nodes.push(node);
                 }
@@ -140,7 +142,7 @@ impl Sched {
             self.intersect(dependent, &nodes, ix);
             return 0;
         }
-        self.rscs[clone]
+        self.state.rscs[clone]
             .children
             .clone()
             .into_iter()
@@ -151,7 +153,7 @@ impl Sched {
     fn intersect(&mut self, dependent: RscIx, nodes: &[NodeIx], ix: ColIx) {
         let colocation = self.colocations[ix].clone();
         let attribute = colocation.node_attribute.as_str();
-        for node in self.in_order(&self.rscs[dependent].allowed) {
+        for node in self.state.in_order(&self.state.rscs[dependent].allowed) {
             // Nodes without the attribute match only themselves. Seen with Pacemaker 2.1.5.
             let value = self.colocation_attr(node, attribute, dependent);
             let matches = nodes.iter().any(|other| {
@@ -159,7 +161,7 @@ impl Sched {
                 *other == node
                     || (attribute != "#uname" && value.is_some() && same_value(value, theirs()))
             });
-            if !matches && let Some(entry) = self.rscs[dependent].allowed.get_mut(node) {
+            if !matches && let Some(entry) = self.state.rscs[dependent].allowed.get_mut(node) {
                 entry.score = -INFINITY;
             }
         }
@@ -167,11 +169,12 @@ impl Sched {
     }
 
     fn apply_bundle(&mut self, dependent: RscIx, bundle: RscIx, ix: ColIx) -> i32 {
-        if self.rscs[bundle].unassigned {
+        if self.state.rscs[bundle].unassigned {
             return 0;
         }
         let colocation = self.colocations[ix].clone();
-        if matches!(self.rscs[colocation.dependent].variant, Variant::Clone | Variant::Bundle) {
+        if matches!(self.state.rscs[colocation.dependent].variant, Variant::Clone | Variant::Bundle)
+        {
             match self.compatible_container(dependent, bundle) {
                 Some(container) => {
                     return self.apply_colocation(dependent, container, ix, true);
@@ -186,7 +189,7 @@ impl Sched {
         }
         let mut nodes = Vec::new();
         let mut sum = 0;
-        for replica in self.rscs[bundle].bundle.replicas.clone() {
+        for replica in self.state.rscs[bundle].bundle.replicas.clone() {
             if colocation.score < INFINITY {
                 let delta = self.apply_colocation(dependent, replica.container, ix, false);
                 sum = score::add(sum, delta);
@@ -194,9 +197,9 @@ impl Sched {
             }
             let promoted_only = colocation.primary_role == Role::Promoted;
             let promoted =
-                replica.child.is_some_and(|child| self.role(child, false) >= Role::Promoted);
-            if let Some(node) = self.single_location(replica.container, false)
-                && !self.any_in(replica.container, &|r| r.blocked)
+                replica.child.is_some_and(|child| self.state.role(child, false) >= Role::Promoted);
+            if let Some(node) = self.state.single_location(replica.container, false)
+                && !self.state.any_in(replica.container, &|r| r.blocked)
                 && (!promoted_only || promoted)
             {
                 nodes.push(node);
@@ -210,21 +213,24 @@ impl Sched {
 
     fn compatible_container(&self, dependent: RscIx, bundle: RscIx) -> Option<RscIx> {
         let container_on = |node: NodeIx| {
-            self.rscs[bundle]
+            self.state.rscs[bundle]
                 .bundle
                 .replicas
                 .iter()
                 .map(|r| r.container)
-                .find(|c| self.single_location(*c, false) == Some(node))
+                .find(|c| self.state.single_location(*c, false) == Some(node))
         };
-        if let Some(node) = self.single_location(dependent, false) {
+        if let Some(node) = self.state.single_location(dependent, false) {
             let host = self
+                .state
                 .guest_launcher(node)
-                .filter(|_| self.is_bundle_node(node))
-                .and_then(|l| self.rscs[l].assigned.map(|p| p.node));
+                .filter(|_| self.state.is_bundle_node(node))
+                .and_then(|l| self.state.rscs[l].assigned.map(|p| p.node));
             return container_on(host.unwrap_or(node));
         }
-        self.sorted_nodes(&self.rscs[dependent].allowed, None).into_iter().find_map(container_on)
+        self.sorted_nodes(&self.state.rscs[dependent].allowed, None)
+            .into_iter()
+            .find_map(container_on)
     }
 
     /// The instance of a collective that goes with a resource. Source: §7.
@@ -235,20 +241,20 @@ impl Sched {
         role: Role,
         current: bool,
     ) -> Option<RscIx> {
-        if let Some(node) = self.single_location(match_rsc, current) {
+        if let Some(node) = self.state.single_location(match_rsc, current) {
             return self.instance_on(collective, node, role, current, None);
         }
-        self.sorted_nodes(&self.rscs[match_rsc].allowed, None)
+        self.sorted_nodes(&self.state.rscs[match_rsc].allowed, None)
             .into_iter()
             .find_map(|node| self.instance_on(collective, node, role, current, None))
     }
 
     fn instances_of(&self, collective: RscIx) -> EcoVec<RscIx> {
-        match self.rscs[collective].variant {
+        match self.state.rscs[collective].variant {
             Variant::Bundle => {
-                self.rscs[collective].bundle.replicas.iter().map(|r| r.container).collect()
+                self.state.rscs[collective].bundle.replicas.iter().map(|r| r.container).collect()
             }
-            _ => self.rscs[collective].children.clone(),
+            _ => self.state.rscs[collective].children.clone(),
         }
     }
 
@@ -261,13 +267,13 @@ impl Sched {
         attribute: Option<&str>,
     ) -> Option<RscIx> {
         self.instances_of(collective).into_iter().find(|instance| {
-            if role != Role::Unknown && self.role(*instance, current) != role {
+            if role != Role::Unknown && self.state.role(*instance, current) != role {
                 return false;
             }
-            if self.any_in(*instance, &|r| r.blocked) {
+            if self.state.any_in(*instance, &|r| r.blocked) {
                 return false;
             }
-            let Some(there) = self.single_location(*instance, current) else { return false };
+            let Some(there) = self.state.single_location(*instance, current) else { return false };
             there == node
                 || attribute.is_some_and(|name| {
                     name != "#uname"
@@ -290,22 +296,23 @@ impl Sched {
         preview: bool,
     ) -> Affects {
         let colocation = &self.colocations[ix];
-        if !preview && self.rscs[primary].unassigned {
+        if !preview && self.state.rscs[primary].unassigned {
             return Affects::Nothing;
         }
         let dependent_rsc = self.role_holder(dependent);
         let primary_rsc = self.role_holder(primary);
         if colocation.dependent_role >= Role::Unpromoted
-            && self.rscs[dependent_rsc].parent.is_some_and(|p| self.rscs[p].promotable)
-            && !self.rscs[dependent_rsc].unassigned
+            && self.state.rscs[dependent_rsc].parent.is_some_and(|p| self.state.rscs[p].promotable)
+            && !self.state.rscs[dependent_rsc].unassigned
         {
             return Affects::Role;
         }
-        if !preview && !self.rscs[dependent].unassigned {
+        if !preview && !self.state.rscs[dependent].unassigned {
             return Affects::Nothing;
         }
-        let role_fits =
-            |role: Role, rsc: RscIx| role == Role::Unknown || role == self.rscs[rsc].next_role;
+        let role_fits = |role: Role, rsc: RscIx| {
+            role == Role::Unknown || role == self.state.rscs[rsc].next_role
+        };
         if !role_fits(colocation.dependent_role, dependent_rsc)
             || !role_fits(colocation.primary_role, primary_rsc)
         {
@@ -316,7 +323,7 @@ impl Sched {
 
     /// Whose role counts: of a replica's container that of what is inside.
     fn role_holder(&self, rsc: RscIx) -> RscIx {
-        if self.rscs[rsc].replica_container {
+        if self.state.rscs[rsc].replica_container {
             self.child_of_container(rsc).unwrap_or(rsc)
         } else {
             rsc
@@ -324,21 +331,21 @@ impl Sched {
     }
 
     fn child_of_container(&self, container: RscIx) -> Option<RscIx> {
-        let bundle = self.rscs[container].parent?;
-        self.rscs[bundle].bundle.replicas.iter().find(|r| r.container == container)?.child
+        let bundle = self.state.rscs[container].parent?;
+        self.state.rscs[bundle].bundle.replicas.iter().find(|r| r.container == container)?.child
     }
 
     /// Source: §4.2.
     fn apply_primary_scores(&mut self, dependent: RscIx, primary: RscIx, ix: ColIx) {
         let colocation = self.colocations[ix].clone();
         let attribute = colocation.node_attribute.as_str();
-        let place = self.rscs[primary].assigned.map(|placed| placed.node);
+        let place = self.state.rscs[primary].assigned.map(|placed| placed.node);
         if place.is_none() && colocation.score < 0 {
             return;
         }
         let value: Option<EcoString> =
             place.and_then(|node| self.colocation_attr(node, attribute, primary).cloned());
-        let mut work = self.rscs[dependent].allowed.clone();
+        let mut work = self.state.rscs[dependent].allowed.clone();
         let nodes: Vec<NodeIx> = work.keys().collect();
         for node in nodes {
             let here = self.colocation_attr(node, attribute, dependent);
@@ -355,7 +362,7 @@ impl Sched {
             }
         }
         if colocation.score.abs() >= INFINITY || self.any_available(&work) {
-            self.rscs[dependent].allowed = work;
+            self.state.rscs[dependent].allowed = work;
             self.note(dependent, |_| Source::With(ix));
         }
     }
@@ -364,11 +371,11 @@ impl Sched {
     fn apply_primary_priority(&mut self, dependent: RscIx, primary: RscIx, ix: ColIx) -> i32 {
         let colocation = self.colocations[ix].clone();
         let attribute = colocation.node_attribute.as_str();
-        let Some(here) = self.rscs[dependent].assigned.map(|p| p.node) else { return 0 };
-        let there = self.rscs[primary].assigned.map(|p| p.node);
+        let Some(here) = self.state.rscs[dependent].assigned.map(|p| p.node) else { return 0 };
+        let there = self.state.rscs[primary].assigned.map(|p| p.node);
         if there.is_some()
             && colocation.primary_role != Role::Unknown
-            && colocation.primary_role != self.rscs[self.role_holder(primary)].next_role
+            && colocation.primary_role != self.state.rscs[self.role_holder(primary)].next_role
         {
             return 0;
         }
@@ -385,7 +392,8 @@ impl Sched {
         } else {
             return 0;
         };
-        self.rscs[dependent].priority = score::add(delta, self.rscs[dependent].priority);
+        self.state.rscs[dependent].priority =
+            score::add(delta, self.state.rscs[dependent].priority);
         delta
     }
 
@@ -396,24 +404,28 @@ impl Sched {
         let colocation = self.colocations[ix].clone();
         let attribute = colocation.node_attribute.as_str();
         let mut collected: Vec<(NodeIx, i32)> = Vec::new();
-        for instance in self.rscs[clone].children.clone() {
-            let Some(node) = self.single_location(instance, false) else { continue };
-            if self.role(instance, false) != colocation.primary_role {
+        for instance in self.state.rscs[clone].children.clone() {
+            let Some(node) = self.state.single_location(instance, false) else { continue };
+            if self.state.role(instance, false) != colocation.primary_role {
                 continue;
             }
             if colocation.score < INFINITY {
                 let value = self.colocation_attr(node, attribute, colocation.primary).cloned();
-                for other in self.in_order(&self.rscs[dependent].allowed) {
+                for other in self.state.in_order(&self.state.rscs[dependent].allowed) {
                     let same = same_value(
                         self.colocation_attr(other, attribute, dependent),
                         value.as_ref(),
                     );
-                    if same && let Some(entry) = self.rscs[dependent].allowed.get_mut(other) {
+                    if same && let Some(entry) = self.state.rscs[dependent].allowed.get_mut(other) {
                         entry.score = score::add(entry.score, colocation.score);
                     }
                 }
             }
-            let entry = self.leaves(instance).first().and_then(|leaf| self.rscs[*leaf].assigned);
+            let entry = self
+                .state
+                .leaves(instance)
+                .first()
+                .and_then(|leaf| self.state.rscs[*leaf].assigned);
             self.note(dependent, |_| Source::With(ix));
             collected.push((node, entry.map_or(0, |placed| placed.entry.score)));
         }
@@ -423,7 +435,7 @@ impl Sched {
         {
             return;
         }
-        for node in self.in_order(&self.rscs[dependent].allowed) {
+        for node in self.state.in_order(&self.state.rscs[dependent].allowed) {
             let found = collected.iter().find(|(other, _)| {
                 *other == node
                     || (attribute != "#uname"
@@ -433,7 +445,7 @@ impl Sched {
                         ))
             });
             let found = found.copied();
-            if let Some(entry) = self.rscs[dependent].allowed.get_mut(node) {
+            if let Some(entry) = self.state.rscs[dependent].allowed.get_mut(node) {
                 entry.score = match found {
                     Some((_, score)) => score::add(entry.score, score),
                     None => -INFINITY,
@@ -448,10 +460,10 @@ impl Sched {
         let colocation = self.colocations[ix].clone();
         let attribute = colocation.node_attribute.as_str();
         let role = colocation.primary_role;
-        let found = match self.single_location(dependent, false) {
+        let found = match self.state.single_location(dependent, false) {
             Some(node) => self.instance_on(clone, node, role, false, Some(attribute)),
             None => self
-                .sorted_nodes(&self.rscs[dependent].allowed, None)
+                .sorted_nodes(&self.state.rscs[dependent].allowed, None)
                 .into_iter()
                 .find_map(|node| self.instance_on(clone, node, role, false, Some(attribute))),
         };
@@ -462,7 +474,8 @@ impl Sched {
         } else {
             return 0;
         };
-        self.rscs[dependent].priority = score::add(self.rscs[dependent].priority, delta);
+        self.state.rscs[dependent].priority =
+            score::add(self.state.rscs[dependent].priority, delta);
         delta
     }
 }

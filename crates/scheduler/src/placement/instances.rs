@@ -7,24 +7,24 @@ use hashbrown::HashSet;
 
 use super::propagate::Mode;
 use super::stable_sort;
+use crate::Scheduler;
 use crate::ids::{Allowed, NodeIx, NodeTable, RscIx};
-use crate::model::Sched;
 use crate::resource::instance_number;
 use crate::score::{self, INFINITY};
 use crate::trace::Source;
 
-impl Sched {
+impl Scheduler {
     pub(crate) fn assign_clone(
         &mut self,
         clone: RscIx,
         prefer: Option<NodeIx>,
         _stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        if !self.rscs[clone].unassigned || self.rscs[clone].assigning {
+        if !self.state.rscs[clone].unassigned || self.state.rscs[clone].assigning {
             return None;
         }
-        self.rscs[clone].assigning = true;
-        if self.rscs[clone].promotable {
+        self.state.rscs[clone].assigning = true;
+        if self.state.rscs[clone].promotable {
             self.add_promotion_scores(clone);
         }
         for ix in self.this_with(clone) {
@@ -35,17 +35,17 @@ impl Sched {
             self.add_dependent_scores(ix, clone);
         }
         self.show_scores(clone, "pcmk__clone_assign");
-        let mut children = self.rscs[clone].children.clone();
+        let mut children = self.state.rscs[clone].children.clone();
         stable_sort(children.make_mut(), &mut |a, b| self.cmp_instances(a, b));
-        self.rscs[clone].children = children.clone();
+        self.state.rscs[clone].children = children.clone();
         let (max, per_node) =
-            (self.rscs[clone].clone.clone_max, self.rscs[clone].clone.clone_node_max);
+            (self.state.rscs[clone].clone.clone_max, self.state.rscs[clone].clone.clone_node_max);
         self.assign_instances(clone, &children, max, per_node);
-        if self.rscs[clone].promotable {
+        if self.state.rscs[clone].promotable {
             self.set_instance_roles(clone);
         }
-        self.rscs[clone].unassigned = false;
-        self.rscs[clone].assigning = false;
+        self.state.rscs[clone].unassigned = false;
+        self.state.rscs[clone].assigning = false;
         None
     }
 
@@ -58,9 +58,9 @@ impl Sched {
         max_per_node: i32,
     ) {
         let mut usable = 0;
-        for node in self.in_order(&self.rscs[collective].allowed) {
-            usable += i32::from(self.available(node, None, false));
-            if let Some(entry) = self.rscs[collective].allowed.get_mut(node) {
+        for node in self.state.in_order(&self.state.rscs[collective].allowed) {
+            usable += i32::from(self.state.available(node, None, false));
+            if let Some(entry) = self.state.rscs[collective].allowed.get_mut(node) {
                 entry.count = 0;
             }
         }
@@ -70,7 +70,7 @@ impl Sched {
             if assigned >= max_total {
                 break;
             }
-            if !self.rscs[instance].unassigned {
+            if !self.state.rscs[instance].unassigned {
                 continue;
             }
             if let Some(node) = self.preferred_node(collective, instance, optimal)
@@ -80,7 +80,7 @@ impl Sched {
             }
         }
         for instance in instances.iter().copied() {
-            if !self.rscs[instance].unassigned {
+            if !self.state.rscs[instance].unassigned {
                 continue;
             }
             if assigned >= max_total {
@@ -92,15 +92,15 @@ impl Sched {
     }
 
     fn preferred_node(&self, collective: RscIx, instance: RscIx, optimal: i32) -> Option<NodeIx> {
-        let r = &self.rscs[instance];
+        let r = &self.state.rscs[instance];
         if r.active.is_empty() || r.failed {
             return None;
         }
-        let node = self.current_node(instance)?;
-        if !self.available(node, Some(self.nodes[node].base.score), false) {
+        let node = self.state.current_node(instance)?;
+        if !self.state.available(node, Some(self.state.nodes[node].base.score), false) {
             return None;
         }
-        let count = self.rscs[collective].allowed.get(node)?.count;
+        let count = self.state.rscs[collective].allowed.get(node)?.count;
         (count < optimal).then_some(node)
     }
 
@@ -111,10 +111,10 @@ impl Sched {
         node: NodeIx,
         max_per_node: i32,
     ) -> bool {
-        if self.rscs[instance].removed || !self.available(node, None, false) {
+        if self.state.rscs[instance].removed || !self.state.available(node, None, false) {
             return true;
         }
-        match self.rscs[collective].allowed.get(node) {
+        match self.state.rscs[collective].allowed.get(node) {
             None => true,
             Some(entry) => entry.score < 0 || entry.count >= max_per_node,
         }
@@ -127,23 +127,23 @@ impl Sched {
         prefer: Option<NodeIx>,
         max_per_node: i32,
     ) -> Option<NodeIx> {
-        if self.rscs[instance].assigning {
+        if self.state.rscs[instance].assigning {
             return None;
         }
-        for node in self.in_order(&self.rscs[instance].allowed) {
+        for node in self.state.in_order(&self.state.rscs[instance].allowed) {
             if !self.cannot_run(collective, instance, node, max_per_node) {
                 continue;
             }
-            let members = self.rscs[instance].children.clone();
+            let members = self.state.rscs[instance].children.clone();
             for r in std::iter::once(instance).chain(members) {
-                if let Some(entry) = self.rscs[r].allowed.get_mut(node) {
+                if let Some(entry) = self.state.rscs[r].allowed.get_mut(node) {
                     entry.score = -INFINITY;
                     self.note(r, |_| Source::Instance);
                 }
             }
         }
         let chosen = self.assign(instance, prefer, prefer.is_none())?;
-        if let Some(entry) = self.rscs[collective].allowed.get_mut(chosen) {
+        if let Some(entry) = self.state.rscs[collective].allowed.get_mut(chosen) {
             entry.count += 1;
         }
         Some(chosen)
@@ -159,16 +159,17 @@ impl Sched {
         available: i32,
         max_per_node: i32,
     ) -> bool {
-        let usable = self.rscs[instance]
+        let usable = self.state.rscs[instance]
             .allowed
             .get(current)
-            .is_some_and(|entry| self.available(current, Some(entry.score), false));
+            .is_some_and(|entry| self.state.available(current, Some(entry.score), false));
         if !usable {
             return false;
         }
-        let tree = self.tree(instance);
-        let saved: Vec<NodeTable> = tree.iter().map(|r| self.rscs[*r].allowed.clone()).collect();
-        let saved_counts = self.rscs[collective].allowed.clone();
+        let tree = self.state.tree(instance);
+        let saved: Vec<NodeTable> =
+            tree.iter().map(|r| self.state.rscs[*r].allowed.clone()).collect();
+        let saved_counts = self.state.rscs[collective].allowed.clone();
         let mark = self.note_mark(&tree);
         let mut reserved = 0;
         let mut kept = false;
@@ -179,19 +180,19 @@ impl Sched {
                 break;
             }
             for (r, table) in tree.iter().zip(&saved) {
-                self.rscs[*r].allowed = table.clone();
+                self.state.rscs[*r].allowed = table.clone();
             }
             self.note_forget(&mark, &tree);
             if chosen.is_none() {
                 // Its members, if any, stay as they are.
-                self.rscs[instance].unassigned = true;
+                self.state.rscs[instance].unassigned = true;
                 break;
             }
             reserved += 1;
             self.unassign(instance);
         }
-        self.rscs[collective].allowed = saved_counts;
-        if kept && let Some(entry) = self.rscs[collective].allowed.get_mut(current) {
+        self.state.rscs[collective].allowed = saved_counts;
+        if kept && let Some(entry) = self.state.rscs[collective].allowed.get_mut(current) {
             entry.count += 1;
         }
         kept
@@ -199,13 +200,15 @@ impl Sched {
 
     /// Source: §6.3.
     pub(crate) fn cmp_instances(&self, a: RscIx, b: RscIx) -> Ordering {
-        let active = |rsc: RscIx| self.active_choice(rsc);
+        let active = |rsc: RscIx| self.state.active_choice(rsc);
         let ((node_a, count_a, _), (node_b, count_b, _)) = (active(a), active(b));
         if count_a > 0 && count_b > 0 && count_a != count_b {
             return count_a.cmp(&count_b);
         }
         let allowed = |rsc: RscIx, node: Option<NodeIx>| {
-            node.is_none_or(|n| self.rscs[rsc].allowed.get(n).is_some_and(|entry| entry.score >= 0))
+            node.is_none_or(|n| {
+                self.state.rscs[rsc].allowed.get(n).is_some_and(|entry| entry.score >= 0)
+            })
         };
         let (can_a, can_b) = (allowed(a, node_a), allowed(b, node_b));
         if can_a != can_b {
@@ -213,7 +216,7 @@ impl Sched {
         }
         let node_a = node_a.filter(|_| can_a);
         let node_b = node_b.filter(|_| can_b);
-        let by_priority = self.rscs[b].priority.cmp(&self.rscs[a].priority);
+        let by_priority = self.state.rscs[b].priority.cmp(&self.state.rscs[a].priority);
         if by_priority.is_ne() {
             return by_priority;
         }
@@ -223,13 +226,13 @@ impl Sched {
             (None, Some(_)) => return Ordering::Greater,
             (Some(a), Some(b)) => (a, b),
         };
-        let usable = |node: NodeIx| self.available(node, None, false);
+        let usable = |node: NodeIx| self.state.available(node, None, false);
         let by_use = usable(node_b).cmp(&usable(node_a));
         if by_use.is_ne() {
             return by_use;
         }
         let in_parent = |rsc: RscIx, node: NodeIx| {
-            self.rscs[rsc].parent.and_then(|p| self.rscs[p].allowed.get(node).copied())
+            self.state.rscs[rsc].parent.and_then(|p| self.state.rscs[p].allowed.get(node).copied())
         };
         let (entry_a, entry_b) = (in_parent(a, node_a), in_parent(b, node_b));
         let by_presence = entry_b.is_some().cmp(&entry_a.is_some());
@@ -241,17 +244,20 @@ impl Sched {
         if by_count.is_ne() {
             return by_count;
         }
-        let failed = |rsc: RscIx| self.any_in(rsc, &|r| r.failed);
+        let failed = |rsc: RscIx| self.state.any_in(rsc, &|r| r.failed);
         failed(a)
             .cmp(&failed(b))
             .then_with(|| self.colocated_score(b, node_b).cmp(&self.colocated_score(a, node_a)))
-            .then_with(|| instance_number(&self.rscs[a].id).cmp(&instance_number(&self.rscs[b].id)))
+            .then_with(|| {
+                instance_number(&self.state.rscs[a].id)
+                    .cmp(&instance_number(&self.state.rscs[b].id))
+            })
     }
 
     /// What colocated resources think of an instance's node.
     fn colocated_score(&self, instance: RscIx, node: NodeIx) -> i32 {
         let mut nodes = NodeTable::default();
-        nodes.insert(node, self.nodes[node].base);
+        nodes.insert(node, self.state.nodes[node].base);
         let factor = |score: i32| score as f32 / INFINITY as f32;
         for ix in self.this_with(instance) {
             let colocation = &self.colocations[ix];

@@ -1,8 +1,9 @@
 //! Which colocations count for a resource, with those it inherits from its ancestors.
 //! Source: `spec/scheduler-placement.md` §5.1 and §5.2.
 
+use crate::Scheduler;
 use crate::ids::{ColIx, RscIx};
-use crate::model::{Sched, Variant};
+use crate::model::Variant;
 use crate::score::INFINITY;
 
 /// Which side of a colocation the resource is on.
@@ -14,7 +15,7 @@ enum Side {
     WithThis,
 }
 
-impl Sched {
+impl Scheduler {
     /// Colocations in which the resource is the dependent.
     pub(crate) fn this_with(&self, rsc: RscIx) -> Vec<ColIx> {
         let mut list = Vec::new();
@@ -31,8 +32,8 @@ impl Sched {
 
     fn own_colocations(&self, rsc: RscIx, side: Side) -> &[ColIx] {
         match side {
-            Side::ThisWith => &self.rscs[rsc].this_with,
-            Side::WithThis => &self.rscs[rsc].with_this,
+            Side::ThisWith => &self.state.rscs[rsc].this_with,
+            Side::WithThis => &self.state.rscs[rsc].with_this,
         }
     }
 
@@ -56,7 +57,7 @@ impl Sched {
     }
 
     fn collect_colocations(&self, rsc: RscIx, orig: RscIx, side: Side, list: &mut Vec<ColIx>) {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let own = self.own_colocations(rsc, side);
         let parents = |list: &mut Vec<ColIx>| {
             if let Some(parent) = r.parent {
@@ -90,7 +91,7 @@ impl Sched {
     }
 
     fn collect_of_group(&self, group: RscIx, orig: RscIx, side: Side, list: &mut Vec<ColIx>) {
-        let r = &self.rscs[group];
+        let r = &self.state.rscs[group];
         let own = self.own_colocations(group, side);
         let end = match side {
             Side::ThisWith => r.children.first(),
@@ -118,7 +119,7 @@ impl Sched {
             if *member == orig {
                 break;
             }
-            if !self.rscs[*member].managed {
+            if !self.state.rscs[*member].managed {
                 for ix in own {
                     if self.colocations[*ix].score >= INFINITY {
                         self.insert_one(list, *ix, side);
@@ -130,18 +131,18 @@ impl Sched {
     }
 
     fn bundle_colocations_apply(&self, bundle: RscIx, orig: RscIx) -> bool {
-        let data = &self.rscs[bundle].bundle;
+        let data = &self.state.rscs[bundle].bundle;
         if orig == bundle || data.replicas.iter().any(|r| r.container == orig) {
             return true;
         }
-        let uber = self.uber(orig);
-        if data.inner != Some(uber) || !self.rscs[uber].promotable {
+        let uber = self.state.uber(orig);
+        if data.inner != Some(uber) || !self.state.rscs[uber].promotable {
             return false;
         }
         if orig == uber {
-            self.rscs[uber].clone.promotion_constrained
+            self.state.rscs[uber].clone.promotion_constrained
         } else {
-            !self.rscs[orig].unassigned
+            !self.state.rscs[orig].unassigned
         }
     }
 }

@@ -6,8 +6,9 @@ use std::borrow::Cow;
 use ecow::EcoString;
 use hashbrown::HashSet;
 
+use crate::Scheduler;
 use crate::ids::{ColIx, NodeIx, NodeTable, RscIx};
-use crate::model::{Sched, Variant};
+use crate::model::Variant;
 use crate::score::{self, INFINITY, SENTINEL};
 use crate::trace::Source;
 
@@ -22,7 +23,7 @@ pub(crate) struct Mode {
     pub this_with: bool,
 }
 
-impl Sched {
+impl Scheduler {
     /// The value of a colocation's node attribute for a resource on a node.
     pub(crate) fn colocation_attr(
         &self,
@@ -31,14 +32,14 @@ impl Sched {
         rsc: RscIx,
     ) -> Option<&EcoString> {
         // What is inside a bundle is where its container is, as far as others are concerned.
-        let uber = self.uber(rsc);
-        let inner = self.rscs[uber]
+        let uber = self.state.uber(rsc);
+        let inner = self.state.rscs[uber]
             .parent
-            .is_some_and(|bundle| self.rscs[bundle].bundle.inner == Some(uber));
-        if inner && self.is_bundle_node(node) {
+            .is_some_and(|bundle| self.state.rscs[bundle].bundle.inner == Some(uber));
+        if inner && self.state.is_bundle_node(node) {
             return self.node_attr(node, name, Some("host"), true);
         }
-        let target = self.rscs[rsc].meta.get("container-attribute-target");
+        let target = self.state.rscs[rsc].meta.get("container-attribute-target");
         self.node_attr(node, name, target.map(EcoString::as_str), true)
     }
 
@@ -51,16 +52,16 @@ impl Sched {
         let factor = colocation.score as f32 / INFINITY as f32;
         let mode = Mode {
             active: true,
-            nonnegative: self.rscs[primary].variant == Variant::Clone,
+            nonnegative: self.state.rscs[primary].variant == Variant::Clone,
             this_with: false,
         };
         let dependent = colocation.dependent;
-        let mut nodes = std::mem::take(&mut self.rscs[primary].allowed);
+        let mut nodes = std::mem::take(&mut self.state.rscs[primary].allowed);
         // The table is looked at through its owner, too.
-        self.rscs[primary].allowed = nodes.clone();
+        self.state.rscs[primary].allowed = nodes.clone();
         let guard = &mut HashSet::new();
         self.add_colocated(dependent, primary, Some(&mut nodes), Some(ix), factor, mode, guard);
-        self.rscs[primary].allowed = nodes;
+        self.state.rscs[primary].allowed = nodes;
         self.note(primary, |_| Source::Dependents(ix));
     }
 
@@ -76,7 +77,7 @@ impl Sched {
         mut mode: Mode,
         guard: &mut HashSet<RscIx>,
     ) -> Option<NodeTable> {
-        let r = &self.rscs[source];
+        let r = &self.state.rscs[source];
         if r.variant == Variant::Group {
             let member = if nodes.as_ref().is_none_or(|n| n.is_empty()) {
                 r.children.last()
@@ -159,7 +160,7 @@ impl Sched {
             let current = entry.score;
             let score = self.best_matching(&table, source, target, node, attribute);
             if factor < 0.0 && score < 0 {
-                let primary_sticks = self.rscs[colocation.primary].stickiness >= -score;
+                let primary_sticks = self.state.rscs[colocation.primary].stickiness >= -score;
                 if primary_sticks
                     || !self.has_influence(ix, None)
                     || !self.allowed_on_one(colocation.dependent)
@@ -187,16 +188,16 @@ impl Sched {
     /// What the source thinks of nodes: a group's constraints do not show in the tables of its
     /// later members, so for those they are applied here.
     fn source_table(&self, source: RscIx, ix: ColIx) -> Cow<'_, NodeTable> {
-        let r = &self.rscs[source];
+        let r = &self.state.rscs[source];
         let colocation = &self.colocations[ix];
         if let Some(parent) = r.parent
-            && self.rscs[parent].variant == Variant::Group
+            && self.state.rscs[parent].variant == Variant::Group
             && colocation.dependent == source
             && colocation.explicit
-            && self.rscs[parent].children.first() != Some(&source)
+            && self.state.rscs[parent].children.first() != Some(&source)
         {
             let mut table = r.allowed.clone();
-            for location in self.rscs[parent].locations.iter().rev() {
+            for location in self.state.rscs[parent].locations.iter().rev() {
                 for (node, score) in &self.locations[*location].nodes {
                     if let Some(entry) = table.get_mut(*node) {
                         entry.score = score::add(entry.score, *score);
@@ -216,17 +217,17 @@ impl Sched {
         node: NodeIx,
         attribute: &str,
     ) -> i32 {
-        let bundled = self.is_bundled(source) || self.is_bundled(target);
-        let named = self.nodes[node].attrs.contains_key("#uname");
-        if attribute == "#uname" && named && !bundled && !self.is_guest(node) {
-            let own = table.get(node).filter(|_| self.available(node, None, false));
+        let bundled = self.state.is_bundled(source) || self.state.is_bundled(target);
+        let named = self.state.nodes[node].attrs.contains_key("#uname");
+        if attribute == "#uname" && named && !bundled && !self.state.is_guest(node) {
+            let own = table.get(node).filter(|_| self.state.available(node, None, false));
             return own.map_or(-INFINITY, |entry| entry.score.max(-INFINITY));
         }
         let value = self.colocation_attr(node, attribute, target);
         let mut best = -INFINITY;
         for (other, entry) in table.iter() {
             if entry.score > best
-                && self.available(other, None, false)
+                && self.state.available(other, None, false)
                 && same_value(value, self.colocation_attr(other, attribute, source))
             {
                 best = entry.score;
@@ -236,7 +237,7 @@ impl Sched {
     }
 
     fn allowed_on_one(&self, rsc: RscIx) -> bool {
-        self.rscs[rsc].allowed.iter().filter(|(_, entry)| entry.score >= 0).count() == 1
+        self.state.rscs[rsc].allowed.iter().filter(|(_, entry)| entry.score >= 0).count() == 1
     }
 }
 

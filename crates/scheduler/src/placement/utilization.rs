@@ -9,18 +9,19 @@ use hashbrown::HashSet;
 use super::colocate::Affects;
 use super::propagate::Mode;
 use super::stable_sort;
+use crate::Scheduler;
 use crate::ids::{NodeIx, NodeTable, RscIx};
-use crate::model::{Sched, Variant};
+use crate::model::Variant;
 use crate::options::Placement;
 use crate::score::INFINITY;
 use crate::scores::ScoreLine;
 
 type Load = BTreeMap<EcoString, i64>;
 
-impl Sched {
+impl Scheduler {
     /// Which of two nodes has more room: that one first.
     pub(crate) fn compare_capacity(&self, a: NodeIx, b: NodeIx) -> Ordering {
-        let (of_a, of_b) = (&self.nodes[a].utilization, &self.nodes[b].utilization);
+        let (of_a, of_b) = (&self.state.nodes[a].utilization, &self.state.nodes[b].utilization);
         let mut sum = 0;
         for (name, value) in of_a {
             match value.cmp(&of_b.get(name).copied().unwrap_or(0)) {
@@ -50,20 +51,20 @@ impl Sched {
     }
 
     fn change_capacity(&mut self, rsc: RscIx, node: NodeIx, sign: i64) {
-        if self.options.placement == Placement::Default && !self.show_utilization {
+        if self.state.options.placement == Placement::Default && !self.show_utilization {
             return;
         }
-        let demand = self.rscs[rsc].utilization.clone();
+        let demand = self.state.rscs[rsc].utilization.clone();
         for (name, value) in &demand {
-            if let Some(capacity) = self.nodes[node].utilization.get_mut(name) {
+            if let Some(capacity) = self.state.nodes[node].utilization.get_mut(name) {
                 *capacity = capacity.saturating_add(value.saturating_mul(sign));
             }
         }
         if sign < 0 && self.show_utilization {
             self.score_lines.push(ScoreLine::Utilization {
                 function: "pcmk__assign_resource",
-                rsc: self.rscs[rsc].id.clone(),
-                node: self.nodes[node].name.clone(),
+                rsc: self.state.rscs[rsc].id.clone(),
+                node: self.state.nodes[node].name.clone(),
                 values: demand.into_iter().collect(),
             });
         }
@@ -73,12 +74,12 @@ impl Sched {
         if !self.show_utilization {
             return;
         }
-        for node in self.node_order.clone() {
+        for node in self.state.node_order.clone() {
             // Nodes inside bundles have none of their own.
-            if self.is_bundle_node(node) {
+            if self.state.is_bundle_node(node) {
                 continue;
             }
-            let n = &self.nodes[node];
+            let n = &self.state.nodes[node];
             self.score_lines.push(ScoreLine::Capacity {
                 comment,
                 node: n.name.clone(),
@@ -90,21 +91,21 @@ impl Sched {
     /// Sorts the resources so that what is wanted most is placed first. Source: §10.1.
     pub(crate) fn sort_by_placement(&mut self) {
         let mut all = NodeTable::default();
-        for node in self.node_order.iter().copied() {
-            all.insert(node, self.nodes[node].base);
+        for node in self.state.node_order.iter().copied() {
+            all.insert(node, self.state.nodes[node].base);
         }
         let nodes = self.sorted_nodes(&all, None);
         let mut keyed: Vec<(RscIx, i32, Option<i32>, Vec<i32>)> = Vec::new();
-        for rsc in self.top.iter().copied() {
+        for rsc in self.state.top.iter().copied() {
             let mode = Mode { this_with: true, ..Mode::default() };
             let table = self
                 .add_colocated(rsc, rsc, None, None, 1.0, mode, &mut HashSet::new())
                 .unwrap_or_default();
             let score = |node: NodeIx| table.get(node).map_or(-INFINITY, |entry| entry.score);
-            let current = self.current_node(rsc).map(score);
+            let current = self.state.current_node(rsc).map(score);
             keyed.push((
                 rsc,
-                self.rscs[rsc].priority,
+                self.state.rscs[rsc].priority,
                 current,
                 nodes.iter().map(|n| score(*n)).collect(),
             ));
@@ -116,13 +117,13 @@ impl Sched {
                 .then_with(|| b.2.unwrap_or(-INFINITY).cmp(&a.2.unwrap_or(-INFINITY)))
                 .then_with(|| b.3.cmp(&a.3))
         });
-        self.top = order.into_iter().map(|at| keyed[at].0).collect();
+        self.state.top = order.into_iter().map(|at| keyed[at].0).collect();
     }
 
     /// Bans nodes without room for a resource and what must be with it; where no node has room for
     /// all, returns the one with most. Source: §10.2.
     pub(crate) fn ban_insufficient_capacity(&mut self, rsc: RscIx) -> Option<NodeIx> {
-        if self.options.placement == Placement::Default {
+        if self.state.options.placement == Placement::Default {
             return None;
         }
         let mut set = Vec::new();
@@ -132,13 +133,13 @@ impl Sched {
         }
         let mut together = Load::new();
         self.sum_unassigned(&set, &mut together);
-        let alone = self.rscs[rsc].utilization.clone();
+        let alone = self.state.rscs[rsc].utilization.clone();
         let mut any_capable = false;
         let (mut most_capable, mut incapable) = (None, Vec::new());
         let mut cannot_alone = Vec::new();
-        for node in self.in_order(&self.rscs[rsc].allowed) {
-            let Some(entry) = self.rscs[rsc].allowed.get(node) else { continue };
-            if !self.available(node, Some(entry.score), false) {
+        for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
+            let Some(entry) = self.state.rscs[rsc].allowed.get(node) else { continue };
+            if !self.state.available(node, Some(entry.score), false) {
                 continue;
             }
             if self.has_room(node, &together) {
@@ -163,7 +164,7 @@ impl Sched {
     fn has_room(&self, node: NodeIx, demand: &Load) -> bool {
         // Of what a node does not mention it has none.
         demand.iter().all(|(name, value)| {
-            *value <= self.nodes[node].utilization.get(name).copied().unwrap_or(0)
+            *value <= self.state.nodes[node].utilization.get(name).copied().unwrap_or(0)
         })
     }
 
@@ -187,8 +188,8 @@ impl Sched {
             if colocation.score < INFINITY || set.contains(&dependent) {
                 continue;
             }
-            if self.rscs[rsc].variant == Variant::Clone
-                && self.rscs[dependent].variant != Variant::Clone
+            if self.state.rscs[rsc].variant == Variant::Clone
+                && self.state.rscs[dependent].variant != Variant::Clone
             {
                 continue;
             }
@@ -200,7 +201,7 @@ impl Sched {
 
     fn sum_unassigned(&self, set: &[RscIx], total: &mut Load) {
         for rsc in set.iter().copied() {
-            if !self.rscs[rsc].unassigned {
+            if !self.state.rscs[rsc].unassigned {
                 continue;
             }
             self.add_demand(rsc, set, total);
@@ -208,7 +209,7 @@ impl Sched {
     }
 
     fn add_demand(&self, rsc: RscIx, set: &[RscIx], total: &mut Load) {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         match r.variant {
             Variant::Primitive => {
                 for (name, value) in &r.utilization {
@@ -218,7 +219,7 @@ impl Sched {
             }
             Variant::Group => {
                 for member in &r.children {
-                    if self.rscs[*member].unassigned && !set.contains(member) {
+                    if self.state.rscs[*member].unassigned && !set.contains(member) {
                         self.add_demand(*member, set, total);
                     }
                 }
@@ -226,7 +227,7 @@ impl Sched {
             Variant::Clone => {
                 let counted = r.children.iter().any(|child| {
                     set.contains(child)
-                        || self.rscs[*child].children.iter().any(|m| set.contains(m))
+                        || self.state.rscs[*child].children.iter().any(|m| set.contains(m))
                 });
                 if !counted && let Some(first) = r.children.first() {
                     self.add_demand(*first, set, total);

@@ -10,11 +10,11 @@ use xml::Element;
 
 use super::inject::{add_failcount, forget, set_state};
 use super::{OpSpec, Places, Record, Step, count_change, node_state, record_op};
-use crate::graph;
 use crate::ids::Id;
-use crate::model::{Attrs, Sched};
+use crate::model::Attrs;
 use crate::score::INFINITY;
 use crate::text::scan_int;
+use crate::{Plan, graph};
 
 /// What came of it.
 #[derive(Debug, Default)]
@@ -40,7 +40,7 @@ enum Outcome {
 
 struct Engine<'a> {
     cib: &'a mut Arc<Element>,
-    sched: &'a Sched,
+    plan: &'a Plan,
     fails: &'a [OpSpec],
     failed_offsets: (EcoString, EcoString),
     now: i64,
@@ -54,15 +54,15 @@ fn number(xml: &Element, name: &str) -> i64 {
     xml.get(name).and_then(scan_int).unwrap_or(-1)
 }
 
-/// Executes the transition that `sched` has planned on `cib`.
-pub fn execute(cib: &mut Arc<Element>, sched: &Sched, fails: &[OpSpec], now: i64) -> Execution {
-    let graph = &sched.graph;
+/// Executes the transition that `plan` has planned on `cib`.
+pub fn execute(cib: &mut Arc<Element>, plan: &Plan, fails: &[OpSpec], now: i64) -> Execution {
+    let graph = &plan.graph;
     let mut synapses: Vec<Synapse<'_>> =
         graph.steps().map(|step| Synapse { step, done: false, skipped: false }).collect();
     let offset = |name: &str| graph.setting(name).unwrap_or("INFINITY").into();
     let mut engine = Engine {
         cib,
-        sched,
+        plan,
         fails,
         failed_offsets: (offset("failed-start-offset"), offset("failed-stop-offset")),
         now,
@@ -70,7 +70,7 @@ pub fn execute(cib: &mut Arc<Element>, sched: &Sched, fails: &[OpSpec], now: i64
         places: HashMap::new(),
         abort_priority: 0,
     };
-    let mut outcomes: Vec<Option<Outcome>> = vec![None; sched.actions.len()];
+    let mut outcomes: Vec<Option<Outcome>> = vec![None; plan.actions.len()];
     loop {
         let mut fired = false;
         for synapse in &mut synapses {
@@ -88,7 +88,7 @@ pub fn execute(cib: &mut Arc<Element>, sched: &Sched, fails: &[OpSpec], now: i64
             if !ready {
                 continue;
             }
-            let action = sched.action_element(step.action, true);
+            let action = plan.action_element(step.action, true);
             if action.name() != "pseudo_event" && step.priority < engine.abort_priority {
                 synapse.skipped = true;
                 continue;
@@ -134,7 +134,7 @@ impl Engine<'_> {
     fn rsc_name(&self, primitive: &Element) -> String {
         let id = primitive.id().unwrap_or("");
         match primitive.get("long-id") {
-            Some(long) if self.sched.constraint_rsc(id).is_none() => long.to_owned(),
+            Some(long) if self.plan.state.constraint_rsc(id).is_none() => long.to_owned(),
             _ => id.to_owned(),
         }
     }

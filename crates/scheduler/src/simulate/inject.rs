@@ -6,7 +6,7 @@ use ecow::EcoString;
 use xml::Element;
 
 use super::{OpSpec, Places, Record, Step, count_change, node_state, record_op};
-use crate::model::Sched;
+use crate::ClusterState;
 use crate::text::parse_bool;
 
 /// What to inject.
@@ -98,11 +98,11 @@ pub(crate) fn add_failcount(
     })
 }
 
-/// Puts events into a CIB; returns what was done. `sched` is its state before.
+/// Puts events into a CIB; returns what was done. `cluster` is its state before.
 pub fn inject(
     cib: &mut Arc<Element>,
     injections: &Injections,
-    sched: &Sched,
+    cluster: &ClusterState,
     now: i64,
 ) -> Vec<Step> {
     let mut steps = Vec::new();
@@ -125,7 +125,7 @@ pub fn inject(
     ] {
         for node in list {
             steps.push(Step::Node { node: node.clone(), action });
-            if !set_node(cib, sched, node, (member, online)) {
+            if !set_node(cib, cluster, node, (member, online)) {
                 steps.push(Step::Wrong(format!("Node {node} is not in the configuration")));
             }
         }
@@ -144,7 +144,7 @@ pub fn inject(
     for text in &injections.op_inject {
         steps.push(Step::Spec(text.clone()));
         match OpSpec::parse(text) {
-            Ok(spec) => steps.extend(inject_op(cib, &spec, sched, now)),
+            Ok(spec) => steps.extend(inject_op(cib, &spec, cluster, now)),
             Err(message) => steps.push(Step::Wrong(message)),
         }
     }
@@ -177,9 +177,9 @@ fn set_option(cib: &mut Arc<Element>, name: &str, value: &str) {
     }
 }
 
-fn node_id(cib: &Element, sched: &Sched, name: &str) -> Option<EcoString> {
-    if let Some(node) = sched.node_by_name(name) {
-        return Some(sched.nodes[node].id.clone());
+fn node_id(cib: &Element, cluster: &ClusterState, name: &str) -> Option<EcoString> {
+    if let Some(node) = cluster.node_by_name(name) {
+        return Some(cluster.nodes[node].id.clone());
     }
     // It may have come by an earlier event.
     let nodes = cib.at(&["configuration", "nodes"])?;
@@ -189,11 +189,11 @@ fn node_id(cib: &Element, sched: &Sched, name: &str) -> Option<EcoString> {
 /// Sets a node's membership; false if there is no such node, and none can be made.
 fn set_node(
     cib: &mut Arc<Element>,
-    sched: &Sched,
+    cluster: &ClusterState,
     name: &str,
     (member, online): (bool, bool),
 ) -> bool {
-    let id = match node_id(cib, sched, name) {
+    let id = match node_id(cib, cluster, name) {
         Some(id) => id,
         None if member && online => {
             // A node that nobody has heard of joins.
@@ -253,21 +253,21 @@ fn set_ticket(cib: &mut Arc<Element>, ticket: &str, name: &str, value: &str) {
     }
 }
 
-fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, sched: &Sched, now: i64) -> Vec<Step> {
-    let Some(rsc) = sched.find_resource(&spec.rsc).or_else(|| sched.constraint_rsc(&spec.rsc))
+fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, cluster: &ClusterState, now: i64) -> Vec<Step> {
+    let Some(rsc) = cluster.find_resource(&spec.rsc).or_else(|| cluster.constraint_rsc(&spec.rsc))
     else {
         return vec![Step::Wrong(format!("Invalid resource name: {}", spec.rsc))];
     };
-    let Some(id) = node_id(cib, sched, &spec.node) else {
+    let Some(id) = node_id(cib, cluster, &spec.node) else {
         return vec![Step::Wrong(format!("Node {} is not in the configuration", spec.node))];
     };
-    let (class, provider, kind) = sched.agent(rsc);
+    let (class, provider, kind) = cluster.agent(rsc);
     let state = node_state(cib, &spec.node, Some(&id));
     let mut steps = Vec::new();
     let probe = spec.task == "monitor" && spec.interval == 0;
     if spec.rc != 0 && !(probe && spec.rc == 7) {
         let infinite =
-            spec.task == "stop" || (spec.task == "start" && sched.options.start_failure_fatal);
+            spec.task == "stop" || (spec.task == "start" && cluster.options.start_failure_fatal);
         steps.extend(add_failcount(state, &spec.rsc, &spec.task, spec.interval, infinite, now));
     }
     let record = Record {

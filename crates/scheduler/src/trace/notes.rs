@@ -5,14 +5,15 @@ use super::{
     Candidate, Contribution, Decision, How, Origin, Promotion, PromotionSource, PromotionStep,
     Restart, Source, TieBreak, Trace, Unusable, Verdict,
 };
+use crate::Scheduler;
 use crate::action::flag;
 use crate::ids::{ActIx, Id, NodeIx, NodeTable, RscIx};
-use crate::model::{Role, Sched};
+use crate::model::Role;
 
-impl Sched {
+impl Scheduler {
     /// Puts what changed in a resource's scores down to a source.
     #[inline]
-    pub(crate) fn note(&mut self, rsc: RscIx, source: impl FnOnce(&Sched) -> Source) {
+    pub(crate) fn note(&mut self, rsc: RscIx, source: impl FnOnce(&Scheduler) -> Source) {
         if self.trace.is_some() {
             let source = source(self);
             self.note_changes(rsc, &source);
@@ -21,13 +22,13 @@ impl Sched {
 
     fn note_changes(&mut self, rsc: RscIx, source: &Source) {
         let Some(trace) = self.trace.as_deref_mut() else { return };
-        let table = &self.rscs[rsc].allowed;
+        let table = &self.state.rscs[rsc].allowed;
         if trace.shadow.len() <= rsc.index() {
             trace.shadow.resize_with(rsc.index() + 1, NodeTable::default);
             trace.scores.resize_with(rsc.index() + 1, Vec::new);
         }
         let shadow = &mut trace.shadow[rsc.index()];
-        for node in self.nodes.ids() {
+        for node in self.state.nodes.ids() {
             let before = shadow.get(node).map(|entry| entry.score);
             let after = table.get(node).map(|entry| entry.score);
             if before != after {
@@ -51,7 +52,7 @@ impl Sched {
         rsc: RscIx,
         node: NodeIx,
         added: i32,
-        source: impl FnOnce(&Sched) -> Source,
+        source: impl FnOnce(&Scheduler) -> Source,
     ) {
         if self.trace.is_none() {
             return;
@@ -60,7 +61,7 @@ impl Sched {
         let noted = |trace: &Trace| trace.scores.get(rsc.index()).map_or(0, Vec::len);
         let from = self.trace.as_deref().map_or(0, noted);
         self.note_changes(rsc, &source);
-        let score = self.rscs[rsc].allowed.get(node).map(|entry| entry.score);
+        let score = self.state.rscs[rsc].allowed.get(node).map(|entry| entry.score);
         let Some(trace) = self.trace.as_deref_mut() else { return };
         let Some(scores) = trace.scores.get_mut(rsc.index()) else { return };
         match scores.get_mut(from) {
@@ -92,7 +93,7 @@ impl Sched {
                 scores.truncate(*mark);
             }
             if let Some(shadow) = trace.shadow.get_mut(rsc.index()) {
-                *shadow = self.rscs[*rsc].allowed.clone();
+                *shadow = self.state.rscs[*rsc].allowed.clone();
             }
         }
     }
@@ -112,14 +113,14 @@ impl Sched {
             return;
         }
         self.note_changes(rsc, &Source::Unknown);
-        let table = &self.rscs[rsc].allowed;
+        let table = &self.state.rscs[rsc].allowed;
         let candidates = nodes
             .iter()
             .map(|node| Candidate {
                 node: *node,
                 score: table.get(*node).map_or(-crate::score::INFINITY, |entry| entry.score),
-                unusable: self.nodes[*node].unusable(),
-                load: self.nodes[*node].num_resources,
+                unusable: self.state.nodes[*node].unusable(),
+                load: self.state.nodes[*node].num_resources,
                 lost_by: chosen
                     .filter(|winner| winner != node)
                     .map(|winner| self.lost_by(table, winner, *node, active, how)),
@@ -141,7 +142,7 @@ impl Sched {
     ) -> TieBreak {
         use crate::options::Placement;
         let score = |node| table.get(node).map_or(-crate::score::INFINITY, |entry| entry.score);
-        if self.nodes[other].unusable().is_some_and(|why| why != Unusable::Pending) {
+        if self.state.nodes[other].unusable().is_some_and(|why| why != Unusable::Pending) {
             return TieBreak::Unusable;
         }
         if score(other) < 0 {
@@ -155,12 +156,12 @@ impl Sched {
             How::Stays => return TieBreak::Running,
             _ => {}
         }
-        let strategy = self.options.placement;
+        let strategy = self.state.options.placement;
         if strategy == Placement::Balanced && self.compare_capacity(winner, other).is_ne() {
             return TieBreak::Capacity;
         }
         if strategy != Placement::Minimal
-            && self.nodes[winner].num_resources != self.nodes[other].num_resources
+            && self.state.nodes[winner].num_resources != self.state.nodes[other].num_resources
         {
             return TieBreak::Load;
         }
@@ -189,17 +190,17 @@ impl Sched {
         if self.trace.is_none() {
             return;
         }
-        let score = self.rscs[rsc].promotion_priority;
-        let max = self.rscs[clone].clone.promoted_max;
+        let score = self.state.rscs[rsc].promotion_priority;
+        let max = self.state.rscs[clone].clone.promoted_max;
         let verdict = if done {
             Verdict::Promoted
         } else if score < 0 {
             Verdict::Negative
         } else if promoted >= max {
             Verdict::Max
-        } else if !self.quorate
-            && self.options.no_quorum == crate::options::NoQuorum::Freeze
-            && self.role(rsc, true) < Role::Promoted
+        } else if !self.state.quorate
+            && self.state.options.no_quorum == crate::options::NoQuorum::Freeze
+            && self.state.role(rsc, true) < Role::Promoted
         {
             Verdict::Frozen
         } else {
@@ -216,7 +217,7 @@ impl Sched {
     pub(crate) fn because<R>(
         &mut self,
         origin: impl FnOnce() -> Origin,
-        work: impl FnOnce(&mut Sched) -> R,
+        work: impl FnOnce(&mut Scheduler) -> R,
     ) -> R {
         let Some(trace) = self.trace.as_deref_mut() else { return work(self) };
         let saved = trace.origin.replace(origin());

@@ -25,7 +25,7 @@ fn check(name: &str, cib: Element, now: i64) -> usize {
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
         let plan = scheduler::schedule(&Arc::new(cib.clone()), options);
         let summary: Vec<String> = plan.summary.iter().map(|line| line.text.clone()).collect();
-        (plan.sched.graph_text(), summary)
+        (plan.graph_text(), summary)
     };
     let mut other = cib.clone();
     let count = disguise(&mut other);

@@ -74,7 +74,7 @@ fn in_maintenance_an_instance_that_is_not_promoted_stays_as_it_is() {
         &[(maintenance, "", &[("s", "promote", 0)]), (&second, "", &[("s", "start", 0)])],
     );
     let plan = plan(&cib);
-    assert!(plan.sched.graph.is_empty(), "{}", plan.sched.graph_text());
+    assert!(plan.graph.is_empty(), "{}", plan.graph_text());
 }
 
 const NEEDS_A_CPU: &str = r#"<primitive id="p" class="ocf" provider="pacemaker" type="Stateful">
@@ -140,7 +140,7 @@ const REMOTES: &str = r#"<primitive id="r1" class="ocf" provider="pacemaker" typ
 
 /// The scores of a resource on the nodes it may be on, in the order of their names.
 fn scores(cib: &str, rsc: &str) -> Vec<(String, i32)> {
-    let sched = plan(cib).sched;
+    let sched = plan(cib).state;
     let rsc = sched.find_resource(rsc).expect("a resource");
     let table = &sched.rscs[rsc].allowed;
     let mut all: Vec<(String, i32)> = table

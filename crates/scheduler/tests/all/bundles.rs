@@ -47,7 +47,7 @@ fn failures_of_a_bundles_connection_do_not_stop_its_container() {
     let input = Input { now: 1_700_000_000, ..Input::default() };
     let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
     // Where it stays, it is monitored.
-    let graph = plan.sched.graph_text();
+    let graph = plan.graph_text();
     assert!(
         graph.contains("operation_key=\"web-podman-0_monitor_60000\" on_node=\"n1\""),
         "{graph}"

@@ -51,7 +51,7 @@ fn an_operation_whose_failure_expired_is_scheduled_anew() {
         let cib = Arc::new(xml::parse(&document(success, secure)).unwrap());
         let input = Input { now: NOW, sanitized: true, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let graph = scheduler::schedule(&cib, options).sched.graph_text();
+        let graph = scheduler::schedule(&cib, options).graph_text();
         assert_eq!(graph.contains("a_monitor_10000"), expected, "{success} {secure}\n{graph}");
     }
 }
@@ -82,7 +82,7 @@ fn a_blocking_failure_is_looked_at_when_it_would_have_expired() {
         let cib = Arc::new(xml::parse(&text).unwrap());
         let input = Input { now: NOW, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let graph = scheduler::schedule(&cib, options).sched.graph_text();
+        let graph = scheduler::schedule(&cib, options).graph_text();
         let expected = format!("recheck-by=\"{}\"", NOW + 61);
         assert!(graph.contains(&expected), "{on_fail}\n{graph}");
     }
@@ -97,7 +97,7 @@ fn a_failure_without_a_count_is_looked_at_when_it_expires() {
     let cib = Arc::new(xml::parse(&text).unwrap());
     let input = Input { now: NOW, ..Input::default() };
     let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-    let graph = scheduler::schedule(&cib, options).sched.graph_text();
+    let graph = scheduler::schedule(&cib, options).graph_text();
     assert!(graph.contains(&format!("recheck-by=\"{}\"", NOW + 60)), "{graph}");
 }
 
@@ -118,7 +118,7 @@ fn an_expired_failure_keeps_no_operation_alive() {
         let cib = Arc::new(xml::parse(&text).unwrap());
         let input = Input { now: NOW, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let graph = scheduler::schedule(&cib, options).sched.graph_text();
+        let graph = scheduler::schedule(&cib, options).graph_text();
         assert!(graph.contains(" operation=\"cancel\""), "{from}\n{graph}");
         assert!(!graph.contains(" operation=\"monitor\""), "{from}\n{graph}");
     }

@@ -26,7 +26,7 @@ fn members_that_go_their_own_ways_take_no_place_for_the_group() {
     let cib = Arc::new(xml::parse(&document()).expect("well-formed"));
     let input = Input { now: 1_700_000_000, ..Input::default() };
     let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-    let sched = scheduler::schedule(&cib, options).sched;
+    let sched = scheduler::schedule(&cib, options).state;
     for member in ["a:", "b:"] {
         let mut nodes: Vec<&str> = sched
             .rscs

@@ -41,7 +41,7 @@ fn awaited(histories: [&str; 2], guest: &str) -> Vec<String> {
     let cib = Arc::new(xml::parse(&text).unwrap());
     let input = Input { now: 1_700_000_000, ..Input::default() };
     let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-    let graph = plan.sched.graph_element();
+    let graph = plan.graph_element();
     let keys = |part: &Element| -> Vec<String> {
         let keys = part.descendants().filter_map(|element| element.get("operation_key"));
         keys.map(str::to_owned).collect()
@@ -133,9 +133,9 @@ fn the_search_on_a_remote_node_does_not_wait_for_the_end_of_the_virtual_machine(
     let cib = Arc::new(xml::parse(&text).unwrap());
     let input = Input { now: 1_700_000_000, ..Input::default() };
     let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-    let graph = plan.sched.graph_element();
+    let graph = plan.graph_element();
     let mut left = waits(&graph);
-    let text = plan.sched.graph_text();
+    let text = plan.graph_text();
     assert!(text.contains("vm_stop_0") && text.contains("vm_monitor_0"), "{text}");
     // The loss is forgotten when it is being mended, not before.
     let mut synapses = graph.children_named("synapse").map(Element::to_text);

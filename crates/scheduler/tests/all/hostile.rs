@@ -114,11 +114,11 @@ fn damaged_clusters_are_planned_without_panic() {
         let mut cib = Arc::new(cib);
         let input = Input { now: 1_700_000_000, show_scores: true, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: seed % 2 == 0 };
-        let mut plan = scheduler::schedule(&cib, options);
-        assert!(plan.sched.to_dot(true, true).ends_with("}\n"), "seed {seed}");
+        let plan = scheduler::schedule(&cib, options);
+        assert!(plan.to_dot(true, true).ends_with("}\n"), "seed {seed}");
         let injections = Injections { node_down: vec!["n1".into()], ..Injections::default() };
-        execute(&mut cib, &plan.sched, &[], 1_700_000_001);
-        inject(&mut cib, &injections, &plan.sched, 1_700_000_002);
+        execute(&mut cib, &plan, &[], 1_700_000_001);
+        inject(&mut cib, &injections, &plan.state, 1_700_000_002);
         drop(scheduler::schedule(&cib, options));
     }
 }
@@ -135,16 +135,16 @@ fn damaged_clusters_are_explained_without_panic() {
         let cib = Arc::new(cib);
         let input = Input { now: 1_700_000_000, trace: true, ..Input::default() };
         let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-        let sched = &plan.sched;
+        let sched = &plan.state;
         for rsc in &sched.top {
-            let report = sched.explain_resource(*rsc, None);
+            let report = explain::explain_resource(&plan, *rsc, None);
             drop(explain::text::resource(&report, true));
         }
         for node in sched.nodes.ids() {
-            drop(explain::text::node(&sched.explain_node(node)));
+            drop(explain::text::node(&explain::explain_node(&plan, node)));
         }
-        for action in sched.actions.ids() {
-            drop(explain::text::action(&sched.explain_action(action)));
+        for action in plan.actions.ids() {
+            drop(explain::text::action(&explain::explain_action(&plan, action)));
         }
         if seed % 8 == 0 {
             let study = Study::new(&cib, Input { trace: false, ..input }, Quorum::Count);
@@ -161,7 +161,7 @@ fn the_whole_cluster_is_planned_the_same_twice() {
     let cib = Arc::new(xml::parse(CIB).unwrap());
     let input = Input { now: 1_700_000_000, ..Input::default() };
     let options = PlanOptions { input, transition_id: 1, compat_2_1: true };
-    let text = || scheduler::schedule(&cib, options).sched.graph_text();
+    let text = || scheduler::schedule(&cib, options).graph_text();
     let first = text();
     assert!(first.contains("w-docker-0"), "{first}");
     assert_eq!(first, text());

@@ -25,8 +25,8 @@ fn the_recorded_result_and_its_reason_are_told() {
     let cib = Arc::new(xml::parse(&document).unwrap());
     let input = Input { now: 1_700_000_000, trace: true, ..Input::default() };
     let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-    let rsc = plan.sched.find_resource("a").unwrap();
-    let text = explain::text::resource(&plan.sched.explain_resource(rsc, None), true);
+    let rsc = plan.state.find_resource("a").unwrap();
+    let text = explain::text::resource(&explain::explain_resource(&plan, rsc, None), true);
     assert!(
         text.contains("failed there with 5 (Not installed): there is no such script"),
         "{text}"

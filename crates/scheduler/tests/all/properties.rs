@@ -54,7 +54,7 @@ fn the_trace_changes_nothing() {
     for_seeds(400, random, |seed, cib| {
         let (off, on) = (plan(cib, false), plan(cib, true));
         assert_eq!(summary(&off), summary(&on), "seed {seed}");
-        assert!(off.sched.graph_text() == on.sched.graph_text(), "seed {seed}: another graph");
+        assert!(off.graph_text() == on.graph_text(), "seed {seed}: another graph");
     });
 }
 
@@ -63,13 +63,13 @@ fn a_plan_is_a_function_of_its_input() {
     for_seeds(200, random, |seed, cib| {
         let again = Arc::new(xml::parse(&cib.to_pretty()).expect("what was written is read"));
         let (first, second) = (plan(cib, false), plan(&again, false));
-        assert!(first.sched.graph_text() == second.sched.graph_text(), "seed {seed}");
+        assert!(first.graph_text() == second.graph_text(), "seed {seed}");
     });
 }
 
 /// Where resources end up: every primitive with its node and role.
 fn placement(cib: &Arc<Element>) -> Vec<String> {
-    let sched = plan(cib, false).sched;
+    let sched = plan(cib, false).state;
     let mut all: Vec<String> = sched
         .rscs
         .iter()
@@ -125,7 +125,7 @@ fn the_order_of_what_has_no_order_does_not_count() {
 /// other, say, as upstream lets them).
 fn execute_plan(cib: &mut Arc<Element>) -> bool {
     let first = plan(cib, false);
-    !execute(cib, &first.sched, &[], NOW).invalid
+    !execute(cib, &first, &[], NOW).invalid
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn when_a_plan_was_executed_in_a_calm_cluster_there_is_nothing_left_to_do() {
         }
         executed.set(executed.get() + 1);
         // Markers of collectives some of whose members cannot run are there again, as upstream's.
-        let left = plan(&cib, false).sched.graph_element();
+        let left = plan(&cib, false).graph_element();
         let real =
             left.descendants().filter(|e| e.name() == "action_set").flat_map(Element::children);
         let real: Vec<_> = real.filter(|action| action.name() != "pseudo_event").collect();
@@ -161,7 +161,7 @@ fn leaves_no_mark(action: &Element) -> bool {
 }
 
 fn real_actions(cib: &Arc<Element>) -> Vec<Element> {
-    let graph = plan(cib, false).sched.graph_element();
+    let graph = plan(cib, false).graph_element();
     let sets = graph.descendants().filter(|e| e.name() == "action_set");
     let actions = sets.flat_map(Element::children);
     actions.filter(|action| action.name() != "pseudo_event").cloned().collect()
@@ -220,7 +220,7 @@ fn plans_come_to_rest() {
             execute_plan(&mut cib);
             let left = plan(&cib, false);
             // What cannot be done on paper (unfencing leaves no mark) is planned again and again.
-            if left.sched.graph.is_empty() || before.contains(&summary(&left)) {
+            if left.graph.is_empty() || before.contains(&summary(&left)) {
                 return;
             }
             before.push(summary(&left));

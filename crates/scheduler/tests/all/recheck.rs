@@ -60,8 +60,8 @@ fn every_rule_that_will_change_its_mind_counts() {
         let cib = Arc::new(xml::parse(&document(place)).unwrap());
         let input = Input { now: NOW, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let sched = scheduler::schedule(&cib, options).sched;
-        let graph = xml::parse(&sched.graph_text()).unwrap();
+        let plan = scheduler::schedule(&cib, options);
+        let graph = xml::parse(&plan.graph_text()).unwrap();
         assert_eq!(graph.get("recheck-by"), expected, "{place}");
     }
 }

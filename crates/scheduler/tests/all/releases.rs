@@ -19,7 +19,7 @@ fn starts(feature_set: &str) -> (usize, String) {
     let cib = xml::parse(&cib).expect("a document");
     let input = Input { now: 1_700_000_000, ..Input::default() }.in_cluster(&cib);
     let options = PlanOptions { input, ..PlanOptions::default() };
-    let graph = scheduler::schedule(&Arc::new(cib), options).sched.graph_element();
+    let graph = scheduler::schedule(&Arc::new(cib), options).graph_element();
     let starts = graph
         .descendants()
         .filter(|e| e.name() == "rsc_op" && !e.is_leaf() && e.get("operation") == Some("start"));

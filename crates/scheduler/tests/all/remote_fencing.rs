@@ -82,7 +82,7 @@ fn what_may_run_on_a_remote_node_waits_until_it_is_connected_again() {
         let cib = Arc::new(xml::parse(&format!("{before}{state}{history}{after}")).unwrap());
         let input = Input { now: NOW, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let graph = scheduler::schedule(&cib, options).sched.graph_element();
+        let graph = scheduler::schedule(&cib, options).graph_element();
         let has = |part: Option<&xml::Element>, key: &str| {
             let mut all = part.into_iter().flat_map(xml::Element::descendants);
             all.any(|element| element.get("operation_key") == Some(key))

@@ -124,7 +124,7 @@ fn a_transition_on_paper_is_one_change_an_action() {
     let mut cib = document();
     let options = PlanOptions { input: input(), transition_id: 1, compat_2_1: false };
     let plan = scheduler::schedule(&cib, options);
-    let done = execute(&mut cib, &plan.sched, &[], NOW);
+    let done = execute(&mut cib, &plan, &[], NOW);
     // Four probes, two starts, one recurring monitor.
     assert_eq!(done.steps.len(), 7);
     assert_eq!(counters(&cib), (10, 12));
@@ -141,7 +141,7 @@ fn a_failure_on_paper_stops_what_follows() {
     let options = PlanOptions { input: input(), transition_id: 1, compat_2_1: false };
     let plan = scheduler::schedule(&cib, options);
     let fails = [OpSpec::parse("a_start_0@n2=1").unwrap()];
-    let done = execute(&mut cib, &plan.sched, &fails, NOW);
+    let done = execute(&mut cib, &plan, &fails, NOW);
     let texts: Vec<String> = done.steps.iter().map(Step::text).collect();
     assert!(texts.iter().any(|text| text.starts_with("Pretending action")), "{texts:?}");
     assert!(!texts.iter().any(|text| text.contains("monitor=10000")), "{texts:?}");
@@ -168,7 +168,7 @@ fn a_record_keeps_what_the_new_one_does_not_say() {
         .unwrap()
         .push(history.unwrap());
     let plan = scheduler::schedule(&cib, options);
-    execute(&mut cib, &plan.sched, &[], NOW);
+    execute(&mut cib, &plan, &[], NOW);
     let on_n1 = state(&cib, "n1").find_id("a_last_0").unwrap();
     assert_eq!(on_n1.get("op-restart-digest"), Some("kept"));
 }

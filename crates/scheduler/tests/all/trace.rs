@@ -9,25 +9,25 @@ use crate::common::inputs;
 use base::Json;
 use scheduler::synthetic::{Dice, random};
 use scheduler::trace::Source;
-use scheduler::{Input, PlanOptions, Sched, explain};
+use scheduler::{Input, Plan, PlanOptions, explain};
 use xml::Element;
 
 /// Words for all there is; a resource that runs nowhere is told why.
-fn everything_can_be_explained(sched: &Sched, name: &str) {
-    for rsc in &sched.top {
-        let report = sched.explain_resource(*rsc, None);
+fn everything_can_be_explained(plan: &Plan, name: &str) {
+    for rsc in &plan.state.top {
+        let report = explain::explain_resource(plan, *rsc, None);
         assert!(!report.summary.is_empty(), "{name}: nothing to say of {}", report.id);
         assert!(!explain::text::resource(&report, true).is_empty());
         assert!(!Json::from(&report).to_string().is_empty());
     }
-    for node in sched.nodes.ids() {
-        let report = sched.explain_node(node);
+    for node in plan.state.nodes.ids() {
+        let report = explain::explain_node(plan, node);
         assert!(!report.summary.is_empty(), "{name}: nothing to say of {}", report.name);
         assert!(!explain::text::node(&report).is_empty());
         assert!(!Json::from(&report).to_string().is_empty());
     }
-    for action in sched.actions.ids() {
-        let report = sched.explain_action(action);
+    for action in plan.actions.ids() {
+        let report = explain::explain_action(plan, action);
         let told = report.state == "not-needed" || !report.why.is_empty();
         assert!(told, "{name}: no reason for {}", report.key);
         for wait in &report.waits_for {
@@ -43,19 +43,19 @@ fn check(cib: Element, name: &str) -> Vec<String> {
     let input = Input { now: 1_500_000_000, show_scores: true, ..Input::default() };
     let options = PlanOptions { input, transition_id: 7, compat_2_1: false };
     let off = scheduler::schedule(&cib, options);
-    assert!(off.sched.trace.is_none());
+    assert!(off.trace.is_none());
     let traced = Input { trace: true, ..input };
     let on = scheduler::schedule(&cib, PlanOptions { input: traced, ..options });
-    assert!(off.sched.graph_text() == on.sched.graph_text(), "{name}: another graph");
+    assert!(off.graph_text() == on.graph_text(), "{name}: another graph");
     assert_eq!(off.summary, on.summary, "{name}");
-    assert_eq!(off.sched.score_lines, on.sched.score_lines, "{name}");
-    everything_can_be_explained(&on.sched, name);
-    let trace = on.sched.trace.as_ref().unwrap();
+    assert_eq!(off.score_lines, on.score_lines, "{name}");
+    everything_can_be_explained(&on, name);
+    let trace = on.trace.as_ref().unwrap();
     trace
         .all_scores()
         .filter(|c| c.source == Source::Unknown)
         .map(|c| {
-            let (rsc, node) = (&on.sched.rscs[c.rsc].id, &on.sched.nodes[c.node].name);
+            let (rsc, node) = (&on.state.rscs[c.rsc].id, &on.state.nodes[c.node].name);
             format!("{name}: {rsc} on {node} {:?} -> {:?}", c.before, c.after)
         })
         .collect()

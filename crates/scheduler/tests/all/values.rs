@@ -135,7 +135,7 @@ fn values_that_cannot_be_read_are_taken_as_pacemaker_does_and_named() {
         let lines = plan.summary.iter().map(|line| line.text.as_str());
         let started = lines.filter(|line| line.contains("Start")).any(is_about);
         let said: Vec<&str> =
-            plan.sched.messages.iter().map(|m| m.text.as_str()).filter(|t| is_about(t)).collect();
+            plan.state.messages.iter().map(|m| m.text.as_str()).filter(|t| is_about(t)).collect();
         if (started, !said.is_empty()) != (starts, speaks) {
             wrong.push(format!("{what}: starts: {started}, says {said:?}"));
         }

@@ -1,0 +1,594 @@
+//! [`ClusterState`], the result of unpacking a CIB, and the general queries on it.
+//! Source: `spec/scheduler.md` §2.
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use cib::FeatureSet;
+use ecow::EcoString;
+use hashbrown::HashMap;
+use xml::Element;
+
+use crate::Scheduler;
+use crate::constraints::Ticket;
+use crate::history::HistoriesOfNode;
+use crate::ids::{Arena, NodeIx, NodeTable, RscIx};
+use crate::model::{Attrs, FailedOp, Message, Node, NodeKind, Resource, Role, Variant};
+use crate::options::{NoQuorum, Options};
+use crate::rules::{RuleInput, unpack_blocks};
+use crate::text::{compare_names, parse_bool, parse_interval};
+
+/// The options, nodes and resources of a cluster, as unpacked by [`status`](crate::status).
+///
+/// All methods are queries. In a [`Plan`](crate::Plan), resources also have their assigned node and
+/// next role.
+#[derive(Default)]
+pub struct ClusterState {
+    /// The input, upgraded to the newest schema.
+    pub(crate) cib: Arc<Element>,
+    pub options: Options,
+    /// Effective time, seconds since the epoch.
+    pub(crate) now: i64,
+    /// Offset of times without one, seconds east of UTC.
+    pub(crate) local_offset: i32,
+    /// What the cluster speaks, if the document is one's.
+    pub(crate) feature_set: Option<FeatureSet>,
+    pub quorate: bool,
+    pub have_fencing: bool,
+    pub nodes: Arena<NodeIx, Node>,
+    /// Nodes in name order.
+    pub node_order: Vec<NodeIx>,
+    /// Ids in lower case to nodes; of several with one id, the first in name order.
+    pub(crate) node_by_id: HashMap<String, NodeIx>,
+    pub dc: Option<NodeIx>,
+    pub rscs: Arena<RscIx, Resource>,
+    /// Top-level resources in list order.
+    pub top: Vec<RscIx>,
+    /// Ids and history ids to resources, in tree order of creation.
+    pub(crate) by_id: HashMap<EcoString, RscIx>,
+    /// [`Resource::history_id`] to resources.
+    pub(crate) by_history_id: HashMap<EcoString, BTreeSet<RscIx>>,
+    pub tickets: BTreeMap<EcoString, Ticket>,
+    pub tags: BTreeMap<EcoString, Vec<EcoString>>,
+    pub failed_ops: Vec<FailedOp>,
+    pub(crate) recheck_by: Cell<i64>,
+    pub disabled: usize,
+    pub blocked: usize,
+    pub instances: usize,
+    pub messages: Vec<Message>,
+    pub(crate) params_cache: RefCell<HashMap<(RscIx, Option<NodeIx>), Arc<Attrs>>>,
+    /// Histories by node name and resource id, once somebody asked.
+    pub(crate) history_index: OnceCell<HashMap<EcoString, HistoriesOfNode>>,
+    pub(crate) op_defaults: Option<Arc<Element>>,
+    /// Working data from unpacking, such as recovery actions, with which
+    /// [`schedule_status`](crate::schedule_status) continues. Its own `state` is empty.
+    pub(crate) paused: Option<Box<Scheduler>>,
+}
+
+impl ClusterState {
+    /// True for nodes that run pacemaker-remoted.
+    pub fn is_remote_kind(&self, node: NodeIx) -> bool {
+        self.nodes[node].kind == NodeKind::Remote
+    }
+
+    /// True for remote nodes inside a resource.
+    pub fn is_guest(&self, node: NodeIx) -> bool {
+        self.guest_launcher(node).is_some()
+    }
+
+    /// The resource that contains a guest node.
+    pub fn guest_launcher(&self, node: NodeIx) -> Option<RscIx> {
+        let node = &self.nodes[node];
+        if node.kind != NodeKind::Remote {
+            return None;
+        }
+        self.rscs[node.connection?].launcher
+    }
+
+    /// True for remote nodes that are no guests.
+    pub fn is_remote_node(&self, node: NodeIx) -> bool {
+        self.is_remote_kind(node) && !self.is_guest(node)
+    }
+
+    /// True for guests whose connection belongs to a bundle.
+    pub fn is_bundle_node(&self, node: NodeIx) -> bool {
+        self.is_guest(node) && self.nodes[node].connection.is_some_and(|c| self.is_bundled(c))
+    }
+
+    /// Whether resources may run on a node. Source: `spec/scheduler.md` §2.1.
+    pub fn available(&self, node: NodeIx, score: Option<i32>, consider_guest: bool) -> bool {
+        let n = &self.nodes[node];
+        if !n.online || n.shutdown || n.unclean || n.standby || n.maintenance {
+            return false;
+        }
+        if score.is_some_and(|score| score < 0) {
+            return false;
+        }
+        !consider_guest || self.guest_launcher(node).is_none_or(|l| self.rscs[l].assigned.is_some())
+    }
+
+    /// The node with that id, else with that name.
+    pub fn find_node(&self, id: Option<&str>, name: Option<&str>) -> Option<NodeIx> {
+        let by_id = id.and_then(|id| self.node_by_id.get(&id.to_ascii_lowercase()));
+        by_id.copied().or_else(|| {
+            let name = name?;
+            let at = self.place_of_node(name);
+            let node = self.node_order.get(at).copied();
+            node.filter(|node| self.nodes[*node].name.eq_ignore_ascii_case(name))
+        })
+    }
+
+    /// Where a node of that name belongs in the order: before those of the same name.
+    pub(crate) fn place_of_node(&self, name: &str) -> usize {
+        let is_before = |node: &NodeIx| compare_names(&self.nodes[*node].name, name).is_lt();
+        self.node_order.partition_point(is_before)
+    }
+
+    /// The node with that name.
+    pub fn node_by_name(&self, name: &str) -> Option<NodeIx> {
+        self.find_node(None, Some(name))
+    }
+
+    /// Nodes of a table in name order.
+    pub fn in_order(&self, table: &NodeTable) -> Vec<NodeIx> {
+        self.node_order.iter().copied().filter(|n| table.get(*n).is_some()).collect()
+    }
+
+    /// The outermost ancestor; with `include_bundle` false the one just below a bundle.
+    pub fn top_of(&self, rsc: RscIx, include_bundle: bool) -> RscIx {
+        let mut at = rsc;
+        while let Some(parent) = self.rscs[at].parent {
+            if !include_bundle && self.rscs[parent].variant == Variant::Bundle {
+                break;
+            }
+            at = parent;
+        }
+        at
+    }
+
+    /// [`top_of`](Self::top_of) below bundles.
+    pub fn uber(&self, rsc: RscIx) -> RscIx {
+        self.top_of(rsc, false)
+    }
+
+    /// True for a clone whose instances are interchangeable.
+    pub fn is_anonymous_clone(&self, rsc: RscIx) -> bool {
+        let r = &self.rscs[rsc];
+        r.variant == Variant::Clone && !r.unique
+    }
+
+    /// True inside a bundle.
+    pub fn is_bundled(&self, rsc: RscIx) -> bool {
+        let mut at = self.rscs[rsc].parent;
+        while let Some(parent) = at {
+            if self.rscs[parent].variant == Variant::Bundle {
+                return true;
+            }
+            at = self.rscs[parent].parent;
+        }
+        false
+    }
+
+    /// True if `ancestor` is above `rsc` or the same.
+    pub fn is_ancestor(&self, ancestor: RscIx, rsc: RscIx) -> bool {
+        let mut at = Some(rsc);
+        while let Some(current) = at {
+            if current == ancestor {
+                return true;
+            }
+            at = self.rscs[current].parent;
+        }
+        false
+    }
+
+    /// A resource and everything below it, parents first.
+    pub fn tree(&self, rsc: RscIx) -> Vec<RscIx> {
+        let mut all = Vec::new();
+        self.add_tree(rsc, &mut all);
+        all
+    }
+
+    fn add_tree(&self, rsc: RscIx, all: &mut Vec<RscIx>) {
+        all.push(rsc);
+        for child in &self.rscs[rsc].children {
+            self.add_tree(*child, all);
+        }
+    }
+
+    /// The primitives below a resource (itself, if it is one), in order.
+    pub fn leaves(&self, rsc: RscIx) -> Vec<RscIx> {
+        self.tree(rsc).into_iter().filter(|r| self.rscs[*r].variant == Variant::Primitive).collect()
+    }
+
+    /// The id for people: without instance number unless that matters.
+    pub fn printable_id(&self, rsc: RscIx) -> &str {
+        let r = &self.rscs[rsc];
+        if r.unique { &r.id } else { r.xml.id().unwrap_or(&r.id) }
+    }
+
+    /// The name that the history knows a resource by.
+    pub fn history_name(&self, rsc: RscIx) -> &str {
+        let r = &self.rscs[rsc];
+        r.history_id.as_deref().unwrap_or(&r.id)
+    }
+
+    /// Class, provider and type.
+    pub fn agent(&self, rsc: RscIx) -> (&str, Option<&str>, &str) {
+        let [kind, class, provider] = self.rscs[rsc].agent.each_ref().map(Option::as_deref);
+        (class.unwrap_or(""), provider, kind.unwrap_or(""))
+    }
+
+    /// Active nodes by [`Resource::active`] (bundles: of all containers), with the preferred one
+    /// first picked and the counts of all and of clean ones. Source: `spec/scheduler.md` §2.2.
+    pub fn active_choice(&self, rsc: RscIx) -> (Option<NodeIx>, usize, usize) {
+        let r = &self.rscs[rsc];
+        let nodes: Vec<NodeIx> = if r.variant == Variant::Bundle {
+            let mut all: Vec<NodeIx> = Vec::new();
+            for replica in &r.bundle.replicas {
+                for node in &self.rscs[replica.container].active {
+                    if !all.contains(node) {
+                        all.push(*node);
+                    }
+                }
+            }
+            all
+        } else {
+            r.active.clone()
+        };
+        let (mut chosen, mut clean, mut keep_looking) = (None, 0, true);
+        for node in &nodes {
+            let n = &self.nodes[*node];
+            let is_clean = n.online && !n.unclean;
+            clean += usize::from(is_clean);
+            if !keep_looking {
+                continue;
+            }
+            if r.partial_source == Some(*node) {
+                chosen = Some(*node);
+                keep_looking = false;
+            } else if r.needs_fencing {
+                // The first will do, unless the source of a migration follows.
+                if chosen.is_none() {
+                    chosen = Some(*node);
+                }
+                keep_looking = r.partial_source.is_some();
+            } else {
+                let have_clean = chosen.is_some_and(|c: NodeIx| {
+                    let c = &self.nodes[c];
+                    c.online && !c.unclean
+                });
+                if chosen.is_none() || (is_clean && !have_clean) {
+                    chosen = Some(*node);
+                }
+                if is_clean && r.partial_source.is_none() {
+                    keep_looking = false;
+                }
+            }
+        }
+        (chosen, nodes.len(), clean)
+    }
+
+    /// The node a resource is considered to run on.
+    pub fn current_node(&self, rsc: RscIx) -> Option<NodeIx> {
+        self.active_choice(rsc).0
+    }
+
+    /// Where a resource will be (or, with `current`, is), as a list without duplicates.
+    pub fn locations_of(&self, rsc: RscIx, current: bool) -> Vec<NodeIx> {
+        let mut all = Vec::new();
+        self.collect_locations(rsc, current, &mut all);
+        all
+    }
+
+    fn collect_locations(&self, rsc: RscIx, current: bool, all: &mut Vec<NodeIx>) {
+        let r = &self.rscs[rsc];
+        if r.variant != Variant::Primitive {
+            for child in &r.children {
+                self.collect_locations(*child, current, all);
+            }
+            return;
+        }
+        let mut add = |node: NodeIx| {
+            if !all.contains(&node) {
+                all.push(node);
+            }
+        };
+        if current {
+            r.active.iter().for_each(|node| add(*node));
+            return;
+        }
+        if let Some(placed) = r.assigned {
+            add(placed.node);
+        }
+    }
+
+    /// The only node of [`locations_of`](Self::locations_of), `None` for none or several.
+    pub fn single_location(&self, rsc: RscIx, current: bool) -> Option<NodeIx> {
+        match self.locations_of(rsc, current).as_slice() {
+            [only] => Some(*only),
+            _ => None,
+        }
+    }
+
+    /// True if the resource is active: any of it, or with `all` everything.
+    pub fn is_active(&self, rsc: RscIx, all: bool) -> bool {
+        let r = &self.rscs[rsc];
+        match r.variant {
+            Variant::Primitive => r.active.iter().any(|node| {
+                let n = &self.nodes[*node];
+                n.unclean || n.online || !r.managed || r.maintenance || n.maintenance
+            }),
+            Variant::Bundle => {
+                for replica in &r.bundle.replicas {
+                    let parts =
+                        [replica.ip, replica.child, Some(replica.container), replica.remote];
+                    for part in parts.into_iter().flatten() {
+                        let active = self.is_active(part, all);
+                        if active != all {
+                            return active;
+                        }
+                    }
+                }
+                all
+            }
+            Variant::Group | Variant::Clone => {
+                for child in &r.children {
+                    let active = self.is_active(*child, all);
+                    if active != all {
+                        return active;
+                    }
+                }
+                all
+            }
+        }
+    }
+
+    /// The role of a resource: of a collective the highest of its members.
+    pub fn role(&self, rsc: RscIx, current: bool) -> Role {
+        let r = &self.rscs[rsc];
+        match r.variant {
+            Variant::Primitive => {
+                if current {
+                    r.orig_role
+                } else {
+                    r.next_role
+                }
+            }
+            Variant::Group | Variant::Clone => r
+                .children
+                .iter()
+                .map(|child| self.role(*child, current))
+                .max()
+                .unwrap_or(Role::Unknown),
+            Variant::Bundle => r
+                .bundle
+                .replicas
+                .iter()
+                .map(|replica| self.role(replica.container, current))
+                .max()
+                .unwrap_or(Role::Unknown),
+        }
+    }
+
+    /// A resource or something below it matching a test.
+    pub fn any_in(&self, rsc: RscIx, test: &dyn Fn(&Resource) -> bool) -> bool {
+        test(&self.rscs[rsc]) || self.rscs[rsc].children.iter().any(|c| self.any_in(*c, test))
+    }
+
+    /// Keeps the smallest interesting time after now.
+    pub fn recheck_at(&self, when: i64) {
+        let known = self.recheck_by.get();
+        if when > self.now && (known == 0 || known > when) {
+            self.recheck_by.set(when);
+        }
+    }
+
+    /// The target role, where it has an effect. Source: `spec/scheduler-unpack.md` §6.4.
+    pub fn target_role(&self, rsc: RscIx) -> Option<Role> {
+        let r = &self.rscs[rsc];
+        let value = r.meta.get("target-role")?;
+        if value.eq_ignore_ascii_case("started") || value.eq_ignore_ascii_case("default") {
+            return None;
+        }
+        let role = Role::parse(value)?;
+        match role {
+            Role::Unknown => None,
+            Role::Unpromoted | Role::Promoted => {
+                let promotable = self.rscs[self.uber(rsc)].promotable;
+                (promotable && role == Role::Unpromoted).then_some(role)
+            }
+            _ => Some(role),
+        }
+    }
+
+    /// True if people have disabled it.
+    pub fn is_disabled(&self, rsc: RscIx) -> bool {
+        self.target_role(rsc).is_some_and(|role| {
+            role == Role::Stopped
+                || (role == Role::Unpromoted && self.rscs[self.uber(rsc)].promotable)
+        })
+    }
+
+    /// The resource that a constraint means by an id.
+    pub(crate) fn constraint_rsc(&self, id: &str) -> Option<RscIx> {
+        if let Some(rsc) = self.find_resource(id) {
+            return Some(rsc);
+        }
+        Some(self.uber(self.find_by_history_id(id)?))
+    }
+
+    /// All primitives, in the order of the configuration.
+    pub(crate) fn primitives(&self) -> impl Iterator<Item = RscIx> + '_ {
+        self.top.iter().flat_map(|top| self.leaves(*top))
+    }
+
+    /// The role a resource will have.
+    pub(crate) fn next_role(&self, rsc: RscIx) -> Role {
+        match self.role(rsc, false) {
+            Role::Unknown if self.locations_of(rsc, false).is_empty() => Role::Stopped,
+            Role::Unknown => Role::Started,
+            role => role,
+        }
+    }
+
+    pub(crate) fn is_disabled_above(&self, rsc: RscIx) -> bool {
+        let mut at = Some(rsc);
+        while let Some(current) = at {
+            if self.target_role(current) == Some(Role::Stopped) {
+                return true;
+            }
+            at = self.rscs[current].parent;
+        }
+        false
+    }
+
+    pub(crate) fn node_name(&self, node: NodeIx) -> String {
+        self.nodes[node].name.to_string()
+    }
+
+    pub(crate) fn rsc_name(&self, rsc: RscIx) -> String {
+        self.rscs[rsc].id.to_string()
+    }
+
+    pub(crate) fn names(&self, nodes: &[NodeIx]) -> Vec<String> {
+        nodes.iter().map(|node| self.node_name(*node)).collect()
+    }
+
+    /// The oldest resource that the history knows by that id.
+    pub(crate) fn find_by_history_id(&self, id: &str) -> Option<RscIx> {
+        self.by_history_id.get(id)?.first().copied()
+    }
+
+    /// All histories by name of the node and id. Few inputs ever ask, so the first question makes
+    /// the index.
+    pub(crate) fn histories(&self) -> &HashMap<EcoString, HistoriesOfNode> {
+        self.history_index.get_or_init(|| {
+            let mut index = HashMap::<EcoString, HistoriesOfNode>::new();
+            let status = self.cib.child("status");
+            for state in status.into_iter().flat_map(|s| s.children_named("node_state")) {
+                let Some(name) = state.get("uname") else { continue };
+                let of_node = index.entry(name.into()).or_default();
+                let lists = state.children_named("lrm");
+                for history in lists
+                    .flat_map(|lrm| lrm.children_named("lrm_resources"))
+                    .flat_map(Element::shared_children)
+                {
+                    if let Some(id) = history.id() {
+                        of_node.entry(id.into()).or_default().push(history.clone());
+                    }
+                }
+            }
+            index
+        })
+    }
+
+    /// True for primitives.
+    pub(crate) fn is_primitive(&self, rsc: RscIx) -> bool {
+        self.rscs[rsc].variant == Variant::Primitive
+    }
+
+    /// Input for rules that may only look at the time.
+    pub(crate) fn rule_input(&self) -> RuleInput<'static> {
+        RuleInput { now: self.now, local_offset: self.local_offset, ..RuleInput::default() }
+    }
+
+    /// Instance attributes of a resource, with the attributes of a node for rules.
+    pub fn params(&self, rsc: RscIx, node: Option<NodeIx>) -> Arc<Attrs> {
+        if let Some(known) = self.params_cache.borrow().get(&(rsc, node)) {
+            return known.clone();
+        }
+        let found = Arc::new(self.params_with(rsc, node.map(|n| &self.nodes[n].attrs)));
+        self.params_cache.borrow_mut().insert((rsc, node), found.clone());
+        found
+    }
+
+    /// Instance attributes of a resource where nothing is known of a node but its cluster.
+    pub fn params_of_cluster(&self, rsc: RscIx) -> Attrs {
+        let name = self.options.cluster_name.clone().unwrap_or_default();
+        self.params_with(rsc, Some(&Attrs::from([("#cluster-name".into(), name)])))
+    }
+
+    fn params_with(&self, rsc: RscIx, node_attrs: Option<&Attrs>) -> Attrs {
+        let mut found = Attrs::new();
+        let input = RuleInput { node_attrs, agent: Some(self.agent(rsc)), ..self.rule_input() };
+        let mut at = Some(rsc);
+        while let Some(current) = at {
+            let r = &self.rscs[current];
+            unpack_blocks(&r.xml, "instance_attributes", None, &input, false, &mut found);
+            at = r.parent;
+        }
+        self.recheck_at(input.next_change.get());
+        found
+    }
+
+    /// Configured operations of a resource in document order.
+    pub(crate) fn ops(&self, rsc: RscIx) -> Vec<Arc<Element>> {
+        self.rscs[rsc]
+            .xml
+            .child("operations")
+            .map(|ops| ops.shared_children().filter(|op| op.name() == "op").cloned().collect())
+            .unwrap_or_default()
+    }
+
+    /// The configured operation of that name and interval.
+    pub(crate) fn find_op(
+        &self,
+        rsc: RscIx,
+        name: &str,
+        interval_ms: u32,
+        include_disabled: bool,
+    ) -> Option<Arc<Element>> {
+        let ops = self.rscs[rsc].xml.child("operations")?;
+        ops.shared_children()
+            .find(|op| {
+                op.get("name") == Some(name)
+                    && parse_interval(op.get("interval")) == interval_ms
+                    && (include_disabled || op.get("enabled").and_then(parse_bool) != Some(false))
+            })
+            .cloned()
+    }
+
+    /// A resource by id or history id.
+    pub fn find_resource(&self, id: &str) -> Option<RscIx> {
+        self.by_id.get(id).copied()
+    }
+
+    /// Can a node be fenced, should that become necessary? Source: `spec/scheduler-unpack.md` §4.
+    pub(crate) fn can_fence(&self, node: Option<NodeIx>) -> bool {
+        self.can_fence_below(node, 0)
+    }
+
+    /// `depth` guards against containers that are said to run inside themselves.
+    fn can_fence_below(&self, node: Option<NodeIx>, depth: u32) -> bool {
+        if let Some(node) = node
+            && let Some(launcher) = self.guest_launcher(node)
+        {
+            return self.rscs[launcher].active.iter().all(|host| {
+                self.nodes[*host].online
+                    || (depth < 8 && self.can_fence_below(Some(*host), depth + 1))
+            });
+        }
+        if !self.options.fencing || !self.have_fencing {
+            return false;
+        }
+        if self.quorate || self.options.no_quorum == NoQuorum::Ignore {
+            return true;
+        }
+        let Some(node) = node else { return false };
+        if !self.nodes[node].online {
+            return false;
+        }
+        if self.is_remote_kind(node) && !self.options.fence_remote_without_quorum {
+            return self.nodes[node]
+                .connection
+                .is_none_or(|c| self.rscs[c].allowed.keys().all(|n| self.nodes[n].online));
+        }
+        true
+    }
+
+    /// True if the collective this belongs to is a bundle.
+    pub(crate) fn parent_is_bundle(&self, rsc: RscIx) -> bool {
+        self.rscs[rsc].parent.is_some_and(|p| self.rscs[p].variant == Variant::Bundle)
+    }
+}
