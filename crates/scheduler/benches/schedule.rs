@@ -1,6 +1,6 @@
-//! The library call at the sizes of `docs/performance.md`: `cargo bench -p scheduler`.
+//! Benchmarks the scheduler at the sizes in `docs/performance.md`: `cargo bench -p scheduler`.
 //!
-//! `cargo bench -p scheduler -- 1000x16` measures that size only (resources × nodes).
+//! `cargo bench -p scheduler -- 1000x16` measures one size only (resources × nodes).
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use scheduler::synthetic::{State, big};
 use scheduler::{Input, PlanOptions};
 
 fn main() {
-    // cargo passes `--bench`; what remains is sizes.
+    // Cargo passes `--bench`; the other arguments are sizes.
     let wanted: Vec<String> = std::env::args().skip(1).filter(|a| !a.starts_with('-')).collect();
     println!(
         "{:>12} {:>8} {:>10} {:>10} {:>8}",
@@ -42,7 +42,7 @@ fn measure(size: &str, nodes: usize, resources: usize, state: State) {
     let options = PlanOptions { input, transition_id: 1, compat_2_1: true };
     let (mut status, mut plan, mut actions) = (Duration::MAX, Duration::MAX, 0);
     let begin = Instant::now();
-    // At least three times, small ones for about half a second.
+    // Run at least three rounds, and for at least half a second.
     for round in 0.. {
         if round >= 3 && begin.elapsed() > Duration::from_millis(500) {
             break;

@@ -1,5 +1,5 @@
-//! Writes made-up clusters to files, to see them beside Debian's program:
-//! `made_up DIRECTORY FIRST LAST [random|plausible|calm]`.
+//! Writes synthetic CIBs to files, for comparison with Debian's `crm_simulate`:
+//! `generate_cibs DIRECTORY FIRST LAST [random|plausible|calm]`.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! Actions, the relations between them, and orderings: the raw material of the graph.
+//! Data types from which the graph is built: actions, relations between actions, and orderings.
 //! Source: `spec/scheduler.md` §2.3, `spec/scheduler-actions.md`.
 
 use ecow::EcoString;
@@ -6,9 +6,9 @@ use ecow::EcoString;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Attrs, Role};
 
-/// Flags of an action. They are compared and cleared in sets, so they are bits.
+/// Action flags. They are bits because several are often tested or cleared at once.
 pub mod flag {
-    /// Only a marker, nothing is executed.
+    /// A synchronization point in the graph; nothing is executed.
     pub const PSEUDO: u32 = 1;
     /// Can be executed.
     pub const RUNNABLE: u32 = 1 << 1;
@@ -16,85 +16,83 @@ pub mod flag {
     pub const OPTIONAL: u32 = 1 << 2;
     /// Goes into the graph even if optional.
     pub const ALWAYS: u32 = 1 << 3;
-    /// Node attributes were used in its parameters.
+    /// Rules in its parameters have been evaluated with the node's attributes.
     pub const ATTRS_EVALUATED: u32 = 1 << 4;
     /// Part of a migration that may replace stop and start.
     pub const MIGRATABLE: u32 = 1 << 5;
-    /// Is in the graph.
+    /// Has been added to the graph.
     pub const ADDED: u32 = 1 << 6;
     /// Cleans up after an aborted migration.
     pub const MIGRATION_ABORT: u32 = 1 << 7;
-    /// Recurring operation that must be scheduled anew.
+    /// A recurring operation that must be scheduled again.
     pub const RESCHEDULE: u32 = 1 << 8;
     /// Its inputs are sorted and merged.
     pub const DEDUPLICATED: u32 = 1 << 9;
-    /// Done by the controller of the DC.
+    /// Executed by the controller on the DC.
     pub const ON_DC: u32 = 1 << 10;
-    /// Guard of the search for loops.
+    /// Set while the action is on the current path of the cycle search.
     pub const DETECT_LOOP: u32 = 1 << 11;
 }
 
-/// Flags of a relation between two actions.
+/// Flags of a relation between two actions, which are called `first` and `then`.
 pub mod rel {
-    /// No relation (any more).
+    /// The relation is disabled.
     pub const NONE: u32 = 0;
-    /// After, if both happen.
+    /// If both actions run, `first` runs before `then`.
     pub const ORDERED: u32 = 1;
-    /// If the first is required, so is the second.
+    /// If `first` is required, so is `then`. `FIT` in the specification.
     pub const FIT: u32 = 1 << 1;
-    /// The first in the graph puts the second there.
+    /// If `first` is required, `then` is in the graph. `FITG` in the specification.
     pub const FITG: u32 = 1 << 2;
-    /// If the second is required, so is the first.
+    /// If `then` is required, so is `first`. `TIF` in the specification.
     pub const TIF: u32 = 1 << 3;
-    /// The second in the graph puts the first there.
+    /// If `then` is required, `first` is in the graph. `TIFG` in the specification.
     pub const TIFG: u32 = 1 << 4;
-    /// The second cannot run without the first.
+    /// If `first` cannot run, neither can `then`. `UFB` in the specification.
     pub const UFB: u32 = 1 << 5;
-    /// The second needs a number of firsts.
+    /// `then` needs a minimum number of runnable predecessors.
     pub const MIN_RUNNABLE: u32 = 1 << 6;
-    /// Counts on the same node only.
+    /// Applies only if both actions are on the same node.
     pub const IF_ON_SAME_NODE: u32 = 1 << 7;
-    /// The second makes the first superfluous.
+    /// If `then` is required, `first` becomes optional.
     pub const THEN_CANCELS_FIRST: u32 = 1 << 8;
-    /// FIT for actions of one node.
+    /// Like [`FIRST_IMPLIES_THEN`], limited to the node of `first`.
     pub const FIRST_IMPLIES_SAME_NODE_THEN: u32 = 1 << 9;
-    /// Stops in the middle of a chain.
+    /// `first` is the stop within a restart, which is required if `then` is.
     pub const INTERMEDIATE_STOP: u32 = 1 << 10;
-    /// TIF for promoted resources.
+    /// Like [`THEN_IMPLIES_FIRST`], but only for promoted resources.
     pub const PROMOTED_TIF: u32 = 1 << 11;
-    /// Of a constraint that holds in one direction.
+    /// Comes from a constraint with `symmetrical=false`.
     pub const ASYMMETRIC: u32 = 1 << 12;
-    /// Load on a node, or moving to it.
+    /// Applies only if `first` is on the node or the migration target of `then`.
     pub const IF_ON_SAME_NODE_OR_TARGET: u32 = 1 << 13;
-    /// Required on the same node.
+    /// Applies only if `first` is required and both actions are on the same node.
     pub const IF_REQUIRED_ON_SAME_NODE: u32 = 1 << 14;
-    /// Never at the same time.
+    /// The actions never run concurrently.
     pub const SERIALIZE: u32 = 1 << 15;
-    /// Counts for guest nodes, too.
+    /// Valid even between an action on a guest node and an action of the guest's launcher.
     pub const GUEST_ALLOWED: u32 = 1 << 16;
-    /// The second must stay migratable.
+    /// `first` can run only if `then` is runnable and migratable.
     pub const UNMIGRATABLE_THEN_BLOCKS: u32 = 1 << 17;
-    /// The second is real if the first does not happen.
+    /// If `first` cannot run, `then` becomes a real action instead of a pseudo action.
     pub const FIRST_ELSE_THEN: u32 = 1 << 18;
-    /// Counts if the first does not migrate.
+    /// Applies only if `first` is not part of a migration.
     pub const IF_FIRST_UNMIGRATABLE: u32 = 1 << 19;
-    /// Probe of a connection inside a container.
+    /// Orders a container's start before the probe of the connection to it.
     pub const NESTED_REMOTE_PROBE: u32 = 1 << 20;
 }
 
-/// What an action presupposes.
+/// The precondition of an action (the `requires` meta attribute).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Needs {
-    /// Nothing.
     #[default]
     Nothing,
-    /// Quorum.
     Quorum,
-    /// That fencing is done.
+    /// Unclean nodes have been fenced.
     Fencing,
 }
 
-/// What to do when an action fails. The order counts: worse comes later.
+/// The response to a failed action (`on-fail`), from least to most severe.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 #[allow(missing_docs)] // named as the values of on-fail
 pub enum OnFail {
@@ -118,11 +116,11 @@ pub struct Relation {
     pub action: ActIx,
     /// [`rel`] flags.
     pub flags: u32,
-    /// It became an input of the graph.
+    /// The relation is an input in the graph.
     pub graphed: bool,
 }
 
-/// An action.
+/// An operation on a resource or node, or a pseudo action (`spec/scheduler.md` §2.3).
 #[derive(Clone, Debug)]
 #[allow(missing_docs)] // named as in the specification (§2.3)
 pub struct Action {
@@ -144,9 +142,9 @@ pub struct Action {
     pub priority: i32,
     pub required_runnable_before: i32,
     pub runnable_before: i32,
-    /// Oldest first.
+    /// Predecessors, in creation order.
     pub before: Vec<Relation>,
-    /// Oldest first.
+    /// Successors, in creation order.
     pub after: Vec<Relation>,
 }
 
@@ -170,68 +168,62 @@ impl Action {
 /// The actions of a resource that share a key.
 #[derive(Clone, Debug)]
 pub struct SameKey {
-    /// The key, as the first of them has it.
+    /// The key, with the capitalization used by the first action.
     pub key: EcoString,
-    /// The [mark](task_mark) of their task, unless they have several.
+    /// The [`task_hash`] of their task, or `None` if their tasks differ.
     pub mark: Option<u32>,
-    /// Oldest first.
+    /// In creation order.
     pub actions: Vec<ActIx>,
-    /// What the next one starts with, if that is the same on all nodes.
+    /// Initial values for further actions, if the values do not depend on the node.
     pub pattern: Option<Pattern>,
 }
 
 impl SameKey {
-    /// Whether this is the key, whatever the case of letters; nearly always the case is the same.
+    /// Compares case-insensitively, with a fast path for the usual exact match.
     pub(crate) fn has(&self, key: &str) -> bool {
         self.key.len() == key.len() && (self.key == key || self.key.eq_ignore_ascii_case(key))
     }
 }
 
-/// A number that differs for most tasks, and is the same for one whatever the case of letters.
+/// A cheap, case-insensitive hash of a task name.
 pub(crate) fn task_mark(task: &str) -> u32 {
     let letter = |byte: Option<&u8>| byte.map_or(0, u8::to_ascii_lowercase);
     let task = task.as_bytes();
     u32::from_le_bytes([task.len() as u8, letter(task.first()), letter(task.last()), 0])
 }
 
-/// What actions of one key have in common.
+/// Values shared by actions with the same key.
 #[derive(Clone, Debug)]
 pub struct Pattern {
-    /// Their task.
     pub task: EcoString,
-    /// The operation they were configured by.
+    /// The configured `op` element.
     pub op: Option<std::sync::Arc<xml::Element>>,
-    /// Meta attributes.
     pub meta: Attrs,
-    /// The same for a probe with the result it should have: what the last one got.
+    /// The expected result of the most recent probe, and `meta` with that result added.
     pub expecting: Option<(&'static str, Attrs)>,
 }
 
-/// One end of an ordering.
+/// One side of an ordering: either a specific action, or all actions of a resource with a given
+/// key.
 #[derive(Clone, Debug, Default)]
 pub struct End {
-    /// The resource whose actions are meant.
     pub rsc: Option<RscIx>,
-    /// The key of the actions.
     pub key: Option<EcoString>,
-    /// One action.
     pub action: Option<ActIx>,
 }
 
 impl End {
-    /// An action of a resource by key.
+    /// Refers to all actions of `rsc` with this key.
     pub fn key(rsc: RscIx, key: impl Into<EcoString>) -> End {
         End { rsc: Some(rsc), key: Some(key.into()), action: None }
     }
 }
 
-/// "This before that", to be applied when all actions exist.
+/// A request to run `first` before `then`. It is turned into relations once all actions exist.
 #[derive(Clone, Debug)]
 pub struct Ordering {
     /// [`rel`] flags.
     pub flags: u32,
-    /// What comes first.
     pub first: End,
-    /// What follows.
     pub then: End,
 }

@@ -10,7 +10,7 @@ use crate::model::{Attrs, Role};
 use crate::rules::{RuleInput, unpack_blocks};
 use crate::text::{parse_bool, parse_interval};
 
-/// Meta attributes of an operation. Source: §2.
+///  Source: §2.
 pub(crate) fn action_meta(
     state: &ClusterState,
     rsc: RscIx,

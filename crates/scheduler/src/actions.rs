@@ -1,5 +1,6 @@
-//! What has to be done: configuration changes, probes, the steps between roles, recurring
-//! operations, migration, fencing and notifications. Source: `spec/scheduler-actions.md` §4–10, §12.
+//! Creates the actions of a transition: for configuration changes, probes, role changes, recurring
+//! operations, migration, fencing and notifications.
+//! Source: `spec/scheduler-actions.md` §4–10, §12.
 
 mod collective;
 mod config;
@@ -17,7 +18,6 @@ use crate::model::Variant;
 use crate::trace::Origin;
 
 impl Scheduler {
-    /// Creates the actions of a resource as its variant demands.
     pub(crate) fn create_actions(&mut self, rsc: RscIx) {
         match self.state.rscs[rsc].variant {
             Variant::Primitive => self.create_primitive(rsc),

@@ -1,21 +1,19 @@
 //! A small sorted map of names to values.
 //!
-//! Resources, actions and nodes carry meta attributes and parameters: mostly two to ten each, and
-//! there is one such map for every action of a big transition. A sorted vector is a fraction of
-//! the size of a tree, and finds faster at this size. Copies share it until one is written to: the
-//! probes of a resource differ in hardly anything but their node.
+//! Resources, actions and nodes typically have two to ten attributes each, and a large transition
+//! has one map per action. At this size a sorted vector is smaller and faster than a tree. Clones
+//! are copy-on-write, because the probes of a resource differ in little but their node.
 
 use ecow::{EcoString, EcoVec};
 
-/// Names and values as the configuration has them, in the order of names.
+/// Name/value pairs, sorted by name.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Attrs(EcoVec<(EcoString, EcoString)>);
 
-/// Among so few names the one is found fastest by looking at each, because most differ in length.
+/// Up to this size a linear search is fastest, because most names differ in length.
 const FEW: usize = 12;
 
 impl Attrs {
-    /// An empty map.
     pub fn new() -> Attrs {
         Attrs::default()
     }
@@ -24,7 +22,6 @@ impl Attrs {
         self.0.binary_search_by(|(own, _)| own.as_str().cmp(name))
     }
 
-    /// The value of a name.
     pub fn get(&self, name: &str) -> Option<&EcoString> {
         if self.0.len() > FEW {
             return self.place(name).ok().map(|at| &self.0[at].1);
@@ -32,12 +29,11 @@ impl Attrs {
         self.0.iter().find(|(own, _)| own == name).map(|(_, value)| value)
     }
 
-    /// True if there is a value for the name.
     pub fn contains_key(&self, name: &str) -> bool {
         self.get(name).is_some()
     }
 
-    /// Sets a value; returns the one before.
+    /// Sets a value and returns the previous one.
     pub fn insert(&mut self, name: EcoString, value: EcoString) -> Option<EcoString> {
         match self.place(&name) {
             Ok(at) => Some(std::mem::replace(&mut self.0.make_mut()[at].1, value)),
@@ -48,50 +44,45 @@ impl Attrs {
         }
     }
 
-    /// Sets a value unless there is one.
+    /// Sets a value unless the name is already present.
     pub fn insert_new(&mut self, name: EcoString, value: EcoString) {
         if let Err(at) = self.place(&name) {
             self.0.insert(at, (name, value));
         }
     }
 
-    /// True if both are copies of one, and neither was written to since.
+    /// Whether both maps still share the same storage.
     pub(crate) fn shares_with(&self, other: &Attrs) -> bool {
         std::ptr::eq(self.0.as_slice(), other.0.as_slice())
     }
 
-    /// Takes a value out.
     pub fn remove(&mut self, name: &str) -> Option<EcoString> {
         self.place(name).ok().map(|at| self.0.remove(at).1)
     }
 
-    /// Keeps what `keep(name, value)` wants.
     pub fn retain(&mut self, mut keep: impl FnMut(&EcoString, &mut EcoString) -> bool) {
         self.0.retain(|(name, value)| keep(name, value));
     }
 
-    /// Names and values in the order of names.
+    /// Iterates in name order.
     pub fn iter(&self) -> Iter<'_> {
         self.0.iter().map(|(name, value)| (name, value))
     }
 
-    /// Those from that name on, in order.
+    /// Iterates over the entries that do not sort before `name`.
     pub(crate) fn beginning_at(&self, name: &str) -> Iter<'_> {
         let from = self.0.partition_point(|(own, _)| own.as_str() < name);
         self.0[from..].iter().map(|(name, value)| (name, value))
     }
 
-    /// Names in order.
     pub fn keys(&self) -> impl Iterator<Item = &EcoString> {
         self.iter().map(|(name, _)| name)
     }
 
-    /// Number of names.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// True without names.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

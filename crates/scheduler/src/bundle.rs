@@ -1,6 +1,8 @@
-//! Unpacking a bundle: the container, address and connection of each replica, and the inner clone.
-//! Source: `spec/scheduler-unpack.md` §6.8. The texts of the implicit resources' parameters are
-//! digested and compared with the history, so they are exact to the blank.
+//! Unpacks a bundle into its implicit resources: a container, an IP address and a connection per
+//! replica, and the inner clone. Source: `spec/scheduler-unpack.md` §6.8.
+//!
+//! Digests of the generated parameters are compared with the history, so even their whitespace must
+//! match Pacemaker's.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -28,7 +30,7 @@ struct Port {
     target: EcoString,
 }
 
-/// What the elements of a bundle say.
+/// The settings parsed from a `bundle` element.
 struct Plan {
     prefix: EcoString,
     runtime: EcoString,
@@ -113,7 +115,7 @@ fn read_plan(xml: &Element) -> Option<Plan> {
     Some(plan)
 }
 
-/// The address after this one, as bundles count: host parts 1 to 254.
+/// The next replica address. The last octet runs from 1 to 254.
 fn next_address(last: &str) -> Option<EcoString> {
     let [a, b, c, d] = last.parse::<Ipv4Addr>().ok()?.octets();
     if c > 253 {
@@ -161,7 +163,7 @@ fn valid_id(text: &str) -> String {
 }
 
 impl Scheduler {
-    /// Fills a bundle.
+    /// Creates a bundle's implicit resources. Returns false if the bundle is invalid.
     pub(crate) fn unpack_bundle(&mut self, ix: RscIx) -> bool {
         let xml = self.state.rscs[ix].xml.clone();
         let Some(mut plan) = read_plan(&xml) else { return false };
@@ -361,7 +363,8 @@ impl Scheduler {
         self.state.nodes[node].base.probe_mode = ProbeMode::Never;
         for top in self.state.top.clone() {
             for r in self.state.tree(top) {
-                // Nodes that only the bundle knows have no entries elsewhere.
+                // Other resources have an entry only if the node existed before this bundle was
+                // unpacked.
                 if let Some(entry) = self.state.rscs[r].allowed.get_mut(node) {
                     *entry = Allowed { score: -INFINITY, probe_mode: ProbeMode::Never, count: 0 };
                     self.note(r, |_| Source::Container);

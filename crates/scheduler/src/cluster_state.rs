@@ -30,22 +30,22 @@ pub struct ClusterState {
     pub options: Options,
     /// Effective time, seconds since the epoch.
     pub(crate) now: i64,
-    /// Offset of times without one, seconds east of UTC.
+    /// Seconds east of UTC, for times that specify no offset.
     pub(crate) local_offset: i32,
-    /// What the cluster speaks, if the document is one's.
+    /// See [`Input::feature_set`](crate::Input::feature_set).
     pub(crate) feature_set: Option<FeatureSet>,
     pub quorate: bool,
     pub have_fencing: bool,
     pub nodes: Arena<NodeIx, Node>,
     /// Nodes in name order.
     pub node_order: Vec<NodeIx>,
-    /// Ids in lower case to nodes; of several with one id, the first in name order.
+    /// Nodes by lowercase id. For duplicate ids, the first node in name order.
     pub(crate) node_by_id: HashMap<String, NodeIx>,
     pub dc: Option<NodeIx>,
     pub rscs: Arena<RscIx, Resource>,
     /// Top-level resources in list order.
     pub top: Vec<RscIx>,
-    /// Ids and history ids to resources, in tree order of creation.
+    /// Resources by id. For duplicate ids, the first one created.
     pub(crate) by_id: HashMap<EcoString, RscIx>,
     /// [`Resource::history_id`] to resources.
     pub(crate) by_history_id: HashMap<EcoString, BTreeSet<RscIx>>,
@@ -58,7 +58,7 @@ pub struct ClusterState {
     pub instances: usize,
     pub messages: Vec<Message>,
     pub(crate) params_cache: RefCell<HashMap<(RscIx, Option<NodeIx>), Arc<Attrs>>>,
-    /// Histories by node name and resource id, once somebody asked.
+    /// Histories by node name and resource id, built on first use.
     pub(crate) history_index: OnceCell<HashMap<EcoString, HistoriesOfNode>>,
     pub(crate) op_defaults: Option<Arc<Element>>,
     /// Working data from unpacking, such as recovery actions, with which
@@ -86,7 +86,7 @@ impl ClusterState {
         self.rscs[node.connection?].launcher
     }
 
-    /// True for remote nodes that are no guests.
+    /// True for remote nodes other than guest nodes.
     pub fn is_remote_node(&self, node: NodeIx) -> bool {
         self.is_remote_kind(node) && !self.is_guest(node)
     }
@@ -108,7 +108,7 @@ impl ClusterState {
         !consider_guest || self.guest_launcher(node).is_none_or(|l| self.rscs[l].assigned.is_some())
     }
 
-    /// The node with that id, else with that name.
+    /// Finds a node by id, falling back to its name.
     pub fn find_node(&self, id: Option<&str>, name: Option<&str>) -> Option<NodeIx> {
         let by_id = id.and_then(|id| self.node_by_id.get(&id.to_ascii_lowercase()));
         by_id.copied().or_else(|| {
@@ -119,13 +119,12 @@ impl ClusterState {
         })
     }
 
-    /// Where a node of that name belongs in the order: before those of the same name.
+    /// The index at which to insert this name into `node_order`, before any equal names.
     pub(crate) fn place_of_node(&self, name: &str) -> usize {
         let is_before = |node: &NodeIx| compare_names(&self.nodes[*node].name, name).is_lt();
         self.node_order.partition_point(is_before)
     }
 
-    /// The node with that name.
     pub fn node_by_name(&self, name: &str) -> Option<NodeIx> {
         self.find_node(None, Some(name))
     }
@@ -147,7 +146,7 @@ impl ClusterState {
         at
     }
 
-    /// [`top_of`](Self::top_of) below bundles.
+    /// The outermost ancestor that is not a bundle, or the resource itself.
     pub fn uber(&self, rsc: RscIx) -> RscIx {
         self.top_of(rsc, false)
     }
@@ -170,7 +169,7 @@ impl ClusterState {
         false
     }
 
-    /// True if `ancestor` is above `rsc` or the same.
+    /// True if `ancestor` is `rsc` or contains it.
     pub fn is_ancestor(&self, ancestor: RscIx, rsc: RscIx) -> bool {
         let mut at = Some(rsc);
         while let Some(current) = at {
@@ -182,7 +181,7 @@ impl ClusterState {
         false
     }
 
-    /// A resource and everything below it, parents first.
+    /// A resource and its descendants, parents first.
     pub fn tree(&self, rsc: RscIx) -> Vec<RscIx> {
         let mut all = Vec::new();
         self.add_tree(rsc, &mut all);
@@ -201,13 +200,13 @@ impl ClusterState {
         self.tree(rsc).into_iter().filter(|r| self.rscs[*r].variant == Variant::Primitive).collect()
     }
 
-    /// The id for people: without instance number unless that matters.
+    /// The id to display. It has an instance number only for globally unique clones.
     pub fn printable_id(&self, rsc: RscIx) -> &str {
         let r = &self.rscs[rsc];
         if r.unique { &r.id } else { r.xml.id().unwrap_or(&r.id) }
     }
 
-    /// The name that the history knows a resource by.
+    /// The id under which the resource's history is recorded.
     pub fn history_name(&self, rsc: RscIx) -> &str {
         let r = &self.rscs[rsc];
         r.history_id.as_deref().unwrap_or(&r.id)
@@ -219,8 +218,10 @@ impl ClusterState {
         (class.unwrap_or(""), provider, kind.unwrap_or(""))
     }
 
-    /// Active nodes by [`Resource::active`] (bundles: of all containers), with the preferred one
-    /// first picked and the counts of all and of clean ones. Source: `spec/scheduler.md` §2.2.
+    /// Returns the node on which the resource is considered active, the number of its active nodes,
+    /// and how many of those are online and clean. For a bundle, the nodes are those of its
+    /// containers.
+    /// Source: `spec/scheduler.md` §2.2.
     pub fn active_choice(&self, rsc: RscIx) -> (Option<NodeIx>, usize, usize) {
         let r = &self.rscs[rsc];
         let nodes: Vec<NodeIx> = if r.variant == Variant::Bundle {
@@ -248,7 +249,7 @@ impl ClusterState {
                 chosen = Some(*node);
                 keep_looking = false;
             } else if r.needs_fencing {
-                // The first will do, unless the source of a migration follows.
+                // Use the first node, unless the source of a partial migration follows.
                 if chosen.is_none() {
                     chosen = Some(*node);
                 }
@@ -311,7 +312,7 @@ impl ClusterState {
         }
     }
 
-    /// True if the resource is active: any of it, or with `all` everything.
+    /// Whether any part of the resource is active, or with `all`, every part.
     pub fn is_active(&self, rsc: RscIx, all: bool) -> bool {
         let r = &self.rscs[rsc];
         match r.variant {
@@ -344,7 +345,7 @@ impl ClusterState {
         }
     }
 
-    /// The role of a resource: of a collective the highest of its members.
+    /// The current or next role. A collective has the highest role of its members.
     pub fn role(&self, rsc: RscIx, current: bool) -> Role {
         let r = &self.rscs[rsc];
         match r.variant {
@@ -371,12 +372,12 @@ impl ClusterState {
         }
     }
 
-    /// A resource or something below it matching a test.
+    /// Whether the resource or any descendant passes `test`.
     pub fn any_in(&self, rsc: RscIx, test: &dyn Fn(&Resource) -> bool) -> bool {
         test(&self.rscs[rsc]) || self.rscs[rsc].children.iter().any(|c| self.any_in(*c, test))
     }
 
-    /// Keeps the smallest interesting time after now.
+    /// Requests another scheduler run at `when`. The earliest future time is kept.
     pub fn recheck_at(&self, when: i64) {
         let known = self.recheck_by.get();
         if when > self.now && (known == 0 || known > when) {
@@ -402,7 +403,7 @@ impl ClusterState {
         }
     }
 
-    /// True if people have disabled it.
+    /// Whether `target-role` keeps the resource stopped or unpromoted.
     pub fn is_disabled(&self, rsc: RscIx) -> bool {
         self.target_role(rsc).is_some_and(|role| {
             role == Role::Stopped
@@ -410,7 +411,7 @@ impl ClusterState {
         })
     }
 
-    /// The resource that a constraint means by an id.
+    /// Resolves an id in a constraint to a resource.
     pub(crate) fn constraint_rsc(&self, id: &str) -> Option<RscIx> {
         if let Some(rsc) = self.find_resource(id) {
             return Some(rsc);
@@ -455,13 +456,12 @@ impl ClusterState {
         nodes.iter().map(|node| self.node_name(*node)).collect()
     }
 
-    /// The oldest resource that the history knows by that id.
+    /// Finds the first resource with this history id.
     pub(crate) fn find_by_history_id(&self, id: &str) -> Option<RscIx> {
         self.by_history_id.get(id)?.first().copied()
     }
 
-    /// All histories by name of the node and id. Few inputs ever ask, so the first question makes
-    /// the index.
+    /// All histories by node name and resource id. Built on first use, because few inputs need it.
     pub(crate) fn histories(&self) -> &HashMap<EcoString, HistoriesOfNode> {
         self.history_index.get_or_init(|| {
             let mut index = HashMap::<EcoString, HistoriesOfNode>::new();
@@ -483,17 +483,16 @@ impl ClusterState {
         })
     }
 
-    /// True for primitives.
     pub(crate) fn is_primitive(&self, rsc: RscIx) -> bool {
         self.rscs[rsc].variant == Variant::Primitive
     }
 
-    /// Input for rules that may only look at the time.
+    /// Rule input that provides only the time.
     pub(crate) fn rule_input(&self) -> RuleInput<'static> {
         RuleInput { now: self.now, local_offset: self.local_offset, ..RuleInput::default() }
     }
 
-    /// Instance attributes of a resource, with the attributes of a node for rules.
+    /// The instance attributes of a resource, with rules evaluated for `node`.
     pub fn params(&self, rsc: RscIx, node: Option<NodeIx>) -> Arc<Attrs> {
         if let Some(known) = self.params_cache.borrow().get(&(rsc, node)) {
             return known.clone();
@@ -503,7 +502,8 @@ impl ClusterState {
         found
     }
 
-    /// Instance attributes of a resource where nothing is known of a node but its cluster.
+    /// The instance attributes of a resource, with `#cluster-name` as the only node attribute for
+    /// rules.
     pub fn params_of_cluster(&self, rsc: RscIx) -> Attrs {
         let name = self.options.cluster_name.clone().unwrap_or_default();
         self.params_with(rsc, Some(&Attrs::from([("#cluster-name".into(), name)])))
@@ -549,17 +549,16 @@ impl ClusterState {
             .cloned()
     }
 
-    /// A resource by id or history id.
     pub fn find_resource(&self, id: &str) -> Option<RscIx> {
         self.by_id.get(id).copied()
     }
 
-    /// Can a node be fenced, should that become necessary? Source: `spec/scheduler-unpack.md` §4.
+    /// Whether the node could be fenced if necessary. Source: `spec/scheduler-unpack.md` §4.
     pub(crate) fn can_fence(&self, node: Option<NodeIx>) -> bool {
         self.can_fence_below(node, 0)
     }
 
-    /// `depth` guards against containers that are said to run inside themselves.
+    /// `depth` guards against a history in which a container runs inside itself.
     fn can_fence_below(&self, node: Option<NodeIx>, depth: u32) -> bool {
         if let Some(node) = node
             && let Some(launcher) = self.guest_launcher(node)
@@ -587,7 +586,6 @@ impl ClusterState {
         true
     }
 
-    /// True if the collective this belongs to is a bundle.
     pub(crate) fn parent_is_bundle(&self, rsc: RscIx) -> bool {
         self.rscs[rsc].parent.is_some_and(|p| self.rscs[p].variant == Variant::Bundle)
     }

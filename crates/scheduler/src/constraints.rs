@@ -1,4 +1,4 @@
-//! Constraints between resources and nodes, and how they are read.
+//! Constraint types, and the parsing that all constraints share.
 //! Source: `spec/scheduler-constraints.md`.
 
 mod colocation;
@@ -15,33 +15,29 @@ use crate::ids::{NodeIx, ProbeMode, RscIx};
 use crate::model::{Attrs, Role};
 use crate::trace::Origin;
 
-/// Where a resource should (not) run.
+/// A resource's preference for or against nodes.
 #[derive(Clone, Debug)]
 pub struct Location {
-    /// The constraint's id.
     pub id: EcoString,
-    /// The resource.
     pub rsc: RscIx,
     /// Nodes with scores.
     pub nodes: Vec<(NodeIx, i32)>,
-    /// The role it is about; `Unknown` for any.
+    /// The role to which it applies; `Unknown` for any.
     pub role: Role,
     /// `resource-discovery`
     pub probe_mode: ProbeMode,
-    /// Node health says so; the id is that of the strategy.
+    /// Derived from node health. `id` is then the name of the health strategy.
     pub health: bool,
 }
 
-/// Which resources should (not) run together.
+/// A preference for running two resources together or apart.
 #[derive(Clone, Debug)]
 pub struct Colocation {
-    /// The constraint's id.
     pub id: EcoString,
-    /// Follows.
+    /// The resource that is placed relative to the primary (`rsc`).
     pub dependent: RscIx,
-    /// Leads.
+    /// The resource that is placed first (`with-rsc`).
     pub primary: RscIx,
-    /// How much.
     pub score: i32,
     /// The dependent's role; `Unknown` for any.
     pub dependent_role: Role,
@@ -49,20 +45,20 @@ pub struct Colocation {
     pub primary_role: Role,
     /// The node attribute whose value must be equal.
     pub node_attribute: EcoString,
-    /// People wrote it (rather than a group implying it).
+    /// Configured by the user rather than implied, for example by a group.
     pub explicit: bool,
-    /// The dependent's wishes count for the primary.
+    /// The dependent's preferences affect the placement of the primary.
     pub influence: bool,
 }
 
-/// What is known of a ticket.
+/// The state of a ticket.
 #[derive(Clone, Debug, Default)]
 pub struct Ticket {
     /// Held by this cluster.
     pub granted: bool,
     /// Held, but not to be used.
     pub standby: bool,
-    /// Epoch.
+    /// Seconds since the epoch.
     pub last_granted: Option<i64>,
     /// Other attributes.
     pub state: Attrs,
@@ -78,24 +74,20 @@ pub enum LossPolicy {
     Freeze,
 }
 
-/// A resource that needs a ticket.
+/// A resource's dependency on a ticket.
 #[derive(Clone, Debug)]
 pub struct TicketConstraint {
-    /// The ticket.
     pub ticket: EcoString,
     /// The role it is needed for; `Unknown` for any.
     pub role: Role,
-    /// What happens without it.
     pub loss: LossPolicy,
 }
 
-/// What an id in a constraint stands for.
+/// What an id in a constraint refers to.
 pub(crate) enum Target {
-    /// A resource.
     Resource(RscIx),
     /// Members of a tag or of a template.
     Several(Vec<EcoString>),
-    /// Nothing.
     Missing,
 }
 
@@ -163,7 +155,7 @@ impl Scheduler {
             .collect()
     }
 
-    /// A set standing for one attribute of a constraint.
+    /// Builds a resource set to replace a constraint attribute such as `rsc` or `first`.
     pub(crate) fn set_of(id: &str, members: &[EcoString], sequential: bool) -> Element {
         let mut set = Element::new("resource_set").with("id", id);
         if !sequential {
@@ -175,7 +167,7 @@ impl Scheduler {
         set
     }
 
-    /// The resources a set names; those that do not exist are `None`.
+    /// Resolves the members of a set. Unknown ids yield `None`.
     pub(crate) fn set_members(&self, set: &Element) -> Vec<Option<RscIx>> {
         set.children_named("resource_ref")
             .map(|reference| reference.id().and_then(|id| self.state.constraint_rsc(id)))
@@ -183,7 +175,7 @@ impl Scheduler {
     }
 }
 
-/// A role in a constraint: `Unknown` when it does not restrict, `None` when it is no role.
+/// Parses the role in a constraint: `Unknown` if any role matches, `None` if it is invalid.
 pub(crate) fn constraint_role(text: Option<&str>) -> Option<Role> {
     match text {
         None => Some(Role::Unknown),

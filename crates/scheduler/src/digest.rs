@@ -1,4 +1,4 @@
-//! Digests of operation parameters: how a changed configuration is noticed.
+//! Digests of operation parameters, which are used to detect configuration changes.
 //! Source: `spec/scheduler-history.md` §10.
 
 use std::sync::Arc;
@@ -14,65 +14,59 @@ use crate::model::Attrs;
 use crate::rules::{RuleInput, unpack_blocks};
 use crate::{ClusterState, Scheduler};
 
-/// How the parameters of a past operation compare with today's.
+/// How the parameters of a recorded operation compare with the current configuration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change {
-    /// The same.
     Match,
-    /// Nothing to compare with.
+    /// The history has no digest.
     Unknown,
-    /// Different.
     Mismatch,
-    /// Different in something that needs a restart.
+    /// A parameter that requires a restart has changed.
     Restart,
 }
 
 /// Digests of one operation's parameters.
 #[derive(Clone, Debug)]
 pub struct Digests {
-    /// The verdict.
     pub change: Change,
     /// All parameters.
     pub all: ParameterDigest,
-    /// Without those that must stay secret.
+    /// Excludes private parameters.
     pub secure: Option<ParameterDigest>,
-    /// Those that need a restart when changed.
+    /// Covers only the parameters that require a restart when changed.
     pub restart: Option<ParameterDigest>,
 }
 
-/// The parameters behind each of an operation's digests ([`digest_of`] makes it).
+/// The parameters covered by each digest of an operation. Pass them to [`digest_of`].
 #[derive(Clone, Debug)]
 pub struct DigestReport {
-    /// All.
     pub all: Attrs,
-    /// Those that may be shown.
     pub nonprivate: Option<Attrs>,
-    /// Those that need a restart when changed.
+    /// The parameters that require a restart when changed.
     pub nonreloadable: Option<Attrs>,
 }
 
-/// An operation of a resource on a node, by task and interval in milliseconds.
+/// The key of the digest cache: resource, node, task, and interval in milliseconds.
 pub type Operation = (RscIx, NodeIx, EcoString, u32);
 
 /// The parameters of an operation on a node.
 #[derive(Debug)]
 pub struct Parameters {
     raw: Attrs,
-    /// Without what digests leave out.
+    /// `raw` without the parameters that digests ignore.
     kept: Attrs,
     /// The operation has instance attributes of its own.
     of_op: bool,
     all: ParameterDigest,
-    /// Of those that need a restart when changed, if the history entry that was looked at first
-    /// knows any.
+    /// The restart digest, if the first history entry that was compared has one.
     restart: Option<ParameterDigest>,
 }
 
-/// Stands for the restart digest of a recurring operation whose failure has expired: no parameters
-/// have it, so the operation is scheduled anew.
+/// Replaces the restart digest of a recurring operation whose failure has expired. It never
+/// matches, so the operation is rescheduled.
 const EXPIRED: &str = "calculated-failure-timeout";
 
-/// The digest of parameters as the history has it.
+/// Computes a digest in the form stored in the history.
 pub fn digest_of(params: &Attrs) -> ParameterDigest {
     ParameterDigest::of(params.iter().map(|(name, value)| (name.as_str(), value.as_str())))
 }
@@ -95,7 +89,7 @@ pub(crate) fn filter(params: &mut Attrs, interval_ms: u32) {
 }
 
 impl ClusterState {
-    /// How the digests that this document leads to are written: as its DC does it.
+    /// The XML escaping that this CIB's DC uses for digests.
     pub fn digest_escaping(&self) -> Escaping {
         Escaping::of_writer(&self.cib)
     }
@@ -107,14 +101,14 @@ impl ClusterState {
         r.assigned.map(|placed| placed.node).or_else(|| self.current_node(launcher))
     }
 
-    /// Is this the connection of a bundle whose address is only known later?
+    /// Whether this is a bundle connection whose address depends on where the container is placed.
     pub(crate) fn is_uname_connection(&self, rsc: RscIx) -> bool {
         self.rscs[rsc].is_connection
             && self.parent_is_bundle(rsc)
             && self.params(rsc, None).get("addr").is_some_and(|addr| addr == "#uname")
     }
 
-    /// All parameters that an operation would get, as its digest sees them.
+    /// Returns all parameters of an operation, and whether it has instance attributes of its own.
     fn digest_params(
         &self,
         rsc: RscIx,
@@ -162,7 +156,7 @@ impl ClusterState {
         filtered: &Attrs,
         history: Option<&Element>,
     ) -> Attrs {
-        // Without an operation the document tells who reads the digest.
+        // Without a history entry, the CIB's feature set determines the digest format.
         let writer = FeatureSet::of(history.unwrap_or(&self.cib));
         let old_versions = !writer.is_some_and(FeatureSet::has_full_secure_digest);
         let mut params = if old_versions { raw.clone() } else { filtered.clone() };
@@ -186,9 +180,8 @@ impl ClusterState {
         params
     }
 
-    /// The digests that the start (or `interval_ms` says of which repetition) of a resource on a
-    /// node has, with the parameters that are in each. `overrides` replace parameters. What is
-    /// private and what needs a restart is learnt from `history`, a past operation.
+    /// Returns the parameters in each digest of an operation. `overrides` replace configured
+    /// values. The lists of private and non-reloadable parameters come from the `history` entry.
     pub fn digest_report(
         &self,
         rsc: RscIx,
@@ -256,10 +249,11 @@ impl Scheduler {
         Digests { change, all: known.all.clone(), secure, restart }
     }
 
-    /// The parameters of an operation on a node, computed once: whether and of what there is a
-    /// restart digest is up to the history entry that comes first (`restart`: the names it lists,
-    /// all without a list). So an expired failure does not make an operation run anew that has
-    /// succeeded before it. Pacemaker 2.1.5 was seen to do the same.
+    /// Computes and caches the parameters of an operation on a node.
+    ///
+    /// The first history entry determines the restart digest: `restart` is `None` for no digest,
+    /// `Some(None)` for all parameters, or a list of names. As a result, an expired failure does
+    /// not cause a mismatch if a successful entry precedes it. This matches Pacemaker 2.1.5.
     fn parameters(
         &mut self,
         rsc: RscIx,
@@ -300,7 +294,7 @@ impl Scheduler {
         digest_of(&self.state.public_params(rsc, raw, filtered, history))
     }
 
-    /// Compares a history entry with the configuration. Probes and arrivals were given the
+    /// Compares a history entry with the configuration. Probes and `migrate_from` use the
     /// parameters of the start; promotions have their own.
     pub(crate) fn compare_digests(
         &mut self,
@@ -329,8 +323,8 @@ mod tests {
         assert_eq!(none.escaped(Escaping::New), "f2317cad3d54cec5d7d7aa7d0bf35cf8");
     }
 
-    /// Pacemaker 2.1.5 wrote the first digest of each into its history, 3.0.0 the second. A
-    /// resource whose agent cannot reload would be restarted.
+    /// In each pair, the first digest was recorded by Pacemaker 2.1.5 and the second by 3.0.0. A
+    /// mismatch would restart resources whose agent cannot reload.
     #[test]
     fn parameters_that_are_escaped_differently_have_not_changed() {
         let plan = |value: &str, digest: &str| {

@@ -1,11 +1,9 @@
-//! The trace in plain words: why a resource is where it is, why an action is done and what it
-//! waits for, what is the matter with a node.
+//! Turns the trace into explanations of resources, actions and nodes.
 //!
-//! The functions return reports: plain data, names instead of ids, sentences ready to be read.
-//! [`text`] prints them for people, [`json`] for programs (`docs/explain.md` documents that
-//! format). They want a plan made with [`Input::trace`](crate::Input::trace); without a trace the
-//! reports are true but say little. A first change you could make here: better words for a
-//! [`Source`](crate::trace::Source), in `explain/words.rs`.
+//! The functions return reports: plain data with names and finished sentences. [`text`] and
+//! [`json`] format them; `docs/explain.md` documents the JSON. The plan should be made with
+//! [`Input::trace`](crate::Input::trace), or the reports will lack most details. The phrases for
+//! each [`Source`](crate::trace::Source) are in `explain/words.rs`.
 
 mod action;
 mod choice;
@@ -26,35 +24,34 @@ pub(crate) use resource::blocked_start;
 pub use resource::explain_resource;
 pub use words::list;
 
-/// One thing that counts for or against a node.
+/// One contribution to a score.
 #[derive(Clone, Debug)]
 pub struct Term {
-    /// What kind of thing, a word that programs can rely on.
+    /// A stable, machine-readable category.
     pub source: &'static str,
     /// The id of the constraint, operation or ticket.
     pub id: Option<String>,
-    /// The other resource of a colocation, the resource that failed.
+    /// The other resource of a colocation, or the resource that failed.
     pub with: Option<String>,
-    /// What it adds; `None` where it sets the score.
+    /// The amount added; `None` if the score was set instead.
     pub change: Option<i32>,
-    /// The score after it; `None` if the node is not considered.
+    /// The resulting score; `None` if the node is not considered.
     pub score: Option<i32>,
-    /// The same in words.
+    /// A human-readable description.
     pub text: String,
 }
 
-/// What a resource thinks of a node.
+/// How a node was rated for a resource.
 #[derive(Clone, Debug)]
 pub struct NodeView {
-    /// The node's name.
     pub node: String,
     /// The score when the choice was made; `None` if the node was not considered.
     pub score: Option<i32>,
     /// `chosen`, `possible`, `banned`, `unusable`, `not-considered` or `promotion`.
     pub verdict: &'static str,
-    /// The same in words.
+    /// A human-readable form of the verdict.
     pub text: String,
-    /// What led to the score, in the order in which it was counted.
+    /// The contributions to the score, in the order in which they were applied.
     pub terms: Vec<Term>,
 }
 
@@ -63,148 +60,126 @@ pub struct NodeView {
 pub struct PromotionView {
     /// The final promotion score.
     pub score: i32,
-    /// True if it is promoted.
     pub promoted: bool,
-    /// Why (not).
+    /// The reason for the outcome.
     pub text: String,
-    /// What led to the score.
+    /// The contributions to the score.
     pub terms: Vec<Term>,
 }
 
-/// A resource explained.
 #[derive(Clone, Debug)]
 pub struct ResourceReport {
-    /// The resource's id.
     pub id: String,
     /// `primitive`, `group`, `clone` or `bundle`.
     pub kind: &'static str,
     /// The agent of a primitive.
     pub agent: Option<String>,
-    /// Where it runs now.
     pub running_on: Vec<String>,
-    /// What it does now.
+    /// The current role.
     pub role: &'static str,
-    /// Where it should run.
     pub next_node: Option<String>,
-    /// What it should do.
     pub next_role: &'static str,
-    /// False if the cluster leaves it alone.
     pub managed: bool,
-    /// The answer, most important first.
+    /// Sentences of explanation, the most important first.
     pub summary: Vec<String>,
     /// Nodes in order of preference.
     pub nodes: Vec<NodeView>,
     /// For an instance of a promotable clone.
     pub promotion: Option<PromotionView>,
-    /// What will be done with it.
+    /// Planned and blocked actions.
     pub actions: Vec<ActionReport>,
-    /// Members, instances, replicas.
+    /// Group members, clone instances or the parts of a bundle.
     pub members: Vec<ResourceReport>,
 }
 
 /// Why one action waits for another.
 #[derive(Clone, Debug)]
 pub struct Because {
-    /// What kind of thing, a word that programs can rely on.
+    /// A stable, machine-readable category.
     pub source: &'static str,
     /// The id of the constraint, or of the resource that implies it.
     pub id: Option<String>,
-    /// The same in words.
+    /// A human-readable description.
     pub text: String,
 }
 
-/// Something an action waits for.
+/// An action that must complete before the reported one.
 #[derive(Clone, Debug)]
 pub struct Wait {
     /// Number of the other action in the graph.
     pub number: usize,
-    /// Its key.
     pub key: String,
-    /// The node it is done on.
     pub node: Option<String>,
-    /// What says so.
     pub because: Vec<Because>,
 }
 
-/// An action explained.
 #[derive(Clone, Debug)]
 pub struct ActionReport {
     /// Its number in the graph.
     pub number: usize,
     /// Its key, e.g. `vip_start_0`.
     pub key: String,
-    /// What is done, in words.
+    /// A human-readable description.
     pub what: String,
-    /// The task.
     pub task: String,
-    /// Where.
     pub node: Option<String>,
-    /// The resource.
     pub resource: Option<String>,
     /// `planned` (in the transition), `blocked` (needed, but cannot be done) or `not-needed`.
     pub state: &'static str,
-    /// Nothing is executed, it only marks a point of the transition.
+    /// True for a pseudo action.
     pub marker: bool,
-    /// Why it is needed, or what is in the way.
+    /// Why it is required or blocked.
     pub why: Vec<String>,
-    /// What has to be done before it.
     pub waits_for: Vec<Wait>,
 }
 
-/// What becomes of a resource on a node.
+/// A resource that is active on the reported node.
 #[derive(Clone, Debug)]
 pub struct Tenant {
-    /// The resource.
     pub resource: String,
-    /// What it does there now.
+    /// The current role.
     pub role: &'static str,
-    /// What becomes of it.
+    /// What the transition does with it, for example "is restarted".
     pub fate: String,
 }
 
-/// A node explained.
 #[derive(Clone, Debug)]
 pub struct NodeReport {
-    /// Its name.
     pub name: String,
     /// `member`, `remote` or `guest`.
     pub kind: &'static str,
-    /// Its state in a word.
+    /// The state as `crm_mon` shows it.
     pub status: String,
     /// Whether resources may run there.
     pub usable: bool,
-    /// What is the matter with it.
+    /// Sentences of explanation.
     pub summary: Vec<String>,
-    /// What runs there, and what becomes of it.
     pub tenants: Vec<Tenant>,
-    /// What comes there.
+    /// Resources that will start on or move to the node.
     pub arriving: Vec<String>,
     /// Actions that concern the node itself: fencing, shutdown.
     pub actions: Vec<ActionReport>,
 }
 
-/// What a word of an administrator means.
+/// An object that can be explained.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Subject {
-    /// A resource.
     Resource(RscIx),
-    /// A node.
     Node(NodeIx),
-    /// An action.
     Action(ActIx),
 }
 
 impl Plan {
-    /// What a word means: a resource, a node, an action's key or `#` and its number in the graph,
-    /// in that order. `resource:`, `node:` and `action:` before it leave no doubt. With `on`,
-    /// actions of other nodes are passed over.
+    /// Resolves a command-line argument as a resource, a node, or an action (by key or `#NUMBER`),
+    /// in that order. The prefixes `resource:`, `node:` and `action:` select the kind. With `on`,
+    /// actions on other nodes are skipped.
     pub fn subject(&self, word: &str, on: Option<NodeIx>) -> Option<Subject> {
         let resource = |word: &str| {
             self.state
                 .find_resource(word)
                 .or_else(|| self.state.constraint_rsc(word))
                 .or_else(|| {
-                    // What a clone is made of stands for the clone.
+                    // The id of a cloned resource refers to its clone.
                     let found = self
                         .state
                         .rscs
@@ -224,7 +199,7 @@ impl Plan {
         }
     }
 
-    /// An action by key or number; of several, one that will be done, else one that is needed.
+    /// Finds an action by key or number. Prefers actions in the graph, then required ones.
     fn action_named(&self, word: &str, on: Option<NodeIx>) -> Option<ActIx> {
         if let Some(number) = word.strip_prefix('#') {
             let index = number.parse::<usize>().ok()?.checked_sub(1)?;

@@ -1,4 +1,4 @@
-//! Fail counts: node attributes that remember how often an operation failed, and when.
+//! Reads fail counts: the node attributes that record how often and when an operation failed.
 //! Source: `spec/scheduler-history.md` §9.
 
 use crate::ids::{NodeIx, RscIx};
@@ -31,7 +31,7 @@ impl ClusterState {
             instance_fits && op_fits
         };
         let (mut count, mut last) = (0, 0);
-        // This is asked for every resource and node, and mostly nothing has failed.
+        // This runs for every resource and node, so skip the attributes that cannot match.
         for (attr, value) in self.nodes[node].attrs.beginning_at("fail-count-") {
             if matches(attr, "fail-count-") {
                 count = score::add(count, score::parse(value, self.options.health).unwrap_or(0));
@@ -42,7 +42,8 @@ impl ClusterState {
         (count, last)
     }
 
-    /// The fail count that counts, and the time of the last failure.
+    /// The effective fail count (0 once expired) and the time of the last failure. `launched` adds
+    /// the failures of the resources that run inside this one.
     pub fn failcount(&self, rsc: RscIx, node: NodeIx, launched: bool) -> (i32, i64) {
         let (mut count, mut last) = self.raw_failcount(rsc, node);
 
@@ -54,7 +55,7 @@ impl ClusterState {
         {
             count = 0;
         }
-        // A bundle's container is not the worse for the failures of the connection into it.
+        // Failures of a bundle's connection do not count against its container.
         if launched && !self.is_bundled(rsc) {
             for inner in self.rscs[rsc].launched.iter().copied() {
                 let (inner_count, inner_last) = self.failcount(inner, node, false);
@@ -65,7 +66,7 @@ impl ClusterState {
         (count.min(INFINITY), last)
     }
 
-    /// Has an operation with `on-fail=block` of this resource failed?
+    /// Whether an operation of this resource with `on-fail=block` has failed.
     fn failure_blocks(&self, rsc: RscIx) -> bool {
         let base = base_id(&self.rscs[rsc].id);
         let blocking: Vec<(String, u32)> = self

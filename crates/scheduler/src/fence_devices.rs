@@ -1,9 +1,9 @@
-//! Which fence devices a node may use, and with which parameters: the first stages of the pipeline,
-//! from the configuration alone. The fencer asks this, so that templates, references, rules,
-//! defaults, groups, clones, tags and constraints mean for it what they mean for placement.
+//! Determines from the configuration which fence devices a node may use, and their parameters.
 //!
-//! Source: `spec/pacemaker-cluster.md` §15.6; what counts and what does not (colocations, failures
-//! and transient attributes) is what Pacemaker 2.1.5 shows in `stonith_admin -L` on each node.
+//! The fencer reuses the first scheduler stages so that templates, references, rules, defaults,
+//! groups, clones, tags and constraints mean the same as in placement. Colocations, failures and
+//! transient attributes are ignored, as in `stonith_admin -L` of Pacemaker 2.1.5.
+//! Source: `spec/pacemaker-cluster.md` §15.6.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,10 +18,10 @@ use crate::model::{Attrs, Variant};
 use crate::unpack::is_resource;
 use crate::{Input, Scheduler};
 
-/// A fence device as a node sees it.
+/// A fence device, evaluated for one node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FenceDevice {
-    /// The resource's id; without number for a clone's instance.
+    /// The resource id, without a clone instance number.
     pub id: EcoString,
     /// The agent (`type` in the configuration).
     pub agent: EcoString,
@@ -34,14 +34,14 @@ pub struct FenceDevice {
 /// The fence devices of a node.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct FenceDevices {
-    /// Each once, in the order of the configuration.
+    /// In configuration order, without duplicates.
     pub devices: Vec<FenceDevice>,
-    /// When rules on dates may give another answer, in seconds since the epoch.
+    /// When a date rule may next change the result, in seconds since the epoch.
     pub changes_at: Option<i64>,
 }
 
-/// The fence devices that the node named `node` may use. Its work grows with the number of
-/// devices and constraints, not with that of other resources.
+/// Returns the fence devices that `node` may use. The cost depends on the number of devices and
+/// constraints, not on the number of other resources.
 pub fn fence_devices(cib: &Arc<Element>, node: &str, input: Input) -> FenceDevices {
     let Some(slim) = without_other_resources(cib) else { return FenceDevices::default() };
     let clock = Input { now: input.now, local_offset: input.local_offset, ..Input::default() };
@@ -76,7 +76,7 @@ pub fn fence_devices(cib: &Arc<Element>, node: &str, input: Input) -> FenceDevic
 }
 
 impl Scheduler {
-    /// Members behind a group's first do not repeat the group's score, so the group counts, too.
+    /// Only the first member of a group inherits the group's score, so the group is checked too.
     fn may_use(&self, rsc: RscIx, node: NodeIx) -> bool {
         let fits =
             |rsc: RscIx| self.state.rscs[rsc].allowed.get(node).is_some_and(|at| at.score >= 0);
@@ -86,8 +86,8 @@ impl Scheduler {
     }
 }
 
-/// The document with only those resources that are fence devices, or have some in them; `None` if
-/// there are none. References are resolved first: they may lead into what is left out.
+/// Removes resources that contain no fence device. Returns `None` if the CIB has no device. Nothing
+/// is removed if `id-ref` is used, because it might refer to a removed resource.
 fn without_other_resources(cib: &Arc<Element>) -> Option<Arc<Element>> {
     let resources = cib.at(&["configuration", "resources"])?;
     let templates: HashSet<&str> = resources
@@ -128,7 +128,7 @@ mod tests {
     const NODES: &str = "<nodes><node id='1' uname='n1'><instance_attributes id='a1'><nvpair id='r1' name='rack' value='r1'/></instance_attributes></node>
         <node id='2' uname='n2'><instance_attributes id='a2'><nvpair id='r2' name='rack' value='r2'/></instance_attributes></node></nodes>";
 
-    /// A cluster of two nodes with these options, resources, and whatever else.
+    /// A two-node CIB. `rest` is appended to the configuration section.
     fn cib(options: &str, resources: &str, rest: &str) -> Arc<Element> {
         let text = format!(
             "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0'><configuration>

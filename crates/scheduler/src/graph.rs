@@ -1,4 +1,4 @@
-//! The transition graph: which actions go into it, with which inputs, in which order.
+//! Builds the transition graph: selects its actions and their inputs.
 //! Source: `spec/scheduler-graph.md` §1.
 
 mod dot;
@@ -16,41 +16,38 @@ use crate::{Plan, Scheduler};
 #[derive(Clone, Debug)]
 struct Synapse {
     action: ActIx,
-    /// A piece of [`Graph::inputs`].
+    /// A range in [`Graph::inputs`].
     inputs: std::ops::Range<usize>,
     priority: i32,
 }
 
-/// The transition: which actions, in which order, after which others. Their elements are only
-/// made when somebody wants to see them, one at a time: a big transition as a tree would be many
-/// times bigger than everything it was made from.
+/// The actions of a transition and their dependencies. XML is generated on demand, because the tree
+/// for a large transition is many times larger than this representation.
 #[derive(Clone, Debug, Default)]
 pub struct Graph {
     /// The root element, without its synapses.
     root: Element,
     synapses: Vec<Synapse>,
-    /// Inputs of all synapses, one after the other.
+    /// The inputs of all synapses, concatenated.
     inputs: Vec<ActIx>,
 }
 
-/// An action of the graph as the one who executes it sees it.
+/// A borrowed view of a synapse, used to execute the graph.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Step<'a> {
-    /// What to do.
     pub(crate) action: ActIx,
-    /// What has to be done before.
+    /// Actions that must complete first.
     pub(crate) inputs: &'a [ActIx],
     /// Priority, 0 if it has none.
     pub(crate) priority: i32,
 }
 
 impl Graph {
-    /// Number of actions in it.
+    /// The number of actions.
     pub fn len(&self) -> usize {
         self.synapses.len()
     }
 
-    /// True if there is nothing to do.
     pub fn is_empty(&self) -> bool {
         self.synapses.is_empty()
     }
@@ -60,7 +57,6 @@ impl Graph {
         self.root.get(name)
     }
 
-    /// All actions in their order.
     pub(crate) fn steps(&self) -> impl Iterator<Item = Step<'_>> {
         self.synapses.iter().map(|synapse| Step {
             action: synapse.action,
@@ -142,7 +138,7 @@ impl Scheduler {
         }
     }
 
-    /// Tells remote nodes that their maintenance state has changed.
+    /// Adds the action that notifies remote nodes of a change in their maintenance state.
     fn add_maintenance(&mut self, builder: &mut Graph) {
         let changed = self.state.node_order.iter().any(|node| {
             let n = &self.state.nodes[*node];
@@ -155,7 +151,7 @@ impl Scheduler {
         }
     }
 
-    /// Could it be executed at all? Source: §1.2.
+    /// Whether an action belongs in the graph. Source: §1.2.
     fn eligible(&self, ix: ActIx) -> bool {
         let action = &self.actions[ix];
         if action.not(flag::RUNNABLE) || (action.is(flag::OPTIONAL) && action.not(flag::ALWAYS)) {
@@ -222,7 +218,7 @@ impl Scheduler {
         builder.synapses.push(Synapse { action: ix, inputs, priority });
     }
 
-    /// Is a relation an input? Source: §1.3.
+    /// Whether the action's predecessor at index `at` becomes an input in the graph. Source: §1.3.
     pub(crate) fn accept_input(&mut self, ix: ActIx, at: usize) -> bool {
         let input = self.actions[ix].before[at];
         let (flags, first) = (input.flags, &self.actions[input.action]);
@@ -307,7 +303,7 @@ impl Plan {
         synapse
     }
 
-    /// The graph as controllers execute it.
+    /// The graph as the XML that the controller executes.
     pub fn graph_element(&self) -> Element {
         let mut root = self.graph.root.clone();
         for number in 0..self.graph.len() {
@@ -316,7 +312,7 @@ impl Plan {
         root
     }
 
-    /// The graph as text, a piece at a time, with control characters as upstream escapes them.
+    /// The XML text of the graph in chunks. Control characters are escaped as in Pacemaker.
     pub fn graph_pieces(&self) -> impl Iterator<Item = String> {
         let text = |element: &Element, depth: usize| {
             let mut text = String::new();
@@ -337,7 +333,6 @@ impl Plan {
         std::iter::once(head).chain(synapses).chain(std::iter::once(tail))
     }
 
-    /// The graph as text.
     pub fn graph_text(&self) -> String {
         self.graph_pieces().collect()
     }

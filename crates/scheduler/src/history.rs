@@ -1,5 +1,6 @@
-//! The status section, second half: which resource each history belongs to, and what the sorted
-//! operations say about its state. Source: `spec/scheduler-history.md` §4 and §7.
+//! Unpacks resource histories: matches each to a resource and derives the resource's state from its
+//! operations.
+//! Source: `spec/scheduler-history.md` §4 and §7.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use crate::score::INFINITY;
 use crate::text::{base_id, is_true, parse_interval_ms_attr, scan_int};
 use crate::trace::Source;
 
-/// Histories of a node by id.
+/// A node's `lrm_resource` elements by resource id.
 pub type HistoriesOfNode = HashMap<EcoString, Vec<Arc<Element>>>;
 
 /// Order of two history entries of one resource on one node: the older one first.
@@ -25,7 +26,8 @@ pub(crate) fn cmp_ops(a: &Element, b: &Element) -> Ordering {
     cmp_ops_on(a, b, true)
 }
 
-/// [`cmp_ops`], also for entries of different nodes, whose call ids say nothing.
+/// Like [`cmp_ops`], but also handles entries from different nodes, whose call ids are not
+/// comparable.
 pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering {
     if same_node && a.id() == b.id() {
         return Ordering::Equal;
@@ -43,7 +45,8 @@ pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering 
     if call_a >= 0 && call_b >= 0 {
         return change(a).cmp(&change(b));
     }
-    // One of them is pending: newer, unless it is of an older transition of the same controller.
+    // One entry is pending. It is newer unless it belongs to an earlier transition of the same
+    // controller.
     let magic = |op: &Element| -> Option<(i64, String)> {
         let key = op.get("transition-magic")?.split_once(';')?.1;
         let mut fields = key.split(':');
@@ -68,14 +71,13 @@ pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering 
 pub(crate) fn sorted_ops(history: &Element) -> Vec<Arc<Element>> {
     let mut ops: Vec<Arc<Element>> =
         history.shared_children().rev().filter(|op| op.name() == "lrm_rsc_op").cloned().collect();
-    // Most have one or two.
+    // Most histories have one or two entries.
     if let [a, b] = &ops[..] {
         if cmp_ops(a, b).is_gt() {
             ops.reverse();
         }
     } else if ops.len() > 2 {
-        // A pending operation can be older than one entry and newer than another that is older
-        // still.
+        // Pending operations make the order non-transitive, so the standard sort could panic.
         let mut order: Vec<usize> = (0..ops.len()).collect();
         stable_sort(&mut order, &mut |a, b| cmp_ops(&ops[a], &ops[b]));
         ops = order.into_iter().map(|at| ops[at].clone()).collect();
@@ -83,8 +85,8 @@ pub(crate) fn sorted_ops(history: &Element) -> Vec<Arc<Element>> {
     ops
 }
 
-/// Whether all that a history says is that a probe did not find the resource. Most histories of a
-/// big cluster do, so this is quick, and what follows from it is done without looking further.
+/// Whether the history consists of a single probe that found the resource stopped. Most histories
+/// in a large cluster do, so they have a fast path.
 fn is_of_absence(history: &Element) -> bool {
     let mut ops = history.children();
     let (Some(op), None) = (ops.next(), ops.next()) else { return false };
@@ -96,7 +98,7 @@ fn is_of_absence(history: &Element) -> bool {
         && !op.id().is_some_and(|id| id.ends_with("_last_failure_0"))
 }
 
-/// First and last index of the operations that describe the present run: (start, stop).
+/// The indexes of the last start (or equivalent) and the last successful stop; -1 if absent.
 pub(crate) fn active_window(ops: &[Arc<Element>]) -> (i64, i64) {
     let (mut start, mut stop, mut monitor, mut promotion) = (-1, -1, -1, -1);
     for (i, op) in ops.iter().enumerate() {
@@ -157,7 +159,7 @@ impl Scheduler {
         }
     }
 
-    /// Whether a history is of a resource that only it can be of, and of the agent it has now.
+    /// Whether the history unambiguously belongs to this configured resource and its current agent.
     fn is_as_configured(&self, rsc: RscIx, history: &Element) -> bool {
         let r = &self.state.rscs[rsc];
         !r.removed
@@ -196,7 +198,7 @@ impl Scheduler {
         self.state.rscs[rsc].orig_role = Role::Unknown;
         let mut on_fail = OnFail::Ignore;
         if is_absence && self.state.rscs[rsc].failure_timeout_ms == 0 {
-            // What `unpack_op` would come to.
+            // Fast path with the same result as `unpack_op`.
             let r = &mut self.state.rscs[rsc];
             (r.orig_role, r.next_role) = (Role::Stopped, Role::Unknown);
         } else {
@@ -232,7 +234,7 @@ impl Scheduler {
         }
     }
 
-    /// Recurring operations that are running exist as optional actions.
+    /// Creates optional actions for the recurring operations that are already running.
     fn note_active_recurring(&mut self, rsc: RscIx, node: NodeIx, ops: &[Arc<Element>]) {
         let (start, stop) = active_window(ops);
         for (i, op) in ops.iter().enumerate() {
@@ -253,7 +255,7 @@ impl Scheduler {
         }
     }
 
-    /// The resource that a history is about. Source: §4.1.
+    /// Finds the resource to which a history belongs. Source: §4.1.
     fn find_for_history(&mut self, node: NodeIx, id: &str) -> Option<RscIx> {
         let mut found = self.state.find_resource(id).or_else(|| self.state.find_by_history_id(id));
         if found.is_none() {
@@ -357,7 +359,7 @@ impl Scheduler {
         chosen
     }
 
-    /// A resource that is in the history but not configured. Source: §4.2.
+    /// Creates an orphan: a resource that has a history but is not configured. Source: §4.2.
     fn create_removed(&mut self, history: &Element) -> Option<RscIx> {
         let mut xml = Element::new("primitive");
         for (name, value) in history.attrs() {
@@ -373,7 +375,7 @@ impl Scheduler {
                 Some(remote) => remote,
                 None => self.create_node(&id, &id, NodeKind::Remote, 0),
             };
-            // What it runs in, if anything, is found out later.
+            // Its launcher, if any, is linked later.
             self.link_connections(rsc);
             self.state.nodes[remote].shutdown = true;
         }
@@ -388,7 +390,7 @@ impl Scheduler {
         Some(rsc)
     }
 
-    /// What the operations add up to. Source: §7.
+    /// Applies the combined result of a resource's operations on a node. Source: §7.
     fn process_state(&mut self, rsc: RscIx, node: NodeIx, original_on_fail: OnFail) {
         let mut on_fail = original_on_fail;
         let known_active = self.state.rscs[rsc].orig_role > Role::Stopped;
@@ -544,7 +546,7 @@ impl Scheduler {
             .map(|r| r.container)
     }
 
-    /// Notes that a resource is active on a node. Source: §7.1.
+    /// Records that a resource is active on a node. Source: §7.1.
     pub(crate) fn add_active(&mut self, rsc: RscIx, node: NodeIx, failed: bool) {
         if self.state.rscs[rsc].active.contains(&node) {
             return;
@@ -608,7 +610,7 @@ impl Scheduler {
         }
     }
 
-    /// The history entries of one operation, found as an exact match over the whole status.
+    /// Finds the history entry of an operation. Returns `None` unless exactly one matches.
     pub(crate) fn find_history_op(
         &self,
         rsc: &str,
@@ -641,7 +643,6 @@ impl Scheduler {
             .collect()
     }
 
-    /// True if a meta attribute says so.
     pub(crate) fn meta_is_true(&self, rsc: RscIx, name: &str) -> bool {
         is_true(self.state.rscs[rsc].meta.get(name).map(EcoString::as_str))
     }

@@ -1,8 +1,7 @@
-//! Small integer ids and the tables keyed by them.
+//! Integer ids and the tables indexed by them.
 //!
-//! Everything the scheduler knows lives in arenas owned by [`Scheduler`](crate::model::Scheduler): a node,
-//! a resource or an action is a `u32` into one of them. Ids are handed out in creation order and
-//! never reused, so comparing two ids compares their age.
+//! Nodes, resources, actions and constraints are stored in arenas and referred to by a `u32` index.
+//! Ids are assigned in creation order and never reused, so a lower id means an older item.
 
 use std::marker::PhantomData;
 use std::ops::{Index, IndexMut};
@@ -25,11 +24,9 @@ macro_rules! id_type {
     };
 }
 
-/// What an arena needs of its id type.
+/// Converts between an id and its index in an arena.
 pub trait Id: Copy {
-    /// The id of the item at that place.
     fn from_index(index: usize) -> Self;
-    /// The place of the item.
     fn index(self) -> usize;
 }
 
@@ -74,17 +71,14 @@ impl<I: Id, T> Arena<I, T> {
         I::from_index(self.items.len() - 1)
     }
 
-    /// Makes room for that many more items.
     pub fn reserve(&mut self, more: usize) {
         self.items.reserve(more);
     }
 
-    /// Number of items.
     pub fn len(&self) -> usize {
         self.items.len()
     }
 
-    /// True without items.
     pub fn is_empty(&self) -> bool {
         self.items.is_empty()
     }
@@ -113,8 +107,8 @@ impl<I: Id, T> IndexMut<I> for Arena<I, T> {
     }
 }
 
-/// Whether and how resources are probed on a node (`resource-discovery`). The order counts: a
-/// later constraint can only raise it.
+/// Whether resources are probed on a node (`resource-discovery`). If several constraints apply, the
+/// greatest variant wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum ProbeMode {
     /// Probe (the default).
@@ -126,14 +120,13 @@ pub enum ProbeMode {
     Exclusive,
 }
 
-/// What a resource thinks about one node.
+/// A resource's entry for one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Allowed {
-    /// Preference; a plain integer because propagation parks a sentinel below −INFINITY in it.
+    /// A plain integer, because propagation temporarily stores a sentinel below −INFINITY.
     pub score: i32,
-    /// Probe mode.
     pub probe_mode: ProbeMode,
-    /// Instances of a clone placed there.
+    /// The number of clone instances assigned to the node.
     pub count: i32,
 }
 
@@ -142,17 +135,14 @@ pub struct Allowed {
 pub struct NodeTable(Vec<Option<Allowed>>);
 
 impl NodeTable {
-    /// The entry of a node.
     pub fn get(&self, node: NodeIx) -> Option<&Allowed> {
         self.0.get(node.index()).and_then(Option::as_ref)
     }
 
-    /// The entry of a node, to edit.
     pub fn get_mut(&mut self, node: NodeIx) -> Option<&mut Allowed> {
         self.0.get_mut(node.index()).and_then(Option::as_mut)
     }
 
-    /// Sets the entry of a node.
     pub fn insert(&mut self, node: NodeIx, entry: Allowed) {
         if self.0.len() <= node.index() {
             self.0.resize(node.index() + 1, None);
@@ -160,19 +150,17 @@ impl NodeTable {
         self.0[node.index()] = Some(entry);
     }
 
-    /// Forgets a node.
     pub fn remove(&mut self, node: NodeIx) {
         if let Some(slot) = self.0.get_mut(node.index()) {
             *slot = None;
         }
     }
 
-    /// True without entries.
     pub fn is_empty(&self) -> bool {
         self.0.iter().all(Option::is_none)
     }
 
-    /// Entries by age of the node.
+    /// Iterates in the order in which the nodes were created.
     pub fn iter(&self) -> impl Iterator<Item = (NodeIx, &Allowed)> {
         self.0
             .iter()
@@ -187,12 +175,10 @@ impl NodeTable {
             .filter_map(|(i, e)| Some((NodeIx::from_index(i), e.as_mut()?)))
     }
 
-    /// Entries to edit.
     pub fn values_mut(&mut self) -> impl Iterator<Item = &mut Allowed> {
         self.0.iter_mut().filter_map(Option::as_mut)
     }
 
-    /// Nodes with an entry, by age.
     pub fn keys(&self) -> impl Iterator<Item = NodeIx> {
         self.iter().map(|(node, _)| node)
     }

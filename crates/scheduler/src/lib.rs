@@ -1,21 +1,22 @@
-//! From the state of a cluster to a transition: a function of a CIB and the time.
+//! Computes a transition from a CIB and the current time, without I/O or a clock.
 //!
-//! The pipeline, one module (or folder) a stage:
+//! [`status`] returns the [`ClusterState`], and [`schedule`] returns a [`Plan`]. The stages are:
 //!
-//! 1. [`upgrade`]: old syntax becomes new syntax.
-//! 2. [`unpack`], [`resource`], [`bundle`], [`options`]: the configuration becomes the [`model`].
-//! 3. [`state`], [`history`], [`operation`], [`failcount`]: the status section says what runs where.
-//! 4. [`constraints`]: what resources want of nodes and of each other.
-//! 5. [`placement`]: every resource gets a node (or none) and a role.
-//! 6. [`actions`] on top of [`obtain`]: what has to be done to get there.
-//! 7. [`orderings`]: what has to wait for what, and what that makes impossible or necessary.
-//! 8. [`graph`]: the transition as XML and as dot; [`summary`] says it to people.
+//! 1. [`upgrade`] converts old syntax.
+//! 2. `unpack`, `resource`, `bundle` and [`options`] build the [`model`] from the configuration.
+//! 3. `node_state`, `history`, `operation` and [`ClusterState::failcount`] read the status section.
+//! 4. [`constraints`] unpacks explicit and implicit constraints.
+//! 5. `placement` assigns a node and a role to each resource.
+//! 6. `actions` and `new_action` create the actions that lead there.
+//! 7. `orderings` orders the actions and determines which are required and runnable.
+//! 8. `graph` builds the transition graph, and [`summary`] describes it.
 //!
-//! [`present`] shows a state, [`simulate`] executes a transition on paper. [`trace`] records why,
-//! [`explain`] says it in words; [`whatif`] and [`survive`] try things out. Ids are small integers
-//! ([`ids`]); nothing here does I/O or looks at a clock. The rules are those of
-//! `spec/scheduler*.md`, to the letter: action ids, their order and the order of inputs are part of
-//! the result. A first change you could make here: another line in [`present`].
+//! [`status_text`] displays a state, and [`simulate`] applies a transition to a CIB. [`trace`]
+//! records the reasons for decisions, which [`explain`] presents. [`whatif`] and [`survive`]
+//! simulate events and node failures.
+//!
+//! The code follows `spec/scheduler*.md` exactly: action ids and the order of actions and inputs
+//! are part of the result.
 
 pub mod action;
 pub mod constraints;
@@ -72,7 +73,7 @@ use crate::trace::Origin;
 pub use cluster_state::ClusterState;
 pub use graph::Graph;
 
-/// How to look at an input.
+/// Settings for evaluating a CIB.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Input {
     /// Effective time, seconds since the epoch.
@@ -85,23 +86,22 @@ pub struct Input {
     pub show_scores: bool,
     /// Collect utilization lines.
     pub show_utilization: bool,
-    /// Record why (see [`trace`]).
+    /// Record the reasons for decisions (see [`trace`]).
     pub trace: bool,
-    /// What the cluster speaks: where releases differ, its DC's way is taken, and graphs name it.
-    /// Without it, the newest way.
+    /// The cluster's feature set. It selects the behaviour where Pacemaker releases differ, and is
+    /// written into the graph. `None` selects the newest behaviour.
     pub feature_set: Option<FeatureSet>,
 }
 
 impl Input {
-    /// The same, as the DC of the cluster that has this document looks at it.
+    /// Uses the CIB's feature set, so that the result matches that of the cluster's DC.
     #[must_use]
     pub fn in_cluster(self, cib: &Element) -> Input {
         Input { feature_set: FeatureSet::of(cib), ..self }
     }
 }
 
-/// Reads a CIB: configuration and status, up to and including the state of every resource. This is
-/// what status displays need.
+/// Unpacks the configuration and status of a CIB without planning a transition.
 pub fn status(cib: &Arc<Element>, input: Input) -> ClusterState {
     let mut scheduler = Scheduler::new(cib, input);
     scheduler.unpack();
@@ -132,25 +132,26 @@ struct Scheduler {
     orderings: Vec<Ordering>,
     templates: BTreeMap<EcoString, Vec<EcoString>>,
     template_xml: HashMap<EcoString, Arc<Element>>,
-    /// Containers that a bundle's `restart-container` wants stopped.
+    /// Bundle containers that must stop because of `on-fail=restart-container`.
     stop_needed: Vec<RscIx>,
-    /// History entries whose recurring operation must be scheduled anew.
+    /// History entries whose recurring operation must be rescheduled.
     force_reschedule: HashSet<(NodeIx, EcoString)>,
-    /// Deferred parameter checks of bundle connections: (node, resource, entry).
+    /// Deferred parameter checks of bundle connections: resource, node, history entry, and whether
+    /// the entry is a failure.
     param_checks: Vec<(RscIx, NodeIx, Arc<Element>, bool)>,
-    /// How deep propagation is nested just now.
+    /// The current recursion depth of flag propagation.
     update_depth: u32,
-    /// Updates of actions so far.
+    /// The number of action updates so far.
     update_steps: u64,
-    /// Propagation went in circles, and was ended.
+    /// Propagation did not converge and was aborted.
     update_given_up: bool,
-    /// Steps that searches for loops have taken.
+    /// The total number of steps taken by cycle searches.
     loop_steps: u32,
     /// Lines of `crm_simulate -s` and `-U`.
     score_lines: Vec<scores::ScoreLine>,
     digest_cache: HashMap<digest::Operation, Arc<digest::Parameters>>,
     rsc_defaults: Option<Arc<Element>>,
-    /// Notes of why, if wanted.
+    /// Present if [`Input::trace`] is set.
     trace: Option<Box<trace::Trace>>,
 }
 
@@ -186,7 +187,7 @@ impl Scheduler {
         self.count_instances();
     }
 
-    /// Places everything: stages C to H of the pipeline (`spec/scheduler.md` §3).
+    /// Assigns all resources: stages C to H of the pipeline (`spec/scheduler.md` §3).
     fn place(&mut self) {
         self.apply_node_health();
         self.unpack_constraints();
@@ -198,7 +199,7 @@ impl Scheduler {
         self.assign_resources();
     }
 
-    /// Everything behind placement: stages I to N.
+    /// Runs the stages after placement, I to N.
     fn plan(mut self, options: PlanOptions) -> Plan {
         self.create_all_actions();
         self.because(|| Origin::Remote, Scheduler::order_remote_connections);
@@ -248,11 +249,11 @@ impl Scheduler {
     }
 }
 
-/// A transition, and what led to it.
+/// A transition and the decisions behind it.
 pub struct Plan {
-    /// The transition in words, one line an item.
+    /// The transition summary, one line per item of `changes`.
     pub summary: Vec<present::Line>,
-    /// The same as facts.
+    /// The transition summary as structured data.
     pub changes: Vec<summary::Item>,
     pub graph: Graph,
     /// The cluster with the planned assignments, and the messages of all stages.
@@ -268,35 +269,33 @@ pub struct Plan {
     compat_2_1: bool,
 }
 
-/// What to plan for.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PlanOptions {
-    /// How to look at the input.
     pub input: Input,
     /// `transition_id` of the graph.
     pub transition_id: u32,
-    /// Names of options as Pacemaker 2.1 writes them into the graph.
+    /// Use the option names of Pacemaker 2.1 in the graph.
     pub compat_2_1: bool,
 }
 
-/// Plans a transition: what has to be done to bring a cluster into the state it should be in.
+/// Plans the transition that brings the cluster into its configured state.
 pub fn schedule(cib: &Arc<Element>, options: PlanOptions) -> Plan {
     with_room(|| plan_from(status(cib, options.input), options))
 }
 
-/// [`schedule`] for a state that [`status`] has just read, for the same input: who has looked at
-/// the state need not have it read again. (A trace begins with reading.)
+/// Like [`schedule`], but reuses a state that [`status`] returned for the same input. A trace is
+/// recorded only if it was enabled for that call.
 pub fn schedule_status(state: ClusterState, options: PlanOptions) -> Plan {
     with_room(|| plan_from(state, options))
 }
 
-/// Address space, not memory: only what is used costs.
+/// This only reserves address space; untouched pages use no memory.
 const STACK: usize = 1 << 30;
 
-/// Runs on a thread of its own, because what spreads along relations recurses as deep as the
-/// longest chain of them.
+/// Runs `work` on a thread with a large stack, because propagation recurses as deep as the longest
+/// chain of relations.
 fn with_room<T: Send>(work: impl FnOnce() -> T + Send) -> T {
-    // Where threads are short, the stack at hand has to do.
+    // Fall back to the current thread if a new one cannot be created.
     let mut work = Some(work);
     let mut run = || work.take().map(|work| work());
     let thread = std::thread::Builder::new().name("schedule".into()).stack_size(STACK);

@@ -1,9 +1,8 @@
-//! The scheduler's model of a cluster: nodes, resources, constraints, and the state that placement
-//! and action creation build up in them. Source: `spec/scheduler.md` §2.
+//! The data types of a cluster: nodes, resources, failures and messages.
+//! Source: `spec/scheduler.md` §2.
 //!
-//! [`Scheduler`] owns everything in arenas; the other modules add methods to it, one stage of the
-//! pipeline each. Lists whose order can be observed are kept in the order of their creation;
-//! "newest first" is reading them backwards.
+//! [`ClusterState`](crate::ClusterState) owns them. Lists whose order affects the result are kept
+//! in creation order, and are read backwards where the specification says "newest first".
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,24 +16,19 @@ use crate::ids::{ActIx, Allowed, ColIx, LocIx, NodeIx, NodeTable, RscIx};
 
 pub use crate::attrs::Attrs;
 
-/// What a resource is doing. The order counts.
+/// The role of a resource. Comparisons rely on the order of the variants.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub enum Role {
-    /// Not known.
     #[default]
     Unknown,
-    /// Not running.
     Stopped,
-    /// Running.
     Started,
-    /// Running, not promoted.
     Unpromoted,
-    /// Promoted.
     Promoted,
 }
 
 impl Role {
-    /// The name shown to people and used in configurations.
+    /// The name used in output and in the configuration.
     pub fn name(self) -> &'static str {
         match self {
             Role::Unknown => "Unknown",
@@ -45,7 +39,7 @@ impl Role {
         }
     }
 
-    /// Reads a role, old names included.
+    /// Parses a role, including the legacy names.
     pub fn parse(text: &str) -> Option<Role> {
         let is = |word: &str| text.eq_ignore_ascii_case(word);
         Some(if is("Stopped") {
@@ -73,7 +67,7 @@ pub enum NodeKind {
     Remote,
 }
 
-/// A node.
+/// A cluster, remote or guest node. The flags are described in `spec/scheduler.md` §2.1.
 #[derive(Clone, Debug)]
 #[allow(missing_docs)] // the flags are named as the specification names them (§2.1)
 pub struct Node {
@@ -82,7 +76,7 @@ pub struct Node {
     pub kind: NodeKind,
     pub attrs: Attrs,
     pub utilization: BTreeMap<EcoString, i64>,
-    /// Score that entries created from this node start with.
+    /// The initial value of this node's entry in a resource's table.
     pub base: Allowed,
     pub online: bool,
     pub unclean: bool,
@@ -105,14 +99,14 @@ pub struct Node {
     pub running: Vec<RscIx>,
     /// The connection resource of a remote or guest node.
     pub connection: Option<RscIx>,
-    /// The `node_state` it was described by.
+    /// Its `node_state` element.
     pub state: Option<Arc<Element>>,
-    /// For each history in it the resource, if a probe did not find that here and nothing about it
-    /// has changed since.
+    /// One item per history in `state`. It is `Some` if a probe found the resource stopped and its
+    /// agent is unchanged, so that the check for configuration changes can skip it.
     pub absent: Vec<Option<RscIx>>,
 }
 
-/// The four kinds of resources. The order counts in the sorting of colocations.
+/// The kind of a resource. Colocations are sorted by the order of the variants.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Variant {
     /// One agent instance.
@@ -133,18 +127,17 @@ pub enum MultipleActive {
     StopStart,
     /// Stop everywhere.
     StopOnly,
-    /// Leave it to people.
+    /// Do nothing until an administrator intervenes.
     Block,
-    /// Stop all but the wanted one.
+    /// Stop everywhere except on the assigned node.
     StopUnexpected,
 }
 
-/// Where a resource was placed: the node and a snapshot of what the resource thought of it.
+/// The node to which a resource is assigned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Placed {
-    /// The node.
     pub node: NodeIx,
-    /// Score and count at that moment.
+    /// The score and count at the time of the assignment.
     pub entry: Allowed,
 }
 
@@ -165,7 +158,7 @@ pub struct CloneData {
     pub child_xml: Option<Arc<Element>>,
 }
 
-/// One replica of a bundle.
+/// One replica of a bundle (`spec/scheduler-unpack.md` §6.8).
 #[derive(Clone, Debug)]
 #[allow(missing_docs)] // see `spec/scheduler-unpack.md` §6.8
 pub struct Replica {
@@ -192,7 +185,7 @@ pub struct BundleData {
     pub replicas: Vec<Replica>,
 }
 
-/// Keeps the start, stop, promote and demote notifications of a collective.
+/// The notification pseudo actions around one start, stop, promote or demote of a clone.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NotifySet {
     /// `pre_notify` pseudo action.
@@ -205,7 +198,8 @@ pub struct NotifySet {
     pub post_done: Option<ActIx>,
 }
 
-/// A resource.
+/// A primitive, or a collective (group, clone or bundle). The fields are described in
+/// `spec/scheduler.md` §2.2.
 #[derive(Clone, Debug)]
 #[allow(missing_docs)] // named as in the specification (§2.2)
 pub struct Resource {
@@ -215,7 +209,7 @@ pub struct Resource {
     pub variant: Variant,
     pub parent: Option<RscIx>,
     pub children: EcoVec<RscIx>,
-    /// What [`AGENT`] names.
+    /// Type, class and provider.
     pub agent: [Option<EcoString>; 3],
     pub clone_number: Option<EcoString>,
     pub meta: Attrs,
@@ -270,7 +264,7 @@ pub struct Resource {
     pub assigned: Option<Placed>,
     pub lock_node: Option<NodeIx>,
     pub lock_time: i64,
-    /// The name the history knows it by (a clone instance's).
+    /// The id used in the history, if it differs from `id` (as for clone instances).
     pub history_id: Option<EcoString>,
     pub pending_action: Option<EcoString>,
     pub pending_node: Option<NodeIx>,
@@ -281,9 +275,9 @@ pub struct Resource {
     pub launched: Vec<RscIx>,
     /// Oldest first.
     pub actions: Vec<ActIx>,
-    /// The same by key.
+    /// `actions`, grouped by key.
     pub by_key: Vec<SameKey>,
-    /// Keys of tasks with interval 0 that were asked for.
+    /// Caches the operation key of each task with interval 0.
     pub task_keys: Vec<(EcoString, EcoString)>,
     /// Oldest first.
     pub locations: Vec<LocIx>,
@@ -311,56 +305,50 @@ pub struct FailedOp {
     pub rc: i32,
 }
 
-/// How loud a message of the scheduler is.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Severity {
     /// The configuration is wrong.
     ConfigError,
-    /// The configuration looks wrong.
+    /// The configuration is suspicious.
     ConfigWarning,
-    /// The cluster cannot do what it should.
+    /// The cluster cannot reach its configured state.
     Error,
-    /// It may get worse.
+    /// The cluster is degraded, for example by an unclean node.
     Warning,
-    /// A warning in the log that says nothing about this cluster's state.
+    /// Logged as a warning, but does not mark the transition as having warnings.
     Caution,
-    /// For the log.
     Notice,
 }
 
-/// What a message is about, where versions say it in other words.
+/// Identifies messages whose wording differs between Pacemaker versions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Matter {
-    /// Whatever its text says.
     #[default]
     Other,
-    /// Fencing is on, and there is no device. Older versions say it in three messages.
+    /// Fencing is enabled without a fence device. Older versions report this in three messages.
     NoFencing,
 }
 
-/// Something to log or to show.
+/// A diagnostic for the log or for `crm_verify`.
 #[derive(Clone, Debug)]
 pub struct Message {
-    /// What it is about.
     pub matter: Matter,
-    /// How loud.
     pub severity: Severity,
-    /// The routine that says it, as `crm_verify` of 2.1 prefixes it.
+    /// The function name that `crm_verify` 2.1 prints before the text.
     pub source: &'static str,
-    /// The text.
     pub text: String,
 }
 
-/// The attributes that say which agent a resource has.
+/// The XML attributes that identify a resource's agent.
 pub(crate) const AGENT: [&str; 3] = ["type", "class", "provider"];
 
 impl Resource {
-    /// Its actions with that key, whatever the case of letters.
+    /// The actions with this key, compared case-insensitively.
     pub(crate) fn with_key(&self, key: &str) -> Option<&SameKey> {
         self.by_key.iter().find(|same| same.has(key))
     }
 
-    /// [`with_key`](Self::with_key), made if there is none yet.
+    /// Like [`with_key`](Self::with_key), but creates the entry if it is missing.
     pub(crate) fn with_key_mut(&mut self, key: &str) -> &mut SameKey {
         let known = self.by_key.iter().position(|same| same.has(key));
         let at = known.unwrap_or_else(|| {

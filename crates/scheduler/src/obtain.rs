@@ -1,5 +1,4 @@
-//! Obtaining actions: the existing one with that key, or a new one with its meta attributes, its
-//! failure policy and its first verdict on whether it can run.
+//! Finds or creates actions, and sets their failure policy and initial flags.
 //! Source: `spec/scheduler-actions.md` §1–3.
 
 use std::sync::Arc;
@@ -20,7 +19,7 @@ use crate::scores::ScoreLine;
 use crate::text::parse_op_key;
 
 impl Scheduler {
-    /// The action with that key, created if there is none. Flags are evaluated anew either way.
+    /// Finds or creates the action with this key, and re-evaluates its flags.
     pub(crate) fn action(
         &mut self,
         rsc: Option<RscIx>,
@@ -252,7 +251,7 @@ impl Scheduler {
         }
     }
 
-    /// A pseudo action without resource.
+    /// Finds or creates a pseudo action that belongs to no resource.
     pub(crate) fn pseudo_op(&mut self, name: &str) -> ActIx {
         if let Some(known) = self.singletons.get(name) {
             return *known;
@@ -262,7 +261,7 @@ impl Scheduler {
         ix
     }
 
-    /// A pseudo action of a collective.
+    /// Finds or creates a pseudo action of a group, clone or bundle.
     pub(crate) fn pseudo_action(
         &mut self,
         rsc: RscIx,
@@ -279,12 +278,11 @@ impl Scheduler {
         ix
     }
 
-    /// A stop of a resource on a node.
     pub(crate) fn stop_action(&mut self, rsc: RscIx, node: NodeIx, optional: bool) -> ActIx {
         self.task_action(rsc, "stop", Some(node), optional)
     }
 
-    /// An action of a resource by task, interval 0.
+    /// Finds or creates a non-recurring action of a resource.
     pub(crate) fn task_action(
         &mut self,
         rsc: RscIx,
@@ -296,19 +294,19 @@ impl Scheduler {
         self.action(Some(rsc), &key, task, node, optional)
     }
 
-    /// Forgets the failures of a resource on a node.
+    /// Schedules clearing of a resource's fail count on a node.
     pub(crate) fn clear_failcount_action(&mut self, rsc: RscIx, node: NodeIx) -> ActIx {
         let ix = self.task_action(rsc, "clear_failcount", Some(node), false);
         self.actions[ix].meta.insert("op_no_wait".into(), "true".into());
         ix
     }
 
-    /// Forgets the history of a resource on a node.
+    /// Schedules deletion of a resource's history on a node.
     pub(crate) fn clear_history_action(&mut self, rsc: RscIx, node: NodeIx) -> ActIx {
         self.task_action(rsc, "lrm_delete", Some(node), false)
     }
 
-    /// Actions of a resource with that key, oldest first; those without node fit every node.
+    /// A resource's actions with this key, oldest first. Actions without a node match any node.
     pub(crate) fn find_actions(&self, rsc: RscIx, key: &str, node: Option<NodeIx>) -> Vec<ActIx> {
         let Some(same) = self.state.rscs[rsc].with_key(key) else { return Vec::new() };
         let fits = |ix: &ActIx| {
@@ -318,7 +316,7 @@ impl Scheduler {
         same.actions.iter().copied().filter(fits).collect()
     }
 
-    /// [`find_actions`](Self::find_actions); what is found without node gets that one.
+    /// Like [`find_actions`](Self::find_actions), but assigns `node` to matches that have none.
     pub(crate) fn claim_actions(
         &mut self,
         rsc: RscIx,
@@ -352,14 +350,14 @@ impl Scheduler {
         if let Some(key) = key {
             return fits(self.state.rscs[rsc].with_key(key)?);
         }
-        // Most actions are probes: by keys there are few to look at. The newest has the highest
-        // number.
+        // Searching per key skips the probes, which are most of the actions. The newest action has
+        // the highest id.
         let mark = task.map(task_mark);
         let may_have = |same: &&SameKey| mark.is_none() || same.mark.is_none() || same.mark == mark;
         self.state.rscs[rsc].by_key.iter().filter(may_have).filter_map(fits).max()
     }
 
-    /// Gives an action a reason; the first one sticks.
+    /// An existing reason is kept unless `overwrite` is set.
     pub(crate) fn set_reason(&mut self, ix: ActIx, reason: impl Into<EcoString>, overwrite: bool) {
         let action = &mut self.actions[ix];
         if overwrite || action.reason.is_none() {
@@ -367,7 +365,8 @@ impl Scheduler {
         }
     }
 
-    /// Relates two actions. Ignored if they share one of these relations already.
+    /// Adds a relation between two actions. Returns false if they are already related by any of
+    /// these flags.
     pub(crate) fn relate(&mut self, first: ActIx, then: ActIx, flags: u32) -> bool {
         if flags == 0 || first == then {
             return false;
@@ -548,7 +547,7 @@ impl Scheduler {
         self.state.options.priority_fencing_delay_s
     }
 
-    /// Notes the digests of all unfencing devices; true if one of them has changed.
+    /// Adds the digests of all unfencing devices to the action. Returns true if any has changed.
     fn add_unfencing_digests(&mut self, ix: ActIx, node: NodeIx) -> bool {
         let (mut all, mut secure, mut changed) = (EcoString::new(), EcoString::new(), false);
         let escaping = self.state.digest_escaping();
@@ -560,7 +559,7 @@ impl Scheduler {
                 let digest = digest.map_or("", |digest| digest.escaped(escaping));
                 eco_format!("{id}:{agent}:{digest},")
             };
-            // The DC that wrote the attributes may have escaped in the other way.
+            // The DC that wrote the attributes may have used either escaping.
             let known = |name: &str, digest: Option<&ParameterDigest>| {
                 self.state.nodes[node].attrs.get(name).map(|value| {
                     let mut either = [Escaping::Old, Escaping::New].into_iter();
@@ -586,7 +585,6 @@ impl Scheduler {
         changed
     }
 
-    /// Puts an action at the end of the graph's priorities.
     pub(crate) fn give_top_priority(&mut self, ix: ActIx) {
         self.actions[ix].priority = INFINITY;
     }

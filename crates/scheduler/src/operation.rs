@@ -1,4 +1,4 @@
-//! One entry of a history: what it really means, and what it changes.
+//! Interprets one history entry and applies it to the state of the resource.
 //! Source: `spec/scheduler-history.md` §6 and §8.
 
 mod said;
@@ -36,7 +36,7 @@ pub(crate) mod status {
     pub(crate) const NO_SECRETS: i64 = 11;
 }
 
-/// A history entry with what is known about it.
+/// A parsed history entry.
 struct Entry {
     rsc: RscIx,
     node: NodeIx,
@@ -58,7 +58,8 @@ impl Entry {
         self.task == "monitor" && self.interval == 0
     }
     fn source(&self) -> Source {
-        // What was recorded, not what it counts as: missing software counts as "not running".
+        // Report the recorded status, because a masked "not installed" has been remapped to "not
+        // running".
         let rc = self.xml.get("rc-code").and_then(|rc| rc.parse().ok()).unwrap_or(self.rc);
         let reason = self.xml.get("exit-reason").unwrap_or("").into();
         Source::Failure { op: self.id().into(), rc, reason }
@@ -193,7 +194,7 @@ impl Scheduler {
         }
     }
 
-    /// What is said when a failure rules a node out.
+    /// The message for a failure that bans a resource from a node.
     fn prevention(&self, entry: &Entry, banned: RscIx) -> String {
         let reason = entry.xml.get("exit-reason").filter(|reason| !reason.is_empty());
         let code = i32::try_from(entry.rc).ok().and_then(base::CrmExit::from_code);
@@ -206,7 +207,7 @@ impl Scheduler {
         )
     }
 
-    /// Bans of a non-unique instance hit the whole clone.
+    /// Banning an anonymous instance bans the whole clone.
     fn ban_target(&self, rsc: RscIx) -> RscIx {
         if self.state.rscs[rsc].unique { rsc } else { self.state.uber(rsc) }
     }
@@ -228,10 +229,11 @@ impl Scheduler {
             let (count, last) = self.check_failcount(rsc, entry.node, true);
             unexpired_count = count;
             if count != 0 {
-                // Even if a blocking failure has just made the timeout void.
+                // This applies even if a blocking failure has just disabled the timeout.
                 self.state.recheck_at(last.saturating_add(timeout).saturating_add(1));
             } else if entry.rc != entry.expected {
-                // The count may have been lost with an attribute manager; the record expires all the same.
+                // The fail count may have been lost when the attribute manager restarted. The entry
+                // still expires.
                 self.state.recheck_at(changed.saturating_add(timeout));
             }
         }
@@ -452,7 +454,7 @@ impl Scheduler {
         }
         if self.state.rscs[rsc].pending_action.is_none() {
             if entry.is_probe() {
-                // Shown only where people ask for it.
+                // Pending probes are not displayed.
                 return;
             }
             self.state.rscs[rsc].pending_action = Some(entry.task.clone());
@@ -633,7 +635,7 @@ impl Scheduler {
         })
     }
 
-    /// Is something newer known of the resource on that node than the migration?
+    /// Whether the resource's history on the node has a state change after the migration.
     fn newer_after_migrate(
         &self,
         rsc: &str,
@@ -701,7 +703,7 @@ impl Scheduler {
             }
             return;
         }
-        // Pending, or nothing is known of the target's side.
+        // `migrate_from` is pending or has not been recorded.
         if target_online && self.unknown_on(&id, &target) {
             return;
         }
@@ -758,7 +760,7 @@ impl Scheduler {
     }
 }
 
-/// Did a migration operation run on that node?
+/// Whether a migration operation ran on this node.
 fn happened_on(op: &Element, node: &str) -> bool {
     let place = match op.get("operation") {
         Some("migrate_to") => op.get("migrate_source"),
@@ -769,7 +771,7 @@ fn happened_on(op: &Element, node: &str) -> bool {
 }
 
 impl Entry {
-    /// The resource id as the status section has it.
+    /// The resource id used in the status section.
     fn history_id(&self, sched: &Scheduler) -> EcoString {
         sched.state.history_name(self.rsc).into()
     }

@@ -13,12 +13,12 @@ use crate::text::{ms_to_s, scan_int};
 
 pub use cib::settings::{NoQuorum, Placement};
 
-/// Cluster options, read.
+/// The parsed cluster options.
 #[derive(Clone, Debug, Default)]
 #[allow(missing_docs)] // named as the options
 pub struct Options {
     pub no_quorum: NoQuorum,
-    /// `no-quorum-policy` as a word that survived validation (for display).
+    /// `no-quorum-policy` as configured, for display. `no_quorum` is the effective policy.
     pub no_quorum_configured: NoQuorum,
     pub shutdown_lock: bool,
     pub shutdown_lock_limit_s: i64,
@@ -45,24 +45,23 @@ pub struct Options {
     pub health: Health,
     pub placement: Placement,
     pub cluster_name: Option<EcoString>,
-    /// Of the designated controller.
     pub dc_version: Option<EcoString>,
     pub cluster_infrastructure: Option<EcoString>,
     pub have_watchdog: bool,
-    /// How many inputs to keep; negative: all.
+    /// The number of input files to keep; negative means unlimited.
     pub error_inputs_max: i64,
     pub warning_inputs_max: i64,
     pub inputs_max: i64,
 }
 
 impl Options {
-    /// Reads them. What depends on the state of the cluster (`no_quorum`) is not settled yet.
+    /// Parses the options. The caller adjusts `no_quorum`, which depends on the cluster's state.
     pub fn read(values: &Values<'_>) -> Options {
         let text = |key: &Key<String>| values.text(key).map(EcoString::from);
         let seconds = |key: &Key<Duration>| {
             ms_to_s(u32::try_from(values.get(key).as_millis()).unwrap_or(u32::MAX))
         };
-        // The graph has these as they were written.
+        // These values are copied into the graph verbatim.
         let time_text = |key: &Key<Duration>| values.text(key).unwrap_or_default().into();
         let fencing = values.get(&settings::FENCING_ENABLED);
         let startup_fencing = values.get(&settings::STARTUP_FENCING);
@@ -113,7 +112,7 @@ impl Options {
     }
 }
 
-/// The scores that colours of health stand for.
+/// The scores of the health colours under a strategy.
 fn health(strategy: HealthStrategy, values: &Values<'_>) -> Health {
     let configured = Health {
         red: values.get(&settings::NODE_HEALTH_RED).value(),
@@ -129,7 +128,6 @@ fn health(strategy: HealthStrategy, values: &Values<'_>) -> Health {
 }
 
 impl Scheduler {
-    /// Reads the cluster options.
     pub(crate) fn unpack_options(&mut self) {
         let cib = self.state.cib.clone();
         let input = self.state.rule_input();

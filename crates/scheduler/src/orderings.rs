@@ -1,5 +1,6 @@
-//! Orderings become relations between actions, and what is required, possible or superfluous
-//! spreads along them. Source: `spec/scheduler-actions.md` §11.
+//! Turns orderings into relations between actions, then propagates which actions are required and
+//! runnable.
+//! Source: `spec/scheduler-actions.md` §11.
 
 mod collective;
 mod flags;
@@ -15,17 +16,14 @@ use crate::model::Role;
 use crate::text::{op_key, parse_op_key};
 use crate::trace::Origin;
 
-/// Loops that take longer to find are taken for none.
+/// After this many steps, the cycle search gives up and reports no cycle.
 const LOOP_STEPS_MAX: u32 = 5_000_000;
 
-/// Actions that an end of an ordering means.
+/// The actions to which one side of an ordering refers.
 #[derive(Clone, Copy)]
 enum Ends {
-    /// One.
     One(ActIx),
-    /// Those of a resource that have the key at that place of [`Resource::by_key`].
-    ///
-    /// [`Resource::by_key`]: crate::model::Resource::by_key
+    /// A resource and an index into its [`by_key`](crate::model::Resource::by_key).
     Key(RscIx, usize),
 }
 
@@ -50,7 +48,7 @@ impl Scheduler {
         self.disable_invalid_relations();
     }
 
-    /// Where the actions are that a key of an ordering means.
+    /// Resolves an ordering's key to the resource's actions.
     fn actions_of(&self, rsc: RscIx, key: &str) -> Option<Ends> {
         let r = &self.state.rscs[rsc];
         let find = |key: &str| {
@@ -63,7 +61,6 @@ impl Scheduler {
         })
     }
 
-    /// What an end of an ordering means.
     fn ends(&self, end: &End) -> Option<Ends> {
         match (end.action, end.rsc, &end.key) {
             (Some(action), ..) => Some(Ends::One(action)),
@@ -72,7 +69,7 @@ impl Scheduler {
         }
     }
 
-    /// One action of several, oldest first.
+    /// The action at index `at`, in creation order.
     fn end_at(&self, ends: &Option<Ends>, at: usize) -> Option<ActIx> {
         match ends.as_ref()? {
             Ends::One(action) => (at == 0).then_some(*action),
@@ -88,7 +85,7 @@ impl Scheduler {
             firsts = self.create_first(rsc, key).map(Ends::One);
         }
         let thens = firsts.as_ref().and_then(|_| self.ends(then));
-        // Relating actions makes none.
+        // `relate` creates no actions, so the indexes stay valid.
         let mut first_at = 0;
         while let Some(first) = self.end_at(&firsts, first_at) {
             first_at += 1;
@@ -105,7 +102,8 @@ impl Scheduler {
         }
     }
 
-    /// The first action of an ordering, if it should exist at all.
+    /// Creates the missing `first` action of an ordering, unless the resource is already in the
+    /// resulting role.
     fn create_first(&mut self, rsc: RscIx, key: &str) -> Option<ActIx> {
         let (_, task, interval) = parse_op_key(key)?;
         let role = self.state.role(rsc, true);
@@ -118,7 +116,8 @@ impl Scheduler {
         Some(self.action(Some(rsc), &key, task, None, true))
     }
 
-    /// What cannot start takes its mandatory dependents with it. Source: §11.2.
+    /// If a start or promotion cannot run, blocks the resources that must be colocated with it.
+    /// Source: §11.2.
     pub(crate) fn block_colocation_dependents(&mut self, ix: ActIx) {
         let action = &self.actions[ix];
         let is_promote = action.task == "promote";

@@ -1,7 +1,7 @@
-//! Placement: every resource gets a node and a role, or none. Source: `spec/scheduler-placement.md`.
+//! Assigns a node and a role to each resource. Source: `spec/scheduler-placement.md`.
 //!
-//! Assigning one resource first assigns what it must be with, so the order in which resources are
-//! looked at is part of the result (and of the score lines).
+//! Assigning a resource first assigns its colocation primaries, so the processing order affects
+//! both the result and the score output.
 
 mod bundle;
 mod colocate;
@@ -23,12 +23,12 @@ use crate::score::INFINITY;
 use crate::scores::ScoreLine;
 use crate::trace::Source;
 
-/// A stable merge sort that, unlike the standard library's, bears with an order that is not total.
+/// A stable merge sort that, unlike the standard library's, tolerates an order that is not total.
 pub(crate) fn stable_sort<T: Copy>(items: &mut [T], cmp: &mut dyn FnMut(T, T) -> Ordering) {
     merge_sort(items, &mut Vec::with_capacity(items.len() / 2), cmp);
 }
 
-/// `left` is room for half of the items.
+/// `left` is scratch space for half of the items.
 fn merge_sort<T: Copy>(items: &mut [T], left: &mut Vec<T>, cmp: &mut dyn FnMut(T, T) -> Ordering) {
     if items.len() < 2 {
         return;
@@ -49,12 +49,13 @@ fn merge_sort<T: Copy>(items: &mut [T], left: &mut Vec<T>, cmp: &mut dyn FnMut(T
         }
         to += 1;
     }
-    // What is left of the right half is in its place already.
+    // The rest of the right half is already in place.
     items[to..to + left.len() - a].copy_from_slice(&left[a..]);
 }
 
 impl Scheduler {
-    /// Stickiness, failure thresholds, exclusive discovery. Source: `spec/scheduler.md` §3.1–3.3.
+    /// Applies locations, stickiness, failure thresholds and exclusive discovery.
+    /// Source: `spec/scheduler.md` §3.1–3.3.
     pub(crate) fn apply_node_criteria(&mut self) {
         if self.state.options.shutdown_lock {
             for rsc in self.state.top.clone() {
@@ -92,7 +93,7 @@ impl Scheduler {
         self.add_score(rsc, node, stickiness, &Source::Stickiness);
     }
 
-    /// Has the resource failed too often there? The second value is what that bans.
+    /// Returns the resource to ban if `rsc` has reached its `migration-threshold` on the node.
     pub(crate) fn threshold_reached(&mut self, rsc: RscIx, node: NodeIx) -> Option<RscIx> {
         let threshold = self.state.rscs[rsc].ban_after_failures;
         if threshold == 0 || self.state.rscs[rsc].ignore_failure {
@@ -142,7 +143,7 @@ impl Scheduler {
         }
     }
 
-    /// Keeps resources of cleanly stopped nodes where they were. Source: §11.
+    /// Locks a resource to its node when that node shuts down cleanly. Source: §11.
     fn shutdown_lock(&mut self, rsc: RscIx) {
         let r = &self.state.rscs[rsc];
         match r.variant {
@@ -221,7 +222,7 @@ impl Scheduler {
         self.show_capacities("Remaining");
     }
 
-    /// Assigns a resource as its variant demands; its node, if it has a single one.
+    /// Assigns a resource. Returns its node if it has exactly one.
     pub(crate) fn assign(
         &mut self,
         rsc: RscIx,
@@ -264,16 +265,15 @@ impl Scheduler {
         }
         self.state.rscs[group].assigning = false;
         self.state.rscs[group].unassigned = false;
-        // A group whose members go their own ways is nowhere itself: it takes up no place of a
-        // clone's instance on its first member's node. The specification leaves this open; it is
-        // what Pacemaker 2.1.5 shows.
+        // A non-colocated group has no node, so as a clone instance it does not use a slot on its
+        // first member's node. The specification leaves this open; it matches Pacemaker 2.1.5.
         chosen.filter(|_| self.state.rscs[group].colocated)
     }
 
     /// Nodes in order of preference. Source: §2.
     pub(crate) fn sorted_nodes(&self, table: &NodeTable, active: Option<NodeIx>) -> Vec<NodeIx> {
         let mut nodes = self.state.in_order(table);
-        // All other strategies have one order, wherever sorting begins.
+        // With other strategies, the result does not depend on the initial order.
         if self.state.options.placement == Placement::Balanced {
             let ids: Vec<&str> =
                 nodes.iter().map(|node| self.state.nodes[*node].id.as_str()).collect();
@@ -318,7 +318,7 @@ impl Scheduler {
         self.state.nodes[a].name.as_bytes().cmp(self.state.nodes[b].name.as_bytes())
     }
 
-    /// Score lines of a resource and all below it.
+    /// Records the score lines of a resource and its descendants.
     pub(crate) fn show_scores(&mut self, rsc: RscIx, source: &'static str) {
         if !self.show_scores || self.state.rscs[rsc].removed {
             return;
@@ -337,7 +337,8 @@ impl Scheduler {
         }
     }
 
-    /// Puts a resource (with all below it) on a node, or on none. Source: §3.2.
+    /// Assigns a resource and its descendants to a node, or to none. Returns whether that is a
+    /// change. Source: §3.2.
     pub(crate) fn assign_to(
         &mut self,
         rsc: RscIx,
@@ -408,7 +409,6 @@ impl Scheduler {
         }
     }
 
-    /// Takes an assignment back.
     pub(crate) fn unassign(&mut self, rsc: RscIx) {
         self.state.rscs[rsc].unassigned = true;
         if self.state.rscs[rsc].variant != Variant::Primitive {

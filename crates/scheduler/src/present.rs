@@ -1,9 +1,8 @@
-//! The state of a cluster as text: the node list and the resource list that `crm_mon`,
-//! `crm_resource` and `crm_simulate` show. Source: `spec/scheduler-graph.md` §4 and §5,
-//! `spec/cli-pacemaker.md` §6.4 and §6.5.
+//! Formats the node and resource lists that `crm_mon`, `crm_resource` and `crm_simulate` show.
+//! Source: `spec/scheduler-graph.md` §4 and §5, `spec/cli-pacemaker.md` §6.4 and §6.5.
 //!
-//! The functions return [`Line`]s: a level of nesting and a text without bullet. [`render`] makes
-//! the fancy list of them. Where versions differ, [`Style::v3`] selects the newer words.
+//! The functions return [`Line`]s, which [`render`] turns into a bulleted list. Where Pacemaker
+//! versions differ, [`Style::v3`] selects the newer wording.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -23,49 +22,40 @@ pub struct Line {
     pub level: usize,
     /// The text, without bullet.
     pub text: String,
-    /// What it is about, for displays that colour or choose lines.
+    /// Used to colour or filter lines.
     pub about: About,
 }
 
-/// What a line is about.
+/// The object that a line describes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum About {
-    /// Nothing that has a state.
     #[default]
     Nothing,
-    /// The node of this name.
     Node(String, Condition),
-    /// A resource.
     Resource(Condition),
-    /// Several nodes or instances that are alike: what they are, and their names.
+    /// A title and the names of several nodes or instances in the same state.
     Names(String, Vec<String>),
 }
 
-/// The state that a line tells, as a colour would.
+/// A coarse state that selects the colour of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Condition {
-    /// A node that works.
     Online,
-    /// A node that is away or unclean.
+    /// A node that is offline or unclean.
     Offline,
-    /// A node that runs nothing, as it was told.
     Standby,
-    /// A node in maintenance.
     Maintenance,
-    /// A resource that runs.
     Running,
     /// A resource that failed or does not run.
     Down,
-    /// A resource that failed, which is ignored.
     FailureIgnored,
-    /// A resource that the cluster leaves alone.
     Unmanaged,
-    /// A resource that runs more often than it should.
+    /// A resource that is active on more than one node.
     TooActive,
 }
 
 impl Line {
-    /// A line about nothing in particular.
+    /// A line that describes no particular object.
     pub fn plain(level: usize, text: impl Into<String>) -> Line {
         Line { level, text: text.into(), about: About::Nothing }
     }
@@ -76,8 +66,8 @@ impl Line {
         Line { level, text, about: About::Names(title.to_owned(), names) }
     }
 
-    /// The line with only those names that are wanted; `None` if none is left. Lines about anything
-    /// else stay.
+    /// Keeps only the names that pass the filter, and returns `None` if none does. Lines without
+    /// names are returned unchanged.
     pub fn only(self, is_wanted: impl Fn(&str) -> bool) -> Option<Line> {
         match self.about {
             About::Names(title, mut names) => {
@@ -90,18 +80,18 @@ impl Line {
     }
 }
 
-/// What to show, and in whose words.
+/// Display options.
 #[derive(Clone, Copy, Debug)]
 pub struct Style {
-    /// Also what is not running.
+    /// Include inactive resources.
     pub inactive: bool,
-    /// Operations in progress instead of roles.
+    /// Show pending operations instead of roles.
     pub pending: bool,
-    /// Words of Pacemaker 3 rather than 2.1.
+    /// Use the wording of Pacemaker 3 rather than 2.1.
     pub v3: bool,
-    /// Every clone instance on a line of its own, node ids.
+    /// Show node ids, and each clone instance on its own line.
     pub detail: bool,
-    /// The description of what runs on several nodes.
+    /// Show the description of resources that are active on several nodes.
     pub description: bool,
 }
 
@@ -111,8 +101,8 @@ impl Default for Style {
     }
 }
 
-/// A list with bullets, two blanks a level; titles of the outermost level stand alone. Names and
-/// values in it may hold anything, but an item is one line.
+/// Renders a bulleted list, indented by two spaces per level. Level 0 has no bullet. Control
+/// characters are escaped so that each item stays on one line.
 pub fn render(lines: &[Line]) -> String {
     let mut out = String::new();
     for line in lines {
@@ -161,7 +151,7 @@ pub fn health(state: &ClusterState, node: NodeIx) -> i32 {
     health
 }
 
-/// The exit statuses that a masked probe shows.
+/// Describes the exit status of a masked probe failure, as Pacemaker 2.1 does.
 fn exit_text(rc: i32) -> &'static str {
     match rc {
         2 => "invalid parameter",
@@ -171,7 +161,7 @@ fn exit_text(rc: i32) -> &'static str {
 }
 
 impl ClusterState {
-    /// How a node's state is worded.
+    /// A node's state as shown in the node list.
     pub fn node_status(&self, node: NodeIx) -> &'static str {
         let n = &self.nodes[node];
         let busy = !n.running.is_empty();
@@ -204,7 +194,6 @@ impl ClusterState {
         }
     }
 
-    /// How a node is, in a word.
     pub fn node_condition(&self, node: NodeIx) -> Condition {
         let n = &self.nodes[node];
         if !n.online || n.unclean {
@@ -218,7 +207,6 @@ impl ClusterState {
         }
     }
 
-    /// How a resource is, in a word.
     pub fn resource_condition(&self, rsc: RscIx) -> Condition {
         let r = &self.rscs[rsc];
         if r.failed {
@@ -234,7 +222,6 @@ impl ClusterState {
         }
     }
 
-    /// A line about a resource.
     pub fn resource_line(&self, rsc: RscIx, level: usize, text: String) -> Line {
         Line { level, text, about: About::Resource(self.resource_condition(rsc)) }
     }
@@ -326,7 +313,7 @@ impl ClusterState {
         out
     }
 
-    /// The lines of one resource and what is below it.
+    /// The lines of a resource and its descendants.
     pub fn lines_of(&self, rsc: RscIx, level: usize, style: Style) -> Vec<Line> {
         let r = &self.rscs[rsc];
         match r.variant {
@@ -350,7 +337,7 @@ impl ClusterState {
         }
     }
 
-    /// What an operation in progress is called.
+    /// The label for a pending operation.
     fn pending_text(&self, rsc: RscIx) -> Option<&'static str> {
         Some(match self.rscs[rsc].pending_action.as_deref()? {
             "start" => "Starting",
@@ -544,15 +531,14 @@ impl ClusterState {
         text
     }
 
-    /// Is a clone instance shown in full?
+    /// Whether a clone instance gets its own line instead of appearing in a list of nodes.
     fn instance_in_full(&self, clone: RscIx, child: RscIx, style: Style) -> bool {
         let r = &self.rscs[child];
         let partially_active = self.is_active(child, false);
         if self.rscs[clone].unique {
             return partially_active || !self.rscs[clone].removed && style.inactive;
         }
-        // Probes are no pending actions, repeated monitors are.
-        // What members of a group are at does not count.
+        // Pending recurring monitors count here. Probes and the operations of group members do not.
         if style.pending && self.rscs[child].pending_action.is_some() {
             return true;
         }
@@ -645,8 +631,8 @@ impl ClusterState {
         lines
     }
 
-    /// The target role that lists of instances tell: the clone's own, else that of what it is a
-    /// clone of. The specification leaves this open; it is what Pacemaker 2.1.5 shows.
+    /// The target role shown in instance lists: the clone's own, or else that of the cloned
+    /// resource. The specification leaves this open; it matches Pacemaker 2.1.5.
     fn instances_target(&self, clone: RscIx) -> Option<Role> {
         let r = &self.rscs[clone];
         match r.children.first() {
@@ -709,7 +695,7 @@ impl ClusterState {
         lines
     }
 
-    /// What holds for the whole cluster and explains more than any score.
+    /// Describes cluster-wide conditions that override all scores, such as maintenance mode.
     pub fn cluster_notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if self.options.maintenance {

@@ -1,4 +1,4 @@
-//! Unpacking one resource: template, meta attributes, and what each variant adds.
+//! Unpacks a resource definition: its template, meta attributes and children.
 //! Source: `spec/scheduler-unpack.md` §6.
 
 use std::sync::Arc;
@@ -16,10 +16,10 @@ use crate::score::{self, INFINITY};
 use crate::text::{is_true, parse_bool, parse_interval, scan_min_int};
 use crate::unpack::{is_connection_xml, to_numbers};
 
-/// More instances than this of one clone are not created, whatever the configuration says.
+/// The limit on instances per clone, regardless of `clone-max`.
 const INSTANCES_MAX: i32 = 10_000;
 
-/// What kind of resources agents of a class can be.
+/// The features that an agent class supports.
 pub(crate) struct Capabilities {
     /// May be a globally unique clone.
     pub unique: bool,
@@ -95,7 +95,7 @@ impl Scheduler {
     }
 
     fn register_template(&mut self, rsc: RscIx) {
-        // The expanded element no longer names its template; the marker attribute does.
+        // `expand_template` keeps the `template` attribute for this purpose.
         let r = &self.state.rscs[rsc];
         let Some(template) = r.xml.get("template").map(EcoString::from) else { return };
         let id: EcoString = r.xml.id().unwrap_or("").into();
@@ -174,7 +174,8 @@ impl Scheduler {
             at = self.state.rscs[ancestor].parent;
         }
         if let Some(defaults) = &self.rsc_defaults {
-            // Into the same table: `#default` here also takes back what the resource says.
+            // Unpack into the same table, so that `#default` here also removes the resource's own
+            // value.
             unpack_blocks(defaults, "meta_attributes", None, &input, false, &mut meta);
         }
         if let Some(parent) = rsc.parent {
@@ -221,7 +222,8 @@ impl Scheduler {
         if let Some(value) = get("is-managed")
             && !value.eq_ignore_ascii_case("default")
         {
-            // Hands off what cannot be read: somebody may be at work there.
+            // An invalid value means unmanaged, because an administrator may be working on the
+            // resource.
             r.managed = is_true(Some(value));
         }
         if is_true(get("maintenance")) || maintenance_mode {
@@ -232,7 +234,7 @@ impl Scheduler {
             let node_max = get("clone-node-max").and_then(crate::text::scan_int).unwrap_or(1);
             r.unique = match get("globally-unique") {
                 Some(value) => is_true(Some(value)),
-                // Pacemaker 2 has one instance per node then.
+                // Pacemaker 2 keeps the clone anonymous, with one instance per node.
                 None => {
                     node_max > 1 && self.state.feature_set.is_none_or(FeatureSet::is_pacemaker_3)
                 }
@@ -341,13 +343,13 @@ impl Scheduler {
             self.force_anonymous(uber, ix);
         }
         if self.params_have_rules(ix) {
-            // The graph names the time at which they change, so ask before it is made.
+            // Evaluate the rules now, so that the graph's `recheck-by` includes their next change.
             self.state.params(ix, None);
         }
         true
     }
 
-    /// Do the instance attributes of a resource, or of what it is in, depend on rules?
+    /// Whether the instance attributes of a resource or its ancestors have rules.
     fn params_have_rules(&self, ix: RscIx) -> bool {
         std::iter::successors(Some(ix), |rsc| self.state.rscs[*rsc].parent).any(|rsc| {
             let blocks = self.state.rscs[rsc].xml.children_named("instance_attributes");
@@ -450,7 +452,7 @@ impl Scheduler {
         Some(child)
     }
 
-    /// Is this the number of a clone's nodes and is it on all of them?
+    /// Whether `clone-max` equals the number of nodes.
     pub(crate) fn is_universal(&self, clone: RscIx) -> bool {
         usize::try_from(self.state.rscs[clone].clone.clone_max) == Ok(self.state.node_order.len())
     }

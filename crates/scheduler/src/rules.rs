@@ -12,12 +12,12 @@ use xml::Element;
 use crate::model::Attrs;
 use crate::text::{self, parse_interval, scan_int};
 
-/// What a rule may look at.
+/// The context in which a rule is evaluated.
 #[derive(Default)]
 pub struct RuleInput<'a> {
-    /// The effective time, read in local time.
+    /// Seconds since the epoch.
     pub now: i64,
-    /// Offset of local time.
+    /// Seconds east of UTC.
     pub local_offset: i32,
     /// Attributes of the node in question.
     pub node_attrs: Option<&'a Attrs>,
@@ -29,9 +29,9 @@ pub struct RuleInput<'a> {
     pub params: Option<&'a Attrs>,
     /// Meta attributes of the resource.
     pub meta: Option<&'a Attrs>,
-    /// What `%0` to `%9` stand for.
+    /// The values of `%0` to `%9`.
     pub submatches: &'a [EcoString],
-    /// Earliest time at which some rule may change its mind; 0 for none.
+    /// The earliest time at which the result of an evaluated rule may change; 0 for never.
     pub next_change: Cell<i64>,
 }
 
@@ -265,7 +265,7 @@ fn duration_of(span: &Element) -> Duration {
     }
 }
 
-/// Whether a text is a range as [`passes`] reads it.
+/// Whether the text is a valid `date_spec` range.
 pub(crate) fn is_range(range: &str) -> bool {
     let is_number = |text: &str| text.trim().parse::<i64>().is_ok();
     match range.split_once('-') {
@@ -301,15 +301,16 @@ fn op_passes(condition: &Element, input: &RuleInput<'_>) -> bool {
         && condition.get("interval").is_none_or(|i| parse_interval(Some(i)) == interval)
 }
 
-/// The options of a cluster at a time: out of its CIB, or a part of it with its `crm_config`.
+/// The cluster options in effect at the given time. `found` is a CIB, or a part of one that
+/// contains `crm_config`.
 pub fn options(found: &Element, clock: crate::Input) -> Values<'_> {
     let input =
         RuleInput { now: clock.now, local_offset: clock.local_offset, ..RuleInput::default() };
     Values::of(found, |rule| passes(rule, &input))
 }
 
-/// Adds the pairs of all blocks that apply. A name that is there already stays as it is
-/// (unless `overwrite`); `#default` removes it.
+/// Adds the name/value pairs of all blocks whose rules pass. Existing values are kept unless
+/// `overwrite` is set. The value `#default` removes a name.
 pub fn unpack_blocks(
     parent: &Element,
     block_name: &str,

@@ -1,12 +1,12 @@
 //! Score arithmetic on plain integers. Source: `spec/scheduler.md` §1.1 and §1.2.
 //!
-//! Tables hold `i32` rather than [`base::Score`]: the propagation of colocations stores a marker
-//! a hundred times below −INFINITY, which the newtype rightly refuses to represent.
+//! Tables hold `i32` because [`base::Score`] cannot represent [`SENTINEL`].
 
-/// "Must".
+/// The score of a mandatory constraint.
 pub const INFINITY: i32 = 1_000_000;
 
-/// "Was positive, would become negative": kept apart during propagation (§9 item 11).
+/// During colocation propagation, marks a positive score that would have become negative (§9 item
+/// 11).
 pub const SENTINEL: i32 = -100 * INFINITY;
 
 /// Adds two scores: −INFINITY wins, then INFINITY, then the capped sum.
@@ -20,7 +20,7 @@ pub fn add(a: i32, b: i32) -> i32 {
     }
 }
 
-/// As people read it.
+/// Formats a score for display.
 pub fn text(score: i32) -> String {
     if score >= INFINITY {
         "INFINITY".into()
@@ -42,7 +42,7 @@ pub struct Health {
     pub green: i32,
 }
 
-/// Reads a score; `None` if there is none in the text.
+/// Parses a score; `None` if it is invalid.
 pub fn parse(text: &str, health: Health) -> Option<i32> {
     match text {
         "INFINITY" | "+INFINITY" => return Some(INFINITY),
@@ -62,8 +62,8 @@ pub fn parse(text: &str, health: Health) -> Option<i32> {
     Some(value.clamp(-i64::from(INFINITY), i64::from(INFINITY)) as i32)
 }
 
-/// The share of a score that a colocation of that factor passes on: single precision product,
-/// rounded half away from zero, but never rounded away to nothing.
+/// Scales a score by a colocation's factor in single precision, rounding half away from zero. If
+/// neither operand is zero, the result is not zero either.
 pub fn share(factor: f32, score: i32) -> i32 {
     let product = f64::from(factor * score as f32);
     let rounded = if product < 0.0 { product - 0.5 } else { product + 0.5 };

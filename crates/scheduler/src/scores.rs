@@ -1,5 +1,6 @@
 //! The scores and capacities that `crm_simulate -s` and `-U` show, in the order in which placement
-//! comes by them. Source: `spec/scheduler.md` §4, `spec/cli-pacemaker.md` §9.
+//! computes them.
+//! Source: `spec/scheduler.md` §4, `spec/cli-pacemaker.md` §9.
 
 use std::fmt;
 
@@ -7,24 +8,23 @@ use ecow::EcoString;
 
 use crate::score;
 
-/// One line of the list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "the fields are named as what is shown")]
 pub enum ScoreLine {
-    /// What a resource thinks of a node.
+    /// A resource's score on a node.
     Allocation { function: &'static str, rsc: EcoString, node: EcoString, score: i32 },
-    /// How much an instance wants to be promoted, and where it is.
+    /// An instance's promotion score and assigned node.
     Promotion { rsc: EcoString, node: Option<EcoString>, score: i32 },
-    /// A resource takes its share of a node.
+    /// The capacity that a resource consumes on a node.
     Utilization {
         function: &'static str,
         rsc: EcoString,
         node: EcoString,
         values: Vec<(EcoString, i64)>,
     },
-    /// What a node has to give, before (`Original`) and after (`Remaining`).
+    /// A node's capacity before (`Original`) or after (`Remaining`) placement.
     Capacity { comment: &'static str, node: EcoString, values: Vec<(EcoString, i64)> },
-    /// Something worth knowing that has no score.
+    /// An informational message.
     Info(String),
 }
 

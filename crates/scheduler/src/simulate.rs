@@ -1,4 +1,4 @@
-//! Playing with a state: inject events into it, execute a transition on paper.
+//! Modifies a CIB as a cluster would: injects events and simulates transitions.
 //! Source: `spec/scheduler-graph.md` §7 and §8.
 
 mod execute;
@@ -18,30 +18,24 @@ pub use step::Step;
 
 use crate::text::{parse_op_key, scan_int};
 
-/// An operation's result as people write it: `RSC_TASK_INTERVAL@NODE=RC`.
+/// An operation result in command-line form: `RSC_TASK_INTERVAL@NODE=RC`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpSpec {
-    /// The text itself.
+    /// The unparsed text.
     pub text: EcoString,
-    /// The resource.
     pub rsc: EcoString,
-    /// The task.
     pub task: EcoString,
     /// Milliseconds.
     pub interval: u32,
-    /// The node.
     pub node: EcoString,
     /// The exit status.
     pub rc: i32,
 }
 
 impl OpSpec {
-    /// Reads one.
-    ///
-    /// # Errors
-    /// What is wrong with it, in upstream's words.
+    /// Parses the command-line form. Error messages match Pacemaker's.
     pub fn parse(text: &str) -> Result<OpSpec, String> {
-        // Upstream scans the parts one after the other and says how many it got.
+        // Pacemaker reports how many fields it parsed before the error.
         let fields =
             |found: i32| Err(format!("Invalid operation spec: {text}.  Only found {found} fields"));
         if text.is_empty() {
@@ -72,8 +66,7 @@ impl OpSpec {
     }
 }
 
-/// Raises the counters of a document as its keeper would after one change.
-/// Source: `spec/cib.md` §5.2.
+/// Increments the CIB version as the CIB manager does after one change. Source: `spec/cib.md` §5.2.
 pub(crate) fn count_change(cib: &mut Arc<Element>, configuration: bool) {
     let cib = Arc::make_mut(cib);
     let mut version = CibVersion::of(cib);
@@ -104,7 +97,7 @@ pub(crate) fn node_state<'a>(
         .children()
         .any(|state| state.name() == "node_state" && state.get("uname") == Some(name));
     if !known {
-        // The state may be there under the node's id only.
+        // The element may exist with an id but no name.
         let by_id = id.is_some_and(|id| status.child_with_id("node_state", id).is_some());
         match id {
             Some(id) if by_id => {
@@ -131,11 +124,11 @@ pub(crate) fn node_state<'a>(
     }
 }
 
-/// What is recorded of one operation.
+/// An operation result to write to the history.
 pub(crate) struct Record<'a> {
     pub(crate) rsc: &'a str,
     pub(crate) config_id: &'a str,
-    /// What the operation's name begins with, if not with that of the history.
+    /// The resource id to use in the operation key; defaults to the id of the history.
     pub(crate) op_name: Option<&'a str>,
     pub(crate) class: &'a str,
     pub(crate) provider: Option<&'a str>,
@@ -144,7 +137,7 @@ pub(crate) struct Record<'a> {
     pub(crate) interval: u32,
     pub(crate) rc: i32,
     pub(crate) target_rc: i32,
-    /// Why it ended so, if somebody wanted it to.
+    /// The exit reason of an injected result.
     pub(crate) reason: &'a str,
     pub(crate) digest: Option<String>,
     pub(crate) migrate: Option<(&'a str, &'a str)>,
@@ -153,21 +146,21 @@ pub(crate) struct Record<'a> {
     pub(crate) now: i64,
 }
 
-/// Where histories belong in a node's state, and where they lie by mistake.
+/// The path of histories in a `node_state`. Malformed inputs also have them at [`MISPLACED`].
 const HISTORIES: &[&str] = &["lrm", "lrm_resources"];
 const STRAYS: [&[&str]; 2] = [&["lrm"], &[]];
 
-/// Where the histories of a node are: an execution writes one for almost every action.
+/// An index of a node's histories, because a simulation looks one up for almost every action.
 #[derive(Default)]
 pub(crate) struct Places {
-    /// Places of the histories with an id, among the first `seen` children.
+    /// Child positions by resource id, covering the first `seen` children.
     by_id: HashMap<EcoString, Vec<usize>>,
     seen: usize,
 }
 
 impl Places {
-    /// The history of a resource: its parent and its place in it. Like any look-up by XPath, this
-    /// one takes it wherever it is, and finds nothing where there is more than one.
+    /// Returns the parent path and position of a resource's history. Like an XPath lookup, this
+    /// finds misplaced histories too, and fails if several match.
     fn find(&mut self, state: &Element, wanted: &str) -> Option<(&'static [&'static str], usize)> {
         let is_wanted = |node: &xml::Node| {
             matches!(node, xml::Node::Element(e)
@@ -188,7 +181,7 @@ impl Places {
 
     fn all(&mut self, resources: &Element, wanted: &str) -> &[usize] {
         if resources.nodes().len() < self.seen {
-            // The node was fenced, and what was known of it forgotten.
+            // The node was fenced and its history erased.
             *self = Places::default();
         }
         for (at, node) in resources.nodes().iter().enumerate().skip(self.seen) {
@@ -204,7 +197,7 @@ impl Places {
     }
 }
 
-/// Writes an operation into the history of a node, whose histories are at `places`.
+/// Writes an operation to the history of a node.
 pub(crate) fn record_op(state: &mut Element, node: &str, record: &Record<'_>, places: &mut Places) {
     let owner: EcoString = state.id().unwrap_or(node).into();
     let lrm = state.child_or_new("lrm");
@@ -281,7 +274,7 @@ pub(crate) fn record_op(state: &mut Element, node: &str, record: &Record<'_>, pl
             op.set("op-digest", digest.as_str());
         }
         match history.child_with_id_mut("lrm_rsc_op", &op_id) {
-            // What the new record does not say stays as it was.
+            // Attributes missing from the new record keep their old values.
             Some(old) => op.attrs().for_each(|(name, value)| old.set(name, value)),
             None => history.push(op),
         }

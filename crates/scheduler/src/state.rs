@@ -1,4 +1,4 @@
-//! The status section, first half: tickets and the states of nodes.
+//! Unpacks tickets and node states from the status section, and marks nodes for fencing.
 //! Source: `spec/scheduler-history.md` §1–3 and §5.
 
 use std::sync::Arc;
@@ -60,8 +60,8 @@ impl Scheduler {
         }
     }
 
-    /// Whether a DC had this remote node fenced and could not yet write that it is done. Neither its
-    /// history nor the failure of its connection need be there any more.
+    /// Whether a DC requested fencing of this remote node and has not recorded its completion. The
+    /// node's history and the failure of its connection may already have been erased.
     pub(crate) fn is_being_fenced(&self, node: NodeIx) -> bool {
         let state = self.state.nodes[node].state.as_ref();
         state
@@ -214,7 +214,7 @@ impl Scheduler {
         } else if online <= 0 {
             self.fence_node(node, "peer process is no longer available", false);
         } else if join_is("member") {
-            // As it should be.
+            // The node is a healthy member.
         } else if join_is("pending") || join_is("down") {
             self.state.nodes[node].standby = true;
             self.state.nodes[node].pending = true;
@@ -224,7 +224,8 @@ impl Scheduler {
         member > 0
     }
 
-    /// One pass over the histories; true if some node's was read. Source: §1 items 2 and 3.
+    /// Makes one pass over the node histories. Returns true if any was unpacked.
+    /// Source: §1 items 2 and 3.
     fn unpack_histories(&mut self, states: &[Arc<Element>], all: bool) -> bool {
         let mut found = false;
         for state in states {
@@ -267,7 +268,7 @@ impl Scheduler {
         };
         let c = &self.state.rscs[connection];
         let launcher = c.launcher;
-        // Where its connection is; the container may be thought to run elsewhere, too.
+        // Use the connection's node, because the container may appear active on several.
         let host = match c.active.as_slice() {
             [only] if launcher.is_some() => Some(*only),
             _ => None,

@@ -1,4 +1,4 @@
-//! The transition in words: one line for each resource that changes, one for each node fenced.
+//! Builds the transition summary: one line per changed resource and per fenced node.
 //! Source: `spec/scheduler-graph.md` §6.
 
 use crate::Scheduler;
@@ -10,16 +10,13 @@ use crate::present::Line;
 /// One line of the summary.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Item {
-    /// Something happens to a node: `Fence (reboot)`, `Shutdown`.
+    /// An action on a node: `Fence (reboot)` or `Shutdown`.
     Node {
-        /// What.
         task: String,
-        /// The node, with the resource it lives in if it is a guest.
+        /// The node's name, followed by its launcher if it is a guest.
         node: String,
-        /// Why.
         reason: String,
     },
-    /// Something happens to a resource.
     Rsc(Change),
 }
 
@@ -28,24 +25,21 @@ pub enum Item {
 pub struct Change {
     /// `Start`, `Move`, ….
     pub verb: &'static str,
-    /// The resource.
     pub rsc: String,
-    /// The node it leaves, or is on.
+    /// The current node.
     pub from: Option<String>,
-    /// The node it comes to.
+    /// The target node.
     pub to: Option<String>,
     /// Its role before and after.
     pub roles: (&'static str, &'static str),
-    /// The roles are worth a word.
+    /// Whether the line includes the roles.
     pub show_roles: bool,
-    /// Why.
     pub reason: Option<String>,
-    /// It cannot be done.
+    /// The action is required but cannot run.
     pub blocked: bool,
 }
 
 impl Change {
-    /// The roles are the same before and after.
     pub fn same_role(&self) -> bool {
         self.roles.0 == self.roles.1
     }
@@ -85,7 +79,7 @@ impl Change {
 
 /// The summary as items of a list, aligned.
 pub fn lines(items: &[Item], level: usize) -> Vec<Line> {
-    // Upstream widens the columns as it goes, the first by more than it needs.
+    // Pacemaker widens the columns incrementally, and adds padding whenever it widens the first.
     let (mut rsc_width, mut detail_width) = (5, 5);
     for item in items {
         let Item::Rsc(change) = item else { continue };
@@ -108,7 +102,6 @@ pub fn lines(items: &[Item], level: usize) -> Vec<Line> {
 }
 
 impl Scheduler {
-    /// The items of the transition summary.
     pub(crate) fn transition_summary(&mut self) -> Vec<Item> {
         let mut items = Vec::new();
         for ix in self.actions.ids().rev() {

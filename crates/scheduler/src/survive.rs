@@ -1,12 +1,11 @@
-//! What survives? Every set of nodes up to a size fails, and the cluster is played to its end.
+//! Simulates node failures to find the resources that would not survive them.
 //!
-//! A study first lets the state come to rest (what is to be started is started), so that failures
-//! hit a cluster that does what it should. What runs then should run after every failure, apart
-//! from what is exempt ([`Exempt`]). Trying a set ([`Trial::try_set`]) is a pure function, so
-//! callers can try many sets at once on as many threads as they like.
+//! The cluster is first simulated until it is stable. Every resource that runs then should also run
+//! after each failure, unless it is [`Exempt`]. [`FailureSimulator::try_set`] is a pure function,
+//! so sets of nodes can be tried in parallel.
 //!
-//! Quorum is counted as votequorum does it: a vote for each cluster node, more than half of them
-//! needed. In a cluster of two nodes one is enough, as `two_node` has it.
+//! Quorum is counted as by votequorum: one vote per cluster node, and a majority is required. In a
+//! two-node cluster one vote is enough, as with `two_node`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,9 +23,8 @@ use crate::{ClusterState, Input, Plan, PlanOptions, schedule, status};
 /// Why a resource need not run after a failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Exempt {
-    /// People disabled it.
+    /// It is disabled by `target-role`.
     Disabled,
-    /// It is not managed: the cluster may not touch it.
     Unmanaged,
     /// It is no longer configured.
     Removed,
@@ -35,7 +33,7 @@ pub enum Exempt {
 }
 
 impl Exempt {
-    /// For people.
+    /// A human-readable reason.
     pub fn text(self) -> &'static str {
         match self {
             Exempt::Disabled => "it is disabled (target-role)",
@@ -45,7 +43,7 @@ impl Exempt {
         }
     }
 
-    /// For programs.
+    /// A stable, machine-readable name.
     pub fn word(self) -> &'static str {
         match self {
             Exempt::Disabled => "disabled",
@@ -56,7 +54,7 @@ impl Exempt {
     }
 }
 
-/// How quorum is found out.
+/// How quorum is determined after a failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Quorum {
     /// By counting votes.
@@ -66,76 +64,71 @@ pub enum Quorum {
     Always,
 }
 
-/// A cluster at rest, ready to be hit.
+/// The stable state against which failures are simulated.
 pub struct Study {
     input: Input,
     quorum: Quorum,
-    /// The document at rest.
     pub cib: Arc<Element>,
-    /// What holds for the whole cluster.
+    /// Cluster-wide conditions, such as maintenance mode.
     pub notes: Vec<String>,
-    /// Whether it has quorum.
     pub quorate: bool,
-    /// Cluster nodes that can fail: members that are there.
+    /// The online cluster nodes, which are the candidates for failure.
     pub nodes: Vec<NodeIx>,
-    /// Votes that are expected.
+    /// The expected votes.
     members: usize,
-    /// Where everything runs.
     pub placement: Placement,
-    /// False if the cluster does not come to rest.
+    /// False if the simulation did not reach a stable state.
     pub stable: bool,
-    /// What need not survive, and why.
+    /// Resources that need not survive, with the reason.
     pub exempt: BTreeMap<EcoString, Exempt>,
-    /// Why what does not run even without a failure does not.
+    /// Resources that are stopped even without a failure, with an explanation.
     pub idle: BTreeMap<EcoString, String>,
-    /// What is cloned: it survives while one instance does.
+    /// Cloned resources. They survive as long as one instance does.
     pub cloned: Vec<EcoString>,
 }
 
-/// Tries sets of one study; each thread has one of its own.
+/// Simulates failures against a [`Baseline`]. Each thread needs its own.
 pub struct Trial<'a> {
     study: &'a Study,
     state: ClusterState,
 }
 
-/// A resource that should run and does not, or not as it should.
+/// A resource that is stopped or no longer promoted after a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Loss {
-    /// The resource.
     pub resource: EcoString,
     /// Where it ran.
     pub was: Vec<EcoString>,
     /// Why it does not run.
     pub why: String,
-    /// It runs, but nothing of it is promoted any more.
+    /// It still runs, but no instance is promoted.
     pub demoted: bool,
 }
 
-/// What came of a failure.
+/// The outcome of one simulated failure.
 #[derive(Clone, Debug)]
 pub struct Verdict {
     /// The nodes that failed.
     pub failed: Vec<EcoString>,
-    /// Whether the rest has quorum.
+    /// Whether the remaining nodes have quorum.
     pub quorate: bool,
     /// Nodes that were fenced.
     pub fenced: Vec<EcoString>,
-    /// Operations until the cluster was at rest again.
+    /// The number of operations needed for recovery.
     pub operations: usize,
-    /// False if it did not come to rest.
+    /// False if the simulation did not reach a stable state.
     pub stable: bool,
-    /// Where everything runs then.
+    /// The placement after recovery.
     pub placement: Placement,
-    /// Resources that run somewhere else.
+    /// The number of resources that moved.
     pub moved: usize,
-    /// Clones with fewer instances than before: exempt while one is left.
+    /// Clones that lost some instances but not all.
     pub degraded: Vec<EcoString>,
-    /// What should run and does not.
     pub lost: Vec<Loss>,
 }
 
 impl Study {
-    /// Lets a state come to rest.
+    /// Simulates the cluster until it is stable.
     pub fn new(cib: &Arc<Element>, input: Input, quorum: Quorum) -> Study {
         let Settled { cib, state, stable, .. } = settle(cib, Play { input, ..Play::default() });
         let is_member = |node: &NodeIx| state.nodes[*node].kind == NodeKind::Cluster;
@@ -159,9 +152,9 @@ impl Study {
         study
     }
 
-    /// Finds out what need not survive.
+    /// Finds the exempt and the cloned resources.
     fn sort_out(&mut self, state: &ClusterState) {
-        // Spare instances of a clone say nothing about the others.
+        // A clone is exempt only if all of its instances are.
         let mut units: BTreeMap<EcoString, Option<Exempt>> = BTreeMap::new();
         for rsc in state.primitives() {
             let unit = state.unit(rsc);
@@ -183,12 +176,11 @@ impl Study {
         self.idle = reasons(&self.cib, self.input, &idle);
     }
 
-    /// Begins to try sets.
     pub fn trial(&self) -> Trial<'_> {
         Trial { study: self, state: status(&self.cib, self.input) }
     }
 
-    /// All sets of up to `failures` nodes that leave a node, the small ones first.
+    /// All sets of up to `failures` nodes, smallest first. At least one node always remains.
     pub fn sets(&self, failures: usize) -> Vec<Vec<NodeIx>> {
         let nodes = &self.nodes;
         let mut all: Vec<Vec<NodeIx>> = Vec::new();
@@ -257,7 +249,7 @@ impl Study {
 }
 
 impl Trial<'_> {
-    /// Lets nodes fail at once, and the rest of the cluster do what it can.
+    /// Simulates the simultaneous failure of these nodes and the recovery.
     pub fn try_set(&self, failed: &[NodeIx]) -> Verdict {
         let study = self.study;
         let names: Vec<EcoString> =
@@ -299,7 +291,7 @@ impl Trial<'_> {
     }
 }
 
-/// Why resources do not run in a state, each in a sentence.
+/// Explains in one sentence each why these resources do not run.
 pub fn reasons(
     cib: &Arc<Element>,
     input: Input,

@@ -1,7 +1,7 @@
-//! Made-up clusters: big regular ones to measure with ([`big`]), and small irregular ones with
-//! everything in them for property tests and fuzzing ([`random`], [`plausible`] and [`calm`]).
+//! Generates CIBs: large regular ones for benchmarks ([`big`]), and small random ones for property
+//! tests and fuzzing ([`random()`], [`plausible`] and [`calm`]).
 //!
-//! Both are functions of their arguments alone, so a figure or a failure can be had again.
+//! The generators are deterministic, so measurements and failures can be reproduced.
 
 mod big;
 mod random;

@@ -1,4 +1,5 @@
-//! Keys of operations, and the order of node names; what values mean is [`base::value`]'s.
+//! Operation keys and the sort order of node names. Value parsers are re-exported from
+//! [`base::value`].
 //! Source: `spec/scheduler.md` §1.
 
 use std::cmp::Ordering;
@@ -9,7 +10,7 @@ pub use base::value::{
 };
 use ecow::{EcoString, eco_format};
 
-/// An interval for people: `1m30s`, `500ms`.
+/// Formats an interval for display: `1m30s`, `500ms`.
 pub fn readable_interval(ms: u32) -> String {
     let mut text = String::new();
     for (part, unit) in
@@ -32,7 +33,7 @@ pub fn readable_interval(ms: u32) -> String {
     text
 }
 
-/// The order in which nodes are listed: runs of digits compare as numbers, letters without case.
+/// Natural sort order: digit sequences compare as numbers, and letters case-insensitively.
 pub fn compare_names(a: &str, b: &str) -> Ordering {
     let (a, b) = (a.as_bytes(), b.as_bytes());
     let (mut i, mut j) = (0, 0);
@@ -63,9 +64,9 @@ pub fn compare_names(a: &str, b: &str) -> Ordering {
     (a.len() - i).cmp(&(b.len() - j))
 }
 
-/// The key of an operation.
+/// Builds an operation key, `RSC_TASK_INTERVAL`.
 pub fn op_key(rsc: &str, task: &str, interval_ms: u32) -> EcoString {
-    // Big transitions have a hundred thousand of them, nearly all with interval 0.
+    // Avoid `format!`: a large transition has 100,000 keys, nearly all with interval 0.
     let mut key = EcoString::with_capacity(rsc.len() + task.len() + 3);
     for part in [rsc, "_", task, "_"] {
         key.push_str(part);
@@ -83,9 +84,9 @@ pub fn notify_key(rsc: &str, kind: &str, op: &str) -> EcoString {
     eco_format!("{rsc}_{kind}_notify_{op}_0")
 }
 
-/// Takes an operation key apart: resource, action, interval.
+/// Splits an operation key into resource, task and interval.
 pub fn parse_op_key(key: &str) -> Option<(&str, &str, u32)> {
-    // Keys are short, and are looked at very often: a plain search is the fastest.
+    // This is a hot path, and for short keys a plain byte search is fastest.
     let split = |text: &str| text.bytes().rposition(|byte| byte == b'_');
     let at = split(key)?;
     let (rest, interval) = (&key[..at], &key[at + 1..]);

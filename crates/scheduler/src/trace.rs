@@ -1,11 +1,9 @@
-//! The trace: why resources go where they go, and why actions are done.
+//! Records the reasons for placements and actions, for [`explain`](crate::explain).
 //!
-//! Off unless [`Input::trace`](crate::Input::trace) asks for it; then [`Scheduler::trace`] is `Some`,
-//! and the stages of the pipeline leave notes in it. Scores are followed with a copy of each
-//! resource's table: a stage that changed the table says why ([`Scheduler::note`]), and what differs
-//! from the copy is put down to that. Nothing in here is ever read by the scheduler itself, so a
-//! plan is the same with and without it (`tests/all/trace.rs`). [`explain`](crate::explain) turns the
-//! notes into words.
+//! Tracing is enabled by [`Input::trace`](crate::Input::trace). The trace keeps a copy of each
+//! resource's score table. After changing a table, a stage calls `trace_scores` with a [`Source`],
+//! and the differences from the copy are attributed to that source. The stages never read the
+//! trace, so it cannot affect the plan (`tests/all/trace.rs`).
 
 mod notes;
 
@@ -22,29 +20,21 @@ pub enum Source {
     Base,
     /// A location constraint (or a rule of node health).
     Location(LocIx),
-    /// The resource is there and would rather stay.
+    /// `resource-stickiness` on the current node.
     Stickiness,
     /// Failures have reached `migration-threshold`.
-    Threshold {
-        /// What failed.
-        failed: RscIx,
-        /// How often.
-        count: i32,
-        /// How often it may.
-        limit: i32,
-    },
+    Threshold { failed: RscIx, count: i32, limit: i32 },
     /// An operation failed in a way that rules the node (or all nodes) out.
     Failure {
-        /// The entry in the history.
+        /// The id of the history entry.
         op: EcoString,
-        /// How it ended.
         rc: i64,
-        /// Why, in the agent's words; often empty.
+        /// The agent's exit reason; often empty.
         reason: EcoString,
     },
-    /// The configured answer to a failure (`on-fail`) is to stop or to go away.
+    /// The `on-fail` policy bans the resource from the node.
     OnFail,
-    /// It is there and nobody may move it.
+    /// An unmanaged resource stays on its node.
     Unmanaged,
     /// It was found on several nodes, and is to be stopped everywhere.
     MultiplyActive,
@@ -54,72 +44,63 @@ pub enum Source {
     Ticket(EcoString),
     /// `resource-discovery=exclusive` leaves other nodes out.
     Discovery,
-    /// The node it ran on was shut down, and it waits for it.
+    /// It is locked to this node, which was shut down cleanly.
     ShutdownLock(NodeIx),
     /// Its next role is Stopped (`target-role`, a failure, a lost connection).
     ShouldStop,
-    /// The node has too little room.
+    /// The node has insufficient capacity.
     Capacity,
-    /// It has to keep to, or away from, the other side of a colocation.
+    /// A colocation in which it is the dependent.
     With(ColIx),
-    /// What depends on it has wishes.
+    /// The preferences of a colocation's dependent.
     Dependents(ColIx),
-    /// A colocation would have left no node and was taken back.
+    /// A colocation was reverted because it would have left no usable node.
     WithUndone(ColIx),
-    /// The clone has no place (left) there.
+    /// The clone cannot run another instance on the node.
     Instance,
-    /// There are as many instances as there may be.
+    /// `clone-max` has been reached.
     InstanceMax,
     /// The node has a promotion score.
     Promotion,
-    /// How parts of a bundle or a guest's container are tied together.
+    /// An implicit constraint of a bundle or guest node.
     Container,
     /// Connections and fence devices do not run on remote nodes.
     NotOnRemote,
     /// The node's controller cannot hold connections to Pacemaker Remote.
     CannotConnect,
-    /// Not said by any stage: a gap in the trace.
+    /// No stage recorded a source. This is a gap in the trace.
     Unknown,
 }
 
 /// One change of one score.
 #[derive(Clone, Debug)]
 pub struct Contribution {
-    /// Whose score.
     pub rsc: RscIx,
-    /// On which node.
     pub node: NodeIx,
-    /// Why.
     pub source: Source,
     /// The score before; `None` if the node was not in the table.
     pub before: Option<i32>,
-    /// The score after.
     pub after: Option<i32>,
-    /// What was added, where something was (−INFINITY swallows it).
+    /// The amount added, if the change was an addition. It has no effect on a score of −INFINITY.
     pub added: Option<i32>,
 }
 
-/// Why a node takes no resources at all.
+/// Why a node cannot run any resource.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Unusable {
-    /// It is not in the cluster.
     Offline,
     /// It must be fenced first.
     Unclean,
-    /// It is about to leave.
     Shutdown,
-    /// It is in standby.
     Standby,
     /// It is in standby because something failed there (`on-fail=standby`).
     FailStandby,
-    /// It is in maintenance mode.
     Maintenance,
     /// It has not joined yet.
     Pending,
 }
 
-/// What put the winner before another node. The order is that of the specification
-/// (`spec/scheduler-placement.md` §2).
+/// The criterion by which the chosen node beat another (`spec/scheduler-placement.md` §2).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TieBreak {
     /// The other cannot run anything.
@@ -128,7 +109,7 @@ pub enum TieBreak {
     Banned,
     /// The winner's score is higher.
     Score,
-    /// The winner has more room (`placement-strategy=balanced`).
+    /// The winner has more free capacity (`placement-strategy=balanced`).
     Capacity,
     /// The winner has fewer resources.
     Load,
@@ -136,14 +117,13 @@ pub enum TieBreak {
     Running,
     /// The winner's name comes first.
     Name,
-    /// The winner was asked for.
+    /// The caller of the assignment preferred the winner.
     Asked,
 }
 
-/// One node as the choice saw it.
+/// A snapshot of a node at the time of a decision.
 #[derive(Clone, Debug)]
 pub struct Candidate {
-    /// The node.
     pub node: NodeIx,
     /// The resource's score there.
     pub score: i32,
@@ -151,7 +131,7 @@ pub struct Candidate {
     pub unusable: Option<Unusable>,
     /// How many resources were placed there already.
     pub load: i32,
-    /// What the winner has that this one has not; `None` for the winner.
+    /// Why this node lost; `None` for the winner.
     pub lost_by: Option<TieBreak>,
 }
 
@@ -160,7 +140,8 @@ pub struct Candidate {
 pub enum How {
     /// The first in the order of preference.
     Best,
-    /// A node was asked for (an instance keeps its place, a migration goes on) and is as good.
+    /// A preferred node (an instance's current node or a migration target) scored at least as high
+    /// as any other.
     Asked,
     /// Nodes are equally good, and it runs on one of them.
     Stays,
@@ -168,22 +149,19 @@ pub enum How {
     Unmanaged,
     /// `stop-all-resources`
     StopAll,
-    /// Of what it must be with, nothing suitable runs.
+    /// A mandatory colocation has no matching primary instance.
     NoPartner(ColIx),
-    /// It is ordered after an instance of this on its node, and there is none.
+    /// An interleaved ordering has no matching instance of this resource on the same node.
     NoPeer(RscIx),
 }
 
 /// The choice of a node for a resource.
 #[derive(Clone, Debug)]
 pub struct Decision {
-    /// The resource.
     pub rsc: RscIx,
-    /// How.
     pub how: How,
     /// The nodes in order of preference.
     pub candidates: Vec<Candidate>,
-    /// The outcome.
     pub chosen: Option<NodeIx>,
 }
 
@@ -192,7 +170,7 @@ pub struct Decision {
 pub enum PromotionSource {
     /// The agent's (or an administrator's) promotion score for the node.
     Attribute,
-    /// There is none.
+    /// The node has no promotion score attribute.
     NoAttribute,
     /// It may not be promoted (`target-role`).
     Role,
@@ -200,46 +178,40 @@ pub enum PromotionSource {
     Location(LocIx),
     /// A colocation of the promoted role.
     Colocation(ColIx),
-    /// What depends on the promoted instance has wishes, and other scores of the clone.
+    /// The clone's own scores, including the preferences of its dependents.
     Clone,
 }
 
 /// One change of an instance's promotion score.
 #[derive(Clone, Debug)]
 pub struct PromotionStep {
-    /// The instance.
     pub rsc: RscIx,
-    /// Why.
     pub source: PromotionSource,
-    /// The score after.
     pub after: i32,
 }
 
 /// Whether an instance is promoted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// It is.
     Promoted,
     /// Its score is negative.
     Negative,
-    /// Others came first.
+    /// `promoted-max` has been reached.
     Max,
     /// The partition has no quorum, and policy is to freeze.
     Frozen,
-    /// It has no node, or the node is not fit or has its number.
+    /// It is unassigned, or its node is unusable or has reached `promoted-node-max`.
     NoPlace,
 }
 
 /// The outcome for one instance of a promotable clone.
 #[derive(Clone, Copy, Debug)]
 pub struct Promotion {
-    /// The instance.
     pub rsc: RscIx,
     /// Its final promotion score.
     pub score: i32,
-    /// What became of it.
     pub verdict: Verdict,
-    /// How many may be promoted.
+    /// `promoted-max`
     pub max: i32,
 }
 
@@ -254,9 +226,9 @@ pub enum Origin {
     Clone(RscIx),
     /// The parts of a bundle.
     Bundle(RscIx),
-    /// A resource's own life: stop before start, start before promote, ….
+    /// The lifecycle of a single resource, such as stop before start.
     Own(RscIx),
-    /// Nothing is done with a resource before it is known where it runs.
+    /// Probes precede other actions.
     Probe,
     /// Fencing comes first.
     Fencing,
@@ -274,32 +246,28 @@ pub enum Origin {
     Migration,
 }
 
-/// Why a resource takes a detour over Stopped.
+/// Why an active resource must be stopped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Restart {
-    /// It goes to another node.
     Move,
-    /// It migrates live.
     Migrate,
-    /// It failed.
     Failed,
-    /// It is blocked.
     Blocked,
-    /// It runs more often than it should.
+    /// It is active on more than one node.
     MultiplyActive,
-    /// A migration broke off half way.
+    /// A migration was interrupted.
     PartialMigration,
-    /// Its start has to be done again.
+    /// A new start is required.
     StartAgain,
 }
 
-/// Everything noted.
+/// Everything recorded during one run.
 #[derive(Clone, Debug, Default)]
 pub struct Trace {
     shadow: Vec<NodeTable>,
     /// Changes of scores by resource, in the order in which they happened.
     scores: Vec<Vec<Contribution>>,
-    /// Choices of nodes; of several for one resource the last counts.
+    /// Node choices. If a resource has several, the last is final.
     pub decisions: Vec<Decision>,
     /// Changes of promotion scores.
     pub promotion: Vec<PromotionStep>,
@@ -307,25 +275,24 @@ pub struct Trace {
     pub promoted: Vec<Promotion>,
     /// Why resources have to be stopped and started.
     pub restarts: HashMap<RscIx, Restart>,
-    /// Actions that another action made necessary: the first that did.
+    /// For each action, the first action that made it required.
     pub required_by: HashMap<ActIx, ActIx>,
-    /// Actions that another action made impossible: the first that did.
+    /// For each action, the first action that blocked it.
     pub blocked_by: HashMap<ActIx, ActIx>,
     /// Where relations of actions come from.
     pub relations: HashMap<(ActIx, ActIx), Vec<Origin>>,
-    /// Parallel to [`Scheduler::orderings`].
+    /// The origin of each ordering, by index.
     ordering_origins: Vec<Option<Origin>>,
-    /// What the stage at work stands for.
+    /// The origin to record for new orderings and relations.
     origin: Option<Origin>,
 }
 
 impl Trace {
-    /// The choice that counted for a resource.
+    /// The final choice for a resource.
     pub fn decision(&self, rsc: RscIx) -> Option<&Decision> {
         self.decisions.iter().rev().find(|decision| decision.rsc == rsc)
     }
 
-    /// All changes of scores.
     pub fn all_scores(&self) -> impl Iterator<Item = &Contribution> {
         self.scores.iter().flatten()
     }
@@ -337,7 +304,7 @@ impl Trace {
 }
 
 impl Node {
-    /// Why the node takes no resources.
+    /// Why the node cannot run resources; `None` if it can.
     pub fn unusable(&self) -> Option<Unusable> {
         if self.unclean {
             Some(Unusable::Unclean)

@@ -1,4 +1,4 @@
-//! First stage: the configuration becomes nodes and resources.
+//! Unpacks the configuration section into nodes and resources.
 //! Source: `spec/scheduler-unpack.md` §4–5 and §7–8.
 
 use std::sync::Arc;
@@ -138,9 +138,9 @@ impl Scheduler {
         ix
     }
 
-    /// Attributes that a node has without being given them. A remote node that nothing but its
-    /// connection tells of has none of them before its part of the status was read, not even a
-    /// name; to colocations such nodes are all the same. This is what Pacemaker 2.1.5 does.
+    /// Sets a node's built-in attributes. A remote node defined only by its connection lacks them,
+    /// including `#uname`, until its status is unpacked. Colocations cannot distinguish such nodes.
+    /// This matches Pacemaker 2.1.5.
     pub(crate) fn set_own_attrs(&mut self, node: NodeIx) {
         let n = &mut self.state.nodes[node];
         n.attrs.insert("#uname".into(), n.name.clone());
@@ -159,7 +159,7 @@ impl Scheduler {
         }
     }
 
-    /// Permanent attributes.
+    /// Adds the permanent attributes.
     fn add_node_attrs(&mut self, node: NodeIx, xml: &Element) {
         self.set_own_attrs(node);
         let mut attrs = std::mem::take(&mut self.state.nodes[node].attrs);
@@ -173,7 +173,7 @@ impl Scheduler {
         self.set_site_name(node);
     }
 
-    /// Transient attributes, which win.
+    /// Adds transient attributes, which override permanent ones.
     pub(crate) fn overwrite_node_attrs(&mut self, node: NodeIx, xml: &Element) {
         let mut attrs = std::mem::take(&mut self.state.nodes[node].attrs);
         let current = attrs.clone();
@@ -279,7 +279,7 @@ impl Scheduler {
         self.state.top = top;
     }
 
-    /// Makes a resource and what is below it findable by id.
+    /// Adds a resource and its descendants to the index by id.
     pub(crate) fn register_tree(&mut self, rsc: RscIx) {
         for r in self.state.tree(rsc) {
             let id = self.state.rscs[r].id.clone();
@@ -287,7 +287,7 @@ impl Scheduler {
         }
     }
 
-    /// Meta attribute `container` makes a resource live inside another.
+    /// Links each resource to its launcher: the resource named by its `container` meta attribute.
     pub(crate) fn link_launchers(&mut self, rsc: RscIx) {
         for leaf in self.state.leaves(rsc) {
             let Some(container) = self.state.rscs[leaf].meta.get("container").cloned() else {
@@ -302,7 +302,7 @@ impl Scheduler {
         }
     }
 
-    /// Connections know their node and the reverse.
+    /// Links remote and guest nodes to their connection resources.
     pub(crate) fn link_connections(&mut self, rsc: RscIx) {
         for leaf in self.state.leaves(rsc) {
             if !self.state.rscs[leaf].is_connection {
@@ -331,13 +331,13 @@ impl Scheduler {
         }
     }
 
-    /// Adds to a resource's score on a node, and to those of all below it.
+    /// Adds to the score of a resource and its descendants on a node.
     pub(crate) fn add_score(&mut self, rsc: RscIx, node: NodeIx, score: i32, source: &Source) {
         self.add_score_unless(rsc, node, score, false, source);
     }
 
-    /// [`add_score`](Self::add_score); the default of symmetric clusters spares resources and
-    /// nodes with special probing.
+    /// Like [`add_score`](Self::add_score). `default` marks the initial score of a symmetric
+    /// cluster, which skips resources with exclusive discovery and nodes that are never probed.
     pub(crate) fn add_score_unless(
         &mut self,
         rsc: RscIx,
@@ -371,7 +371,7 @@ impl Scheduler {
         }
     }
 
-    /// Bans a resource (and all below it) from every node it is allowed on.
+    /// Bans a resource and its descendants from all nodes.
     pub(crate) fn ban_everywhere(&mut self, rsc: RscIx, source: &Source) {
         self.add_score_everywhere(rsc, -INFINITY, source);
     }
@@ -398,12 +398,12 @@ impl Scheduler {
     }
 }
 
-/// Numbers of a utilization block.
+/// Parses the values of a utilization block. Invalid values become 0.
 pub(crate) fn to_numbers(attrs: crate::model::Attrs) -> std::collections::BTreeMap<EcoString, i64> {
     attrs.into_iter().map(|(name, value)| (name, text::scan_int(&value).unwrap_or(0))).collect()
 }
 
-/// The only element of that name in the document.
+/// The configuration section with this name, if exactly one exists.
 fn only_section(cib: &Element, name: &str) -> Option<Arc<Element>> {
     let configuration = cib.child("configuration")?;
     let mut found = configuration.shared_children().filter(|c| c.name() == name);

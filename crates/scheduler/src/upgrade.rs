@@ -1,8 +1,8 @@
-//! Brings an input to the form that the scheduler works on: the newest schema, references
-//! resolved. Source: `spec/scheduler-unpack.md` §1, `spec/cib.md` §11 and §12.
+//! Normalizes the input: upgrades it to the newest schema and resolves `id-ref` references.
+//! Source: `spec/scheduler-unpack.md` §1, `spec/cib.md` §11 and §12.
 //!
-//! The rewriting itself is the document's own ([`cib::upgrade`]). It is only asked for if the
-//! document is not valid in the newest schema as it is: then no schema in between matters.
+//! [`cib::upgrade`] does the conversion. It is skipped if the CIB is already valid in the newest
+//! schema.
 
 use std::sync::Arc;
 
@@ -16,8 +16,8 @@ pub const SCHEMA: Version = 400;
 
 const PREFIX: &str = "pcmk__3_10_upgrade-";
 
-/// The input in current form. Costs nothing when nothing has to change. What is valid in no schema
-/// stays as it is: whoever reads documents from strangers checks them before.
+/// Returns the normalized CIB, without copying if nothing changes. A CIB that matches no schema is
+/// not upgraded, so callers must validate untrusted input first.
 pub fn upgrade(cib: &Arc<Element>) -> Arc<Element> {
     let mut cib = cib.clone();
     let version = schema::version_of(cib.get("validate-with").unwrap_or(""));

@@ -1,8 +1,8 @@
-//! Values that cannot be read as what they should be: each is named, with what the cluster makes of it.
+//! Reports invalid configuration values, and the value used instead.
 //!
-//! A blank behind a word or a misspelt one is easily typed and hard to see, and the cluster then does
-//! what the option says without it, or even the opposite. What these values mean is what Debian 12's
-//! Pacemaker takes them for; `tests/all/values.rs` compares.
+//! Typos and trailing spaces are hard to spot, and can make the cluster do the opposite of what was
+//! intended. Invalid values are interpreted as by Pacemaker in Debian 12; see
+//! `tests/all/values.rs`.
 
 use ecow::EcoString;
 use xml::Element;
@@ -13,7 +13,7 @@ use crate::rules::is_range;
 use crate::text::{parse_bool, parse_interval, readable_interval, scan_int};
 use crate::{Scheduler, score};
 
-/// Booleans, and what an unreadable one counts as.
+/// Boolean meta attributes, and how an invalid value is treated.
 const BOOLEANS: [(&str, &str); 11] = [
     ("is-managed", "false"),
     ("maintenance", "false"),
@@ -49,18 +49,18 @@ const RANGES: [&str; 10] = [
     "weekdays",
 ];
 
-/// Whether a text is a time in every respect, not only at its beginning.
+/// Whether the whole text, not just a prefix, is a valid duration.
 fn is_time(text: &str) -> bool {
     base::interval::parse(text).is_ok() || text.starts_with('P') && parse_interval(Some(text)) > 0
 }
 
 impl Scheduler {
-    /// Names what cannot be read of a resource's meta attributes and operations.
+    /// Reports invalid values in a resource's meta attributes and operations.
     pub(crate) fn check_values(&mut self, rsc: RscIx) {
         let r = &self.state.rscs[rsc];
         let id = r.id.clone();
         let parent = r.parent.map(|parent| &self.state.rscs[parent].meta);
-        // What is inherited was named where it stands.
+        // Inherited values have already been reported for the parent.
         let own = r.meta.iter().filter(|(name, value)| {
             parent.is_none_or(|parent| parent.get(name.as_str()) != Some(*value))
         });
@@ -134,7 +134,7 @@ impl Scheduler {
         None
     }
 
-    /// Names what cannot be read in the configuration's rules.
+    /// Reports invalid `date_spec` ranges in rules.
     pub(crate) fn check_rules(&mut self, configuration: &Element) {
         let mut found = Vec::new();
         for section in configuration.children() {
@@ -165,7 +165,8 @@ fn says_of_time(what: &str, value: &str) -> String {
     }
 }
 
-/// What cannot be read of an operation. A monitor whose interval is 0 runs once, as a probe.
+/// Reports invalid durations in an operation. A monitor whose interval becomes 0 runs only once, as
+/// a probe.
 fn says_of_operation(
     rsc: &str,
     op: &Element,

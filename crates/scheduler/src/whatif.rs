@@ -1,9 +1,7 @@
-//! What if? Events are put into a state, and the cluster is played to its end on paper: plan,
-//! execute, plan again, until nothing is left to do.
+//! Applies hypothetical events to a CIB, then simulates transitions until the cluster is stable.
 //!
-//! The documents are cheap copies (`xml` shares what is equal), so trying many things from one
-//! state costs little more than the planning. [`survive`](crate::survive) does that for failures
-//! of nodes. Nothing here does I/O.
+//! XML trees are copy-on-write, so trying many scenarios from one state costs little more than
+//! planning them. [`survive`](crate::survive) does this for node failures.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,10 +16,10 @@ use crate::simulate::{Injections, OpSpec, Step, execute, inject};
 use crate::survive::exemption;
 use crate::{ClusterState, Input, PlanOptions, schedule, status};
 
-/// Transitions after which a cluster that has not come to rest never will.
+/// A cluster that has not settled after this many transitions is considered unstable.
 const ROUNDS_MAX: usize = 8;
 
-/// What happens.
+/// The events to simulate.
 #[derive(Clone, Debug, Default)]
 pub struct Events {
     /// Nodes that leave cleanly.
@@ -30,27 +28,23 @@ pub struct Events {
     pub node_fail: Vec<String>,
     /// Nodes that are put into standby.
     pub standby: Vec<String>,
-    /// Nodes that come back: members again, and not in standby.
+    /// Nodes that rejoin and leave standby.
     pub online: Vec<String>,
     /// Resources that fail, on the node given or where they run.
     pub resource_fail: Vec<(String, Option<String>)>,
-    /// The partition has quorum, or has not.
+    /// Overrides whether the partition has quorum.
     pub quorum: Option<bool>,
-    /// Tickets that are granted.
     pub ticket_grant: Vec<String>,
-    /// Tickets that are revoked.
     pub ticket_revoke: Vec<String>,
-    /// Another configuration.
+    /// A CIB whose configuration replaces the current one.
     pub configuration: Option<Arc<Element>>,
 }
 
-/// Why events cannot happen.
+/// Why an event cannot be simulated.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum EventError {
-    /// There is no such node.
     #[error("there is no node `{0}`")]
     NoNode(String),
-    /// There is no such resource.
     #[error("there is no resource `{0}`")]
     NoResource(String),
     /// A resource that does not run cannot fail.
@@ -61,70 +55,63 @@ pub enum EventError {
     Collective(String),
 }
 
-/// Where something runs: node and role.
+/// The nodes on which a resource runs, with its role on each.
 pub type Places = Vec<(EcoString, Role)>;
 
-/// Where everything runs. Instances of a clone count together, under the id without their number.
+/// The locations of all primitives. Clone instances are combined under the id without an instance
+/// number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Placement(pub BTreeMap<EcoString, Places>);
 
-/// How a resource's place changes.
+/// A difference between two placements.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// The resource.
     pub resource: EcoString,
     /// `starts`, `stops`, `moves`, `promotes`, `demotes` or `changes` (a clone's nodes).
     pub what: &'static str,
-    /// Where it was.
     pub from: Places,
-    /// Where it is then.
     pub to: Places,
 }
 
-/// An action that changes what runs.
+/// An executed operation other than a monitor or notification.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Deed {
-    /// Where.
     pub node: EcoString,
     /// `start`, `stop`, `promote`, `demote`, `migrate_to`, `migrate_from`.
     pub task: EcoString,
-    /// The resource, for an instance of a clone with its number.
+    /// The resource id, including any instance number.
     pub resource: EcoString,
 }
 
-/// The end of the play.
+/// The final result of a simulation.
 pub struct Settled {
-    /// The document then.
     pub cib: Arc<Element>,
-    /// The state then.
     pub state: ClusterState,
     /// The summary of each transition.
     pub transitions: Vec<Vec<Line>>,
-    /// Nodes that were fenced (not: unfenced), in order.
+    /// Nodes that were fenced, in order. Unfencing is not included.
     pub fenced: Vec<EcoString>,
-    /// Operations that were executed.
+    /// The number of operations executed.
     pub operations: usize,
-    /// Those that change what runs, in order.
+    /// The operations that changed a resource's state, in order.
     pub deeds: Vec<Deed>,
     /// Resources that were restarted where they are: stopped and started on the same node.
     pub restarted: Vec<EcoString>,
-    /// False if a transition could not be executed to its end or there was always another.
+    /// False if a transition could not be completed or the cluster never settled.
     pub stable: bool,
     input: Input,
 }
 
-/// How to play.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Play<'a> {
-    /// How to look at the input.
     pub input: Input,
     /// Operations that fail when they are executed.
     pub op_fail: &'a [OpSpec],
-    /// Stop as soon as everything runs where the plan wants it, instead of planning once more.
+    /// Stop once the placement matches the plan, without planning again to confirm it.
     pub brief: bool,
 }
 
-/// Plays a state to its end.
+/// Plans and simulates transitions until nothing is left to do.
 pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
     let mut cib = cib.clone();
     let mut settled = Settled {
@@ -144,7 +131,7 @@ pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
         let plan = schedule(&cib, options);
         let done = execute(&mut cib, &plan, play.op_fail, play.input.now);
         if done.steps.iter().all(|step| matches!(step, Step::Pseudo { .. })) {
-            // Markers alone change nothing.
+            // Pseudo actions change nothing.
             settled.stable = !done.invalid;
             break;
         }
@@ -158,7 +145,7 @@ pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
         let after = status(&cib, play.input);
         let placement = after.placement();
         let fulfilled = play.brief && plan.state.is_fulfilled_by(&after);
-        // Checks may go on for ever where nobody records their results.
+        // Actions whose results the simulation does not record would be repeated indefinitely.
         let only_checks = !visible && before.as_ref().is_some_and(|(was, _)| *was == placement);
         before = Some((placement, after));
         if fulfilled || only_checks {
@@ -166,7 +153,7 @@ pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
             break;
         }
     }
-    // What the last round left is what there is: markers change nothing.
+    // Reuse the last unpacked state, since only pseudo actions can have run after it.
     settled.state = before.map_or_else(|| status(&cib, play.input), |(_, state)| state);
     settled.cib = cib;
     settled
@@ -202,12 +189,11 @@ impl Settled {
         }
     }
 
-    /// Where everything runs then.
     pub fn placement(&self) -> Placement {
         self.state.placement()
     }
 
-    /// Why resources do not run then, each in a sentence.
+    /// Explains in one sentence each why these resources do not run in the final state.
     pub fn reasons(&self, units: &[EcoString]) -> BTreeMap<EcoString, String> {
         let input =
             Input { now: self.state.now, local_offset: self.state.local_offset, ..self.input };
@@ -216,8 +202,8 @@ impl Settled {
 }
 
 impl ClusterState {
-    /// Does everything run (or rest) in `after` as this plan wants it? Then the next plan would
-    /// find nothing to do.
+    /// Whether `after` matches the assignments in this planned state, so that another transition
+    /// would be empty.
     fn is_fulfilled_by(&self, after: &ClusterState) -> bool {
         let mut wanted = Placement::default();
         for rsc in self.primitives() {
@@ -234,7 +220,7 @@ impl ClusterState {
         nothing_broken && wanted.sorted() == after.placement()
     }
 
-    /// What a primitive counts as: itself, or all instances of a clone's member together.
+    /// The key of a primitive in a [`Placement`]. All instances of a cloned primitive share one.
     pub(crate) fn unit(&self, rsc: RscIx) -> EcoString {
         let cloned = self.instance_of(rsc).is_some();
         let r = &self.rscs[rsc];
@@ -244,7 +230,8 @@ impl ClusterState {
         }
     }
 
-    /// Whether a resource of a [`Placement`] should run: it is configured and nobody disabled it.
+    /// Whether a resource in a [`Placement`] should run: it is configured, managed and not
+    /// disabled.
     pub fn is_wanted(&self, unit: &str) -> bool {
         self.primitives().any(|rsc| self.unit(rsc) == unit && exemption(self, rsc).is_none())
     }
@@ -261,7 +248,8 @@ impl ClusterState {
         None
     }
 
-    /// Where everything runs: on nodes that are there; what a lost node runs nobody can tell.
+    /// The current placement. Offline and unclean nodes are left out, because their state is
+    /// unknown.
     pub fn placement(&self) -> Placement {
         let mut placement = Placement::default();
         for rsc in self.primitives() {
@@ -278,7 +266,7 @@ impl ClusterState {
     }
 }
 
-/// Roles that differ only in how much is known of the agent are one.
+/// Treats `Unpromoted` and `Unknown` as `Started`, for comparing placements.
 fn shown(role: Role) -> Role {
     if role == Role::Unpromoted || role == Role::Unknown { Role::Started } else { role }
 }
@@ -294,7 +282,7 @@ impl Placement {
         self.0.get(unit).map_or(&[], Vec::as_slice)
     }
 
-    /// What is different in another placement.
+    /// The differences from this placement to `after`.
     pub fn changes(&self, after: &Placement) -> Vec<Change> {
         let mut units: Vec<&EcoString> = self.0.keys().chain(after.0.keys()).collect();
         units.sort();
@@ -330,10 +318,10 @@ impl Placement {
     }
 }
 
-/// Puts events into a state; `state` is that state, read. Returns what happens, for people.
+/// Applies events to `cib`, whose unpacked form is `state`, and returns a description of each.
 ///
 /// # Errors
-/// Names a node or resource that does not exist (or does not run).
+/// Fails if an event names an unknown node, or a resource that is unknown or cannot fail.
 pub fn apply(
     cib: &mut Arc<Element>,
     events: &Events,
@@ -388,7 +376,7 @@ pub fn apply(
     Ok(told)
 }
 
-/// An event in a few words.
+/// A short description of an event.
 fn event_text(step: &Step) -> Option<String> {
     Some(match step {
         Step::Quorum(value) if value == "true" => "the partition has quorum".into(),
@@ -407,7 +395,7 @@ fn event_text(step: &Step) -> Option<String> {
     })
 }
 
-/// Sets a node's permanent `standby`, and forgets the transient one.
+/// Sets a node's permanent `standby` attribute and removes the transient one.
 fn set_standby(cib: &mut Arc<Element>, state: &ClusterState, name: &str, value: &str) {
     let Some(node) = state.node_by_name(name) else { return };
     let id = state.nodes[node].id.clone();
@@ -444,7 +432,7 @@ fn set_standby(cib: &mut Arc<Element>, state: &ClusterState, name: &str, value: 
 }
 
 impl ClusterState {
-    /// The result of an operation by which a resource's failure shows: its monitor finds it gone.
+    /// Builds the [`OpSpec`] text for a monitor that finds the resource stopped.
     fn failure_of(&self, word: &str, node: Option<EcoString>) -> Result<EcoString, EventError> {
         let rsc = self
             .find_resource(word)
@@ -455,7 +443,7 @@ impl ClusterState {
             Some(name) => self.rscs[rsc].active.iter().any(|n| self.nodes[*n].name == *name),
             None => !self.rscs[rsc].active.is_empty(),
         };
-        // Of a clone's instances, the one that runs there is meant.
+        // For a clone, use the instance that runs on the node.
         let twins: Vec<RscIx> = self
             .primitives()
             .filter(|twin| *twin == rsc || self.rscs[*twin].xml.id() == self.rscs[rsc].xml.id())
@@ -494,7 +482,7 @@ impl ClusterState {
     }
 }
 
-/// The monitor that is taken to have noticed, where none is configured.
+/// The monitor interval to assume if the resource has no monitor.
 const UNCONFIGURED_MONITOR_MS: u32 = 10_000;
 
 /// OCF's "not running".

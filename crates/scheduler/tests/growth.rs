@@ -1,4 +1,4 @@
-//! A cluster of many nodes takes as much longer as it is larger, not the square of it.
+//! Checks that run time grows linearly with the size of the cluster.
 
 #![allow(clippy::unwrap_used)]
 use std::sync::Arc;
@@ -25,7 +25,7 @@ fn cluster(count: usize) -> Arc<Element> {
 
 #[test]
 fn many_nodes_take_time_by_their_number() {
-    // The least of some runs: others use the machine, too.
+    // Take the fastest of several runs, because the machine may be busy.
     let least = |count: usize| {
         let cib = cluster(count);
         let run = || {

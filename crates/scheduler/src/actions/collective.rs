@@ -5,7 +5,7 @@ use crate::action::{flag, rel};
 use crate::ids::RscIx;
 use crate::model::{NotifySet, Variant};
 
-/// What the instances of a collective are up to.
+/// The combined activity of all instances of a clone or bundle.
 #[derive(Default)]
 struct Doing {
     starting: bool,

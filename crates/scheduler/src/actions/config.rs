@@ -1,4 +1,6 @@
-//! Running resources whose configuration has changed. Source: `spec/scheduler-actions.md` §4.
+//! Detects configuration changes of running resources and schedules restarts, reloads or
+//! cancellations.
+//! Source: `spec/scheduler-actions.md` §4.
 
 use std::sync::Arc;
 
@@ -93,9 +95,9 @@ impl Scheduler {
             && op.id().is_some_and(|id| self.force_reschedule.contains(&(node, id.into())))
     }
 
-    /// Has a recurring operation run anew whose failure expired before anything was done about it:
-    /// executors report changes alone, so nobody would ever hear that it still fails. False if it is not
-    /// to run at all.
+    /// Reschedules a recurring operation whose failure expired before it was handled. Executors
+    /// report only changed results, so a continuing failure would otherwise go unnoticed. Returns
+    /// false if the operation should no longer run.
     fn reschedule(&mut self, rsc: RscIx, node: NodeIx, op: &Element) -> bool {
         let (task, interval) = (op.get("operation").unwrap_or(""), parse_interval_ms_attr(op));
         let is_wanted = !self.state.rscs[rsc].maintenance
@@ -131,7 +133,8 @@ impl Scheduler {
         }
     }
 
-    /// Checks of bundle connections that had to wait for the host to be known.
+    /// Runs the parameter checks of bundle connections, which were deferred until the host was
+    /// assigned.
     pub(crate) fn check_deferred_params(&mut self) {
         for (rsc, node, op, failure) in std::mem::take(&mut self.param_checks) {
             if failure {
@@ -147,7 +150,7 @@ impl Scheduler {
         }
     }
 
-    /// Whether a history is of the agent that the resource has now.
+    /// Whether the history was recorded for the currently configured agent.
     pub(crate) fn has_agent(&self, rsc: RscIx, history: &Element) -> bool {
         let own = &self.state.rscs[rsc].agent;
         AGENT.into_iter().zip(own).all(|(name, own)| own.as_deref() == history.get(name))
@@ -174,7 +177,7 @@ impl Scheduler {
             }
             return true;
         }
-        // Probes, promotions and arrivals were given the parameters of the start.
+        // Probes, promotions and `migrate_from` use the parameters of the start.
         let task: EcoString = match task.as_str() {
             "monitor" | "migrate_from" | "promote" if interval == 0 => "start".into(),
             _ => task,
@@ -299,7 +302,7 @@ impl Scheduler {
         self.order(stop, End { action: Some(cancel), ..End::default() }, rel::ORDERED);
     }
 
-    /// Makes a node be unfenced, because of a device or because of itself.
+    /// Requires unfencing of a node. `rsc` is the device whose change is the cause, if any.
     pub(crate) fn trigger_unfencing(&mut self, rsc: Option<RscIx>, node: NodeIx, reason: &str) {
         if !self.unfencing_enabled || rsc.is_some_and(|rsc| !self.state.rscs[rsc].fence_device) {
             return;

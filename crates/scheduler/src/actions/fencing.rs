@@ -1,4 +1,4 @@
-//! Fencing of nodes, and clean shutdowns. Source: `spec/scheduler-actions.md` §10.
+//! Schedules fencing and clean shutdowns of nodes. Source: `spec/scheduler-actions.md` §10.
 
 use ecow::eco_format;
 
@@ -90,7 +90,7 @@ impl Scheduler {
         shutdown
     }
 
-    /// Recovering a guest's container "fences" the guest. The action is a marker.
+    /// A guest node is fenced by recovering its launcher, so the fencing action is a pseudo action.
     fn fence_guest(&mut self, node: NodeIx) {
         let Some(launcher) = self.state.guest_launcher(node) else { return };
         let id = self.state.rscs[launcher].id.clone();
@@ -127,8 +127,8 @@ impl Scheduler {
         self.order_after_search(node, launcher);
     }
 
-    /// A guest's container may be found where nobody has looked yet, with all that runs inside:
-    /// until then nothing of that is started elsewhere.
+    /// The guest and its resources may be running on a node that has not been probed yet. Those
+    /// resources must not start elsewhere until the launcher has been probed.
     fn order_after_search(&mut self, guest: NodeIx, launcher: RscIx) {
         if !self.may_run_somewhere(launcher) {
             return;
@@ -183,8 +183,8 @@ impl Scheduler {
         }
     }
 
-    /// Whether a guest's container is to be looked for behind a connection. That search comes before
-    /// the end of the container, and so cannot wait for it.
+    /// Whether the guest's launcher will be probed through this connection. The probe precedes the
+    /// fencing of the guest, so the connection must not wait for that fencing.
     fn leads_to_search(&self, connection: RscIx, guest: NodeIx) -> bool {
         let Some(launcher) = self.state.guest_launcher(guest) else { return false };
         let behind = self
@@ -196,9 +196,9 @@ impl Scheduler {
         behind.is_some_and(|node| !self.find_actions(launcher, &probe, Some(node)).is_empty())
     }
 
-    /// Whether it is known what a resource does on a node. The instances of an anonymous clone know
-    /// it of each other, those of a cloned group do not: of that only a part may be known. Pacemaker
-    /// 2.1.5 was seen to do the same.
+    /// Whether the resource's state on the node is known. Instances of an anonymous clone share
+    /// probe results. Members of a cloned group do not, because the group may be only partly
+    /// probed. This matches Pacemaker 2.1.5.
     fn is_known_on(&self, rsc: RscIx, node: NodeIx) -> bool {
         let known = |rsc: &RscIx| self.state.rscs[*rsc].probed.get(node).is_some();
         let siblings = self.state.rscs[rsc].parent.filter(|parent| {

@@ -1,4 +1,4 @@
-//! Notifications of clone instances before and after what happens to their siblings.
+//! Notifies clone instances before and after instances start, stop or change role.
 //! Source: `spec/scheduler-actions.md` §12.
 
 use ecow::{EcoString, eco_format};
@@ -9,10 +9,10 @@ use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Attrs, NotifySet, Role, Variant};
 use crate::text::{notify_key, op_key};
 
-/// An instance, and where what concerns it happens.
+/// An instance and the node on which it runs or its action is executed.
 type Entry = (RscIx, Option<NodeIx>);
 
-/// What the variables of a set of notifications are made of.
+/// The lists from which the `notify_*` variables for agents are built.
 #[derive(Default)]
 struct Facts {
     active: Vec<Entry>,
@@ -44,7 +44,8 @@ impl Scheduler {
         meta.insert("notify_operation".into(), operation.into());
     }
 
-    /// The pseudo actions around an action and its completion. Source: §12.1.
+    /// Creates the notification pseudo actions before an action and after its completion. Source:
+    /// §12.1.
     pub(crate) fn notify_set(
         &mut self,
         rsc: RscIx,
@@ -106,11 +107,11 @@ impl Scheduler {
         self.state.rscs[clone].notify_sets[1] = stops;
     }
 
-    /// Instances are told when a node's fencing has stopped one of them. Source: §12.4.
+    /// Notifies the remaining instances when fencing has stopped one of them. Source: §12.4.
     pub(crate) fn notify_after_fencing(&mut self, rsc: RscIx, fence: ActIx) {
         let set = self.notify_set(rsc, "stop", None, Some(fence));
         let uber = self.state.uber(rsc);
-        // Only what stops is told now; the clone's own notifications tell the rest.
+        // Only the stops are listed here. The clone's own notifications carry the other lists.
         let facts = self.facts(uber);
         let nothing_stops = facts.stop.is_empty();
         let (resources, nodes) = self.list(facts.stop, false);
@@ -145,7 +146,7 @@ impl Scheduler {
             }
             for ix in r.actions.iter().rev() {
                 let action = &self.actions[*ix];
-                // What a node's fencing implies happens, whether somebody asked for it or not.
+                // An action implied by fencing takes effect even if it is optional.
                 let happens = action.not(flag::OPTIONAL) || action.is(flag::PSEUDO);
                 if !happens || action.node.is_none() {
                     continue;
@@ -167,7 +168,7 @@ impl Scheduler {
         facts
     }
 
-    /// Resources and nodes of a list as the agents see them.
+    /// Formats entries as space-separated lists of resource ids and node names.
     fn list(&self, mut entries: Vec<Entry>, single: bool) -> (EcoString, EcoString) {
         let id_of = |entry: &Entry| self.state.rscs[entry.0].id.clone();
         entries.sort_by(|a, b| {
@@ -245,12 +246,12 @@ impl Scheduler {
         keys
     }
 
-    /// Creates the notifications of a clone's instances, at the time of the graph. Source: §12.2.
+    /// Creates the notifications of a clone's instances. Called while the graph is built. Source:
+    /// §12.2.
     pub(crate) fn create_notifications(&mut self, clone: RscIx) {
         if !self.state.rscs[clone].notify {
             return;
         }
-        // Demotions are announced last but collected with their promotions.
         for (at, task) in [(0, "start"), (1, "stop"), (2, "promote"), (3, "demote")] {
             let set = self.state.rscs[clone].notify_sets[at];
             if set.pre.is_some() || set.post.is_some() {
@@ -397,7 +398,7 @@ impl Scheduler {
         }
     }
 
-    /// What one instance is told.
+    /// Creates the notification for one instance.
     fn notification(&mut self, leaf: RscIx, node: NodeIx, pseudo: ActIx, keys: &Attrs) -> ActIx {
         let inherited = self.actions[pseudo].meta.clone();
         let word = |name: &str| inherited.get(name).cloned().unwrap_or_default();
@@ -416,7 +417,7 @@ impl Scheduler {
         ix
     }
 
-    /// Is it a collective whose completion includes notifications?
+    /// Whether the resource's actions are complete only after their notifications.
     pub(crate) fn notifies(&self, rsc: RscIx) -> bool {
         let r = &self.state.rscs[rsc];
         r.notify

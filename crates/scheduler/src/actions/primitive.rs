@@ -1,4 +1,5 @@
-//! The steps of a primitive from its role to the next. Source: `spec/scheduler-actions.md` §7.1.
+//! Creates the actions that take a primitive from its current role to its next role.
+//! Source: `spec/scheduler-actions.md` §7.1.
 
 use crate::Scheduler;
 use crate::action::{flag, rel};
@@ -6,7 +7,7 @@ use crate::ids::{NodeIx, RscIx};
 use crate::model::{MultipleActive, Role};
 use crate::trace::{Origin, Restart};
 
-/// The role on the way from one to another.
+/// The next intermediate role on the way from `from` to `to`.
 fn next_step(from: Role, to: Role) -> Role {
     use Role::{Promoted, Started, Stopped, Unknown, Unpromoted};
     match (from, to) {
@@ -28,7 +29,7 @@ fn next_step(from: Role, to: Role) -> Role {
 }
 
 impl Scheduler {
-    /// Does what leads from one role to the next; false if nothing does.
+    /// Creates the action for a single role change. Returns false if the change has no action.
     fn step(
         &mut self,
         rsc: RscIx,
@@ -163,7 +164,7 @@ impl Scheduler {
             && current == r.partial_source
             && assigned == r.partial_target
         {
-            // Let it finish.
+            // Let the partial migration finish.
         } else if r.partial_source.is_some() || r.partial_target.is_some() {
             need_stop = true;
             migrate = false;
@@ -224,7 +225,8 @@ impl Scheduler {
         }
     }
 
-    /// Down to stopped and up again, optional unless the resource must restart.
+    /// Creates the actions that stop the resource and restore its role. They are optional unless it
+    /// must restart.
     fn restart_steps(
         &mut self,
         rsc: RscIx,

@@ -1,4 +1,5 @@
-//! Probes: finding out what runs where nothing is known. Source: `spec/scheduler-actions.md` §5.
+//! Schedules probes wherever the state of a resource on a node is unknown.
+//! Source: `spec/scheduler-actions.md` §5.
 
 use crate::Scheduler;
 use crate::action::{End, flag, rel};
@@ -8,7 +9,7 @@ use crate::text::op_key;
 
 impl Scheduler {
     pub(crate) fn schedule_probes(&mut self) {
-        // Of big transitions they are the greatest part.
+        // Most actions of a large transition are probes, so reserve space for them up front.
         let missing =
             self.state.node_order.iter().filter(|node| self.state.nodes[**node].online).map(
                 |node| {
@@ -133,14 +134,14 @@ impl Scheduler {
         any
     }
 
-    /// Whether a node has yet to be asked whether a resource that counts as stopped runs there.
+    /// Whether some online cluster node has not been probed for the resource yet.
     pub(crate) fn may_run_somewhere(&self, rsc: RscIx) -> bool {
         let probed = &self.state.rscs[rsc].probed;
         let is_asked = |node: NodeIx| self.state.is_remote_kind(node) || probed.get(node).is_some();
         self.state.nodes.ids().any(|node| self.state.nodes[node].online && !is_asked(node))
     }
 
-    /// Will the guest's container go away?
+    /// Whether the guest's launcher will be stopped, recovered or moved.
     fn guest_will_stop(&self, node: NodeIx, launcher: RscIx) -> bool {
         let n = &self.state.nodes[node];
         let l = &self.state.rscs[launcher];
@@ -215,8 +216,8 @@ impl Scheduler {
         true
     }
 
-    /// Writes down what a probe should find. On most nodes that is the same, and its attributes are
-    /// shared.
+    /// Sets the expected result of a probe. It is the same on most nodes, so the meta attributes
+    /// are shared.
     fn expect_result(&mut self, rsc: RscIx, probe: ActIx, target: &'static str) {
         let action = &mut self.actions[probe];
         let pattern = self.state.rscs[rsc].with_key_mut(&action.key).pattern.as_mut();

@@ -1,4 +1,4 @@
-//! Recurring operations. Source: `spec/scheduler-actions.md` §8.
+//! Schedules and cancels recurring operations. Source: `spec/scheduler-actions.md` §8.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ struct Recurring {
 }
 
 impl Scheduler {
-    /// A configured operation that is to recur.
+    /// Parses an `op` element. Returns `None` unless it is a valid, enabled recurring operation.
     fn recurring_op(&self, rsc: RscIx, op: &Arc<Element>) -> Option<Recurring> {
         let interval = parse_interval(op.get("interval"));
         op.id()?;

@@ -1,4 +1,5 @@
-//! Actions on remote and guest nodes need their connections. Source: `spec/scheduler-actions.md` §9.
+//! Orders actions on remote and guest nodes relative to the nodes' connections.
+//! Source: `spec/scheduler-actions.md` §9.
 
 use cib::presence::Place;
 use xml::Element;
@@ -9,7 +10,6 @@ use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Role, Variant};
 use crate::text::op_key;
 
-/// How a remote connection is.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Connection {
     Unknown,
@@ -54,14 +54,14 @@ impl Scheduler {
         Connection::Alive
     }
 
-    /// Is a remote node's connection beyond recovery?
+    /// Whether a remote node's connection is unrecoverable.
     pub(crate) fn connection_failed(&self, node: NodeIx) -> bool {
         self.connection_state(node) == Connection::Failed
     }
 
-    /// A remote node that was up when it was heard of last, and is being connected again: the
-    /// controller that had its connection may have started something there in its last moment. What
-    /// counts as stopped is started elsewhere only once the node is there, and can be asked.
+    /// Handles remote nodes that were last known to be up and are being reconnected. The previous
+    /// controller may have started a resource there without recording it. Resources that appear
+    /// stopped therefore start elsewhere only after the node is connected and can be probed.
     fn order_after_reconnecting(&mut self) {
         let primitives: Vec<RscIx> =
             self.state.top.iter().flat_map(|top| self.state.leaves(*top)).collect();
@@ -99,8 +99,8 @@ impl Scheduler {
                 let id = self.state.rscs[rsc].id.clone();
                 let clear = End { action: Some(ix), ..End::default() };
                 if self.state.rscs[rsc].failed && self.state.rscs[rsc].launcher.is_some() {
-                    // Forgotten before that, a lost connection into a guest would count as there if
-                    // this plan is given up on the way.
+                    // Clear the failure after the stop. Otherwise, if the transition is aborted in
+                    // between, the lost connection would appear to be up.
                     self.order(End::key(rsc, op_key(&id, "stop", 0)), clear.clone(), rel::ORDERED);
                 }
                 self.order(clear, End::key(rsc, op_key(&id, "start", 0)), rel::ORDERED);
@@ -122,7 +122,8 @@ impl Scheduler {
         }
     }
 
-    /// A start that moves a resource to a remote node must not leave it without a place.
+    /// When a resource moves to a remote node, connects that node before stopping the resource
+    /// elsewhere.
     fn order_start_before_other_stops(&mut self, rsc: RscIx, node: NodeIx, connection: RscIx) {
         for other in self.state.rscs[rsc].actions.clone() {
             let action = &self.actions[other];
@@ -173,7 +174,7 @@ impl Scheduler {
                 self.order(first, stop, rel::GUEST_ALLOWED);
             }
         } else if self.is_recurring(ix) {
-            // A recurring operation starts anew with the connection; its cancellation need not wait.
+            // Recurring operations restart with the connection. Cancellations need not wait for it.
             if task != "cancel" {
                 self.connection_start_first(connection, ix, rel::FIT);
             }
@@ -186,7 +187,7 @@ impl Scheduler {
         let state = self.connection_state(node);
         let mut task = self.actions[ix].task.clone();
         if matches!(task.as_str(), "migrate_to" | "migrate_from") {
-            // As far as the connection is concerned, leaving is a kind of stopping.
+            // Migration is ordered against the connection in the same way as a stop.
             task = "stop".into();
         }
         match task.as_str() {
@@ -200,8 +201,9 @@ impl Scheduler {
                     && self.state.nodes[node].unclean
                     && !self.state.options.fencing
                 {
-                    // Nobody can stop the resource, and without fencing nobody will say that it is
-                    // dead. Upstream's connection waits for that for ever. It may be restored.
+                    // The resource cannot be stopped, and without fencing it is never assumed to
+                    // be. Pacemaker waits for the stop indefinitely. Omitting the ordering lets the
+                    // connection recover.
                 } else if state == Connection::Alive {
                     self.connection_stop_last(connection, ix, rel::TIF);
                 } else if state == Connection::Failed {

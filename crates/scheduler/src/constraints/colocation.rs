@@ -14,7 +14,7 @@ use crate::score::{self, INFINITY};
 use crate::text::{op_key, parse_bool};
 
 impl Scheduler {
-    /// Creates a colocation and files it with both resources.
+    /// Creates a colocation and adds it to the lists of both resources.
     pub(crate) fn new_colocation(&mut self, colocation: Colocation) {
         if colocation.score == 0 || colocation.dependent == colocation.primary {
             return;
@@ -33,14 +33,14 @@ impl Scheduler {
         }
     }
 
-    /// Sorted by the primary.
+    /// Inserts into a list that is sorted by primary.
     pub(crate) fn insert_this_with(&self, list: &mut Vec<ColIx>, ix: ColIx) {
         let key = |c: ColIx| self.colocations[c].primary;
         let at = list.iter().position(|c| self.cmp_colocated(key(ix), key(*c)).is_le());
         list.insert(at.unwrap_or(list.len()), ix);
     }
 
-    /// Sorted by the dependent.
+    /// Inserts into a list that is sorted by dependent.
     pub(crate) fn insert_with_this(&self, list: &mut Vec<ColIx>, ix: ColIx) {
         let key = |c: ColIx| self.colocations[c].dependent;
         let at = list.iter().position(|c| self.cmp_colocated(key(ix), key(*c)).is_le());
@@ -214,7 +214,7 @@ impl Scheduler {
         if score == 0 || !sequential {
             return;
         }
-        // Stop at the first that does not exist.
+        // Stop at the first member that does not exist.
         let members: Vec<RscIx> =
             self.set_members(set).into_iter().map_while(|member| member).collect();
         if score > 0 {
@@ -276,7 +276,7 @@ impl Scheduler {
         }
     }
 
-    /// May the dependent's wishes move the primary? `rsc` is the one that would be moved.
+    /// Whether the dependent's preferences may move `rsc`, which defaults to the primary.
     pub(crate) fn has_influence(&self, ix: ColIx, rsc: Option<RscIx>) -> bool {
         let colocation = &self.colocations[ix];
         let rsc = rsc.unwrap_or(colocation.primary);

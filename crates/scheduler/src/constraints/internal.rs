@@ -1,4 +1,4 @@
-//! Orderings and colocations that resources imply by their nature.
+//! Implicit orderings and colocations, such as those between the members of a group.
 //! Source: `spec/scheduler-constraints.md` §7.
 
 use cib::connections;
@@ -14,7 +14,7 @@ use crate::text::op_key;
 use crate::trace::{Origin, Source};
 
 impl Scheduler {
-    /// Everything a resource implies, depth first.
+    /// Creates the implicit constraints of a resource and its descendants, depth first.
     pub(crate) fn internal_constraints(&mut self, rsc: RscIx) {
         match self.state.rscs[rsc].variant {
             Variant::Primitive => self.because(|| Origin::Own(rsc), |s| s.primitive_internal(rsc)),
@@ -70,9 +70,9 @@ impl Scheduler {
         }
     }
 
-    /// Keeps a connection off nodes whose controllers say that they cannot hold any. What a probe
-    /// says comes too late: until all nodes are probed, a virtual machine would follow the hope for
-    /// its guest node's connection from one to the next.
+    /// Bans a connection from nodes whose controller does not support remote connections. Relying
+    /// on probes would be too late: until all nodes were probed, a virtual machine would be moved
+    /// from node to node in search of one that can run its guest connection.
     fn only_where_held(&mut self, rsc: RscIx) {
         for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
             let held = self.state.nodes[node].attrs.get(connections::ATTRIBUTE);
@@ -289,7 +289,7 @@ impl Scheduler {
         }
     }
 
-    /// A promotable collective finishes one thing before it starts the next.
+    /// Orders the phases of a promotable clone or bundle: demote, stop, start, promote.
     fn restart_set(&mut self, rsc: RscIx) {
         for (first, then) in [
             ("stopped", "start"),

@@ -12,7 +12,8 @@ use crate::trace::Source;
 use crate::{Scheduler, score};
 
 impl Scheduler {
-    /// Scores from node health, before all constraints.
+    /// Turns node health into location constraints. Runs before the configured constraints are
+    /// unpacked.
     pub(crate) fn apply_node_health(&mut self) {
         let strategy = self.state.options.health_strategy.clone();
         if strategy == "none" {
@@ -230,7 +231,7 @@ impl Scheduler {
         }
     }
 
-    /// Applies a location constraint to a resource as its variant demands.
+    /// Applies a location constraint to a resource and its descendants.
     pub(crate) fn apply_location(&mut self, rsc: RscIx, location: LocIx) {
         match self.state.rscs[rsc].variant {
             Variant::Primitive => self.apply_location_to(rsc, location, false),

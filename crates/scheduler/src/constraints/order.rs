@@ -58,7 +58,7 @@ fn flags_for(kind: Kind, task: &str, symmetry: Symmetry) -> u32 {
 }
 
 impl Scheduler {
-    /// Adds an ordering (and, for resources that migrate, its companions).
+    /// Adds an ordering, and the derived orderings needed if either resource can migrate.
     pub(crate) fn order(&mut self, first: End, then: End, flags: u32) {
         if (first.action.is_none() && first.rsc.is_none())
             || (then.action.is_none() && then.rsc.is_none())
@@ -97,7 +97,8 @@ impl Scheduler {
         }
     }
 
-    /// What an ordering means when one of its resources migrates. Source: §8.
+    /// Derives orderings for `migrate_to` and `migrate_from` from an ordering of other tasks.
+    /// Source: §8.
     fn order_migration(&mut self, a: RscIx, b: RscIx, first_task: &str, then_task: &str) {
         let (first_moves, then_moves) =
             (self.state.rscs[a].migratable, self.state.rscs[b].migratable);
@@ -252,7 +253,7 @@ impl Scheduler {
         }
     }
 
-    /// What undoes a task; a word of warning if nothing does.
+    /// Returns the opposite task, or logs a warning if it has none.
     fn inverse_of(&mut self, task: &str) -> Option<&'static str> {
         let found = inverse(task);
         if found.is_none() {

@@ -1,4 +1,4 @@
-//! Tickets: resources that may only run where a site holds a right.
+//! Ticket constraints, which let a resource run only at the site that holds a ticket.
 //! Source: `spec/scheduler-constraints.md` §6.
 
 use ecow::EcoString;

@@ -1,4 +1,4 @@
-//! Why an action is done, and what it waits for.
+//! Explains why an action is scheduled or blocked, and what it waits for.
 
 use super::choice::{why_unassigned, why_unmanaged};
 use super::words::{node_is, origin_reason, why_stopped};
@@ -9,10 +9,9 @@ use crate::ids::{ActIx, Id, NodeIx, RscIx};
 use crate::model::{Role, Variant};
 use crate::trace::{Origin, Restart};
 
-/// Chains of causes longer than this help nobody.
+/// Longer chains of causes are truncated to keep explanations readable.
 const CHAIN_MAX: usize = 6;
 
-/// Explains an action.
 pub fn explain_action(plan: &Plan, ix: ActIx) -> ActionReport {
     let action = &plan.actions[ix];
     let state = if action.is(flag::ADDED) {
@@ -41,7 +40,7 @@ pub fn explain_action(plan: &Plan, ix: ActIx) -> ActionReport {
     }
 }
 
-/// What will be, or should be, done with a resource itself.
+/// Reports the planned and blocked actions of a resource, excluding its children.
 pub(super) fn actions_of_resource(
     plan: &Plan,
     rsc: RscIx,
@@ -67,7 +66,7 @@ fn is_probe(plan: &Plan, ix: ActIx) -> bool {
     action.task == "monitor" && action.key.ends_with("_monitor_0")
 }
 
-/// "start vip on alpha"
+/// Describes an action, for example "start vip on alpha".
 pub(super) fn action_words(plan: &Plan, ix: ActIx) -> String {
     let action = &plan.actions[ix];
     let node =
@@ -111,7 +110,7 @@ pub(super) fn action_words(plan: &Plan, ix: ActIx) -> String {
 
 // --- why it is needed ---------------------------------------------------------------------
 
-/// Why an action has to be done, the nearest cause first.
+/// Explains why an action is required, starting with the most direct cause.
 pub(super) fn why_needed(plan: &Plan, ix: ActIx) -> Vec<String> {
     let mut why = vec![direct_cause(plan, ix)];
     let Some(trace) = &plan.trace else { return why };
@@ -263,9 +262,8 @@ fn need_start(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
     }
 }
 
-// --- what is in its way -------------------------------------------------------------------
+// --- why it is blocked -----------------------------------------------------------------------
 
-/// Why an action cannot be done.
 pub(super) fn why_blocked(plan: &Plan, ix: ActIx) -> Vec<String> {
     let why = why_blocked_chain(plan, ix);
     if why.is_empty() { implied_obstacle(plan, ix, 0).into_iter().collect() } else { why }
@@ -308,7 +306,8 @@ fn why_blocked_chain(plan: &Plan, ix: ActIx) -> Vec<String> {
     }
 }
 
-/// What is in the way of an action that was never told so: what it follows, what it is made of.
+/// Finds the cause for a blocked action that has none in the trace, by searching its predecessors
+/// and the actions of its members.
 fn implied_obstacle(plan: &Plan, ix: ActIx, depth: usize) -> Option<String> {
     if depth > CHAIN_MAX {
         return None;
@@ -347,7 +346,7 @@ fn implied_obstacle(plan: &Plan, ix: ActIx, depth: usize) -> Option<String> {
     })
 }
 
-/// What keeps an action from being done, apart from other actions.
+/// The reason why an action cannot run, ignoring other actions.
 fn obstacle(plan: &Plan, ix: ActIx) -> Option<String> {
     let action = &plan.actions[ix];
     match action.reason.as_deref() {

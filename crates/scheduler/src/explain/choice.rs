@@ -1,4 +1,4 @@
-//! What a resource thinks of each node, and whether an instance is promoted.
+//! Explains a resource's score on each node, why it has no node, and whether it is promoted.
 
 use super::words::{list, score_term, unusable, why_stopped};
 use super::{NodeView, PromotionView, Term};
@@ -7,14 +7,14 @@ use crate::score::{self, INFINITY};
 use crate::trace::{Candidate, Decision, How, PromotionSource, Source, TieBreak, Verdict};
 use crate::{ClusterState, Plan};
 
-/// More nodes than these that have the same against a resource are not named one by one.
+/// If all nodes are rejected for the same reason, at most this many are listed by name.
 const MANY_NODES: usize = 3;
 
 pub(super) fn node_views(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<NodeView> {
     let decision = plan.trace.as_ref().and_then(|trace| trace.decision(rsc));
     let mut order: Vec<NodeIx> =
         decision.map(|d| d.candidates.iter().map(|c| c.node).collect()).unwrap_or_default();
-    // The winner leads even where a tie was broken against the order.
+    // List the chosen node first, even if a tie-break overrode the sort order.
     if let Some(chosen) = decision.and_then(|d| d.chosen)
         && let Some(at) = order.iter().position(|node| *node == chosen)
     {
@@ -29,7 +29,7 @@ pub(super) fn node_views(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<Nod
         .into_iter()
         .filter(|node| match on {
             Some(on) => on == *node,
-            // Guests are no places for most resources: tell only of those that were looked at.
+            // Most resources cannot run on remote or guest nodes, so list only real candidates.
             None => {
                 !plan.state.is_remote_kind(*node)
                     || plan.state.rscs[rsc].allowed.get(*node).is_some_and(|e| e.score > -INFINITY)
@@ -179,7 +179,6 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
     })
 }
 
-/// Why the cluster does not touch it.
 pub(crate) fn why_unmanaged(state: &ClusterState, rsc: RscIx) -> String {
     let r = &state.rscs[rsc];
     if state.options.maintenance {
@@ -218,7 +217,7 @@ pub(crate) fn why_unmanaged(state: &ClusterState, rsc: RscIx) -> String {
     "it is not managed".into()
 }
 
-/// Why a resource runs nowhere, in a sentence.
+/// Explains in one sentence why a resource was not assigned to any node.
 pub(crate) fn why_unassigned(plan: &Plan, rsc: RscIx) -> String {
     let r = &plan.state.rscs[rsc];
     if plan.state.options.stop_all {
@@ -270,7 +269,7 @@ pub(crate) fn why_unassigned(plan: &Plan, rsc: RscIx) -> String {
 }
 
 impl NodeView {
-    /// Why not there, as short as can be.
+    /// The main reason why the node was not chosen.
     pub fn short(&self) -> String {
         if self.verdict != "banned" {
             return self.text.clone();

@@ -1,5 +1,5 @@
-//! Reports as JSON. The format is documented in `docs/explain.md`: members are only ever added,
-//! anything else raises [`VERSION`].
+//! Formats reports as JSON, as documented in `docs/explain.md`. Any change other than adding a
+//! member must increment [`VERSION`].
 
 use base::Json;
 
@@ -10,7 +10,8 @@ use super::{
 /// Version of the format.
 pub const VERSION: i32 = 1;
 
-/// A document: what it is, the version of the format, notes on the cluster, the contents.
+/// Wraps `contents` in the top-level object with the format name, its version and cluster-wide
+/// notes.
 pub fn document(
     kind: &'static str,
     notes: Vec<String>,

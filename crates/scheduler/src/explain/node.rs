@@ -1,4 +1,4 @@
-//! What is the matter with a node, and what becomes of what runs there.
+//! Explains the state of a node and what will happen to its resources.
 
 use super::action::explain_action;
 use super::choice::why_unmanaged;
@@ -10,7 +10,6 @@ use crate::action::flag;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{NodeKind, Role};
 
-/// Explains a node.
 pub fn explain_node(plan: &Plan, node: NodeIx) -> NodeReport {
     let n = &plan.state.nodes[node];
     let kind = match n.kind {

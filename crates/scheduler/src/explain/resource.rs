@@ -1,4 +1,4 @@
-//! Why a resource is where it is, or is not.
+//! Explains where a resource runs and why, or why it is stopped.
 
 use ecow::EcoVec;
 
@@ -12,7 +12,7 @@ use crate::model::{Role, Variant};
 use crate::trace::{Restart, TieBreak};
 use crate::{ClusterState, Plan, score};
 
-/// Explains a resource and all below it; with `on` only what concerns that node.
+/// Explains a resource and its descendants. `on` limits the report to one node.
 pub fn explain_resource(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> ResourceReport {
     let r = &plan.state.rscs[rsc];
     let (kind, agent) = match r.variant {
@@ -75,7 +75,7 @@ fn member_reports(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<ResourceRe
         .collect()
 }
 
-/// An instance beyond what the clone may (or can) run.
+/// Whether the instance is unassigned because the clone already has as many as it can run.
 pub(crate) fn is_spare(state: &ClusterState, instance: RscIx) -> bool {
     let Some(clone) = state.rscs[instance].parent else { return false };
     let siblings = &state.rscs[clone].children;
@@ -87,7 +87,7 @@ pub(crate) fn is_spare(state: &ClusterState, instance: RscIx) -> bool {
         && siblings.iter().filter(|s| placed(s)).count() >= max.min(usable * per_node)
 }
 
-// --- in a few sentences -------------------------------------------------------------------
+// --- summaries -------------------------------------------------------------------------------
 
 fn collective_summary(state: &ClusterState, rsc: RscIx) -> Vec<String> {
     let leaves = state.leaves(rsc);
@@ -220,7 +220,7 @@ fn same_place(plan: &Plan, rsc: RscIx, node: NodeIx) -> Vec<String> {
     }
 }
 
-/// An action that is not optional.
+/// Finds a required action of the resource by task and node.
 pub(super) fn needed_on(
     plan: &Plan,
     rsc: RscIx,
@@ -245,7 +245,7 @@ pub(crate) fn blocked_start(plan: &Plan, rsc: RscIx, node: NodeIx) -> Option<Str
     Some(if why.is_empty() { "its start cannot be executed".into() } else { why.join("; ") })
 }
 
-/// What made the winner win.
+/// Explains why the chosen node ranked above the runner-up.
 fn why_chosen(plan: &Plan, rsc: RscIx) -> Option<String> {
     let decision = plan.trace.as_ref()?.decision(rsc)?;
     let chosen = decision.chosen?;
@@ -312,7 +312,6 @@ fn what_would_help(plan: &Plan, rsc: RscIx, on: NodeIx) -> Vec<String> {
     }
 }
 
-/// With its first letter big.
 pub(super) fn capital(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())

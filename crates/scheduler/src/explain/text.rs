@@ -1,4 +1,4 @@
-//! Reports as text for people.
+//! Formats reports as plain text.
 
 use std::fmt::Write;
 
@@ -6,7 +6,7 @@ use super::words::change_text;
 use super::{ActionReport, NodeReport, NodeView, PromotionView, ResourceReport, Term};
 use crate::score;
 
-/// A report on a resource; `detail` also tells of nodes without any say and of monitors.
+/// Formats a resource report. `detail` adds monitors, pseudo actions and all dependencies.
 pub fn resource(report: &ResourceReport, detail: bool) -> String {
     let mut out = String::new();
     write_resource(&mut out, report, 0, detail);
@@ -60,7 +60,7 @@ fn write_resource(out: &mut String, report: &ResourceReport, depth: usize, detai
     }
 }
 
-/// Whether the same can be said of two nodes.
+/// Whether two nodes have the same explanation and can share a line.
 fn alike(a: &NodeView, b: &NodeView) -> bool {
     let terms = |view: &NodeView| -> Vec<(Option<i32>, String)> {
         view.terms.iter().map(|term| (term.change, term.text.clone())).collect()
@@ -117,10 +117,9 @@ fn write_action(out: &mut String, action: &ActionReport, depth: usize, detail: b
     }
 }
 
-/// Without `detail`, so many of the actions that one waits for are listed.
+/// The number of dependencies listed per action unless `detail` is set.
 const WAITS_SHOWN: usize = 4;
 
-/// A report on an action.
 pub fn action(report: &ActionReport) -> String {
     let mut out = String::new();
     let _ = writeln!(out, "{} ({})", report.key, report.what);
@@ -128,7 +127,6 @@ pub fn action(report: &ActionReport) -> String {
     out
 }
 
-/// A report on a node.
 pub fn node(report: &NodeReport) -> String {
     let mut out = String::new();
     line(&mut out, 0, &format!("{} ({}, {})", report.name, report.kind, report.status));

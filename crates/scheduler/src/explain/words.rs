@@ -1,4 +1,4 @@
-//! Words for the sources of scores and orderings.
+//! The phrases that describe where scores and orderings come from.
 
 use super::{Because, Term};
 use crate::ids::{ColIx, LocIx, NodeIx, RscIx};
@@ -7,10 +7,10 @@ use crate::score::{self, INFINITY};
 use crate::trace::{Contribution, Origin, Source, Unusable};
 use crate::{ClusterState, Plan};
 
-/// So many resources are asked for the cause of what befalls another.
+/// The maximum number of resources visited in the search for a root cause.
 const SEARCH_MAX: usize = 200;
 
-/// `a`, `a and b`, `a, b and c`.
+/// Joins words as `a`, `a and b`, or `a, b and c`.
 pub fn list(words: &[String]) -> String {
     match words {
         [] => "none".to_owned(),
@@ -19,7 +19,7 @@ pub fn list(words: &[String]) -> String {
     }
 }
 
-/// What a node's state keeps it from, as the end of "the node …".
+/// Describes a node state, completing the sentence "the node …".
 pub(super) fn unusable(why: Unusable) -> &'static str {
     match why {
         Unusable::Offline => "is offline",
@@ -36,7 +36,7 @@ fn role_words(role: Role) -> String {
     if role == Role::Unknown { String::new() } else { format!(" in role {}", role.name()) }
 }
 
-/// A contribution as a term.
+/// Describes one change of a score.
 pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
     let mut term = Term {
         source: "unknown",
@@ -262,7 +262,7 @@ fn location_term(plan: &Plan, ix: LocIx, rsc: RscIx, term: &mut Term) {
     term.id = Some(id);
 }
 
-/// How people call a colocation.
+/// The user-facing name of a colocation.
 fn colocation_name(plan: &Plan, ix: ColIx) -> String {
     let c = &plan.colocations[ix];
     let (dependent, primary) = (&plan.state.rscs[c.dependent].id, &plan.state.rscs[c.primary].id);
@@ -345,7 +345,7 @@ fn dependents_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &m
     }
 }
 
-/// What keeps a resource, or what is colocated with it, off a node in the end.
+/// Follows colocations to the original reason why a resource is banned from a node.
 fn root_cause(plan: &Plan, rsc: RscIx, node: NodeIx, seen: &mut Vec<RscIx>) -> Option<String> {
     if seen.contains(&rsc) || seen.len() >= SEARCH_MAX {
         return None;
@@ -419,7 +419,7 @@ pub(super) fn origin_reason(state: &ClusterState, origin: &Origin) -> Because {
     Because { source, id, text }
 }
 
-/// A score with the sign that people expect of a change.
+/// Formats a score change with an explicit sign.
 pub(super) fn change_text(change: Option<i32>) -> String {
     match change {
         None => String::new(),
@@ -428,7 +428,7 @@ pub(super) fn change_text(change: Option<i32>) -> String {
     }
 }
 
-/// Where a node stands in a sentence.
+/// Describes why a node cannot run resources; `None` if it can.
 pub(super) fn node_is(state: &ClusterState, node: NodeIx) -> Option<&'static str> {
     state.nodes[node].unusable().map(unusable)
 }

@@ -1,4 +1,4 @@
-//! The graph for graphviz. Source: `spec/scheduler-graph.md` §3.
+//! Formats the transition graph for Graphviz. Source: `spec/scheduler-graph.md` §3.
 
 use std::fmt::Write;
 
@@ -45,7 +45,7 @@ impl Plan {
         name
     }
 
-    /// Writes the graph. With `all_actions` also what is optional.
+    /// Formats the graph in the dot language. `all_actions` includes optional actions.
     pub fn to_dot(&self, all_actions: bool, verbose: bool) -> String {
         let mut out = String::from(" digraph \"g\" {\n");
         let mut shown = vec![false; self.actions.len()];

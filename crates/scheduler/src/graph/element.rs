@@ -1,4 +1,5 @@
-//! One action as XML. Source: `spec/scheduler-graph.md` §2.
+//! Builds the XML element of an action in the transition graph.
+//! Source: `spec/scheduler-graph.md` §2.
 
 use cib::FeatureSet;
 use ecow::{EcoString, eco_format};
@@ -94,7 +95,7 @@ impl Plan {
         xml
     }
 
-    /// The node that an action's element names: markers have none, except those of fencing.
+    /// The node to name in an action's element. Pseudo actions have none, except for fencing.
     fn element_node(&self, ix: ActIx) -> Option<NodeIx> {
         let action = &self.actions[ix];
         action.node.filter(|_| action.not(flag::PSEUDO) || action.task == "stonith")
@@ -218,7 +219,7 @@ impl Plan {
         element
     }
 
-    /// What agents learn of the collective they belong to.
+    /// Adds the variables that describe the resource's clone or container to the agent.
     fn add_environment(&self, rsc: RscIx, add: &mut dyn FnMut(&EcoString, &EcoString)) {
         let r = &self.state.rscs[rsc];
         match r.variant {

@@ -1,4 +1,4 @@
-//! What is logged of operations that failed, in the words of Pacemaker 2.1.
+//! Log messages for failed operations, worded as in Pacemaker 2.1.
 
 use base::agent_word;
 use base::dates::DateTime;
@@ -9,25 +9,23 @@ use crate::model::Severity;
 use crate::text::scan_int;
 
 impl Scheduler {
-    /// Says that an operation failed.
     pub(super) fn say_unexpected(&mut self, entry: &Entry) {
         let (result, of, facts) = self.failure(entry);
         let text = format!("Unexpected result ({result}) was recorded for {of} | {facts}");
         self.say(Severity::Caution, "unpack_rsc_op_failure", text);
     }
 
-    /// Says that an operation's failure does not count.
     pub(super) fn say_pretended(&mut self, entry: &Entry) {
         let (result, of, facts) = self.failure(entry);
-        // The one sentence has the result behind the task, the other before it.
+        // This message has the result after the task name.
         let of = of.replacen(" of ", &format!(" ({result}) of "), 1);
         let text = format!("Pretending failed {of} succeeded | {facts}");
         self.say(Severity::Caution, "unpack_rsc_op", text);
     }
 
-    /// The result, `TASK of RESOURCE on NODE at TIME`, and what identifies the entry.
+    /// Returns the message parts: the result, `TASK of RESOURCE on NODE at TIME`, and `rc=… id=…`.
     fn failure(&self, entry: &Entry) -> (String, String, String) {
-        // Codes that stand for no result of an agent have no words here.
+        // Only OCF exit statuses have a description here.
         let code = i32::try_from(entry.rc).ok().filter(|rc| matches!(rc, 0..=9 | 190 | 191));
         let mut result = agent_word(code.unwrap_or(-1)).to_owned();
         if let Some(reason) = entry.xml.get("exit-reason").filter(|reason| !reason.is_empty()) {
@@ -44,7 +42,7 @@ impl Scheduler {
         )
     }
 
-    /// When the result was first seen.
+    /// Formats the time at which the result was first seen.
     fn when(&self, entry: &Entry) -> String {
         const MONTHS: [&str; 12] =
             ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];

@@ -1,4 +1,4 @@
-//! Relations that touch clones and bundles: with each instance, or instance by instance.
+//! Applies relations of clones and bundles to their instances, pairwise if they are interleaved.
 //! Source: `spec/scheduler-actions.md` §11.5, last paragraph.
 
 use ecow::EcoVec;
@@ -65,13 +65,13 @@ impl Scheduler {
         changed
     }
 
-    /// The replica's inner resource, where that is what really acts.
+    /// Maps a replica's container to the resource inside it, for tasks that this resource performs.
     fn acting(&self, instance: RscIx, task: &str, is_first: bool) -> RscIx {
         if !self.state.rscs[instance].replica_container {
             return instance;
         }
         let inner = if is_first {
-            // What comes first is the service inside, except that it is stopped with its container.
+            // Successors wait for the service inside the container, except when it stops.
             !matches!(task, "stop" | "stopped")
         } else {
             matches!(task, "promote" | "promoted" | "demote" | "demoted")

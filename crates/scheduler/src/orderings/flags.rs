@@ -1,4 +1,4 @@
-//! What the flags of a collective's action are, seen through its members.
+//! Derives the flags of a group, clone or bundle action from the actions of its members.
 //! Source: `spec/scheduler-actions.md` §11.4.
 
 use ecow::EcoVec;
@@ -9,7 +9,7 @@ use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::Variant;
 use crate::text::parse_op_key;
 
-/// The task that a completion completes.
+/// Maps a completion such as `running` to its task, `start`.
 pub(crate) fn base_task(task: &str) -> &str {
     match task {
         "running" => "start",
@@ -20,7 +20,7 @@ pub(crate) fn base_task(task: &str) -> &str {
     }
 }
 
-/// The completion of a task.
+/// Maps a task such as `start` to its completion, `running`.
 pub(crate) fn completed_task(task: &str) -> Option<&'static str> {
     Some(match task {
         "start" | "running" => "running",
@@ -32,8 +32,8 @@ pub(crate) fn completed_task(task: &str) -> Option<&'static str> {
 }
 
 impl Scheduler {
-    /// The task of instances that a collective's action stands for. Only primitives have no
-    /// completions of their own.
+    /// The instances' task that corresponds to a collective's action. Primitives have no completion
+    /// actions, so they use the base task.
     pub(crate) fn instance_task(&self, ix: ActIx) -> String {
         let action = &self.actions[ix];
         let notified = matches!(action.task.as_str(), "notify" | "notified")
@@ -51,7 +51,7 @@ impl Scheduler {
         if primitives { base_task(task).to_owned() } else { task.to_owned() }
     }
 
-    /// Flags of an action as its resource's variant sees them.
+    /// The flags of an action, taking the members of a collective into account.
     pub(crate) fn flags_seen(&mut self, ix: ActIx, node: Option<NodeIx>) -> u32 {
         let Some(rsc) = self.actions[ix].rsc else { return self.actions[ix].flags };
         match self.state.rscs[rsc].variant {
@@ -128,7 +128,7 @@ impl Scheduler {
         flags
     }
 
-    /// Flags that count in a relation with an action on `node`.
+    /// The flags to use in a relation with an action on `node`.
     pub(crate) fn flags_for_relation(&mut self, ix: ActIx, node: Option<NodeIx>) -> u32 {
         let Some(rsc) = self.actions[ix].rsc else { return self.actions[ix].flags };
         let flags = self.flags_seen(ix, None);

@@ -1,4 +1,5 @@
-//! Probes come before what depends on their results. Source: `spec/scheduler-actions.md` §11.3.
+//! Orders probes before the actions that depend on their results.
+//! Source: `spec/scheduler-actions.md` §11.3.
 
 use hashbrown::HashSet;
 
@@ -54,7 +55,7 @@ impl Scheduler {
         }
     }
 
-    /// A failed probe of a clone must not let its inactive instances start.
+    /// If a clone's probe cannot run, its inactive instances must not start.
     fn order_instance_starts(&mut self, probe: ActIx, after: ActIx, flags: u32) {
         let action = &self.actions[after];
         let Some(clone) = action.rsc else { return };
@@ -78,7 +79,7 @@ impl Scheduler {
         }
     }
 
-    /// What a probe may make restart waits for it.
+    /// Orders a probe before the stops and demotions that its result could cause.
     fn order_restarts(
         &mut self,
         probe: ActIx,
@@ -116,7 +117,7 @@ impl Scheduler {
                 compatible = self.compatible_instance(probed, rsc, Role::Unknown, false);
             }
         }
-        // Relations are only ever added, and new ones do not count here.
+        // The list only grows, and relations added during the loop are deliberately skipped.
         for at in (0..self.actions[after].after.len()).rev() {
             let relation = self.actions[after].after[at];
             let next = relation.action;
@@ -136,13 +137,14 @@ impl Scheduler {
         }
     }
 
-    /// What waits for a stop also waits for the probe that may reveal that one is needed.
+    /// Actions ordered after a stop also wait for the probe, which may show that the stop is
+    /// needed.
     fn order_probe_as_stop(&mut self, ordering: &Ordering) {
         let Some(first) = ordering.first.rsc else { return };
         if ordering.flags == rel::NONE || ordering.then.rsc == Some(first) {
             return;
         }
-        // Comparing is cheaper than making keys for each of many orderings.
+        // Comparing in place avoids building a key for each ordering.
         let is_stop_of =
             |key: &str, rsc: RscIx| key.strip_prefix(&*self.state.rscs[rsc].id) == Some("_stop_0");
         let is_stop = match (ordering.first.action, &ordering.first.key) {

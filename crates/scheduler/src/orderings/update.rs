@@ -1,4 +1,5 @@
-//! The propagation along relations. Source: `spec/scheduler-actions.md` §11.1 and §11.5.
+//! Propagates action flags along relations until nothing changes.
+//! Source: `spec/scheduler-actions.md` §11.1 and §11.5.
 
 use crate::Scheduler;
 use crate::action::{flag, rel};
@@ -7,22 +8,22 @@ use crate::model::{Role, Severity, Variant};
 use crate::orderings::flags::completed_task;
 use crate::text::{notify_key, op_key, parse_op_key};
 
-/// Which side of a relation was changed.
+/// Result bit: the `first` action of a relation changed.
 pub(crate) const FIRST: u8 = 1;
-/// Longer chains of consequences than this are no sensible configuration's.
+/// The recursion limit, far above what a realistic configuration needs.
 const DEPTH_MAX: u32 = 50_000;
 
-/// More updates than this, and this many for each action, are a circle in which two relations undo
-/// each other's work for ever.
+/// Propagation is aborted after this many updates plus [`STEPS_PER_ACTION`] per action, because two
+/// relations can undo each other's changes indefinitely.
 const STEPS_MIN: u64 = 1_000_000;
 /// See [`STEPS_MIN`].
 const STEPS_PER_ACTION: u64 = 200;
 
-/// See [`FIRST`].
+/// Result bit: the `then` action of a relation changed.
 pub(crate) const THEN: u8 = 2;
 
 impl Scheduler {
-    /// Updates an action from all that comes before it, and all that follows from that.
+    /// Updates an action's flags from its predecessors and propagates any change.
     pub(crate) fn update_action(&mut self, then: ActIx) {
         self.update_steps += 1;
         let tired = self.update_steps > STEPS_MIN + STEPS_PER_ACTION * self.actions.len() as u64;
@@ -71,15 +72,15 @@ impl Scheduler {
         }
     }
 
-    /// Updates what comes after an action, the newest relation first.
+    /// Updates the successors of an action, newest relation first.
     pub(crate) fn update_following(&mut self, ix: ActIx) {
-        // Relations are only ever added, and new ones do not count here.
+        // The list only grows, and relations added during the loop are deliberately skipped.
         for at in (0..self.actions[ix].after.len()).rev() {
             self.update_action(self.actions[ix].after[at].action);
         }
     }
 
-    /// The place of a group's start.
+    /// The node of an action. For the start of a group, this is the group's assigned node.
     fn relation_node(&self, ix: ActIx) -> Option<NodeIx> {
         let action = &self.actions[ix];
         if let Some(rsc) = action.rsc
@@ -133,7 +134,7 @@ impl Scheduler {
         (first, change)
     }
 
-    /// The action that stands for a collective's action in relations with others: its completion.
+    /// Maps a collective's action to its completion, which is what other resources wait for.
     fn ordered_as(&self, ix: ActIx) -> ActIx {
         let action = &self.actions[ix];
         let Some(rsc) = action.rsc else { return ix };
@@ -322,7 +323,7 @@ impl Scheduler {
         0
     }
 
-    /// Lets a relation of one kind act, as the resource's variant demands.
+    /// Applies one kind of relation to two actions, and to the actions of the members of `rsc`.
     pub(crate) fn update_pair(
         &mut self,
         rsc: RscIx,

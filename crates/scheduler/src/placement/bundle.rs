@@ -15,7 +15,7 @@ impl Scheduler {
         _prefer: Option<NodeIx>,
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        // Asked again it goes through the motions again: what is assigned stays, scores are shown.
+        // A repeated call keeps the assignments, but outputs the scores again.
         if self.state.rscs[bundle].assigning {
             return None;
         }

@@ -1,4 +1,5 @@
-//! What a primary's place means for a dependent. Source: `spec/scheduler-placement.md` §4 and §7.
+//! Applies a colocation to its dependent, based on where the primary was assigned.
+//! Source: `spec/scheduler-placement.md` §4 and §7.
 
 use ecow::{EcoString, EcoVec};
 
@@ -9,7 +10,7 @@ use crate::model::{Role, Variant};
 use crate::score::{self, INFINITY};
 use crate::trace::{How, Source};
 
-/// What a colocation touches.
+/// What a colocation changes for the dependent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Affects {
     Nothing,
@@ -149,7 +150,7 @@ impl Scheduler {
             .fold(0, |sum, i| score::add(sum, self.apply_colocation(dependent, i, ix, false)))
     }
 
-    /// Bans the dependent from nodes that do not match any of these.
+    /// Bans the dependent from every node that matches none of `nodes`.
     fn intersect(&mut self, dependent: RscIx, nodes: &[NodeIx], ix: ColIx) {
         let colocation = self.colocations[ix].clone();
         let attribute = colocation.node_attribute.as_str();
@@ -233,7 +234,7 @@ impl Scheduler {
             .find_map(container_on)
     }
 
-    /// The instance of a collective that goes with a resource. Source: §7.
+    /// Finds the instance of a collective to pair with `match_rsc`. Source: §7.
     pub(crate) fn compatible_instance(
         &self,
         match_rsc: RscIx,
@@ -321,7 +322,7 @@ impl Scheduler {
         Affects::Location
     }
 
-    /// Whose role counts: of a replica's container that of what is inside.
+    /// The resource whose role applies. For a replica's container, this is the resource inside.
     fn role_holder(&self, rsc: RscIx) -> RscIx {
         if self.state.rscs[rsc].replica_container {
             self.child_of_container(rsc).unwrap_or(rsc)

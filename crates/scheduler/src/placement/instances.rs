@@ -1,4 +1,4 @@
-//! Spreading the instances of a clone (or the containers of a bundle).
+//! Distributes clone instances and bundle containers across nodes.
 //! Source: `spec/scheduler-placement.md` §6.
 
 use std::cmp::Ordering;
@@ -149,8 +149,8 @@ impl Scheduler {
         Some(chosen)
     }
 
-    /// Tries to keep an active instance where it is, reserving places for instances that would
-    /// rather have its node than be elsewhere.
+    /// Tries to keep an active instance on its node. If another node ranks higher, a slot there is
+    /// reserved for a later instance and the assignment is retried.
     fn assign_early(
         &mut self,
         collective: RscIx,
@@ -254,7 +254,7 @@ impl Scheduler {
             })
     }
 
-    /// What colocated resources think of an instance's node.
+    /// The combined preference of colocated resources for an instance's node.
     fn colocated_score(&self, instance: RscIx, node: NodeIx) -> i32 {
         let mut nodes = NodeTable::default();
         nodes.insert(node, self.state.nodes[node].base);

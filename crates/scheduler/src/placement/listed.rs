@@ -1,17 +1,17 @@
-//! In which order Pacemaker looks at the nodes of a table before it sorts them.
+//! Reproduces the order in which Pacemaker lists nodes before sorting them.
 //!
-//! With `placement-strategy=balanced` each capacity has a vote, so of three nodes each can have more
-//! room than the next: which one is chosen depends on where sorting begins. Pacemaker begins with
-//! the order of its hash tables. What is here was found by experiment: 240 clusters of 5 to 20 nodes
-//! whose capacities go in a circle, all placed as by Pacemaker 2.1.5.
+//! With `placement-strategy=balanced`, nodes are compared by a majority vote of their capacities.
+//! That comparison is not transitive, so the result depends on the initial order, which in
+//! Pacemaker is the iteration order of a hash table. This model was derived by experiment. It
+//! matches Pacemaker 2.1.5 on 240 clusters of 5 to 20 nodes with cyclic capacities.
 
-/// Small tables have this many slots, larger ones the next power of two.
+/// The smallest table has `1 << MIN_SHIFT` slots.
 const SMALLEST: usize = 3;
 
-/// The largest prime below each power of two from 8 on: slots are taken modulo this.
+/// The modulus for each table size: the largest prime below each power of two, starting at 8.
 const PRIMES: [u32; 12] = [7, 13, 31, 61, 127, 251, 509, 1021, 2039, 4093, 8191, 16381];
 
-/// Where a name goes in a table of `1 << shift` slots, unless that slot is taken.
+/// The preferred slot of a name in a table of `1 << shift` slots.
 fn slot(name: &str, shift: usize) -> usize {
     let hash =
         name.bytes().fold(0_u32, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
@@ -19,7 +19,7 @@ fn slot(name: &str, shift: usize) -> usize {
     (hash.max(2).wrapping_mul(11) % prime) as usize
 }
 
-/// The first slot from `at` on that is not `taken`, with growing steps.
+/// Finds a free slot by quadratic probing, starting at `at`.
 fn probe(mut at: usize, shift: usize, taken: impl Fn(usize) -> bool) -> usize {
     let mut step = 0;
     while taken(at) {
@@ -29,8 +29,7 @@ fn probe(mut at: usize, shift: usize, taken: impl Fn(usize) -> bool) -> usize {
     at
 }
 
-/// The positions of `names` in the order in which a table lists them that they were put into one
-/// after the other.
+/// Inserts `names` into a table one by one, and returns their indexes in iteration order.
 pub(super) fn listed(names: &[&str]) -> Vec<usize> {
     let mut shift = SMALLEST;
     let mut slots: Vec<Option<usize>> = vec![None; 1 << shift];
@@ -48,7 +47,7 @@ pub(super) fn listed(names: &[&str]) -> Vec<usize> {
     slots.into_iter().rev().flatten().collect()
 }
 
-/// A larger table with the same entries: each goes to its new slot and drives out who is there and
+/// Grows the table in place. Each entry moves to its new slot and displaces any entry there that
 /// has not moved yet.
 fn grown(mut slots: Vec<Option<usize>>, shift: usize, names: &[&str]) -> Vec<Option<usize>> {
     let before = slots.len();

@@ -1,4 +1,4 @@
-//! Which colocations count for a resource, with those it inherits from its ancestors.
+//! Collects the colocations that apply to a resource, including inherited ones.
 //! Source: `spec/scheduler-placement.md` §5.1 and §5.2.
 
 use crate::Scheduler;
@@ -44,8 +44,8 @@ impl Scheduler {
         }
     }
 
-    /// An empty list becomes a copy. To any other, upstream adds only the first of the addition,
-    /// as often as the addition has elements.
+    /// Copies `addition` into an empty list. For a non-empty list, Pacemaker instead inserts the
+    /// first item of `addition` once per item, and this does the same.
     fn insert_all(&self, list: &mut Vec<ColIx>, addition: &[ColIx], side: Side) {
         if list.is_empty() {
             list.extend_from_slice(addition);
@@ -114,7 +114,7 @@ impl Scheduler {
         if side == Side::WithThis {
             return;
         }
-        // A member behind an unmanaged one has to keep to the group's constraints itself.
+        // A member after an unmanaged one must apply the group's mandatory colocations itself.
         for member in &r.children {
             if *member == orig {
                 break;

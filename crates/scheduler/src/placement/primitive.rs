@@ -68,7 +68,7 @@ impl Scheduler {
             let node = &mut self.state.nodes[remote];
             node.online = true;
             if !node.seen && !is_being_fenced {
-                // No need to fence what can be reached again.
+                // A node that can be reconnected does not need fencing.
                 node.unclean = false;
             }
         } else {

@@ -122,8 +122,8 @@ impl Scheduler {
     }
 
     fn set_promotion_priority(&mut self, clone: RscIx, child: RscIx) {
-        // A group has the highest role of its members: where one is already called unpromoted, the
-        // others stay as they are.
+        // A group has the highest role of its members, so if one is already unpromoted, the others
+        // are left unchanged.
         if self.state.role(child, true) == Role::Started {
             for r in self.state.tree(child) {
                 if self.state.rscs[r].orig_role == Role::Started {

@@ -1,4 +1,4 @@
-//! How colocated resources' preferences add up along chains of constraints.
+//! Accumulates the node preferences of resources along chains of colocations.
 //! Source: `spec/scheduler-placement.md` §5.3–5.5.
 
 use std::borrow::Cow;
@@ -12,14 +12,13 @@ use crate::model::Variant;
 use crate::score::{self, INFINITY, SENTINEL};
 use crate::trace::Source;
 
-/// How to propagate.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Mode {
     /// Never turn a usable node into an unusable one.
     pub nonnegative: bool,
     /// Do nothing if no node would be left.
     pub active: bool,
-    /// Follow the constraints of the resource instead of those on it.
+    /// Follow colocations towards primaries instead of dependents.
     pub this_with: bool,
 }
 
@@ -31,7 +30,7 @@ impl Scheduler {
         name: &str,
         rsc: RscIx,
     ) -> Option<&EcoString> {
-        // What is inside a bundle is where its container is, as far as others are concerned.
+        // For colocations, a bundled resource is located on the host of its container.
         let uber = self.state.uber(rsc);
         let inner = self.state.rscs[uber]
             .parent
@@ -43,7 +42,7 @@ impl Scheduler {
         self.node_attr(node, name, target.map(EcoString::as_str), true)
     }
 
-    /// Lets a dependent's wishes count for the primary that is being assigned.
+    /// Adds a dependent's node preferences to the primary that is being assigned.
     pub(crate) fn add_dependent_scores(&mut self, ix: ColIx, primary: RscIx) {
         if !self.has_influence(ix, None) {
             return;
@@ -57,7 +56,7 @@ impl Scheduler {
         };
         let dependent = colocation.dependent;
         let mut nodes = std::mem::take(&mut self.state.rscs[primary].allowed);
-        // The table is looked at through its owner, too.
+        // Work on a copy, because propagation may also read the primary's own table.
         self.state.rscs[primary].allowed = nodes.clone();
         let guard = &mut HashSet::new();
         self.add_colocated(dependent, primary, Some(&mut nodes), Some(ix), factor, mode, guard);
@@ -65,8 +64,9 @@ impl Scheduler {
         self.note(primary, |_| Source::Dependents(ix));
     }
 
-    /// Adds the preferences of `source` (and of what is colocated with it) to `nodes`. Without
-    /// nodes, returns those of `source` itself.
+    /// Adds the preferences of `source` and its colocated resources to `nodes`. If `nodes` is
+    /// `None`, starts from the table of `source` and returns the result. `guard` holds the
+    /// resources on the current path, to break cycles.
     pub(crate) fn add_colocated(
         &self,
         source: RscIx,
@@ -185,8 +185,8 @@ impl Scheduler {
         }
     }
 
-    /// What the source thinks of nodes: a group's constraints do not show in the tables of its
-    /// later members, so for those they are applied here.
+    /// The node scores of `source`. Only the first member of a group has the group's location
+    /// scores, so they are added here for the other members.
     fn source_table(&self, source: RscIx, ix: ColIx) -> Cow<'_, NodeTable> {
         let r = &self.state.rscs[source];
         let colocation = &self.colocations[ix];
@@ -241,7 +241,7 @@ impl Scheduler {
     }
 }
 
-/// Node attribute values compare without case; two missing ones are equal.
+/// Compares node attribute values case-insensitively. Two missing values are equal.
 pub(crate) fn same_value(a: Option<&EcoString>, b: Option<&EcoString>) -> bool {
     match (a, b) {
         (None, None) => true,

@@ -1,4 +1,4 @@
-//! Capacities of nodes and demands of resources. Source: `spec/scheduler-placement.md` §10.
+//! Placement by node capacity and resource utilization. Source: `spec/scheduler-placement.md` §10.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ use crate::scores::ScoreLine;
 type Load = BTreeMap<EcoString, i64>;
 
 impl Scheduler {
-    /// Which of two nodes has more room: that one first.
+    /// Sorts the node with more free capacity first.
     pub(crate) fn compare_capacity(&self, a: NodeIx, b: NodeIx) -> Ordering {
         let (of_a, of_b) = (&self.state.nodes[a].utilization, &self.state.nodes[b].utilization);
         let mut sum = 0;
@@ -75,7 +75,7 @@ impl Scheduler {
             return;
         }
         for node in self.state.node_order.clone() {
-            // Nodes inside bundles have none of their own.
+            // Bundle nodes have no capacity of their own.
             if self.state.is_bundle_node(node) {
                 continue;
             }
@@ -88,7 +88,8 @@ impl Scheduler {
         }
     }
 
-    /// Sorts the resources so that what is wanted most is placed first. Source: §10.1.
+    /// Sorts resources by priority and score, so that the most important are placed first. Source:
+    /// §10.1.
     pub(crate) fn sort_by_placement(&mut self) {
         let mut all = NodeTable::default();
         for node in self.state.node_order.iter().copied() {
@@ -120,8 +121,8 @@ impl Scheduler {
         self.state.top = order.into_iter().map(|at| keyed[at].0).collect();
     }
 
-    /// Bans nodes without room for a resource and what must be with it; where no node has room for
-    /// all, returns the one with most. Source: §10.2.
+    /// Bans nodes that lack the capacity for a resource and its mandatory colocations. If no node
+    /// can hold them all, returns the node with the most capacity. Source: §10.2.
     pub(crate) fn ban_insufficient_capacity(&mut self, rsc: RscIx) -> Option<NodeIx> {
         if self.state.options.placement == Placement::Default {
             return None;
@@ -162,7 +163,7 @@ impl Scheduler {
     }
 
     fn has_room(&self, node: NodeIx, demand: &Load) -> bool {
-        // Of what a node does not mention it has none.
+        // An unspecified capacity is zero.
         demand.iter().all(|(name, value)| {
             *value <= self.state.nodes[node].utilization.get(name).copied().unwrap_or(0)
         })

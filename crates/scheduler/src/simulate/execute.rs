@@ -1,4 +1,4 @@
-//! Executing a transition graph on a document instead of a cluster.
+//! Simulates a transition by recording the results of its actions in a CIB.
 //! Source: `spec/scheduler-graph.md` §7.
 
 use std::sync::Arc;
@@ -16,12 +16,11 @@ use crate::score::INFINITY;
 use crate::text::scan_int;
 use crate::{Plan, graph};
 
-/// What came of it.
+/// The result of a simulated transition.
 #[derive(Debug, Default)]
 pub struct Execution {
-    /// What was done.
     pub steps: Vec<Step>,
-    /// The graph could not be executed to its end.
+    /// The graph could not be completed.
     pub invalid: bool,
 }
 
@@ -31,7 +30,6 @@ struct Synapse<'a> {
     skipped: bool,
 }
 
-/// How an action ended.
 #[derive(Clone, Copy, Debug)]
 enum Outcome {
     Done,
@@ -45,7 +43,7 @@ struct Engine<'a> {
     failed_offsets: (EcoString, EcoString),
     now: i64,
     steps: Vec<Step>,
-    /// By name of the node.
+    /// By node name.
     places: HashMap<EcoString, Places>,
     abort_priority: i32,
 }
@@ -54,7 +52,7 @@ fn number(xml: &Element, name: &str) -> i64 {
     xml.get(name).and_then(scan_int).unwrap_or(-1)
 }
 
-/// Executes the transition that `plan` has planned on `cib`.
+/// Applies the plan to `cib`. Operations listed in `fails` return the given result.
 pub fn execute(cib: &mut Arc<Element>, plan: &Plan, fails: &[OpSpec], now: i64) -> Execution {
     let graph = &plan.graph;
     let mut synapses: Vec<Synapse<'_>> =
@@ -78,7 +76,7 @@ pub fn execute(cib: &mut Arc<Element>, plan: &Plan, fails: &[OpSpec], now: i64) 
                 continue;
             }
             let step = synapse.step;
-            // Failed actions release only those that must happen in any case.
+            // Only actions with infinite priority run after a failed input.
             let anyhow = step.priority >= INFINITY;
             let ready = step.inputs.iter().all(|input| match outcomes[input.index()] {
                 Some(Outcome::Done) => true,
@@ -210,7 +208,7 @@ impl Engine<'_> {
         for (name, value) in attributes.into_iter().flat_map(Element::attrs) {
             params.insert(name.into(), value.into());
         }
-        // Names that no XML attribute may have are listed.
+        // Parameters whose names are not valid XML attribute names are child elements.
         for param in attributes.into_iter().flat_map(|a| a.children_named("param")) {
             if let (Some(name), Some(value)) = (param.get("name"), param.get("value")) {
                 params.insert(name.into(), value.into());

@@ -1,4 +1,4 @@
-//! Events put into a state before planning. Source: `spec/scheduler-graph.md` §8.
+//! Injects events into a CIB before planning. Source: `spec/scheduler-graph.md` §8.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use super::{OpSpec, Places, Record, Step, count_change, node_state, record_op};
 use crate::ClusterState;
 use crate::text::parse_bool;
 
-/// What to inject.
+/// The events to inject, named after the options of `crm_simulate`.
 #[derive(Clone, Debug, Default)]
 #[allow(missing_docs)] // named as the options of crm_simulate
 pub struct Injections {
@@ -26,7 +26,6 @@ pub struct Injections {
 }
 
 impl Injections {
-    /// True if there is nothing to do.
     pub fn is_empty(&self) -> bool {
         self.quorum.is_none()
             && self.watchdog.is_none()
@@ -74,7 +73,7 @@ fn get_attr<'a>(state: &'a Element, name: &str) -> Option<&'a str> {
         .get("value")
 }
 
-/// Counts a failure.
+/// Updates the fail count and last-failure attributes of an operation.
 pub(crate) fn add_failcount(
     state: &mut Element,
     rsc: &str,
@@ -98,7 +97,7 @@ pub(crate) fn add_failcount(
     })
 }
 
-/// Puts events into a CIB; returns what was done. `cluster` is its state before.
+/// Injects events into a CIB and returns the steps taken. `cluster` is the state before the events.
 pub fn inject(
     cib: &mut Arc<Element>,
     injections: &Injections,
@@ -181,12 +180,12 @@ fn node_id(cib: &Element, cluster: &ClusterState, name: &str) -> Option<EcoStrin
     if let Some(node) = cluster.node_by_name(name) {
         return Some(cluster.nodes[node].id.clone());
     }
-    // It may have come by an earlier event.
+    // An earlier event may have added the node.
     let nodes = cib.at(&["configuration", "nodes"])?;
     nodes.children_named("node").find(|n| n.get("uname") == Some(name))?.id().map(EcoString::from)
 }
 
-/// Sets a node's membership; false if there is no such node, and none can be made.
+/// Sets a node's membership. Returns false if the node is unknown and is not being brought online.
 fn set_node(
     cib: &mut Arc<Element>,
     cluster: &ClusterState,
@@ -196,7 +195,7 @@ fn set_node(
     let id = match node_id(cib, cluster, name) {
         Some(id) => id,
         None if member && online => {
-            // A node that nobody has heard of joins.
+            // Add the new node to the configuration.
             let nodes = Arc::make_mut(cib).child_or_new("configuration").child_or_new("nodes");
             nodes.push(Element::new("node").with("id", name).with("uname", name));
             count_change(cib, true);
@@ -223,7 +222,7 @@ fn set_node(
     true
 }
 
-/// Sets attributes of a node's state; how many changes of the document that is.
+/// Sets attributes of a `node_state`. Returns the number of CIB updates that this represents.
 pub(super) fn set_state(state: &mut Element, attributes: &[(&str, &str)]) -> usize {
     let changed = attributes.iter().any(|(name, value)| state.get(name) != Some(value));
     for (name, value) in attributes {
@@ -232,7 +231,8 @@ pub(super) fn set_state(state: &mut Element, attributes: &[(&str, &str)]) -> usi
     usize::from(changed)
 }
 
-/// Removes what a node that is down knows no more; how many changes of the document that is.
+/// Erases a node's history and transient attributes. Returns the number of CIB updates that this
+/// represents.
 pub(super) fn forget(state: &mut Element) -> usize {
     let volatile = |child: &Element| matches!(child.name(), "lrm" | "transient_attributes");
     let count = state.children().filter(|child| volatile(child)).count();

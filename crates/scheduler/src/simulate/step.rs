@@ -1,36 +1,61 @@
-//! What a simulation did: one step an item, as line for people or as facts for other formats.
+//! The steps that a simulation reports, and their text form.
 //! Source: `spec/scheduler-graph.md` §7 and §8.
 
 use ecow::EcoString;
 
-/// One thing that a simulation did.
+/// One injected event or executed action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "the fields are named as what is shown")]
 pub enum Step {
-    /// The cluster has quorum, or not.
     Quorum(EcoString),
-    /// There is a watchdog, or not.
     Watchdog(EcoString),
-    /// A node comes (`Online`), goes (`Offline`) or fails (`Failing`).
-    Node { node: EcoString, action: &'static str },
+    /// A node joins (`Online`), leaves (`Offline`) or fails (`Failing`).
+    Node {
+        node: EcoString,
+        action: &'static str,
+    },
     /// A ticket changes: `Granting`, `Revoking`, `Standby`, `Activating`.
-    Ticket { ticket: EcoString, action: &'static str },
+    Ticket {
+        ticket: EcoString,
+        action: &'static str,
+    },
     /// An operation's result was put into the history.
     Spec(EcoString),
     /// A transient attribute was set: a failure was counted.
-    Attribute { name: EcoString, value: EcoString, path: EcoString, node: EcoString },
-    /// Something asked for makes no sense.
+    Attribute {
+        name: EcoString,
+        value: EcoString,
+        path: EcoString,
+        node: EcoString,
+    },
+    /// An invalid request, with the error message.
     Wrong(String),
-    /// A pseudo action.
-    Pseudo { task: EcoString, node: Option<EcoString> },
-    /// An action of a resource.
-    Resource { rsc: EcoString, task: EcoString, interval: u32, node: EcoString },
+    Pseudo {
+        task: EcoString,
+        node: Option<EcoString>,
+    },
+    Resource {
+        rsc: EcoString,
+        task: EcoString,
+        interval: u32,
+        node: EcoString,
+    },
     /// An action of the cluster itself.
-    Cluster { task: EcoString, rsc: Option<EcoString>, node: EcoString },
+    Cluster {
+        task: EcoString,
+        rsc: Option<EcoString>,
+        node: EcoString,
+    },
     /// A node was fenced.
-    Fence { node: EcoString, op: EcoString },
-    /// An action failed because somebody wanted it to.
-    Pretended { id: i64, rc: i32 },
+    Fence {
+        node: EcoString,
+        op: EcoString,
+    },
+    /// An action was made to fail on request.
+    Pretended {
+        id: i64,
+        rc: i32,
+    },
 }
 
 impl Step {

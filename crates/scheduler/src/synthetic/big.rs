@@ -1,4 +1,4 @@
-//! Big regular clusters, for measurements.
+//! Generates large, regular clusters for benchmarks.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -8,14 +8,14 @@ use cib::digest::Escaping;
 use crate::digest::digest_of;
 use crate::model::Attrs;
 
-/// What a made-up cluster is doing.
+/// The state of the generated cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum State {
-    /// It has just formed: nothing is known, everything is to be probed and started.
+    /// Newly formed: every resource must be probed and started.
     Start,
-    /// Everything is in place and has its history: there is nothing to do.
+    /// All resources are running, so the transition is empty.
     Running,
-    /// As `Running`, but the first node is gone.
+    /// Like `Running`, but the first node is offline.
     Failed,
 }
 
@@ -27,18 +27,20 @@ struct Writer {
     resources: String,
     constraints: String,
     serial: usize,
-    /// Histories and calls by node.
+    /// The history XML of each node.
     status: Vec<String>,
     calls: Vec<u32>,
     /// Where instances of clones run.
     placed: BTreeMap<(String, &'static str), Vec<usize>>,
 }
 
-/// The text of a CIB with so many nodes (at least two) and primitives, members of groups and
-/// clones included: 60 % plain ones in blocks of four (the second runs with the first and after it,
-/// the third prefers a node, the fourth keeps away from the second), 30 % in groups of five (every
-/// second group ordered after the one before, every third with a node it must not run on), 10 %
-/// clones of three instances, every fourth of them promotable.
+/// Generates a CIB with the given number of nodes (at least two) and primitives:
+///
+/// - 60 % are in blocks of four. The second is colocated with and ordered after the first, the
+///   third prefers a node, and the fourth avoids the second.
+/// - 30 % are in groups of five. Every second group is ordered after the previous one, and every
+///   third is banned from one node.
+/// - 10 % are clones with three instances. Every fourth clone is promotable.
 pub fn big(nodes: usize, resources: usize, state: State) -> String {
     let nodes = nodes.max(2);
     let mut w = Writer {
@@ -65,7 +67,6 @@ pub fn big(nodes: usize, resources: usize, state: State) -> String {
     w.document()
 }
 
-/// The name of a node.
 fn node_name(node: usize) -> String {
     format!("node{:02}", node + 1)
 }

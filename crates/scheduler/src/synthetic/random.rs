@@ -1,4 +1,4 @@
-//! Small irregular clusters with everything in them, for property tests and fuzzing.
+//! Generates small random clusters that use all features, for property tests and fuzzing.
 
 mod constraints;
 mod resources;
@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 
 use xml::Element;
 
-/// Where decisions come from: bytes (of a fuzzer) as long as there are some, then a sequence that
-/// follows from them.
+/// A source of random choices. It consumes the fuzzer's bytes first, then continues with a
+/// generator seeded from them.
 #[derive(Clone, Debug)]
 pub struct Dice<'a> {
     bytes: &'a [u8],
@@ -17,13 +17,12 @@ pub struct Dice<'a> {
 }
 
 impl<'a> Dice<'a> {
-    /// Decisions that follow from a number.
     pub fn new(seed: u64) -> Dice<'static> {
         Dice { bytes: &[], seed: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1 }
     }
 
-    /// Decisions that follow from bytes, so that a small change of them is a small change of what
-    /// is decided.
+    /// Takes choices from `bytes`, so that a small change in the input changes the cluster only
+    /// slightly.
     pub fn of(bytes: &'a [u8]) -> Dice<'a> {
         Dice {
             bytes,
@@ -43,18 +42,17 @@ impl<'a> Dice<'a> {
         (self.seed >> 11) as usize % bound.max(1)
     }
 
-    /// True once in `times`.
+    /// True with a probability of `1 / times`.
     pub fn once_in(&mut self, times: usize) -> bool {
         self.roll(times) == 0
     }
 
-    /// One of several.
     pub fn pick<T: Copy>(&mut self, from: &[T]) -> T {
         from[self.roll(from.len())]
     }
 }
 
-/// What the status section tells.
+/// The kind of history to generate.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Past {
     None,
@@ -62,12 +60,12 @@ enum Past {
     Wild,
 }
 
-/// What has been made up so far.
+/// The state of the generator.
 struct Maker<'d, 'a> {
     dice: &'d mut Dice<'a>,
-    /// No fencing, no remote nodes, no past, nothing wrong.
+    /// No fencing, remote nodes, history or failures.
     calm: bool,
-    /// A past that no cluster ever had: any operation anywhere with any result.
+    /// Allow impossible histories: any operation on any node with any result.
     wild: bool,
     serial: usize,
     /// Cluster nodes, then remote and guest nodes.
@@ -84,20 +82,19 @@ struct Maker<'d, 'a> {
 const SCORES: [&str; 9] =
     ["0", "1", "50", "100", "-100", "INFINITY", "-INFINITY", "+INFINITY", "999999"];
 
-/// A made-up CIB. It is not always a sensible one, but nearly always a valid one.
+/// A random CIB. It is nearly always valid, but may be unrealistic.
 pub fn random(dice: &mut Dice<'_>) -> Element {
     let past = if dice.once_in(3) { Past::Wild } else { Past::Plausible };
     make(dice, past)
 }
 
-/// A made-up CIB of a cluster with everything in it, and a past that a cluster could have had:
-/// most resources run where they should, a few failed or are not done yet.
+/// A random CIB with a realistic history: most resources run normally, and a few have failed or
+/// pending operations.
 pub fn plausible(dice: &mut Dice<'_>) -> Element {
     make(dice, Past::Plausible)
 }
 
-/// A made-up CIB of a cluster that has just formed and in which nothing is wrong: all nodes are
-/// there, none is remote, nothing has failed, fencing is off.
+/// A random CIB of a healthy, newly formed cluster without remote nodes or fencing.
 pub fn calm(dice: &mut Dice<'_>) -> Element {
     make(dice, Past::None)
 }
@@ -167,7 +164,7 @@ impl Maker<'_, '_> {
         block
     }
 
-    /// Some of the pairs that are on offer, each with one of its values.
+    /// Selects each name with a probability of `1 / times`, together with one of its values.
     fn some(
         &mut self,
         offers: &[(&'static str, &[&'static str])],

@@ -1,5 +1,5 @@
-//! How the stages of the pipeline leave notes. Every function does nothing, and allocates nothing,
-//! while the trace is off.
+//! The methods with which the stages record the trace. While tracing is off, they do nothing and do
+//! not allocate.
 
 use super::{
     Candidate, Contribution, Decision, How, Origin, Promotion, PromotionSource, PromotionStep,
@@ -11,7 +11,7 @@ use crate::ids::{ActIx, Id, NodeIx, NodeTable, RscIx};
 use crate::model::Role;
 
 impl Scheduler {
-    /// Puts what changed in a resource's scores down to a source.
+    /// Attributes all changes in a resource's scores since the last call to `source`.
     #[inline]
     pub(crate) fn note(&mut self, rsc: RscIx, source: impl FnOnce(&Scheduler) -> Source) {
         if self.trace.is_some() {
@@ -45,7 +45,7 @@ impl Scheduler {
         *shadow = table.clone();
     }
 
-    /// Notes an addition, even one that had no effect.
+    /// Records an addition to a score, even if it had no effect.
     #[inline]
     pub(crate) fn note_added(
         &mut self,
@@ -66,7 +66,7 @@ impl Scheduler {
         let Some(scores) = trace.scores.get_mut(rsc.index()) else { return };
         match scores.get_mut(from) {
             Some(c) if c.node == node => c.added = Some(added),
-            // Nothing to tell of a nought that changes nothing.
+            // Adding zero is not worth recording.
             _ if added == 0 => {}
             _ => scores.push(Contribution {
                 rsc,
@@ -79,13 +79,13 @@ impl Scheduler {
         }
     }
 
-    /// A place to come back to with [`note_forget`](Self::note_forget).
+    /// Returns a checkpoint for [`trace_rollback`](Self::trace_rollback).
     pub(crate) fn note_mark(&self, rscs: &[RscIx]) -> Vec<usize> {
         let Some(trace) = &self.trace else { return Vec::new() };
         rscs.iter().map(|rsc| trace.scores.get(rsc.index()).map_or(0, Vec::len)).collect()
     }
 
-    /// Forgets what was noted of these resources since the mark: it was a trial.
+    /// Discards the score changes recorded since the checkpoint, after a tentative assignment.
     pub(crate) fn note_forget(&mut self, mark: &[usize], rscs: &[RscIx]) {
         let Some(trace) = self.trace.as_deref_mut() else { return };
         for (rsc, mark) in rscs.iter().zip(mark) {
@@ -100,7 +100,7 @@ impl Scheduler {
 
     // --- decisions ----------------------------------------------------------------------------
 
-    /// Notes how a node is about to be chosen among `nodes` (in order of preference).
+    /// Records the choice among `nodes`, which are in order of preference.
     pub(crate) fn note_decision(
         &mut self,
         rsc: RscIx,
@@ -131,7 +131,7 @@ impl Scheduler {
         }
     }
 
-    /// The first rule of the order of preference that sets two nodes apart.
+    /// The first criterion by which `winner` ranks above `other`.
     fn lost_by(
         &self,
         table: &NodeTable,
@@ -168,7 +168,7 @@ impl Scheduler {
         if active == Some(winner) { TieBreak::Running } else { TieBreak::Name }
     }
 
-    /// Notes where a resource was really put.
+    /// Records the final assignment, which may differ from the choice.
     pub(crate) fn note_placed(&mut self, rsc: RscIx, node: Option<NodeIx>) {
         let Some(trace) = self.trace.as_deref_mut() else { return };
         if let Some(decision) = trace.decisions.iter_mut().rev().find(|d| d.rsc == rsc) {
@@ -178,14 +178,13 @@ impl Scheduler {
 
     // --- promotion ----------------------------------------------------------------------------
 
-    /// Notes a change of an instance's promotion score.
     pub(crate) fn note_promotion(&mut self, rsc: RscIx, source: PromotionSource, after: i32) {
         if let Some(trace) = self.trace.as_deref_mut() {
             trace.promotion.push(PromotionStep { rsc, source, after });
         }
     }
 
-    /// Notes what became of an instance.
+    /// Records whether an instance was promoted, and why.
     pub(crate) fn note_verdict(&mut self, clone: RscIx, rsc: RscIx, promoted: i32, done: bool) {
         if self.trace.is_none() {
             return;
@@ -213,7 +212,7 @@ impl Scheduler {
 
     // --- orderings ----------------------------------------------------------------------------
 
-    /// Does something, with all orderings made by it put down to an origin.
+    /// Runs `work` and attributes all orderings that it creates to `origin`.
     pub(crate) fn because<R>(
         &mut self,
         origin: impl FnOnce() -> Origin,
@@ -228,14 +227,13 @@ impl Scheduler {
         result
     }
 
-    /// Notes that an ordering was added.
     pub(crate) fn note_ordering(&mut self) {
         if let Some(trace) = self.trace.as_deref_mut() {
             trace.ordering_origins.push(trace.origin.clone());
         }
     }
 
-    /// Says which ordering is being applied.
+    /// Attributes subsequent relations to the ordering with this index.
     pub(crate) fn note_applying(&mut self, ordering: Option<usize>) {
         if let Some(trace) = self.trace.as_deref_mut() {
             trace.origin =
@@ -243,7 +241,6 @@ impl Scheduler {
         }
     }
 
-    /// Notes that two actions were related.
     pub(crate) fn note_relation(&mut self, first: ActIx, then: ActIx) {
         if let Some(trace) = self.trace.as_deref_mut()
             && let Some(origin) = trace.origin.clone()
@@ -255,8 +252,7 @@ impl Scheduler {
         }
     }
 
-    /// Notes that a relation was replaced by one with the completion of a collective's action,
-    /// or of instances.
+    /// Copies a relation's origins when it is redirected to a collective's completion or instances.
     pub(crate) fn note_relation_moved(&mut self, old: (ActIx, ActIx), new: (ActIx, ActIx)) {
         if let Some(trace) = self.trace.as_deref_mut()
             && let Some(origins) = trace.relations.get(&old).cloned()
@@ -270,7 +266,7 @@ impl Scheduler {
         }
     }
 
-    /// Notes that an action lost a flag because of another.
+    /// Records that `cause` cleared a flag of `action`.
     pub(crate) fn note_cleared(&mut self, action: ActIx, which: u32, cause: ActIx) {
         if let Some(trace) = self.trace.as_deref_mut() {
             match which {
@@ -285,7 +281,6 @@ impl Scheduler {
         }
     }
 
-    /// Notes why a resource has to be stopped and started.
     pub(crate) fn note_restart(&mut self, rsc: RscIx, why: Restart) {
         if let Some(trace) = self.trace.as_deref_mut() {
             trace.restarts.entry(rsc).or_insert(why);

@@ -1,6 +1,5 @@
-//! Most histories say only that a probe did not find the resource, and are read the short way. That
-//! must come to the same as reading them like all others, which are those that look a bit different:
-//! an interval of `00` is no other interval than `0`.
+//! Histories with only a "not running" probe take a fast path, which must give the same plan as the
+//! general path. Writing the interval as `00` instead of `0` forces the general path.
 #![allow(clippy::unwrap_used, reason = "a test that cannot read its cases must stop")]
 
 use std::sync::Arc;
@@ -9,7 +8,7 @@ use scheduler::synthetic::{Dice, plausible, random};
 use scheduler::{Input, PlanOptions};
 use xml::Element;
 
-/// Rewrites the interval of what was done once; returns how many were.
+/// Rewrites every interval `0` as `00` and returns the count.
 fn disguise(element: &mut Element) -> usize {
     if element.name() == "lrm_rsc_op" && element.get("interval") == Some("0") {
         element.set("interval", "00");
@@ -18,7 +17,7 @@ fn disguise(element: &mut Element) -> usize {
     element.children_mut().map(disguise).sum()
 }
 
-/// How many operations were disguised.
+/// Compares the plans from both paths. Returns the number of rewritten operations.
 fn check(name: &str, cib: Element, now: i64) -> usize {
     let plan = |cib: &Element| {
         let input = Input { now, ..Input::default() };
@@ -39,7 +38,7 @@ fn the_short_way_leads_where_the_long_one_does() {
     let mut disguised = 0;
     for path in inputs {
         let text = std::fs::read_to_string(&path).unwrap();
-        // Some are there to be refused.
+        // Some inputs are deliberately malformed.
         let Ok(cib) = xml::parse(&text) else { continue };
         disguised += check(&path.display().to_string(), cib, 1_700_000_000);
     }

@@ -1,4 +1,5 @@
-//! What made-up clusters showed beside Pacemaker 2.1.5, each as small as it can be.
+//! Minimal regression tests for differences found by comparing synthetic clusters with Pacemaker
+//! 2.1.5.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -18,11 +19,11 @@ fn summary(cib: &str) -> Vec<String> {
     plan(cib).summary.iter().map(|line| squeeze(&line.text)).collect()
 }
 
-/// A record of a history: resource, task, found (as expected).
+/// A history entry: resource, task and exit status, which is also the expected one.
 type Record = (&'static str, &'static str, u8);
 
-/// A cluster without fencing; nodes come with what is inside their elements, with transient
-/// attributes, and with a history.
+/// A cluster without fencing. Each node is given as the content of its `node` element, its
+/// transient attributes and its history.
 fn cluster(options: &str, resources: &str, nodes: &[(&str, &str, &[Record])]) -> String {
     let (mut list, mut status) = (String::new(), String::new());
     for (at, (inside, transient, history)) in nodes.iter().enumerate() {
@@ -58,8 +59,8 @@ fn cluster(options: &str, resources: &str, nodes: &[(&str, &str, &[Record])]) ->
     )
 }
 
-/// An instance that only started, and is not managed, was to become unpromoted once more: stopped
-/// and started, with a start of the clone that nothing could complete.
+/// An unmanaged instance in role Started must not be restarted to become Unpromoted. That would
+/// require a start of the clone that can never complete.
 #[test]
 fn in_maintenance_an_instance_that_is_not_promoted_stays_as_it_is() {
     let maintenance = r#"<instance_attributes id="a"><nvpair id="a-m" name="maintenance"
@@ -101,7 +102,7 @@ fn a_transient_capacity_counts_and_covers_the_permanent_one() {
     assert!(summary(&cib).is_empty(), "{:?}", summary(&cib));
 }
 
-/// What a clone is made of may say where its instances should be, too.
+/// `target-role` may also be set on the cloned resource.
 #[test]
 fn lists_of_instances_tell_the_target_role_of_what_is_cloned() {
     let clone = |own: &str, inner: &str| {
@@ -138,7 +139,7 @@ const REMOTES: &str = r#"<primitive id="r1" class="ocf" provider="pacemaker" typ
     <primitive id="p" class="ocf" provider="pacemaker" type="Dummy"/>
     <primitive id="q" class="ocf" provider="pacemaker" type="Dummy"/>"#;
 
-/// The scores of a resource on the nodes it may be on, in the order of their names.
+/// A resource's scores on its allowed nodes, sorted by node name.
 fn scores(cib: &str, rsc: &str) -> Vec<(String, i32)> {
     let sched = plan(cib).state;
     let rsc = sched.find_resource(rsc).expect("a resource");
@@ -151,7 +152,7 @@ fn scores(cib: &str, rsc: &str) -> Vec<(String, i32)> {
     all
 }
 
-/// A remote node that never was in the status has no name yet, as far as rules are concerned.
+/// A remote node without a status entry has no `#uname` for rules to match.
 #[test]
 fn a_remote_node_has_no_attributes_before_its_status() {
     let rule = r##"<constraints><rsc_location id="l" rsc="p"><rule id="lr" score="500">
@@ -164,7 +165,7 @@ fn a_remote_node_has_no_attributes_before_its_status() {
     assert_eq!(scores(&listed, "p"), [of("n1", 0), of("r1", 500), of("r2", 0)]);
 }
 
-/// What has no name is the same everywhere: a colocation does not tell such nodes apart.
+/// Nodes without `#uname` all compare equal in a colocation.
 #[test]
 fn colocations_do_not_tell_unseen_remote_nodes_apart() {
     let constraints = r#"<constraints><rsc_location id="l" rsc="q" node="r1" score="100"/>
@@ -190,7 +191,8 @@ fn in_asymmetric_clusters_guest_connections_know_the_nodes_of_bundles() {
     assert_eq!(scores(&cib, "b-0").first().map(|(name, _)| name.as_str()), Some("n1"));
 }
 
-/// Filling as few nodes as possible means to fill them in one order, wherever resources are.
+/// To use as few nodes as possible, the strategy fills them in a fixed order and ignores current
+/// locations.
 #[test]
 fn the_minimal_strategy_goes_by_names_alone() {
     let stopped: &[Record] = &[("p", "monitor", 7)];
@@ -205,8 +207,8 @@ fn the_minimal_strategy_goes_by_names_alone() {
     }
 }
 
-/// A guest whose connection was taken out of the configuration is like a remote node that has not
-/// been seen yet: unclean, unless its part of the status tells otherwise.
+/// A guest whose connection is no longer configured is treated like an unseen remote node: it is
+/// unclean unless it has a status entry.
 #[test]
 fn a_removed_guest_is_unclean_until_its_status_was_read() {
     let history: &[Record] = &[("vm", "start", 0), ("g", "start", 0)];

@@ -1,4 +1,4 @@
-//! Bundles whose connection cannot be had: the containers are no worse for it.
+//! A failed bundle connection must not affect the container.
 #![allow(clippy::unwrap_used, reason = "a test's own document is right")]
 
 use std::sync::Arc;
@@ -7,7 +7,8 @@ use scheduler::{Input, PlanOptions};
 
 const KEY: &str = "1:-1:0:6786b6a2-3f80-428f-b0a3-a1a9af40dbae";
 
-/// A node on which a resource of that kind was started, and a bundle's connection failed for good.
+/// A node that runs the given (resource, agent) pairs and on which the bundle's connection failed
+/// fatally.
 fn node(id: u32, running: &[(&str, &str)]) -> String {
     let history: String = running
         .iter()
@@ -46,7 +47,7 @@ fn failures_of_a_bundles_connection_do_not_stop_its_container() {
     let cib = Arc::new(xml::parse(&document).unwrap());
     let input = Input { now: 1_700_000_000, ..Input::default() };
     let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-    // Where it stays, it is monitored.
+    // The monitor shows that the container stays on n1.
     let graph = plan.graph_text();
     assert!(
         graph.contains("operation_key=\"web-podman-0_monitor_60000\" on_node=\"n1\""),

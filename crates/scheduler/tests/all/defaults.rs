@@ -1,13 +1,13 @@
-//! What `#default` takes back.
+//! Tests the special value `#default`.
 #![allow(clippy::unwrap_used, reason = "a test's own document is right")]
 
 use std::sync::Arc;
 
 use scheduler::Input;
 
-/// The defaults of resources go into the same table as what a resource says itself, so there
-/// `#default` takes that back. Source: `spec/scheduler-unpack.md` §2; Pacemaker 2.1.5 was seen to
-/// answer the same.
+/// Resource defaults are unpacked into the same table as the resource's own attributes, so
+/// `#default` there removes the resource's value. This matches Pacemaker 2.1.5 and
+/// `spec/scheduler-unpack.md` §2.
 #[test]
 fn defaults_of_resources_can_take_back_what_a_resource_says() {
     for (default, expected) in [("#default", None), ("Started", Some("Stopped"))] {

@@ -40,8 +40,8 @@ fn document(success: u32, secure: &str) -> String {
     )
 }
 
-/// With a later success the answers are those that Pacemaker 2.1.5 was seen to give. Where the failure
-/// is the last that is known, it takes the resource for running, for ever.
+/// With a later success, the results match Pacemaker 2.1.5. If the failure is the latest entry,
+/// Pacemaker assumes indefinitely that the resource is running, whereas Quorate checks again.
 #[test]
 fn an_operation_whose_failure_expired_is_scheduled_anew() {
     let same = "op-secure-params=' x ' op-secure-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8'";
@@ -56,8 +56,8 @@ fn an_operation_whose_failure_expired_is_scheduled_anew() {
     }
 }
 
-/// The time to look again is that of the timeout as configured, even if the failure blocks and will
-/// not expire. Pacemaker 2.1.5 was seen to answer the same.
+/// `recheck-by` follows the configured timeout even for a blocking failure, which never expires.
+/// This matches Pacemaker 2.1.5.
 #[test]
 fn a_blocking_failure_is_looked_at_when_it_would_have_expired() {
     for on_fail in ["block", "restart"] {
@@ -88,8 +88,8 @@ fn a_blocking_failure_is_looked_at_when_it_would_have_expired() {
     }
 }
 
-/// Fail counts are lost with an attribute manager. A resource that waits for its failure to expire must
-/// not wait for `cluster-recheck-interval` then.
+/// Fail counts can be lost when the attribute manager restarts. Expiry must not be delayed until
+/// `cluster-recheck-interval` in that case.
 #[test]
 fn a_failure_without_a_count_is_looked_at_when_it_expires() {
     let changed = format!("last-rc-change='{}'", NOW - 100_000 + 20);
@@ -101,7 +101,7 @@ fn a_failure_without_a_count_is_looked_at_when_it_expires() {
     assert!(graph.contains(&format!("recheck-by=\"{}\"", NOW + 60)), "{graph}");
 }
 
-/// What is in maintenance is not watched, and what is not configured any more is not either.
+/// The monitor is cancelled if it was removed or the resource is in maintenance mode.
 #[test]
 fn an_expired_failure_keeps_no_operation_alive() {
     for (from, to) in [

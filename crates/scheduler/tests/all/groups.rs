@@ -1,4 +1,4 @@
-//! Groups whose members need not be together, as instances of a clone.
+//! Tests cloned groups with `collocated=false`.
 
 use std::sync::Arc;
 
@@ -19,8 +19,8 @@ fn document() -> String {
     )
 }
 
-/// The first member's node is not the group's: it stays free for members of other instances, so
-/// no node gets two of one kind. Pacemaker 2.1.5 was seen to answer the same.
+/// The group does not occupy its first member's node, so members of other instances can use it and
+/// each node gets one of each. This matches Pacemaker 2.1.5.
 #[test]
 fn members_that_go_their_own_ways_take_no_place_for_the_group() {
     let cib = Arc::new(xml::parse(&document()).expect("well-formed"));

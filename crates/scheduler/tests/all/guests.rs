@@ -1,4 +1,4 @@
-//! Guest nodes whose virtual machine nobody has looked for yet, or whose connection was lost.
+//! Tests guest nodes whose virtual machine has not been probed or whose connection was lost.
 #![allow(clippy::unwrap_used, reason = "a test's own document is right")]
 
 use std::sync::Arc;
@@ -63,13 +63,13 @@ fn what_may_run_in_a_virtual_machine_waits_for_who_looks_for_that() {
     let runs = format!("<lrm id='inside'><lrm_resources>{runs}</lrm_resources></lrm>");
     let b = history("b", "monitor", 7);
     let both = history("vm", "monitor", 7) + &b;
-    // Where nobody has looked, whether or not the virtual machine would be started there.
+    // One node is unprobed: either the one where the virtual machine would start, or the other.
     for histories in [[&b, &both], [&both, &b]] {
         for guest in [
             String::new(),
             inside("in_ccm='false'", ""),
             inside("in_ccm='true'", ""),
-            // It is taken for lost, together with the virtual machine.
+            // The guest and its virtual machine are considered lost.
             inside("in_ccm='true'", &runs),
         ] {
             let awaited = awaited(histories.map(String::as_str), &guest);
@@ -85,7 +85,7 @@ fn once_it_is_found_those_inside_are_asked() {
     assert_eq!(awaited([&found, &not], ""), ["b_monitor_0"]);
 }
 
-/// Numbers of actions, and of those that each waits for.
+/// Each action's id, with the ids of its inputs.
 fn waits(graph: &Element) -> Vec<(String, Vec<String>)> {
     let ids = |part: Option<&Element>| -> Vec<String> {
         let actions = part.into_iter().flat_map(Element::descendants);
@@ -97,9 +97,8 @@ fn waits(graph: &Element) -> Vec<(String, Vec<String>)> {
     pairs.filter_map(|(set, inputs)| Some((set.first()?.clone(), inputs))).collect()
 }
 
-/// A virtual machine has to be stopped because the connection into it was lost, and looked for on a
-/// remote node that is being connected. In Pacemaker's graph each waits for the other, and nothing
-/// happens at all.
+/// A virtual machine must be stopped because its connection was lost, and must also be probed on a
+/// remote node that is being connected. In Pacemaker's graph these actions deadlock.
 #[test]
 fn the_search_on_a_remote_node_does_not_wait_for_the_end_of_the_virtual_machine() {
     let remote = |id: &str, task: &str, rc: u32| {
@@ -137,7 +136,7 @@ fn the_search_on_a_remote_node_does_not_wait_for_the_end_of_the_virtual_machine(
     let mut left = waits(&graph);
     let text = plan.graph_text();
     assert!(text.contains("vm_stop_0") && text.contains("vm_monitor_0"), "{text}");
-    // The loss is forgotten when it is being mended, not before.
+    // The fail count is cleared only after the connection has been stopped.
     let mut synapses = graph.children_named("synapse").map(Element::to_text);
     let forgets =
         synapses.find(|s| s.contains("inside_clear_failcount_0\" on_node")).expect("it is");

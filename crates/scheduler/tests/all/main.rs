@@ -1,4 +1,4 @@
-//! Tests of whole plans. They are one program, which is built faster than one for each file.
+//! Integration tests, combined into one executable to reduce build time.
 
 mod absence;
 mod beside_debian;

@@ -1,4 +1,4 @@
-//! Why a resource has no node when its agent is not there: what was found, in the agent's words.
+//! The explanation for a missing agent includes the recorded result and exit reason.
 #![allow(clippy::unwrap_used, reason = "a test's own document is right")]
 
 use std::sync::Arc;

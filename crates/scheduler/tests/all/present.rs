@@ -1,4 +1,4 @@
-//! The state of a cluster in words, where the conformance cases do not go.
+//! Tests status output that the conformance cases do not cover.
 #![allow(clippy::unwrap_used, reason = "a test's own document is right")]
 
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use scheduler::Input;
 use scheduler::present::Style;
 
-/// Two nodes; the resource `a` was started on as many of them as asked for.
+/// A two-node cluster in which resource `a` is active on the first `nodes` nodes.
 fn active_on(nodes: usize) -> String {
     let states: String = (1..=2)
         .map(|n| {
@@ -47,8 +47,8 @@ fn what_runs_on_several_nodes_is_described() {
     }
 }
 
-/// An instance of a clone with a repeated monitor in progress has a line of its own.
-/// Source: `spec/scheduler-graph.md` §5.3; Pacemaker 2.1.5 was seen to do the same.
+/// A clone instance with a pending recurring monitor gets its own line, as in Pacemaker 2.1.5 and
+/// `spec/scheduler-graph.md` §5.3.
 #[test]
 fn a_monitor_in_progress_is_shown_for_clones() {
     let pending = |interval: u32| {

@@ -1,7 +1,7 @@
-//! What holds for every cluster, tried on made-up ones (`scheduler::synthetic::random`).
+//! Property tests on clusters from `scheduler::synthetic`.
 //!
-//! A failing case names its seed; `QUORATE_SEED=N cargo test -p scheduler --test all properties` runs
-//! that one alone and prints the document.
+//! A failure prints its seed. To rerun that case and print its CIB:
+//! `QUORATE_SEED=N cargo test -p scheduler --test all properties`
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use scheduler::synthetic::{Dice, calm, plausible, random};
 use scheduler::{Input, Plan, PlanOptions};
 use xml::{Element, Node};
 
-/// Late enough for what is made up to have happened.
+/// Later than every generated timestamp.
 const NOW: i64 = 1_700_000_200;
 
 fn plan(cib: &Arc<Element>, trace: bool) -> Plan {
@@ -82,8 +82,8 @@ fn placement(cib: &Arc<Element>) -> Vec<String> {
     all
 }
 
-/// Turns around the order of elements whose order has no meaning: nodes, name/value pairs within a
-/// block, operations, entries of a history, attributes of elements.
+/// Reverses everything whose order should not matter: nodes, name/value pairs, operations, history
+/// entries and XML attributes.
 fn turn_around(element: &mut Element) {
     let turned = matches!(
         element.name(),
@@ -121,8 +121,8 @@ fn the_order_of_what_has_no_order_does_not_count() {
     });
 }
 
-/// Executes the plan for a document; false if that went wrong halfway (two actions wait for each
-/// other, say, as upstream lets them).
+/// Plans and simulates one transition. Returns false if it could not be completed, for example
+/// because of an ordering cycle that Pacemaker also produces.
 fn execute_plan(cib: &mut Arc<Element>) -> bool {
     let first = plan(cib, false);
     !execute(cib, &first, &[], NOW).invalid
@@ -137,7 +137,7 @@ fn when_a_plan_was_executed_in_a_calm_cluster_there_is_nothing_left_to_do() {
             return;
         }
         executed.set(executed.get() + 1);
-        // Markers of collectives some of whose members cannot run are there again, as upstream's.
+        // As in Pacemaker, pseudo actions recur for collectives with members that cannot run.
         let left = plan(&cib, false).graph_element();
         let real =
             left.descendants().filter(|e| e.name() == "action_set").flat_map(Element::children);
@@ -147,9 +147,8 @@ fn when_a_plan_was_executed_in_a_calm_cluster_there_is_nothing_left_to_do() {
     assert!(executed.get() > 0);
 }
 
-/// What is done on paper without a mark in the document, so that it is planned again: failures and
-/// histories are forgotten by the cluster itself, a node goes down by itself, a cancelled
-/// operation's record stays, and unfencing is written down by the fence device alone.
+/// Whether the simulation leaves this action's effect out of the CIB, so that it is planned again.
+/// This applies to cleanups, shutdowns, cancellations and unfencing.
 fn leaves_no_mark(action: &Element) -> bool {
     match action.get("operation").unwrap_or_default() {
         "clear_failcount" | "lrm_delete" | "delete" | "do_shutdown" | "cancel" => true,
@@ -167,8 +166,8 @@ fn real_actions(cib: &Arc<Element>) -> Vec<Element> {
     actions.filter(|action| action.name() != "pseudo_event").cloned().collect()
 }
 
-/// Whether the history of a resource has a record of something that failed or is not done. It
-/// stays the newest of its operation, so what it asks for is asked for again.
+/// Whether the resource has a failed or pending history entry. The simulation does not replace that
+/// entry, so the recovery is planned again.
 fn has_open_record(cib: &Element, resource: &str) -> bool {
     let of_it = |e: &&Element| e.name() == "lrm_resource" && e.id() == Some(resource);
     cib.descendants().filter(of_it).flat_map(Element::children).any(|record| {
@@ -177,10 +176,9 @@ fn has_open_record(cib: &Element, resource: &str) -> bool {
     })
 }
 
-/// Whether an action is planned again for a reason that Pacemaker has, too. (It was asked, about
-/// the same documents: where one of these clusters leaves work to us, it leaves that to Pacemaker
-/// 2.1.5.) The third reason: what is found on a guest or a remote node, that nothing has been
-/// heard of, is not found there later.
+/// Whether the action is expected to be planned again, as Pacemaker 2.1.5 does for the same CIBs.
+/// This includes actions on remote and guest nodes, whose results are ignored while the node is
+/// unseen.
 fn comes_again(cib: &Element, action: &Element) -> bool {
     let resource = action.child("primitive").and_then(Element::id).unwrap_or_default();
     let on = action.get("on_node").unwrap_or_default();
@@ -195,18 +193,19 @@ fn when_a_plan_was_executed_there_is_nothing_left_but_what_comes_again() {
     let executed = std::cell::Cell::new((0, 0));
     for_seeds(300, plausible, |seed, cib| {
         let mut cib = cib.clone();
-        // Twice: instances that take the place of removed ones are seen as such only then.
+        // Instances that replace orphans are recognized only in the second transition.
         if !execute_plan(&mut cib) || !execute_plan(&mut cib) {
             return;
         }
         let left = real_actions(&cib);
         let (all, done) = executed.get();
         executed.set((all + 1, done + usize::from(left.is_empty())));
-        // Other resources wait for one whose turn comes again.
+        // Other actions may depend on a repeated one.
         let excused = left.iter().any(|action| comes_again(&cib, action));
         assert!(left.is_empty() || excused, "seed {seed}: {left:?}");
     });
-    // That many have really nothing left, so that what comes again is no excuse for everything.
+    // Over a third of the cases must settle fully, so that the exceptions cannot hide a general
+    // fault.
     let (all, done) = executed.get();
     assert!(all == 1 || done * 3 > all, "{done} of {all}");
 }
@@ -219,7 +218,7 @@ fn plans_come_to_rest() {
         for _ in 0..8 {
             execute_plan(&mut cib);
             let left = plan(&cib, false);
-            // What cannot be done on paper (unfencing leaves no mark) is planned again and again.
+            // Actions whose effect is not simulated, such as unfencing, are planned every time.
             if left.graph.is_empty() || before.contains(&summary(&left)) {
                 return;
             }

@@ -1,4 +1,4 @@
-//! When the plan has to be made anew because of a rule, wherever the rule is.
+//! Checks that date rules set `recheck-by`, wherever they appear.
 #![allow(clippy::unwrap_used, reason = "a test's own document is right")]
 
 use std::sync::Arc;
@@ -6,10 +6,10 @@ use std::sync::Arc;
 use scheduler::{Input, PlanOptions};
 
 const NOW: i64 = 1_700_000_000;
-/// 2040-01-01, and a second, because the rules want it to be later.
+/// One second after 2040-01-01, because the rules use `gt`.
 const THEN: &str = "2208988801";
 
-/// A cluster with one block of attributes that will count some day, in the place named.
+/// A cluster with one attribute block, at `place`, whose rule passes in the future.
 fn document(place: &str) -> String {
     let block = |here: &str, tag: &str| {
         if place != here {
@@ -42,7 +42,7 @@ fn document(place: &str) -> String {
     )
 }
 
-/// Source: `spec/scheduler-unpack.md` §3.3; Pacemaker 2.1.5 was seen to answer the same.
+/// Matches Pacemaker 2.1.5 and `spec/scheduler-unpack.md` §3.3.
 #[test]
 fn every_rule_that_will_change_its_mind_counts() {
     for (place, expected) in [

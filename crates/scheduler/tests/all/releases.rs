@@ -1,4 +1,4 @@
-//! Where releases of Pacemaker differ, the way of the cluster's DC is taken.
+//! Where Pacemaker releases differ, the cluster's feature set selects the behaviour.
 
 use std::sync::Arc;
 
@@ -27,8 +27,8 @@ fn starts(feature_set: &str) -> (usize, String) {
     (starts.count(), sets.unwrap_or("").to_owned())
 }
 
-/// Pacemaker 3 takes such a clone for globally unique. Were it up to the release of the DC that
-/// happens to lead, its instances would restart whenever another node takes over.
+/// Pacemaker 3 treats this clone as globally unique. If that depended on the DC's own version, the
+/// instances would restart whenever the DC changed.
 #[test]
 fn several_instances_on_a_node_need_no_word_since_pacemaker_3() {
     assert_eq!(starts("3.16.1"), (1, "3.16.1".to_owned()));

@@ -1,4 +1,4 @@
-//! Remote nodes whose last controller did not see everything end.
+//! Tests remote nodes whose controller was lost while operations or fencing were in progress.
 #![allow(clippy::unwrap_used, reason = "a test's own document is right")]
 
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use scheduler::{Input, PlanOptions};
 
 const NOW: i64 = 1_700_000_000;
 
-/// A node, a remote node whose connection was stopped in good order, and a resource that ran there.
+/// One cluster node, one resource, and a remote node whose connection was stopped cleanly.
 fn document(state: &str) -> String {
     format!(
         "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' have-quorum='1' admin_epoch='0' \
@@ -48,10 +48,10 @@ fn a_fencing_that_has_not_ended_is_asked_for_again() {
     }
 }
 
-/// It could be connected again before the late end of its fencing, which would then be taken for new.
+/// If the node were reconnected first, the late fencing result would be mistaken for a new one.
 #[test]
 fn it_is_not_connected_before_the_fencing_has_ended() {
-    // What ran there is still known.
+    // The node's history is still present.
     let history = "node_fencing='1'><lrm id='rem1'><lrm_resources><lrm_resource id='a' class='ocf' \
         provider='pacemaker' type='Dummy'><lrm_rsc_op id='a_last_0' operation='start' \
         operation_key='a_start_0' interval='0' call-id='3' rc-code='0' op-status='0' \
@@ -62,7 +62,7 @@ fn it_is_not_connected_before_the_fencing_has_ended() {
     assert!(lines.iter().any(|line| line.starts_with("Fence (reboot) rem1")), "{lines:#?}");
 }
 
-/// The controller that had the connection died, and may have started something in its last moment.
+/// The controller that held the connection may have started a resource just before it died.
 #[test]
 fn what_may_run_on_a_remote_node_waits_until_it_is_connected_again() {
     let history = "><lrm id='rem1'><lrm_resources><lrm_resource id='a' class='ocf' \

@@ -1,5 +1,5 @@
-//! Playing with a state changes the document as its keeper would: what is written where, and how
-//! the counters go. The expectations were measured on Pacemaker's own `crm_simulate`.
+//! Checks what a simulation writes to the CIB, including the version counters. The expected values
+//! were recorded from Pacemaker's `crm_simulate`.
 #![allow(clippy::unwrap_used, reason = "a test's own document is right")]
 
 use std::sync::Arc;

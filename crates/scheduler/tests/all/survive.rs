@@ -1,5 +1,5 @@
-//! Every single node of every fifth conformance input fails: nothing panics, what is lost is
-//! explained, and nothing is said to run on a node that is gone.
+//! Simulates single-node failures on every fifth conformance input. Each loss must have an
+//! explanation, and no resource may remain on a failed node.
 #![allow(clippy::unwrap_used, reason = "a test that cannot read its cases must stop")]
 
 use std::sync::Arc;

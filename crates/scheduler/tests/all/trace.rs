@@ -1,6 +1,5 @@
-//! Recording why changes nothing, and leaves no change of a score unexplained.
-//!
-//! Runs over all inputs of the conformance cases.
+//! Checks on all conformance inputs that tracing does not affect the plan and that every score
+//! change has a source.
 #![allow(clippy::unwrap_used, reason = "a test that cannot read its cases must stop")]
 
 use std::sync::Arc;
@@ -12,7 +11,7 @@ use scheduler::trace::Source;
 use scheduler::{Input, Plan, PlanOptions, explain};
 use xml::Element;
 
-/// Words for all there is; a resource that runs nowhere is told why.
+/// Asserts that every resource, node and action has an explanation.
 fn everything_can_be_explained(plan: &Plan, name: &str) {
     for rsc in &plan.state.top {
         let report = explain::explain_resource(plan, *rsc, None);
@@ -37,7 +36,7 @@ fn everything_can_be_explained(plan: &Plan, name: &str) {
     }
 }
 
-/// Plans with and without the trace, compares, explains all; changes of scores without a source.
+/// Compares the plans with and without tracing. Returns the score changes that lack a source.
 fn check(cib: Element, name: &str) -> Vec<String> {
     let cib = Arc::new(cib);
     let input = Input { now: 1_500_000_000, show_scores: true, ..Input::default() };

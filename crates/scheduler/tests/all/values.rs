@@ -1,16 +1,15 @@
-//! Values as people mistype them: what Pacemaker makes of each, and that none passes in silence.
+//! Checks that mistyped values are reported, and interpreted as by Pacemaker.
 //!
-//! The column "starts" was read off Debian 12's and 13's `crm_simulate` (2.1.5 and 3.0.0), which were
-//! given the same document. They differ about ranges of a `date_spec`: for 2.1.5 one that cannot be
-//! read is always met, for 3.0.0 it never is.
+//! Whether a resource starts was recorded from `crm_simulate` 2.1.5 and 3.0.0 (Debian 12 and 13).
+//! They differ on invalid `date_spec` ranges, which always match in 2.1.5 and never in 3.0.0.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
 
 use scheduler::{Input, Plan, PlanOptions};
 
-/// Where a value stands: in a meta attribute of a primitive or of a promotable clone, in a monitor, or
-/// in a rule that keeps a resource from running.
+/// Where the value is set: in a meta attribute of a primitive or promotable clone, in a monitor, or
+/// in the rule of a ban.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum At {
     Primitive,
@@ -24,7 +23,7 @@ use At::{Ban, Cloned, Monitor, Primitive};
 const YES: bool = true;
 const NO: bool = false;
 
-/// Place, name, values, whether the resource starts, whether something is said.
+/// Location, name, values, whether the resource starts, and whether a message is expected.
 const VALUES: &[(At, &str, &[&str], bool, bool)] = &[
     (Primitive, "is-managed", &["false ", "fasle", "00", "2", "", "true ", "tru", "on "], NO, YES),
     (Primitive, "is-managed", &["no", "False", "0"], NO, NO),

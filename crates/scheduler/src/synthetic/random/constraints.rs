@@ -1,4 +1,4 @@
-//! Made-up constraints of every kind.
+//! Generates random constraints of every kind.
 
 use xml::Element;
 
@@ -145,7 +145,7 @@ impl Maker<'_, '_> {
 
     fn order(&mut self) -> Element {
         let mut order = Element::new("rsc_order").with("id", self.id("ord"));
-        // Never with itself: Pacemaker ends there, on purpose.
+        // Pacemaker deliberately aborts if a resource is ordered after itself.
         let first = self.target();
         let then = self.target();
         if first == then {

@@ -1,4 +1,4 @@
-//! Made-up resources of every kind.
+//! Generates random resources of every kind.
 
 use xml::Element;
 
@@ -92,8 +92,7 @@ impl Maker<'_, '_> {
         }
     }
 
-    /// Parameters that no history knows yet: what ran without them has to begin anew, or a fence
-    /// device to unfence.
+    /// Sometimes adds parameters that the history lacks, which causes a restart or unfencing.
     fn parameters(&mut self, of: &mut Element, times: usize) {
         if self.calm || !self.dice.once_in(times) {
             return;
@@ -126,10 +125,10 @@ impl Maker<'_, '_> {
             ]
         };
         for (name, interval, role) in offers {
-            // Monitors of what is stopped belong to unique clones, too: to the one instance that a
-            // clone with no places has, and that is not wanted, whose history is then deleted on
-            // and on. (Pacemaker 2.1.5 does the same when `globally-unique` is set. It rests where
-            // only `clone-node-max` is more than one: newer ones, and we, read that as unique.)
+            // Monitors for the Stopped role can keep a cluster from settling: the single instance
+            // of a unique clone with `clone-max=0` is an orphan, so its history is deleted
+            // repeatedly. Pacemaker 2.1.5 does the same with `globally-unique`. Newer versions,
+            // like Quorate, also treat `clone-node-max` above 1 as unique.
             if !self.dice.once_in(2) || (self.calm && *role == Some("Stopped")) {
                 continue;
             }
@@ -207,7 +206,7 @@ impl Maker<'_, '_> {
         );
         meta.extend(self.some(META, 10));
         if self.calm {
-            // Nor with notifications of instances that are each something else.
+            // Unique clones and clones without instances may never settle.
             meta.retain(|(name, value)| *name != "globally-unique" && *value != "0");
         }
         clone.push(self.block("meta_attributes", &meta));

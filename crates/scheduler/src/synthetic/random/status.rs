@@ -1,4 +1,4 @@
-//! A made-up past: states of nodes, histories of resources, tickets.
+//! Generates a random status section: node states, resource histories and tickets.
 
 use std::collections::BTreeMap;
 
@@ -6,16 +6,16 @@ use xml::Element;
 
 use super::Maker;
 
-/// The digest of no parameters at all, as for an operation that is not repeated.
+/// The digest of a non-recurring operation without parameters.
 const NO_PARAMETERS: &str = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
 
-/// The digest of a repeated operation without parameters; its timeout counts.
+/// The digest of a recurring operation without parameters, which still includes the timeout.
 const ONLY_THE_DEFAULT_TIMEOUT: &str = "4811cef7f7f94e3a35a70be7916cb2fd";
 
-/// Resource and node: it runs there; whether it is promoted there.
+/// Maps each active (resource, node) pair to whether the resource is promoted there.
 type Homes = BTreeMap<(String, String), bool>;
 
-/// When everything happened, more or less.
+/// The base for all timestamps.
 const EPOCH: usize = 1_700_000_000;
 
 impl Maker<'_, '_> {
@@ -200,14 +200,15 @@ impl Maker<'_, '_> {
         op
     }
 
-    /// Bundles' nodes are for what is inside, and nothing that makes nodes lives on made ones.
+    /// Bundle nodes run only bundled primitives. Bundles, fence devices, connections and virtual
+    /// machines run only on cluster nodes.
     fn may_live(&self, id: &str, node: &str) -> bool {
         let made = self.remotes.iter().any(|name| name == node);
         let maker = !id.starts_with("bi-") && id.starts_with(['b', 'f', 'r', 'v']);
         id.starts_with("bi-") == node.starts_with("b-") && !(made && maker)
     }
 
-    /// Where everything runs, more or less as it should.
+    /// Chooses where each resource is active. The result is usually a valid placement.
     fn homes(&mut self) -> Homes {
         let mut homes = Homes::new();
         for (id, _, _, kind) in self.agents.clone() {
@@ -239,7 +240,7 @@ impl Maker<'_, '_> {
         homes
     }
 
-    /// The records of a resource that does on a node what it should: stopped, started or promoted.
+    /// A realistic history for a resource that is stopped (`None`), started or promoted.
     fn plausible(&mut self, id: &str, node: &str, promoted: Option<bool>) -> Vec<Element> {
         let mut all = Vec::new();
         let Some(promoted) = promoted else {
@@ -260,7 +261,7 @@ impl Maker<'_, '_> {
         op.set("op-digest", ONLY_THE_DEFAULT_TIMEOUT);
         all.push(op);
         if self.dice.once_in(12) {
-            // A failure that came later, under way to be dealt with.
+            // A later failure that has not been recovered yet.
             let rc = self.dice.pick(&[1, 7, 9, 193]);
             let status = if rc == 193 { -1 } else { 0 };
             let name = format!("{id}_last_failure_0");
@@ -269,7 +270,8 @@ impl Maker<'_, '_> {
         all
     }
 
-    /// A record: what was done, and with which result (found, expected, status).
+    /// Builds a history entry. The last tuple is the actual result, the expected result and the
+    /// status.
     fn entry(
         &mut self,
         name: &str,
