@@ -48,10 +48,10 @@ fn measure(size: &str, nodes: usize, resources: usize, state: State) {
             break;
         }
         let start = Instant::now();
-        let sched = scheduler::status(&cib, input);
+        let state = scheduler::status(&cib, input);
         status = status.min(start.elapsed());
         let start = Instant::now();
-        let planned = scheduler::schedule_status(sched, options);
+        let planned = scheduler::schedule_status(state, options);
         plan = plan.min(start.elapsed());
         actions = planned.graph.len();
     }

@@ -41,15 +41,15 @@ pub mod rel {
     /// If both actions run, `first` runs before `then`.
     pub const ORDERED: u32 = 1;
     /// If `first` is required, so is `then`. `FIT` in the specification.
-    pub const FIT: u32 = 1 << 1;
+    pub const FIRST_IMPLIES_THEN: u32 = 1 << 1;
     /// If `first` is required, `then` is in the graph. `FITG` in the specification.
-    pub const FITG: u32 = 1 << 2;
+    pub const FIRST_GRAPHS_THEN: u32 = 1 << 2;
     /// If `then` is required, so is `first`. `TIF` in the specification.
-    pub const TIF: u32 = 1 << 3;
+    pub const THEN_IMPLIES_FIRST: u32 = 1 << 3;
     /// If `then` is required, `first` is in the graph. `TIFG` in the specification.
-    pub const TIFG: u32 = 1 << 4;
+    pub const THEN_GRAPHS_FIRST: u32 = 1 << 4;
     /// If `first` cannot run, neither can `then`. `UFB` in the specification.
-    pub const UFB: u32 = 1 << 5;
+    pub const FIRST_BLOCKS_THEN: u32 = 1 << 5;
     /// `then` needs a minimum number of runnable predecessors.
     pub const MIN_RUNNABLE: u32 = 1 << 6;
     /// Applies only if both actions are on the same node.
@@ -61,7 +61,7 @@ pub mod rel {
     /// `first` is the stop within a restart, which is required if `then` is.
     pub const INTERMEDIATE_STOP: u32 = 1 << 10;
     /// Like [`THEN_IMPLIES_FIRST`], but only for promoted resources.
-    pub const PROMOTED_TIF: u32 = 1 << 11;
+    pub const PROMOTED_THEN_IMPLIES_FIRST: u32 = 1 << 11;
     /// Comes from a constraint with `symmetrical=false`.
     pub const ASYMMETRIC: u32 = 1 << 12;
     /// Applies only if `first` is on the node or the migration target of `then`.
@@ -167,18 +167,18 @@ impl Action {
 
 /// The actions of a resource that share a key.
 #[derive(Clone, Debug)]
-pub struct SameKey {
+pub struct KeyedActions {
     /// The key, with the capitalization used by the first action.
     pub key: EcoString,
     /// The [`task_hash`] of their task, or `None` if their tasks differ.
-    pub mark: Option<u32>,
+    pub task_hash: Option<u32>,
     /// In creation order.
     pub actions: Vec<ActIx>,
     /// Initial values for further actions, if the values do not depend on the node.
-    pub pattern: Option<Pattern>,
+    pub template: Option<ActionTemplate>,
 }
 
-impl SameKey {
+impl KeyedActions {
     /// Compares case-insensitively, with a fast path for the usual exact match.
     pub(crate) fn has(&self, key: &str) -> bool {
         self.key.len() == key.len() && (self.key == key || self.key.eq_ignore_ascii_case(key))
@@ -186,7 +186,7 @@ impl SameKey {
 }
 
 /// A cheap, case-insensitive hash of a task name.
-pub(crate) fn task_mark(task: &str) -> u32 {
+pub(crate) fn task_hash(task: &str) -> u32 {
     let letter = |byte: Option<&u8>| byte.map_or(0, u8::to_ascii_lowercase);
     let task = task.as_bytes();
     u32::from_le_bytes([task.len() as u8, letter(task.first()), letter(task.last()), 0])
@@ -194,7 +194,7 @@ pub(crate) fn task_mark(task: &str) -> u32 {
 
 /// Values shared by actions with the same key.
 #[derive(Clone, Debug)]
-pub struct Pattern {
+pub struct ActionTemplate {
     pub task: EcoString,
     /// The configured `op` element.
     pub op: Option<std::sync::Arc<xml::Element>>,

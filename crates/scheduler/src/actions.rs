@@ -31,7 +31,7 @@ impl Scheduler {
     pub(crate) fn create_all_actions(&mut self) {
         self.check_deferred_params();
         if self.state.options.startup_probes {
-            self.because(|| Origin::Probe, Scheduler::schedule_probes);
+            self.with_reason(|| Origin::Probe, Scheduler::schedule_probes);
         }
         self.clear_failcounts_of_removed();
         for rsc in self.state.top.clone() {

@@ -11,20 +11,20 @@ use ecow::{EcoString, EcoVec};
 pub struct Attrs(EcoVec<(EcoString, EcoString)>);
 
 /// Up to this size a linear search is fastest, because most names differ in length.
-const FEW: usize = 12;
+const LINEAR_SEARCH_MAX: usize = 12;
 
 impl Attrs {
     pub fn new() -> Attrs {
         Attrs::default()
     }
 
-    fn place(&self, name: &str) -> Result<usize, usize> {
+    fn search(&self, name: &str) -> Result<usize, usize> {
         self.0.binary_search_by(|(own, _)| own.as_str().cmp(name))
     }
 
     pub fn get(&self, name: &str) -> Option<&EcoString> {
-        if self.0.len() > FEW {
-            return self.place(name).ok().map(|at| &self.0[at].1);
+        if self.0.len() > LINEAR_SEARCH_MAX {
+            return self.search(name).ok().map(|at| &self.0[at].1);
         }
         self.0.iter().find(|(own, _)| own == name).map(|(_, value)| value)
     }
@@ -35,7 +35,7 @@ impl Attrs {
 
     /// Sets a value and returns the previous one.
     pub fn insert(&mut self, name: EcoString, value: EcoString) -> Option<EcoString> {
-        match self.place(&name) {
+        match self.search(&name) {
             Ok(at) => Some(std::mem::replace(&mut self.0.make_mut()[at].1, value)),
             Err(at) => {
                 self.0.insert(at, (name, value));
@@ -46,7 +46,7 @@ impl Attrs {
 
     /// Sets a value unless the name is already present.
     pub fn insert_new(&mut self, name: EcoString, value: EcoString) {
-        if let Err(at) = self.place(&name) {
+        if let Err(at) = self.search(&name) {
             self.0.insert(at, (name, value));
         }
     }
@@ -57,7 +57,7 @@ impl Attrs {
     }
 
     pub fn remove(&mut self, name: &str) -> Option<EcoString> {
-        self.place(name).ok().map(|at| self.0.remove(at).1)
+        self.search(name).ok().map(|at| self.0.remove(at).1)
     }
 
     pub fn retain(&mut self, mut keep: impl FnMut(&EcoString, &mut EcoString) -> bool) {

@@ -31,7 +31,7 @@ struct Port {
 }
 
 /// The settings parsed from a `bundle` element.
-struct Plan {
+struct BundleConfig {
     prefix: EcoString,
     runtime: EcoString,
     image: EcoString,
@@ -58,14 +58,14 @@ fn owned(xml: &Element, name: &str) -> Option<EcoString> {
     xml.get(name).map(EcoString::from)
 }
 
-fn read_plan(xml: &Element) -> Option<Plan> {
+fn parse_config(xml: &Element) -> Option<BundleConfig> {
     let runtime = xml.children().find(|c| matches!(c.name(), "docker" | "podman"))?;
     let number =
         |name: &str| runtime.get(name).and_then(scan_int).map(|n| n.clamp(0, 10_000) as i32);
     let promoted_max = number("promoted-max").unwrap_or(0);
     let replicas =
         number("replicas").unwrap_or(if promoted_max > 0 { promoted_max } else { 1 }).max(1);
-    let mut plan = Plan {
+    let mut config = BundleConfig {
         prefix: xml.id()?.into(),
         runtime: runtime.name().into(),
         image: runtime.get("image").unwrap_or("").into(),
@@ -84,16 +84,16 @@ fn read_plan(xml: &Element) -> Option<Plan> {
         promoted_max,
     };
     if let Some(network) = xml.child("network") {
-        plan.ip_start = owned(network, "ip-range-start");
-        plan.netmask = owned(network, "host-netmask");
-        plan.host_network = owned(network, "host-interface");
-        plan.control_port = owned(network, "control-port");
-        plan.add_host = network.get("add-host").and_then(parse_bool).unwrap_or(true);
+        config.ip_start = owned(network, "ip-range-start");
+        config.netmask = owned(network, "host-netmask");
+        config.host_network = owned(network, "host-interface");
+        config.control_port = owned(network, "control-port");
+        config.add_host = network.get("add-host").and_then(parse_bool).unwrap_or(true);
         for mapping in network.children_named("port-mapping") {
             let source = owned(mapping, "port").or_else(|| owned(mapping, "range"));
             let Some(source) = source else { continue };
             let target = owned(mapping, "internal-port").unwrap_or_else(|| source.clone());
-            plan.ports.push(Port { source, target });
+            config.ports.push(Port { source, target });
         }
     }
     for mapping in
@@ -105,14 +105,14 @@ fn read_plan(xml: &Element) -> Option<Plan> {
             (None, None) => continue,
         };
         let Some(target) = mapping.get("target-dir") else { continue };
-        plan.mounts.push(Mount {
+        config.mounts.push(Mount {
             source: source.into(),
             target: target.into(),
             options: owned(mapping, "options"),
             subdir,
         });
     }
-    Some(plan)
+    Some(config)
 }
 
 /// The next replica address. The last octet runs from 1 to 254.
@@ -166,50 +166,50 @@ impl Scheduler {
     /// Creates a bundle's implicit resources. Returns false if the bundle is invalid.
     pub(crate) fn unpack_bundle(&mut self, ix: RscIx) -> bool {
         let xml = self.state.rscs[ix].xml.clone();
-        let Some(mut plan) = read_plan(&xml) else { return false };
+        let Some(mut config) = parse_config(&xml) else { return false };
         let primitive = xml.child("primitive");
         if primitive.is_some() {
-            if plan.ip_start.is_none() && plan.control_port.is_none() {
-                self.say(
+            if config.ip_start.is_none() && config.control_port.is_none() {
+                self.add_message(
                     Severity::ConfigError,
                     "unpack_bundle",
-                    format!("Cannot control primitive inside {} without either ip-range-start or control-port", plan.prefix),
+                    format!("Cannot control primitive inside {} without either ip-range-start or control-port", config.prefix),
                 );
                 return false;
             }
-            if plan.ip_start.is_none() {
-                plan.per_host = 1;
+            if config.ip_start.is_none() {
+                config.per_host = 1;
             }
         }
-        if plan.per_host == 1 {
+        if config.per_host == 1 {
             self.state.rscs[ix].unique = false;
         }
-        let inner_xml = primitive.map(|p| self.inner_clone_xml(&plan, p));
+        let inner_xml = primitive.map(|p| self.inner_clone_xml(&config, p));
         let mut children = EcoVec::new();
         if let Some(inner_xml) = inner_xml {
-            if !plan.mounts.iter().any(|m| m.target == "/var/log") {
-                plan.mounts.push(Mount {
+            if !config.mounts.iter().any(|m| m.target == "/var/log") {
+                config.mounts.push(Mount {
                     source: "/etc/pacemaker/authkey".into(),
                     target: "/etc/pacemaker/authkey".into(),
                     options: None,
                     subdir: false,
                 });
-                plan.mounts.push(Mount {
+                config.mounts.push(Mount {
                     source: "/var/log/pacemaker/bundles".into(),
                     target: "/var/log".into(),
                     options: None,
                     subdir: true,
                 });
             } else {
-                plan.mounts.push(Mount {
+                config.mounts.push(Mount {
                     source: "/etc/pacemaker/authkey".into(),
                     target: "/etc/pacemaker/authkey".into(),
                     options: None,
                     subdir: false,
                 });
             }
-            let port = plan.control_port.clone().unwrap_or_else(default_port);
-            plan.ports.push(Port { source: port.clone(), target: port });
+            let port = config.control_port.clone().unwrap_or_else(default_port);
+            config.ports.push(Port { source: port.clone(), target: port });
             let Some(inner) = self.unpack_resource(&Arc::new(inner_xml), Some(ix), None) else {
                 return false;
             };
@@ -231,31 +231,31 @@ impl Scheduler {
                         .insert("container-attribute-target".into(), target.clone());
                 }
             }
-            plan.replicas = i32::try_from(children.len()).unwrap_or(plan.replicas);
+            config.replicas = i32::try_from(children.len()).unwrap_or(config.replicas);
         }
         let mut addresses: Vec<Option<EcoString>> = Vec::new();
         let mut hosts = String::new();
-        for n in 0..plan.replicas {
+        for n in 0..config.replicas {
             let address = match addresses.last() {
-                None => plan.ip_start.clone(),
+                None => config.ip_start.clone(),
                 Some(last) => last.as_deref().and_then(next_address),
             };
-            if let Some(address) = address.as_ref().filter(|_| plan.add_host) {
-                hosts.push_str(&format!(" --add-host={}-{n}:{address}", plan.prefix));
+            if let Some(address) = address.as_ref().filter(|_| config.add_host) {
+                hosts.push_str(&format!(" --add-host={}-{n}:{address}", config.prefix));
             }
             addresses.push(address);
         }
         {
             let data = &mut self.state.rscs[ix].bundle;
-            data.image = plan.image.clone();
-            data.runtime = plan.runtime.clone();
-            data.promoted_max = plan.promoted_max;
-            data.replicas_max = plan.replicas;
-            data.replicas_per_host = plan.per_host;
+            data.image = config.image.clone();
+            data.runtime = config.runtime.clone();
+            data.promoted_max = config.promoted_max;
+            data.replicas_max = config.replicas;
+            data.replicas_per_host = config.per_host;
         }
         for (n, address) in addresses.into_iter().enumerate() {
             let child = children.get(n).copied();
-            if !self.create_replica(ix, &plan, n, address, child, &hosts) {
+            if !self.create_replica(ix, &config, n, address, child, &hosts) {
                 return false;
             }
         }
@@ -265,10 +265,10 @@ impl Scheduler {
         true
     }
 
-    fn inner_clone_xml(&self, plan: &Plan, primitive: &Element) -> Element {
-        let suffix = if plan.promoted_max > 0 { "master" } else { "clone" };
-        let id = format!("{}-{suffix}", plan.prefix);
-        let set = format!("{}-{suffix}-meta", plan.prefix);
+    fn inner_clone_xml(&self, config: &BundleConfig, primitive: &Element) -> Element {
+        let suffix = if config.promoted_max > 0 { "master" } else { "clone" };
+        let id = format!("{}-{suffix}", config.prefix);
+        let set = format!("{}-{suffix}-meta", config.prefix);
         let mut meta = Element::new("meta_attributes").with("id", set.as_str());
         let mut add = |name: &str, value: String| {
             meta.push(
@@ -279,12 +279,12 @@ impl Scheduler {
             );
         };
         add("ordered", "true".into());
-        add("clone-max", plan.replicas.to_string());
-        add("clone-node-max", plan.per_host.to_string());
-        add("globally-unique", (plan.per_host > 1).to_string());
-        if plan.promoted_max > 0 {
+        add("clone-max", config.replicas.to_string());
+        add("clone-node-max", config.per_host.to_string());
+        add("globally-unique", (config.per_host > 1).to_string());
+        if config.promoted_max > 0 {
             add("promotable", "true".into());
-            add("promoted-max", plan.promoted_max.to_string());
+            add("promoted-max", config.promoted_max.to_string());
         }
         Element::new("clone").with("id", id).with_child(meta).with_child(primitive.clone())
     }
@@ -292,13 +292,13 @@ impl Scheduler {
     fn create_replica(
         &mut self,
         bundle: RscIx,
-        plan: &Plan,
+        config: &BundleConfig,
         n: usize,
         address: Option<EcoString>,
         child: Option<RscIx>,
         hosts: &str,
     ) -> bool {
-        let container_xml = container_xml(plan, n, address.as_deref(), child.is_some(), hosts);
+        let container_xml = container_xml(config, n, address.as_deref(), child.is_some(), hosts);
         let Some(container) = self.unpack_resource(&Arc::new(container_xml), Some(bundle), None)
         else {
             return false;
@@ -307,9 +307,9 @@ impl Scheduler {
         self.state.rscs[container].replica_container = true;
         self.state.rscs[bundle].children.push(container);
         let mut ip = None;
-        if let (Some(_), Some(address)) = (&plan.ip_start, &address) {
+        if let (Some(_), Some(address)) = (&config.ip_start, &address) {
             let Some(rsc) =
-                self.unpack_resource(&Arc::new(ip_xml(plan, address)), Some(bundle), None)
+                self.unpack_resource(&Arc::new(ip_xml(config, address)), Some(bundle), None)
             else {
                 return false;
             };
@@ -326,7 +326,7 @@ impl Scheduler {
             node: None,
         };
         if let Some(child) = child {
-            self.create_connection(bundle, plan, &mut replica, child);
+            self.create_connection(bundle, config, &mut replica, child);
             if let Some(address) = &replica.ip_address {
                 self.state.rscs[child].meta.insert("external-ip".into(), address.clone());
             }
@@ -342,17 +342,17 @@ impl Scheduler {
     fn create_connection(
         &mut self,
         bundle: RscIx,
-        plan: &Plan,
+        config: &BundleConfig,
         replica: &mut Replica,
         child: RscIx,
     ) {
         let n = replica.index;
-        let mut id = eco_format!("{}-{n}", plan.prefix);
+        let mut id = eco_format!("{}-{n}", config.prefix);
         if self.state.find_resource(&id).is_some() {
             id = eco_format!("pcmk-internal-{}-remote-{n}", self.state.rscs[child].id);
         }
         let container_id = self.state.rscs[replica.container].id.clone();
-        let port = plan.control_port.clone().unwrap_or_else(default_port);
+        let port = config.control_port.clone().unwrap_or_else(default_port);
         let addr = replica.ip_address.clone().unwrap_or_else(|| "#uname".into());
         let xml =
             connection_xml(&id, &container_id, None, None, None, Some(&addr), Some(&port), false);
@@ -367,7 +367,7 @@ impl Scheduler {
                 // unpacked.
                 if let Some(entry) = self.state.rscs[r].allowed.get_mut(node) {
                     *entry = Allowed { score: -INFINITY, probe_mode: ProbeMode::Never, count: 0 };
-                    self.note(r, |_| Source::Container);
+                    self.trace_scores(r, |_| Source::Container);
                 }
             }
         }
@@ -377,9 +377,9 @@ impl Scheduler {
         self.state.rscs[child].allowed.insert(node, own);
         if let Some(inner) = self.state.rscs[child].parent {
             self.state.rscs[inner].allowed.insert(node, Allowed { score: -INFINITY, ..own });
-            self.note(inner, |_| Source::Container);
+            self.trace_scores(inner, |_| Source::Container);
         }
-        self.note(child, |_| Source::Container);
+        self.trace_scores(child, |_| Source::Container);
         let Some(remote) = self.unpack_resource(&Arc::new(xml), Some(bundle), None) else { return };
         let remotes: Vec<NodeIx> = self
             .state
@@ -393,7 +393,7 @@ impl Scheduler {
                 entry.score = -INFINITY;
             }
         }
-        self.note(remote, |_| Source::NotOnRemote);
+        self.trace_scores(remote, |_| Source::NotOnRemote);
         self.state.nodes[node].connection = Some(remote);
         self.state.rscs[remote].launcher = Some(replica.container);
         self.state.rscs[replica.container].launched.push(remote);
@@ -404,14 +404,14 @@ impl Scheduler {
     }
 }
 
-fn ip_xml(plan: &Plan, address: &str) -> Element {
-    let id = format!("{}-ip-{}", plan.prefix, valid_id(address));
+fn ip_xml(config: &BundleConfig, address: &str) -> Element {
+    let id = format!("{}-ip-{}", config.prefix, valid_id(address));
     let mut params = Params::new(&id);
     params.add("ip", address);
-    if let Some(nic) = &plan.host_network {
+    if let Some(nic) = &config.host_network {
         params.add("nic", nic.clone());
     }
-    params.add("cidr_netmask", plan.netmask.clone().unwrap_or_else(|| "32".into()));
+    params.add("cidr_netmask", config.netmask.clone().unwrap_or_else(|| "32".into()));
     Element::new("primitive")
         .with("id", id.as_str())
         .with("class", "ocf")
@@ -422,29 +422,29 @@ fn ip_xml(plan: &Plan, address: &str) -> Element {
 }
 
 fn container_xml(
-    plan: &Plan,
+    config: &BundleConfig,
     n: usize,
     address: Option<&str>,
     has_child: bool,
     hosts: &str,
 ) -> Element {
-    let prefix = &plan.prefix;
-    let id = format!("{prefix}-{}-{n}", plan.runtime);
+    let prefix = &config.prefix;
+    let id = format!("{prefix}-{}-{n}", config.runtime);
     let mut run = String::new();
-    if plan.runtime == "docker" {
+    if config.runtime == "docker" {
         run.push_str(" --restart=no");
     }
-    if plan.ip_start.is_some() {
+    if config.ip_start.is_some() {
         run.push_str(&format!(" -h {prefix}-{n}"));
     }
     run.push_str(" -e PCMK_stderr=1");
-    if let Some(network) = &plan.network {
+    if let Some(network) = &config.network {
         run.push_str(&format!(" --net={network}"));
     }
-    let port = plan.control_port.clone().unwrap_or_else(default_port);
+    let port = config.control_port.clone().unwrap_or_else(default_port);
     run.push_str(&format!(" -e PCMK_remote_port={port}"));
     let mut mount_points = Vec::new();
-    for mount in &plan.mounts {
+    for mount in &config.mounts {
         let source = if mount.subdir {
             let source = format!("{}/{prefix}-{n}", mount.source);
             mount_points.push(source.clone());
@@ -457,25 +457,25 @@ fn container_xml(
             run.push_str(&format!(":{options}"));
         }
     }
-    for port in &plan.ports {
+    for port in &config.ports {
         match address {
             Some(address) => {
                 run.push_str(&format!(" -p {address}:{}:{}", port.source, port.target))
             }
-            None if plan.network.as_deref() != Some("host") => {
+            None if config.network.as_deref() != Some("host") => {
                 run.push_str(&format!(" -p {}:{}", port.source, port.target));
             }
             None => {}
         }
     }
-    if let Some(options) = &plan.launcher_options {
+    if let Some(options) = &config.launcher_options {
         run.push_str(&format!(" {options}"));
     }
     // The separator is there even when nothing follows.
     run.push(' ');
     run.push_str(hosts);
     let mut params = Params::new(&id);
-    params.add("image", plan.image.clone());
+    params.add("image", config.image.clone());
     params.add("allow_pull", "true");
     params.add("force_kill", "false");
     params.add("reuse", "false");
@@ -483,7 +483,7 @@ fn container_xml(
         params.add("run_opts", run);
     }
     params.add("mount_points", mount_points.join(","));
-    match &plan.run_command {
+    match &config.run_command {
         Some(command) => params.add("run_cmd", command.clone()),
         None if has_child => params.add("run_cmd", "/usr/sbin/pacemaker-remoted"),
         None => {}
@@ -493,7 +493,7 @@ fn container_xml(
         .with("id", id.as_str())
         .with("class", "ocf")
         .with("provider", "heartbeat")
-        .with("type", plan.runtime.clone())
+        .with("type", config.runtime.clone())
         .with_child(params.xml)
         .with_child(monitor_60s(&id))
 }

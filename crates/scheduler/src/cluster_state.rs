@@ -113,14 +113,14 @@ impl ClusterState {
         let by_id = id.and_then(|id| self.node_by_id.get(&id.to_ascii_lowercase()));
         by_id.copied().or_else(|| {
             let name = name?;
-            let at = self.place_of_node(name);
+            let at = self.node_position(name);
             let node = self.node_order.get(at).copied();
             node.filter(|node| self.nodes[*node].name.eq_ignore_ascii_case(name))
         })
     }
 
     /// The index at which to insert this name into `node_order`, before any equal names.
-    pub(crate) fn place_of_node(&self, name: &str) -> usize {
+    pub(crate) fn node_position(&self, name: &str) -> usize {
         let is_before = |node: &NodeIx| compare_names(&self.nodes[*node].name, name).is_lt();
         self.node_order.partition_point(is_before)
     }

@@ -76,7 +76,7 @@ fn is_fence_param(name: &str) -> bool {
     name == "provides" || name.starts_with("pcmk_") || name == "stonith-timeout"
 }
 
-const DIGEST_NOISE: &[&str] =
+const IGNORED_PARAMETERS: &[&str] =
     &["id", "crm_feature_set", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"];
 
 pub(crate) fn filter(params: &mut Attrs, interval_ms: u32) {
@@ -84,7 +84,7 @@ pub(crate) fn filter(params: &mut Attrs, interval_ms: u32) {
         if let Some(meta) = name.strip_prefix("CRM_meta_") {
             return meta == "timeout" && interval_ms != 0;
         }
-        !DIGEST_NOISE.contains(&name.as_str())
+        !IGNORED_PARAMETERS.contains(&name.as_str())
     });
 }
 

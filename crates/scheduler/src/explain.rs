@@ -94,7 +94,7 @@ pub struct ResourceReport {
 
 /// Why one action waits for another.
 #[derive(Clone, Debug)]
-pub struct Because {
+pub struct WaitReason {
     /// A stable, machine-readable category.
     pub source: &'static str,
     /// The id of the constraint, or of the resource that implies it.
@@ -110,7 +110,7 @@ pub struct Wait {
     pub number: usize,
     pub key: String,
     pub node: Option<String>,
-    pub because: Vec<Because>,
+    pub because: Vec<WaitReason>,
 }
 
 #[derive(Clone, Debug)]
@@ -135,12 +135,12 @@ pub struct ActionReport {
 
 /// A resource that is active on the reported node.
 #[derive(Clone, Debug)]
-pub struct Tenant {
+pub struct HostedResource {
     pub resource: String,
     /// The current role.
     pub role: &'static str,
     /// What the transition does with it, for example "is restarted".
-    pub fate: String,
+    pub outcome: String,
 }
 
 #[derive(Clone, Debug)]
@@ -154,7 +154,7 @@ pub struct NodeReport {
     pub usable: bool,
     /// Sentences of explanation.
     pub summary: Vec<String>,
-    pub tenants: Vec<Tenant>,
+    pub resources: Vec<HostedResource>,
     /// Resources that will start on or move to the node.
     pub arriving: Vec<String>,
     /// Actions that concern the node itself: fencing, shutdown.
@@ -205,7 +205,7 @@ impl Plan {
             let index = number.parse::<usize>().ok()?.checked_sub(1)?;
             return (index < self.actions.len()).then(|| ActIx::from_index(index));
         }
-        let worth = |ix: &ActIx| {
+        let rank = |ix: &ActIx| {
             let action = &self.actions[*ix];
             (action.is(flag::ADDED), action.not(flag::OPTIONAL))
         };
@@ -213,6 +213,6 @@ impl Plan {
             .ids()
             .filter(|ix| self.actions[*ix].key.eq_ignore_ascii_case(word))
             .filter(|ix| on.is_none() || self.actions[*ix].node == on)
-            .max_by_key(worth)
+            .max_by_key(rank)
     }
 }

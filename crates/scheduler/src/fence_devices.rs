@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn constraints_of_every_form_keep_a_device_away() {
+    fn every_form_of_location_can_ban_a_device() {
         let f = device("f");
         let group = format!("<group id='g'>{}{f}</group>", device("first"));
         let clone = format!("<clone id='c'>{f}</clone>");
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn an_opt_in_cluster_names_the_nodes() {
+    fn opt_in_cluster_requires_a_location() {
         let options = "<nvpair id='s' name='symmetric-cluster' value='false'/>";
         let rest = constraints("<rsc_location id='l' rsc='f' node='n2' score='0'/>");
         assert_eq!(of(&cib(options, &device("f"), &rest)), ["", "f"]);
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn disabled_devices_are_left_out_wherever_it_is_said() {
+    fn disabled_devices_are_omitted() {
         let stopped = |tag: &str| {
             format!("<{tag} id='m'><nvpair id='t' name='target-role' value='Stopped'/></{tag}>")
         };
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_on_dates_says_when_to_ask_again() {
+    fn date_rule_sets_next_change() {
         let until = "<rule id='r' score='0'><date_expression id='d' operation='lt' end='1970-01-02'/></rule>";
         let resources = format!(
             "<primitive id='f' class='stonith' type='fence_x'><instance_attributes id='i'>{until}<nvpair id='n' name='tag' value='x'/></instance_attributes></primitive>"

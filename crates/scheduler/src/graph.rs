@@ -113,11 +113,11 @@ impl Scheduler {
             }
             Variant::Clone => {
                 for ix in self.state.rscs[rsc].actions.clone().into_iter().rev() {
-                    let seen = self.flags_seen(ix, None);
+                    let seen = self.effective_flags(ix, None);
                     let own = &mut self.actions[ix].flags;
                     *own = (*own & !flag::OPTIONAL) | (seen & flag::OPTIONAL & *own);
                 }
-                self.because(|| Origin::Notify(rsc), |sched| sched.create_notifications(rsc));
+                self.with_reason(|| Origin::Notify(rsc), |sched| sched.create_notifications(rsc));
                 for child in self.state.rscs[rsc].children.clone() {
                     self.add_resource(child, builder);
                 }
@@ -229,7 +229,7 @@ impl Scheduler {
             return false;
         }
         let runnable = first.is(flag::RUNNABLE);
-        let weak = rel::ORDERED | rel::TIFG | rel::FITG;
+        let weak = rel::ORDERED | rel::THEN_GRAPHS_FIRST | rel::FIRST_GRAPHS_THEN;
         if !runnable && flags & !weak == 0 {
             return false;
         }
@@ -313,7 +313,7 @@ impl Plan {
     }
 
     /// The XML text of the graph in chunks. Control characters are escaped as in Pacemaker.
-    pub fn graph_pieces(&self) -> impl Iterator<Item = String> {
+    pub fn graph_chunks(&self) -> impl Iterator<Item = String> {
         let text = |element: &Element, depth: usize| {
             let mut text = String::new();
             element.write_pretty(&mut text, depth);
@@ -334,6 +334,6 @@ impl Plan {
     }
 
     pub fn graph_text(&self) -> String {
-        self.graph_pieces().collect()
+        self.graph_chunks().collect()
     }
 }

@@ -87,7 +87,7 @@ pub(crate) fn sorted_ops(history: &Element) -> Vec<Arc<Element>> {
 
 /// Whether the history consists of a single probe that found the resource stopped. Most histories
 /// in a large cluster do, so they have a fast path.
-fn is_of_absence(history: &Element) -> bool {
+fn is_stopped_probe(history: &Element) -> bool {
     let mut ops = history.children();
     let (Some(op), None) = (ops.next(), ops.next()) else { return false };
     op.name() == "lrm_rsc_op"
@@ -131,10 +131,10 @@ impl Scheduler {
         let mut launched_removed = false;
         let mut absent = Vec::with_capacity(histories.len());
         for history in &histories {
-            let is_absence = is_of_absence(history);
-            let rsc = self.unpack_history(node, history, is_absence);
+            let only_probed = is_stopped_probe(history);
+            let rsc = self.unpack_history(node, history, only_probed);
             launched_removed |= rsc.is_some_and(|rsc| self.state.rscs[rsc].removed_launched);
-            let is_settled = |rsc: &RscIx| is_absence && self.is_as_configured(*rsc, history);
+            let is_settled = |rsc: &RscIx| only_probed && self.is_as_configured(*rsc, history);
             absent.push(rsc.filter(is_settled));
         }
         let n = &mut self.state.nodes[node];
@@ -172,7 +172,7 @@ impl Scheduler {
         &mut self,
         node: NodeIx,
         history: &Arc<Element>,
-        is_absence: bool,
+        only_probed: bool,
     ) -> Option<RscIx> {
         let id = history.id()?;
         let is_empty = !history.children().any(|op| op.name() == "lrm_rsc_op");
@@ -197,7 +197,7 @@ impl Scheduler {
         let saved = self.state.rscs[rsc].orig_role;
         self.state.rscs[rsc].orig_role = Role::Unknown;
         let mut on_fail = OnFail::Ignore;
-        if is_absence && self.state.rscs[rsc].failure_timeout_ms == 0 {
+        if only_probed && self.state.rscs[rsc].failure_timeout_ms == 0 {
             // Fast path with the same result as `unpack_op`.
             let r = &mut self.state.rscs[rsc];
             (r.orig_role, r.next_role) = (Role::Stopped, Role::Unknown);
@@ -207,7 +207,7 @@ impl Scheduler {
             for op in &ops {
                 self.unpack_op(rsc, node, op, &mut last_failure, &mut on_fail);
             }
-            self.note_active_recurring(rsc, node, &ops);
+            self.add_active_recurring(rsc, node, &ops);
         }
         self.process_state(rsc, node, on_fail);
         if let Some(target) = self.state.target_role(rsc) {
@@ -235,7 +235,7 @@ impl Scheduler {
     }
 
     /// Creates optional actions for the recurring operations that are already running.
-    fn note_active_recurring(&mut self, rsc: RscIx, node: NodeIx, ops: &[Arc<Element>]) {
+    fn add_active_recurring(&mut self, rsc: RscIx, node: NodeIx, ops: &[Arc<Element>]) {
         let (start, stop) = active_window(ops);
         for (i, op) in ops.iter().enumerate() {
             let i = i as i64;
@@ -266,13 +266,13 @@ impl Scheduler {
         if self.state.rscs[found].variant != Variant::Primitive {
             return None;
         }
-        let uber = self.state.uber(found);
+        let outer = self.state.uber(found);
         let mut rsc = found;
-        if self.state.is_anonymous_clone(uber) {
+        if self.state.is_anonymous_clone(outer) {
             rsc = if self.state.is_bundled(found) {
-                self.replica_child_on(uber, node)?
+                self.replica_child_on(outer, node)?
             } else {
-                self.anonymous_instance(uber, node, base_id(id))?
+                self.anonymous_instance(outer, node, base_id(id))?
             };
         }
         let r = &self.state.rscs[rsc];
@@ -404,7 +404,7 @@ impl Scheduler {
         if self.state.nodes[node].unclean {
             on_fail = OnFail::Ignore;
         }
-        self.react(rsc, node, on_fail, known_active);
+        self.apply_on_fail(rsc, node, on_fail, known_active);
         if self.state.rscs[rsc].is_connection && self.state.rscs[rsc].failed {
             let id = self.state.rscs[rsc].id.clone();
             if let Some(remote) = self.state.node_by_name(&id)
@@ -473,7 +473,7 @@ impl Scheduler {
         }
     }
 
-    fn react(&mut self, rsc: RscIx, node: NodeIx, on_fail: OnFail, known_active: bool) {
+    fn apply_on_fail(&mut self, rsc: RscIx, node: NodeIx, on_fail: OnFail, known_active: bool) {
         let id = self.state.rscs[rsc].id.clone();
         match on_fail {
             OnFail::Ignore => {}
@@ -592,7 +592,7 @@ impl Scheduler {
                         crate::ids::Allowed { score: -INFINITY, ..self.state.nodes[node].base };
                     self.state.rscs[rsc].allowed.insert(node, entry);
                 }
-                self.note(rsc, |_| Source::MultiplyActive);
+                self.trace_scores(rsc, |_| Source::MultiplyActive);
             }
             MultipleActive::Block => {
                 self.state.rscs[rsc].managed = false;

@@ -26,11 +26,11 @@ pub mod fence_devices;
 pub mod ids;
 pub mod model;
 pub mod options;
-pub mod present;
 pub mod rules;
 pub mod score;
 pub mod scores;
 pub mod simulate;
+pub mod status_text;
 pub mod survive;
 pub mod synthetic;
 pub mod text;
@@ -46,12 +46,12 @@ mod cluster_state;
 mod failcount;
 mod graph;
 mod history;
-mod obtain;
+mod new_action;
+mod node_state;
 mod operation;
 mod orderings;
 mod placement;
 mod resource;
-mod state;
 pub mod summary;
 mod unpack;
 mod values;
@@ -144,7 +144,7 @@ struct Scheduler {
     /// The number of action updates so far.
     update_steps: u64,
     /// Propagation did not converge and was aborted.
-    update_given_up: bool,
+    update_aborted: bool,
     /// The total number of steps taken by cycle searches.
     loop_steps: u32,
     /// Lines of `crm_simulate -s` and `-U`.
@@ -180,7 +180,7 @@ impl Scheduler {
             let text = format!(
                 "Can't process CIB with feature set '{found}' greater than our own '{newest}'"
             );
-            return self.say(Severity::ConfigError, "cluster_status", text);
+            return self.add_message(Severity::ConfigError, "cluster_status", text);
         }
         self.unpack_configuration();
         self.unpack_status();
@@ -195,15 +195,15 @@ impl Scheduler {
         for rsc in self.state.top.clone() {
             self.internal_constraints(rsc);
         }
-        self.because(|| Origin::Config, Scheduler::handle_config_changes);
+        self.with_reason(|| Origin::Config, Scheduler::handle_config_changes);
         self.assign_resources();
     }
 
     /// Runs the stages after placement, I to N.
     fn plan(mut self, options: PlanOptions) -> Plan {
         self.create_all_actions();
-        self.because(|| Origin::Remote, Scheduler::order_remote_connections);
-        self.because(|| Origin::Fencing, Scheduler::schedule_fencing_and_shutdowns);
+        self.with_reason(|| Origin::Remote, Scheduler::order_remote_connections);
+        self.with_reason(|| Origin::Fencing, Scheduler::schedule_fencing_and_shutdowns);
         self.apply_orderings();
         let changes = self.transition_summary();
         let graph = self.create_graph(options.transition_id, options.compat_2_1);
@@ -239,7 +239,7 @@ impl Scheduler {
     }
 
     /// Records a message.
-    fn say(&mut self, severity: Severity, source: &'static str, text: impl Into<String>) {
+    fn add_message(&mut self, severity: Severity, source: &'static str, text: impl Into<String>) {
         self.state.messages.push(Message {
             matter: Matter::Other,
             severity,
@@ -252,7 +252,7 @@ impl Scheduler {
 /// A transition and the decisions behind it.
 pub struct Plan {
     /// The transition summary, one line per item of `changes`.
-    pub summary: Vec<present::Line>,
+    pub summary: Vec<status_text::Line>,
     /// The transition summary as structured data.
     pub changes: Vec<summary::Item>,
     pub graph: Graph,
@@ -280,25 +280,25 @@ pub struct PlanOptions {
 
 /// Plans the transition that brings the cluster into its configured state.
 pub fn schedule(cib: &Arc<Element>, options: PlanOptions) -> Plan {
-    with_room(|| plan_from(status(cib, options.input), options))
+    with_large_stack(|| plan_from(status(cib, options.input), options))
 }
 
 /// Like [`schedule`], but reuses a state that [`status`] returned for the same input. A trace is
 /// recorded only if it was enabled for that call.
 pub fn schedule_status(state: ClusterState, options: PlanOptions) -> Plan {
-    with_room(|| plan_from(state, options))
+    with_large_stack(|| plan_from(state, options))
 }
 
 /// This only reserves address space; untouched pages use no memory.
-const STACK: usize = 1 << 30;
+const STACK_SIZE: usize = 1 << 30;
 
 /// Runs `work` on a thread with a large stack, because propagation recurses as deep as the longest
 /// chain of relations.
-fn with_room<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+fn with_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     // Fall back to the current thread if a new one cannot be created.
     let mut work = Some(work);
     let mut run = || work.take().map(|work| work());
-    let thread = std::thread::Builder::new().name("schedule".into()).stack_size(STACK);
+    let thread = std::thread::Builder::new().name("schedule".into()).stack_size(STACK_SIZE);
     let done = std::thread::scope(|scope| match thread.spawn_scoped(scope, &mut run) {
         Ok(running) => match running.join() {
             Ok(done) => done,

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use ecow::{EcoString, EcoVec};
 use xml::Element;
 
-use crate::action::SameKey;
+use crate::action::KeyedActions;
 use crate::constraints::TicketConstraint;
 use crate::ids::{ActIx, Allowed, ColIx, LocIx, NodeIx, NodeTable, RscIx};
 
@@ -276,7 +276,7 @@ pub struct Resource {
     /// Oldest first.
     pub actions: Vec<ActIx>,
     /// `actions`, grouped by key.
-    pub by_key: Vec<SameKey>,
+    pub by_key: Vec<KeyedActions>,
     /// Caches the operation key of each task with interval 0.
     pub task_keys: Vec<(EcoString, EcoString)>,
     /// Oldest first.
@@ -344,15 +344,20 @@ pub(crate) const AGENT: [&str; 3] = ["type", "class", "provider"];
 
 impl Resource {
     /// The actions with this key, compared case-insensitively.
-    pub(crate) fn with_key(&self, key: &str) -> Option<&SameKey> {
+    pub(crate) fn with_key(&self, key: &str) -> Option<&KeyedActions> {
         self.by_key.iter().find(|same| same.has(key))
     }
 
     /// Like [`with_key`](Self::with_key), but creates the entry if it is missing.
-    pub(crate) fn with_key_mut(&mut self, key: &str) -> &mut SameKey {
+    pub(crate) fn with_key_mut(&mut self, key: &str) -> &mut KeyedActions {
         let known = self.by_key.iter().position(|same| same.has(key));
         let at = known.unwrap_or_else(|| {
-            let new = SameKey { key: key.into(), mark: None, actions: Vec::new(), pattern: None };
+            let new = KeyedActions {
+                key: key.into(),
+                task_hash: None,
+                actions: Vec::new(),
+                template: None,
+            };
             self.by_key.push(new);
             self.by_key.len() - 1
         });

@@ -1,7 +1,7 @@
 //! Interprets one history entry and applies it to the state of the resource.
 //! Source: `spec/scheduler-history.md` §6 and §8.
 
-mod said;
+mod messages;
 
 use std::sync::Arc;
 
@@ -172,7 +172,7 @@ impl Scheduler {
         let (wanted, role) = self.failure_response_of(entry);
         if wanted == OnFail::Ignore || (wanted == OnFail::RestartContainer && entry.task == "stop")
         {
-            self.say_pretended(entry);
+            self.log_ignored_failure(entry);
             self.update_state(entry, entry.expected, last_failure, on_fail);
             self.record_failure(entry, entry.rc);
             self.state.rscs[entry.rsc].ignore_failure = true;
@@ -185,8 +185,8 @@ impl Scheduler {
         let banned = self.ban_target(entry.rsc);
         match entry.status {
             status::HARD => {
-                let text = self.prevention(entry, banned);
-                self.say(Severity::Error, "unpack_rsc_op", text);
+                let text = self.hard_failure_message(entry, banned);
+                self.add_message(Severity::Error, "unpack_rsc_op", text);
                 self.add_score(banned, entry.node, -INFINITY, &entry.source());
             }
             status::FATAL => self.ban_everywhere(banned, &entry.source()),
@@ -195,7 +195,7 @@ impl Scheduler {
     }
 
     /// The message for a failure that bans a resource from a node.
-    fn prevention(&self, entry: &Entry, banned: RscIx) -> String {
+    fn hard_failure_message(&self, entry: &Entry, banned: RscIx) -> String {
         let reason = entry.xml.get("exit-reason").filter(|reason| !reason.is_empty());
         let code = i32::try_from(entry.rc).ok().and_then(base::CrmExit::from_code);
         let reason = reason.or(code.map(base::CrmExit::description)).unwrap_or("unknown");
@@ -273,7 +273,7 @@ impl Scheduler {
             let id = self.state.rscs[rsc].id.clone();
             if let Some(remote) = self.state.node_by_name(&id) {
                 let fence = self.fence_op(remote, None, true, None, false);
-                self.relate(fence, clear, crate::action::rel::FIT);
+                self.relate(fence, clear, crate::action::rel::FIRST_IMPLIES_THEN);
             }
         }
     }
@@ -561,7 +561,7 @@ impl Scheduler {
         let rsc = entry.rsc;
         *last_failure = Some(entry.xml.clone());
         if self.state.options.symmetric || entry.rc != 5 {
-            self.say_unexpected(entry);
+            self.log_unexpected_result(entry);
             self.record_failure(entry, entry.rc);
         }
         *on_fail = (*on_fail).max(wanted);
@@ -591,14 +591,14 @@ impl Scheduler {
             self.state.rscs[rsc].next_role = fail_role;
         }
         if fail_role == Role::Stopped {
-            let uber = self.state.uber(rsc);
-            let banned = if self.state.is_anonymous_clone(uber) { uber } else { rsc };
+            let outer = self.state.uber(rsc);
+            let banned = if self.state.is_anonymous_clone(outer) { outer } else { rsc };
             self.state.rscs[banned].allowed = Default::default();
             for node in self.state.node_order.clone() {
                 let entry = Allowed { score: -INFINITY, ..self.state.nodes[node].base };
                 self.state.rscs[banned].allowed.insert(node, entry);
             }
-            self.note(banned, |_| entry.source());
+            self.trace_scores(banned, |_| entry.source());
         }
     }
 

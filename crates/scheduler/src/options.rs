@@ -136,11 +136,11 @@ impl Scheduler {
         self.state.recheck_at(change);
         let mut options = Options::read(&values);
         for text in values.complaints(Reader::Scheduler) {
-            self.say(Severity::ConfigError, "cluster_option_value", text);
+            self.add_message(Severity::ConfigError, "cluster_option_value", text);
         }
         if !options.startup_fencing {
             let text = "Blind faith: not fencing unseen nodes";
-            self.say(Severity::Caution, "unpack_config", text);
+            self.add_message(Severity::Caution, "unpack_config", text);
         }
         if options.have_watchdog {
             self.state.have_fencing = true;
@@ -148,7 +148,7 @@ impl Scheduler {
         let panic = cib.get("no-quorum-panic").and_then(scan_int).is_some_and(|n| n != 0);
         options.no_quorum = match options.no_quorum_configured {
             NoQuorum::Fence if !options.fencing => {
-                self.say(
+                self.add_message(
                     Severity::ConfigError,
                     "unpack_config",
                     "Resetting no-quorum-policy to 'stop' because fencing is disabled",
@@ -160,7 +160,7 @@ impl Scheduler {
         };
         if !self.state.quorate && options.no_quorum != NoQuorum::Ignore {
             let text = "Fencing and resource management disabled due to lack of quorum";
-            self.say(Severity::Warning, "cluster_status", text);
+            self.add_message(Severity::Warning, "cluster_status", text);
         }
         self.unfencing_enabled = unfencing_enabled(&cib);
         self.state.options = options;
@@ -169,15 +169,15 @@ impl Scheduler {
 
 fn unfencing_enabled(cib: &xml::Element) -> bool {
     let Some(configuration) = cib.child("configuration") else { return false };
-    let says = |set: &xml::Element| {
+    let mentions_unfencing = |set: &xml::Element| {
         set.name() == "meta_attributes"
             && set.children_named("nvpair").any(|pair| {
                 matches!(pair.get("name"), Some("provides" | "requires"))
                     && pair.get("value") == Some("unfencing")
             })
     };
-    configuration.child("resources").is_some_and(|r| r.descendants().any(says))
-        || configuration.child("rsc_defaults").is_some_and(|r| r.children().any(says))
+    configuration.child("resources").is_some_and(|r| r.descendants().any(mentions_unfencing))
+        || configuration.child("rsc_defaults").is_some_and(|r| r.children().any(mentions_unfencing))
 }
 
 #[cfg(test)]
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_scheduler_reads_the_options_that_the_table_says() {
+    fn options_match_the_settings_table() {
         let differences = Reader::Scheduler.check(|values| {
             Options::read(values);
         });

@@ -32,15 +32,15 @@ impl Scheduler {
     pub(crate) fn apply_orderings(&mut self) {
         let orderings = std::mem::take(&mut self.orderings);
         for (at, ordering) in orderings.iter().enumerate() {
-            self.note_applying(Some(at));
+            self.trace_applying(Some(at));
             self.apply_ordering(&ordering.first, &ordering.then, ordering.flags);
         }
-        self.note_applying(None);
+        self.trace_applying(None);
         let all: Vec<ActIx> = self.actions.ids().rev().collect();
         for ix in &all {
             self.block_colocation_dependents(*ix);
         }
-        self.because(|| Origin::Probe, |sched| sched.order_probes(&orderings));
+        self.with_reason(|| Origin::Probe, |sched| sched.order_probes(&orderings));
         self.orderings = orderings;
         for ix in &all {
             self.update_action(*ix);
@@ -92,7 +92,7 @@ impl Scheduler {
             let mut flags = flags;
             let action = &self.actions[first];
             if action.is(flag::MIGRATION_ABORT) && action.rsc.is_some() && action.rsc == then.rsc {
-                flags &= !rel::FIT;
+                flags &= !rel::FIRST_IMPLIES_THEN;
             }
             let mut then_at = 0;
             while let Some(then) = self.end_at(&thens, then_at) {
@@ -126,10 +126,10 @@ impl Scheduler {
             return;
         }
         let task = action.task.clone();
-        let uber = self.state.uber(own);
-        let rsc = self.state.rscs[uber].parent.unwrap_or(uber);
+        let outer = self.state.uber(own);
+        let rsc = self.state.rscs[outer].parent.unwrap_or(outer);
         for child in &self.state.rscs[rsc].children {
-            match self.first_action(*child, None, Some(&task), None) {
+            match self.newest_action(*child, None, Some(&task), None) {
                 Some(other) if self.actions[other].not(flag::RUNNABLE) => {}
                 _ => return,
             }

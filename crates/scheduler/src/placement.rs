@@ -5,8 +5,8 @@
 
 mod bundle;
 mod colocate;
+mod hash_order;
 mod instances;
-mod listed;
 mod lists;
 mod primitive;
 mod promotion;
@@ -139,7 +139,7 @@ impl Scheduler {
             && entry.probe_mode != crate::ids::ProbeMode::Exclusive
         {
             entry.score = -INFINITY;
-            self.note(rsc, |_| Source::Discovery);
+            self.trace_scores(rsc, |_| Source::Discovery);
         }
     }
 
@@ -277,7 +277,7 @@ impl Scheduler {
         if self.state.options.placement == Placement::Balanced {
             let ids: Vec<&str> =
                 nodes.iter().map(|node| self.state.nodes[*node].id.as_str()).collect();
-            nodes = listed::listed(&ids).into_iter().map(|at| nodes[at]).collect();
+            nodes = hash_order::hash_order(&ids).into_iter().map(|at| nodes[at]).collect();
         }
         stable_sort(&mut nodes, &mut |a, b| self.compare_nodes(table, a, b, active));
         nodes
@@ -368,7 +368,7 @@ impl Scheduler {
                 }
             }
         }
-        self.note_placed(rsc, node);
+        self.trace_assignment(rsc, node);
         let before = self.state.rscs[rsc].assigned.map(|placed| placed.node);
         let changed = before != node;
         self.unassign(rsc);

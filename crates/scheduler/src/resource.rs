@@ -112,7 +112,7 @@ impl Scheduler {
         }
         let Some(template) = self.template_xml.get(name).cloned() else {
             let text = format!("No template named '{name}'");
-            self.say(Severity::ConfigError, "unpack_template", text);
+            self.add_message(Severity::ConfigError, "unpack_template", text);
             return None;
         };
         let mut expanded = (*template).clone();
@@ -194,8 +194,8 @@ impl Scheduler {
         let health = self.state.options.health;
         let score = |name: &str| get(name).and_then(|s| score::parse(s, health));
         let maintenance_mode = self.state.options.maintenance;
-        let uber = self.state.uber(ix);
-        let top_is_clone = self.state.rscs[uber].variant == Variant::Clone;
+        let outer = self.state.uber(ix);
+        let top_is_clone = self.state.rscs[outer].variant == Variant::Clone;
         let params = if is_connection_xml(&self.state.rscs[ix].xml) {
             Some(self.state.params(ix, None))
         } else {
@@ -291,8 +291,9 @@ impl Scheduler {
             }
         };
         let lower = value.map(str::to_ascii_lowercase);
-        let is_read = |value: &str| matches!(value, "nothing" | "quorum" | "fencing" | "unfencing");
-        let unread = value.filter(|_| !lower.as_deref().is_some_and(is_read));
+        let is_valid =
+            |value: &str| matches!(value, "nothing" | "quorum" | "fencing" | "unfencing");
+        let invalid = value.filter(|_| !lower.as_deref().is_some_and(is_valid));
         let mut wanted = match lower.as_deref() {
             Some(known @ ("nothing" | "quorum" | "fencing" | "unfencing")) => match known {
                 "nothing" => "nothing",
@@ -305,17 +306,17 @@ impl Scheduler {
         if wanted == "unfencing" && (fence_device || !fencing) {
             wanted = "quorum";
         }
-        if let Some(value) = unread {
+        if let Some(value) = invalid {
             let text = format!(
                 "Resetting 'requires' for {} to '{wanted}' because '{value}' is not valid",
                 self.state.rscs[ix].id
             );
-            self.say(Severity::ConfigError, "unpack_requires", text);
+            self.add_message(Severity::ConfigError, "unpack_requires", text);
         }
         if wanted == "fencing" && !fencing {
             let text =
                 format!("{} requires fencing but fencing is disabled", self.state.rscs[ix].id);
-            self.say(Severity::ConfigWarning, "unpack_requires", text);
+            self.add_message(Severity::ConfigWarning, "unpack_requires", text);
         }
         let r = &mut self.state.rscs[ix];
         r.needs_quorum = wanted == "quorum";
@@ -324,7 +325,7 @@ impl Scheduler {
     }
 
     fn unpack_primitive(&mut self, ix: RscIx) -> bool {
-        let uber = self.state.uber(ix);
+        let outer = self.state.uber(ix);
         let class: EcoString = self.state.rscs[ix].xml.get("class").unwrap_or("").into();
         let can = capabilities(&class);
         if self.state.rscs[ix].promotable && !can.promotable {
@@ -333,14 +334,14 @@ impl Scheduler {
                  resource",
                 self.state.rscs[ix].id
             );
-            self.say(Severity::ConfigError, "native_unpack", text);
+            self.add_message(Severity::ConfigError, "native_unpack", text);
             return false;
         }
         if self.state.rscs[ix].unique
-            && self.state.rscs[uber].variant == Variant::Clone
+            && self.state.rscs[outer].variant == Variant::Clone
             && !can.unique
         {
-            self.force_anonymous(uber, ix);
+            self.force_anonymous(outer, ix);
         }
         if self.params_have_rules(ix) {
             // Evaluate the rules now, so that the graph's `recheck-by` includes their next change.

@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_is_never_rounded_to_nothing() {
+    fn share_never_rounds_to_zero() {
         assert_eq!(share(0.000_001, 1), 1);
         assert_eq!(share(-0.000_001, 1), -1);
         assert_eq!(share(0.5, 3), 2);

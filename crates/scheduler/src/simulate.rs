@@ -148,17 +148,17 @@ pub(crate) struct Record<'a> {
 
 /// The path of histories in a `node_state`. Malformed inputs also have them at [`MISPLACED`].
 const HISTORIES: &[&str] = &["lrm", "lrm_resources"];
-const STRAYS: [&[&str]; 2] = [&["lrm"], &[]];
+const MISPLACED: [&[&str]; 2] = [&["lrm"], &[]];
 
 /// An index of a node's histories, because a simulation looks one up for almost every action.
 #[derive(Default)]
-pub(crate) struct Places {
+pub(crate) struct HistoryIndex {
     /// Child positions by resource id, covering the first `seen` children.
     by_id: HashMap<EcoString, Vec<usize>>,
     seen: usize,
 }
 
-impl Places {
+impl HistoryIndex {
     /// Returns the parent path and position of a resource's history. Like an XPath lookup, this
     /// finds misplaced histories too, and fails if several match.
     fn find(&mut self, state: &Element, wanted: &str) -> Option<(&'static [&'static str], usize)> {
@@ -166,7 +166,7 @@ impl Places {
             matches!(node, xml::Node::Element(e)
                 if e.name() == "lrm_resource" && e.id() == Some(wanted))
         };
-        let mut strays = STRAYS.into_iter().flat_map(|place| {
+        let mut strays = MISPLACED.into_iter().flat_map(|place| {
             let nodes = state.at(place).map_or(&[] as &[xml::Node], Element::nodes);
             nodes.iter().enumerate().filter(|(_, n)| is_wanted(n)).map(move |(at, _)| (place, at))
         });
@@ -182,7 +182,7 @@ impl Places {
     fn all(&mut self, resources: &Element, wanted: &str) -> &[usize] {
         if resources.nodes().len() < self.seen {
             // The node was fenced and its history erased.
-            *self = Places::default();
+            *self = HistoryIndex::default();
         }
         for (at, node) in resources.nodes().iter().enumerate().skip(self.seen) {
             if let xml::Node::Element(history) = node
@@ -198,14 +198,19 @@ impl Places {
 }
 
 /// Writes an operation to the history of a node.
-pub(crate) fn record_op(state: &mut Element, node: &str, record: &Record<'_>, places: &mut Places) {
+pub(crate) fn record_op(
+    state: &mut Element,
+    node: &str,
+    record: &Record<'_>,
+    index: &mut HistoryIndex,
+) {
     let owner: EcoString = state.id().unwrap_or(node).into();
     let lrm = state.child_or_new("lrm");
     if lrm.id().is_none() {
         lrm.set("id", owner);
     }
     lrm.child_or_new("lrm_resources");
-    let known = places.find(state, record.rsc).or_else(|| places.find(state, record.config_id));
+    let known = index.find(state, record.rsc).or_else(|| index.find(state, record.config_id));
     let (place, at) = known.unwrap_or_else(|| {
         let mut new =
             Element::new("lrm_resource").with("id", record.config_id).with("class", record.class);

@@ -5,7 +5,7 @@ use crate::Scheduler;
 use crate::action::flag;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Role, Variant};
-use crate::present::Line;
+use crate::status_text::Line;
 
 /// One line of the summary.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -157,7 +157,7 @@ impl Scheduler {
         self.claim_actions(rsc, &key, node).first().copied()
     }
 
-    fn is_off(&self, ix: Option<ActIx>, which: u32) -> bool {
+    fn lacks_flag(&self, ix: Option<ActIx>, which: u32) -> bool {
         ix.is_some_and(|ix| self.actions[ix].not(which))
     }
 
@@ -217,10 +217,10 @@ impl Scheduler {
         } else if r.reload {
             line("Reload", current, next, start, None);
         } else if start.is_none_or(|s| self.actions[s].is(flag::OPTIONAL)) {
-            if self.is_off(demote, flag::OPTIONAL) && self.is_off(promote, flag::OPTIONAL) {
+            if self.lacks_flag(demote, flag::OPTIONAL) && self.lacks_flag(promote, flag::OPTIONAL) {
                 line("Re-promote", current, next, promote, demote);
             }
-        } else if self.is_off(start, flag::RUNNABLE) {
+        } else if self.lacks_flag(start, flag::RUNNABLE) {
             let source = stop.filter(|s| self.actions[*s].reason.is_some()).or(start);
             line("Stop", current, None, stop, source);
         } else if moving {
@@ -245,8 +245,8 @@ impl Scheduler {
         out: &mut Vec<Change>,
     ) {
         let r = &self.state.rscs[rsc];
-        let stopping =
-            stop.is_some() && (r.next_role == Role::Stopped || self.is_off(start, flag::RUNNABLE));
+        let stopping = stop.is_some()
+            && (r.next_role == Role::Stopped || self.lacks_flag(start, flag::RUNNABLE));
         if stopping {
             for node in r.active.clone() {
                 let stop = self.task_on(rsc, "stop", Some(node));
@@ -264,7 +264,7 @@ impl Scheduler {
             line("Move", current, next, stop, None);
         } else if r.reload {
             line("Reload", current, next, start, None);
-        } else if self.is_off(stop, flag::OPTIONAL) {
+        } else if self.lacks_flag(stop, flag::OPTIONAL) {
             line("Restart", current, next, start, None);
         } else if r.orig_role == Role::Promoted {
             line("Demote", current, next, demote, None);

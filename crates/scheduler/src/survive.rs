@@ -88,8 +88,8 @@ pub struct Study {
 }
 
 /// Simulates failures against a [`Baseline`]. Each thread needs its own.
-pub struct Trial<'a> {
-    study: &'a Study,
+pub struct FailureSimulator<'a> {
+    baseline: &'a Study,
     state: ClusterState,
 }
 
@@ -134,7 +134,7 @@ impl Study {
         let is_member = |node: &NodeIx| state.nodes[*node].kind == NodeKind::Cluster;
         let is_up = |node: &NodeIx| state.nodes[*node].online && !state.nodes[*node].unclean;
         let members: Vec<NodeIx> = state.node_order.iter().copied().filter(is_member).collect();
-        let mut study = Study {
+        let mut baseline = Study {
             input,
             quorum,
             notes: state.cluster_notes(),
@@ -148,12 +148,12 @@ impl Study {
             idle: BTreeMap::new(),
             cloned: Vec::new(),
         };
-        study.sort_out(&state);
-        study
+        baseline.classify_resources(&state);
+        baseline
     }
 
     /// Finds the exempt and the cloned resources.
-    fn sort_out(&mut self, state: &ClusterState) {
+    fn classify_resources(&mut self, state: &ClusterState) {
         // A clone is exempt only if all of its instances are.
         let mut units: BTreeMap<EcoString, Option<Exempt>> = BTreeMap::new();
         for rsc in state.primitives() {
@@ -176,8 +176,8 @@ impl Study {
         self.idle = reasons(&self.cib, self.input, &idle);
     }
 
-    pub fn trial(&self) -> Trial<'_> {
-        Trial { study: self, state: status(&self.cib, self.input) }
+    pub fn trial(&self) -> FailureSimulator<'_> {
+        FailureSimulator { baseline: self, state: status(&self.cib, self.input) }
     }
 
     /// All sets of up to `failures` nodes, smallest first. At least one node always remains.
@@ -209,7 +209,7 @@ impl Study {
         if self.members == 2 { left > 0 } else { left * 2 > self.members }
     }
 
-    fn judge(&self, verdict: &mut Verdict, cib: &Arc<Element>) {
+    fn find_losses(&self, verdict: &mut Verdict, cib: &Arc<Element>) {
         let mut missing = Vec::new();
         for (unit, before) in &self.placement.0 {
             if self.exempt.contains_key(unit) {
@@ -248,23 +248,23 @@ impl Study {
     }
 }
 
-impl Trial<'_> {
+impl FailureSimulator<'_> {
     /// Simulates the simultaneous failure of these nodes and the recovery.
     pub fn try_set(&self, failed: &[NodeIx]) -> Verdict {
-        let study = self.study;
+        let baseline = self.baseline;
         let names: Vec<EcoString> =
             failed.iter().map(|node| self.state.nodes[*node].name.clone()).collect();
-        let quorate = study.has_quorum_without(failed);
-        let mut cib = study.cib.clone();
+        let quorate = baseline.has_quorum_without(failed);
+        let mut cib = baseline.cib.clone();
         let events = Events {
             node_fail: names.iter().map(ToString::to_string).collect(),
-            quorum: (quorate != study.quorate).then_some(quorate),
+            quorum: (quorate != baseline.quorate).then_some(quorate),
             ..Events::default()
         };
-        let applied = apply(&mut cib, &events, &self.state, study.input.now);
+        let applied = apply(&mut cib, &events, &self.state, baseline.input.now);
         debug_assert!(applied.is_ok(), "the nodes are out of the state itself");
         self.elect(&mut cib, failed);
-        let end = settle(&cib, Play { input: study.input, brief: true, ..Play::default() });
+        let end = settle(&cib, Play { input: baseline.input, brief: true, ..Play::default() });
         let mut verdict = Verdict {
             failed: names,
             quorate,
@@ -276,14 +276,14 @@ impl Trial<'_> {
             degraded: Vec::new(),
             lost: Vec::new(),
         };
-        study.judge(&mut verdict, &end.cib);
+        baseline.find_losses(&mut verdict, &end.cib);
         verdict
     }
 
     /// If the DC is among the failed, another node takes over.
     fn elect(&self, cib: &mut Arc<Element>, failed: &[NodeIx]) {
         let lost = self.state.dc.is_some_and(|dc| failed.contains(&dc));
-        let next = self.study.nodes.iter().find(|node| !failed.contains(node));
+        let next = self.baseline.nodes.iter().find(|node| !failed.contains(node));
         if let Some(next) = next.filter(|_| lost) {
             let id = self.state.nodes[*next].id.clone();
             Arc::make_mut(cib).set("dc-uuid", id);

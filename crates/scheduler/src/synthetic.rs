@@ -1,5 +1,5 @@
 //! Generates CIBs: large regular ones for benchmarks ([`big`]), and small random ones for property
-//! tests and fuzzing ([`random()`], [`plausible`] and [`calm`]).
+//! tests and fuzzing ([`random()`], [`plausible`] and [`healthy`]).
 //!
 //! The generators are deterministic, so measurements and failures can be reproduced.
 
@@ -7,4 +7,4 @@ mod big;
 mod random;
 
 pub use big::{State, big};
-pub use random::{Dice, calm, plausible, random};
+pub use random::{Dice, healthy, plausible, random};

@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_compare_as_people_count() {
+    fn names_sort_naturally() {
         for (a, b) in [("node2", "node10"), ("lxc1", "node1"), ("a", "a1"), ("Node1", "node2")] {
             assert_eq!(compare_names(a, b), Ordering::Less, "{a} {b}");
             assert_eq!(compare_names(b, a), Ordering::Greater, "{a} {b}");
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_come_apart() {
+    fn operation_keys_are_parsed() {
         for (key, parts) in [
             ("a_b_monitor_10", ("a_b", "monitor", 10)),
             ("x_migrate_to_0", ("x", "migrate_to", 0)),

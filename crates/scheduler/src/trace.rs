@@ -118,7 +118,7 @@ pub enum TieBreak {
     /// The winner's name comes first.
     Name,
     /// The caller of the assignment preferred the winner.
-    Asked,
+    Preferred,
 }
 
 /// A snapshot of a node at the time of a decision.
@@ -137,12 +137,12 @@ pub struct Candidate {
 
 /// How a choice was made.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum How {
+pub enum DecisionKind {
     /// The first in the order of preference.
     Best,
     /// A preferred node (an instance's current node or a migration target) scored at least as high
     /// as any other.
-    Asked,
+    Preferred,
     /// Nodes are equally good, and it runs on one of them.
     Stays,
     /// It is not managed: it stays where it is.
@@ -150,16 +150,16 @@ pub enum How {
     /// `stop-all-resources`
     StopAll,
     /// A mandatory colocation has no matching primary instance.
-    NoPartner(ColIx),
+    NoColocatedInstance(ColIx),
     /// An interleaved ordering has no matching instance of this resource on the same node.
-    NoPeer(RscIx),
+    NoInterleavedInstance(RscIx),
 }
 
 /// The choice of a node for a resource.
 #[derive(Clone, Debug)]
 pub struct Decision {
     pub rsc: RscIx,
-    pub how: How,
+    pub how: DecisionKind,
     /// The nodes in order of preference.
     pub candidates: Vec<Candidate>,
     pub chosen: Option<NodeIx>,

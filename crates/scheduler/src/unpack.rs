@@ -53,7 +53,7 @@ impl Scheduler {
     fn unpack_nodes(&mut self, nodes: &Element) {
         for xml in nodes.children_named("node") {
             let Some(id) = xml.id() else {
-                self.say(
+                self.add_message(
                     Severity::ConfigError,
                     "unpack_nodes",
                     "Ignoring <node> entry in configuration without id",
@@ -129,7 +129,7 @@ impl Scheduler {
         if is_dc {
             self.state.dc = Some(ix);
         }
-        let at = self.state.place_of_node(name);
+        let at = self.state.node_position(name);
         self.state.node_order.insert(at, ix);
         let same_id = self.state.node_by_id.entry(id.to_ascii_lowercase()).or_insert(ix);
         if text::compare_names(name, &self.state.nodes[*same_id].name).is_le() {
@@ -141,7 +141,7 @@ impl Scheduler {
     /// Sets a node's built-in attributes. A remote node defined only by its connection lacks them,
     /// including `#uname`, until its status is unpacked. Colocations cannot distinguish such nodes.
     /// This matches Pacemaker 2.1.5.
-    pub(crate) fn set_own_attrs(&mut self, node: NodeIx) {
+    pub(crate) fn set_builtin_attrs(&mut self, node: NodeIx) {
         let n = &mut self.state.nodes[node];
         n.attrs.insert("#uname".into(), n.name.clone());
         n.attrs.insert("#id".into(), n.id.clone());
@@ -161,7 +161,7 @@ impl Scheduler {
 
     /// Adds the permanent attributes.
     fn add_node_attrs(&mut self, node: NodeIx, xml: &Element) {
-        self.set_own_attrs(node);
+        self.set_builtin_attrs(node);
         let mut attrs = std::mem::take(&mut self.state.nodes[node].attrs);
         let current = attrs.clone();
         let mut input = self.state.rule_input();
@@ -260,7 +260,7 @@ impl Scheduler {
                         xml.name(),
                         xml.id().unwrap_or("(no id)")
                     );
-                    self.say(Severity::ConfigError, "unpack_resources", text);
+                    self.add_message(Severity::ConfigError, "unpack_resources", text);
                 }
             }
         }
@@ -357,7 +357,7 @@ impl Scheduler {
             if let Some(entry) = table.get_mut(node) {
                 entry.score = score::add(entry.score, score);
             }
-            self.note_added(rsc, node, score, |_| source.clone());
+            self.trace_addition(rsc, node, score, |_| source.clone());
         }
         for child in self.state.rscs[rsc].children.clone() {
             self.add_score_unless(child, node, score, default, source);

@@ -50,7 +50,7 @@ const RANGES: [&str; 10] = [
 ];
 
 /// Whether the whole text, not just a prefix, is a valid duration.
-fn is_time(text: &str) -> bool {
+fn is_duration(text: &str) -> bool {
     base::interval::parse(text).is_ok() || text.starts_with('P') && parse_interval(Some(text)) > 0
 }
 
@@ -66,21 +66,21 @@ impl Scheduler {
         });
         let mut found: Vec<(Severity, &'static str, String)> = Vec::new();
         for (name, value) in own {
-            let says = self.says_of_value(rsc, name, value);
-            found.extend(says);
+            let message = self.check_meta_value(rsc, name, value);
+            found.extend(message);
         }
         if r.variant == Variant::Primitive && r.clone_number.as_deref().is_none_or(|n| n == "0") {
             let operations = r.xml.child("operations").into_iter().flat_map(Element::children);
             for op in operations.filter(|op| op.name() == "op") {
-                found.extend(says_of_operation(&id, op));
+                found.extend(check_operation(&id, op));
             }
         }
         for (severity, source, text) in found {
-            self.say(severity, source, text);
+            self.add_message(severity, source, text);
         }
     }
 
-    fn says_of_value(
+    fn check_meta_value(
         &self,
         rsc: RscIx,
         name: &str,
@@ -104,9 +104,9 @@ impl Scheduler {
             };
         }
         if let Some((_, counts_as)) = BOOLEANS.iter().find(|(known, _)| *known == name) {
-            let is_read = parse_bool(value).is_some()
+            let is_valid = parse_bool(value).is_some()
                 || name == "is-managed" && value.eq_ignore_ascii_case("default");
-            return if is_read {
+            return if is_valid {
                 None
             } else {
                 warning(format!(
@@ -128,8 +128,8 @@ impl Scheduler {
                 "'{name}' of {id} counts as 0 because '{value}' is not a number"
             ));
         }
-        if name == "failure-timeout" && !is_time(value) {
-            return warning(says_of_time(&format!("'{name}' of {id}"), value));
+        if name == "failure-timeout" && !is_duration(value) {
+            return warning(invalid_duration_message(&format!("'{name}' of {id}"), value));
         }
         None
     }
@@ -140,10 +140,10 @@ impl Scheduler {
         for section in configuration.children() {
             for date in section.descendants().filter(|e| e.name() == "date_expression") {
                 let specs = date.children_named("date_spec");
-                let wrong = specs.flat_map(|spec| {
+                let invalid = specs.flat_map(|spec| {
                     RANGES.iter().filter_map(|name| Some((*name, spec.get(name)?)))
                 });
-                found.extend(wrong.filter(|(_, range)| !is_range(range)).map(|(name, range)| {
+                found.extend(invalid.filter(|(_, range)| !is_range(range)).map(|(name, range)| {
                     format!(
                         "Treating date_expression {} as not passing because '{range}' is not a valid \
                          range for date_spec attribute {name}",
@@ -153,12 +153,12 @@ impl Scheduler {
             }
         }
         for text in found {
-            self.say(Severity::ConfigError, "evaluate_date_spec", text);
+            self.add_message(Severity::ConfigError, "evaluate_date_spec", text);
         }
     }
 }
 
-fn says_of_time(what: &str, value: &str) -> String {
+fn invalid_duration_message(what: &str, value: &str) -> String {
     match parse_interval(Some(value)) {
         0 => format!("{what} counts as 0 because '{value}' is not a time"),
         ms => format!("{what} counts as {} because '{value}' is not a time", readable_interval(ms)),
@@ -167,16 +167,16 @@ fn says_of_time(what: &str, value: &str) -> String {
 
 /// Reports invalid durations in an operation. A monitor whose interval becomes 0 runs only once, as
 /// a probe.
-fn says_of_operation(
+fn check_operation(
     rsc: &str,
     op: &Element,
 ) -> impl Iterator<Item = (Severity, &'static str, String)> {
     let name = op.get("name").unwrap_or("");
     let times = ["interval", "timeout", "start-delay"].into_iter();
-    let wrong = times.filter_map(|time| Some((time, op.get(time)?)));
-    let wrong = wrong.filter(|(_, value)| !is_time(value));
-    wrong.map(move |(time, value)| {
+    let invalid = times.filter_map(|time| Some((time, op.get(time)?)));
+    let invalid = invalid.filter(|(_, value)| !is_duration(value));
+    invalid.map(move |(time, value)| {
         let what = format!("'{time}' of the operation {name} of {rsc}");
-        (Severity::Caution, "unpack_operation", says_of_time(&what, value))
+        (Severity::Caution, "unpack_operation", invalid_duration_message(&what, value))
     })
 }

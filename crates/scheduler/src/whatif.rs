@@ -11,8 +11,8 @@ use xml::Element;
 
 use crate::ids::RscIx;
 use crate::model::{Role, Variant};
-use crate::present::Line;
 use crate::simulate::{Injections, OpSpec, Step, execute, inject};
+use crate::status_text::Line;
 use crate::survive::exemption;
 use crate::{ClusterState, Input, PlanOptions, schedule, status};
 
@@ -75,7 +75,7 @@ pub struct Change {
 
 /// An executed operation other than a monitor or notification.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Deed {
+pub struct ExecutedAction {
     pub node: EcoString,
     /// `start`, `stop`, `promote`, `demote`, `migrate_to`, `migrate_from`.
     pub task: EcoString,
@@ -94,7 +94,7 @@ pub struct Settled {
     /// The number of operations executed.
     pub operations: usize,
     /// The operations that changed a resource's state, in order.
-    pub deeds: Vec<Deed>,
+    pub deeds: Vec<ExecutedAction>,
     /// Resources that were restarted where they are: stopped and started on the same node.
     pub restarted: Vec<EcoString>,
     /// False if a transition could not be completed or the cluster never settled.
@@ -112,7 +112,7 @@ pub struct Play<'a> {
 }
 
 /// Plans and simulates transitions until nothing is left to do.
-pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
+pub fn settle(cib: &Arc<Element>, settings: Play<'_>) -> Settled {
     let mut cib = cib.clone();
     let mut settled = Settled {
         cib: cib.clone(),
@@ -123,28 +123,28 @@ pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
         deeds: Vec::new(),
         restarted: Vec::new(),
         stable: false,
-        input: play.input,
+        input: settings.input,
     };
-    let options = PlanOptions { input: play.input, ..PlanOptions::default() };
+    let options = PlanOptions { input: settings.input, ..PlanOptions::default() };
     let mut before: Option<(Placement, ClusterState)> = None;
     for _ in 0..ROUNDS_MAX {
         let plan = schedule(&cib, options);
-        let done = execute(&mut cib, &plan, play.op_fail, play.input.now);
+        let done = execute(&mut cib, &plan, settings.op_fail, settings.input.now);
         if done.steps.iter().all(|step| matches!(step, Step::Pseudo { .. })) {
             // Pseudo actions change nothing.
             settled.stable = !done.invalid;
             break;
         }
-        settled.note_steps(&done.steps);
+        settled.record_steps(&done.steps);
         let visible = !plan.summary.is_empty();
         settled.transitions.push(plan.summary);
         if done.invalid {
-            before = Some((Placement::default(), status(&cib, play.input)));
+            before = Some((Placement::default(), status(&cib, settings.input)));
             break;
         }
-        let after = status(&cib, play.input);
+        let after = status(&cib, settings.input);
         let placement = after.placement();
-        let fulfilled = play.brief && plan.state.is_fulfilled_by(&after);
+        let fulfilled = settings.brief && plan.state.is_fulfilled_by(&after);
         // Actions whose results the simulation does not record would be repeated indefinitely.
         let only_checks = !visible && before.as_ref().is_some_and(|(was, _)| *was == placement);
         before = Some((placement, after));
@@ -154,13 +154,13 @@ pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
         }
     }
     // Reuse the last unpacked state, since only pseudo actions can have run after it.
-    settled.state = before.map_or_else(|| status(&cib, play.input), |(_, state)| state);
+    settled.state = before.map_or_else(|| status(&cib, settings.input), |(_, state)| state);
     settled.cib = cib;
     settled
 }
 
 impl Settled {
-    fn note_steps(&mut self, steps: &[Step]) {
+    fn record_steps(&mut self, steps: &[Step]) {
         let mut stopped: Vec<(&EcoString, &EcoString)> = Vec::new();
         for step in steps {
             match step {
@@ -168,7 +168,7 @@ impl Settled {
                 Step::Resource { rsc, task, node, .. } => {
                     self.operations += 1;
                     if !matches!(task.as_str(), "monitor" | "notify" | "delete" | "meta-data") {
-                        self.deeds.push(Deed {
+                        self.deeds.push(ExecutedAction {
                             node: node.clone(),
                             task: task.clone(),
                             resource: rsc.clone(),
@@ -213,7 +213,7 @@ impl ClusterState {
             if let Some(node) = node
                 && self.next_role(rsc) > Role::Stopped
             {
-                places.push((self.nodes[node].name.clone(), shown(self.next_role(rsc))));
+                places.push((self.nodes[node].name.clone(), normalize_role(self.next_role(rsc))));
             }
         }
         let nothing_broken = self.nodes.iter().all(|node| !node.unclean || !node.online);
@@ -258,7 +258,7 @@ impl ClusterState {
             for node in &r.active {
                 let n = &self.nodes[*node];
                 if n.online && !n.unclean {
-                    places.push((n.name.clone(), shown(r.orig_role)));
+                    places.push((n.name.clone(), normalize_role(r.orig_role)));
                 }
             }
         }
@@ -267,7 +267,7 @@ impl ClusterState {
 }
 
 /// Treats `Unpromoted` and `Unknown` as `Started`, for comparing placements.
-fn shown(role: Role) -> Role {
+fn normalize_role(role: Role) -> Role {
     if role == Role::Unpromoted || role == Role::Unknown { Role::Started } else { role }
 }
 
@@ -334,7 +334,7 @@ pub fn apply(
             .ok_or_else(|| EventError::NoNode(word.clone()))
     };
     let names = |words: &[String]| words.iter().map(name_of).collect::<Result<Vec<_>, _>>();
-    let mut told = Vec::new();
+    let mut descriptions = Vec::new();
     let mut op_inject = Vec::new();
     for (word, node) in &events.resource_fail {
         let node = node.as_ref().map(name_of).transpose()?;
@@ -361,19 +361,19 @@ pub fn apply(
         changed.retain_children(|child| child.name() != "status");
         changed.push(status.unwrap_or_else(|| Element::new("status")));
         *cib = Arc::new(changed);
-        told.push("the configuration is replaced".to_owned());
+        descriptions.push("the configuration is replaced".to_owned());
     }
     for word in &events.standby {
         let name = name_of(word)?;
         set_standby(cib, state, &name, "on");
-        told.push(format!("{name} goes into standby"));
+        descriptions.push(format!("{name} goes into standby"));
     }
     for word in &events.online {
         set_standby(cib, state, &name_of(word)?, "off");
     }
     let steps = inject(cib, &injections, state, now);
-    told.extend(steps.iter().filter_map(event_text));
-    Ok(told)
+    descriptions.extend(steps.iter().filter_map(event_text));
+    Ok(descriptions)
 }
 
 /// A short description of an event.
@@ -444,13 +444,17 @@ impl ClusterState {
             None => !self.rscs[rsc].active.is_empty(),
         };
         // For a clone, use the instance that runs on the node.
-        let twins: Vec<RscIx> = self
+        let instances: Vec<RscIx> = self
             .primitives()
-            .filter(|twin| *twin == rsc || self.rscs[*twin].xml.id() == self.rscs[rsc].xml.id())
+            .filter(|instance| {
+                *instance == rsc || self.rscs[*instance].xml.id() == self.rscs[rsc].xml.id()
+            })
             .collect();
         let rsc = match self.rscs[rsc].variant {
             Variant::Primitive if on_node(rsc) => rsc,
-            Variant::Primitive => twins.into_iter().find(|twin| on_node(*twin)).unwrap_or(rsc),
+            Variant::Primitive => {
+                instances.into_iter().find(|instance| on_node(*instance)).unwrap_or(rsc)
+            }
             Variant::Clone => {
                 let leaves = self.leaves(rsc);
                 let same = leaves.windows(2).all(|pair| self.unit(pair[0]) == self.unit(pair[1]));
@@ -470,7 +474,7 @@ impl ClusterState {
             .iter()
             .filter(|op| op.get("name") == Some("monitor"))
             .filter(|op| match op.get("role").and_then(Role::parse) {
-                Some(wanted) => shown(wanted) == shown(role),
+                Some(wanted) => normalize_role(wanted) == normalize_role(role),
                 None => role != Role::Promoted,
             })
             .map(|op| crate::text::parse_interval(op.get("interval")))

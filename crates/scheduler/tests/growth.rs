@@ -24,14 +24,14 @@ fn cluster(count: usize) -> Arc<Element> {
 }
 
 #[test]
-fn many_nodes_take_time_by_their_number() {
+fn unpacking_scales_linearly_with_nodes() {
     // Take the fastest of several runs, because the machine may be busy.
     let least = |count: usize| {
         let cib = cluster(count);
         let run = || {
             let began = Instant::now();
-            let sched = status(&cib, Input::default());
-            assert_eq!(sched.nodes.len(), count);
+            let cluster_state = status(&cib, Input::default());
+            assert_eq!(cluster_state.nodes.len(), count);
             began.elapsed()
         };
         (0..5).map(|_| run()).min().unwrap()
@@ -43,15 +43,15 @@ fn many_nodes_take_time_by_their_number() {
 
 #[test]
 fn nodes_are_found_by_id_and_name_in_any_case() {
-    let sched = status(&cluster(30), Input::default());
+    let cluster_state = status(&cluster(30), Input::default());
     for at in [0, 3, 29] {
         let (id, name) = (format!("iD{at}"), format!("nODE{at}"));
-        let found = sched.find_node(Some(&id), None).unwrap();
-        assert_eq!(sched.nodes[found].name, format!("Node{at}"));
-        assert_eq!(sched.node_by_name(&name), Some(found));
+        let found = cluster_state.find_node(Some(&id), None).unwrap();
+        assert_eq!(cluster_state.nodes[found].name, format!("Node{at}"));
+        assert_eq!(cluster_state.node_by_name(&name), Some(found));
     }
-    assert_eq!(sched.find_node(Some("Node3"), Some("Id3")), None);
-    assert_eq!(sched.node_by_name("node30"), None);
+    assert_eq!(cluster_state.find_node(Some("Node3"), Some("Id3")), None);
+    assert_eq!(cluster_state.node_by_name("node30"), None);
 }
 
 /// Checks that planning time is about linear in the length of a chain of stopped resources.

@@ -7,7 +7,7 @@ use crate::model::{NotifySet, Variant};
 
 /// The combined activity of all instances of a clone or bundle.
 #[derive(Default)]
-struct Doing {
+struct InstanceActivity {
     starting: bool,
     stopping: bool,
     active: bool,
@@ -29,10 +29,10 @@ impl Scheduler {
         }
     }
 
-    fn look_at_instance(&self, instance: RscIx, doing: &mut Doing) {
+    fn add_instance_activity(&self, instance: RscIx, activity: &mut InstanceActivity) {
         for leaf in self.state.leaves(instance) {
             let (mut starting, mut stopping) = (false, false);
-            doing.active |= !self.state.rscs[leaf].active.is_empty();
+            activity.active |= !self.state.rscs[leaf].active.is_empty();
             for ix in &self.state.rscs[leaf].actions {
                 let action = &self.actions[*ix];
                 if action.is(flag::OPTIONAL) {
@@ -44,28 +44,28 @@ impl Scheduler {
                     _ => {}
                 }
             }
-            doing.starting |= starting;
-            doing.stopping |= stopping;
-            doing.restarting |= starting && stopping;
+            activity.starting |= starting;
+            activity.stopping |= stopping;
+            activity.restarting |= starting && stopping;
         }
     }
 
     fn create_instances(&mut self, collective: RscIx, instances: &[RscIx]) {
-        let mut doing = Doing::default();
+        let mut activity = InstanceActivity::default();
         for instance in instances {
             self.create_actions(*instance);
-            self.look_at_instance(*instance, &mut doing);
+            self.add_instance_activity(*instance, &mut activity);
         }
-        let start = self.pseudo_action(collective, "start", !doing.starting, true);
-        let started = self.pseudo_action(collective, "running", !doing.starting, false);
-        self.give_top_priority(started);
-        if doing.active || doing.starting {
+        let start = self.pseudo_action(collective, "start", !activity.starting, true);
+        let started = self.pseudo_action(collective, "running", !activity.starting, false);
+        self.set_top_priority(started);
+        if activity.active || activity.starting {
             self.actions[started].flags |= flag::RUNNABLE;
         }
-        let stop = self.pseudo_action(collective, "stop", !doing.stopping, true);
-        let stopped = self.pseudo_action(collective, "stopped", !doing.stopping, true);
-        self.give_top_priority(stopped);
-        if !doing.restarting {
+        let stop = self.pseudo_action(collective, "stop", !activity.stopping, true);
+        let stopped = self.pseudo_action(collective, "stopped", !activity.stopping, true);
+        self.set_top_priority(stopped);
+        if !activity.restarting {
             self.actions[stop].flags |= flag::MIGRATABLE;
         }
         if self.state.rscs[collective].variant == Variant::Clone {
@@ -97,12 +97,12 @@ impl Scheduler {
         }
         let promote = self.pseudo_action(clone, "promote", !promoting, true);
         let promoted = self.pseudo_action(clone, "promoted", !promoting, true);
-        self.give_top_priority(promoted);
+        self.set_top_priority(promoted);
         let set = self.notify_set(clone, "promote", Some(promote), Some(promoted));
         self.state.rscs[clone].notify_sets[2] = set;
         let demote = self.pseudo_action(clone, "demote", !demoting, true);
         let demoted = self.pseudo_action(clone, "demoted", !demoting, true);
-        self.give_top_priority(demoted);
+        self.set_top_priority(demoted);
         let set = self.notify_set(clone, "demote", Some(demote), Some(demoted));
         self.state.rscs[clone].notify_sets[3] = set;
         let [start, stop, promote, demote] = self.state.rscs[clone].notify_sets;
@@ -138,7 +138,7 @@ impl Scheduler {
             for (task, completed) in [("promote", "promoted"), ("demote", "demoted")] {
                 self.pseudo_action(bundle, task, true, true);
                 let completed = self.pseudo_action(bundle, completed, true, true);
-                self.give_top_priority(completed);
+                self.set_top_priority(completed);
             }
         }
     }

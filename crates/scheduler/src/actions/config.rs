@@ -59,8 +59,8 @@ impl Scheduler {
 
     fn check_history(&mut self, history: &Element, rsc: RscIx, node: NodeIx) {
         if self.state.rscs[rsc].removed {
-            let uber = self.state.uber(rsc);
-            if !self.state.is_anonymous_clone(uber) {
+            let outer = self.state.uber(rsc);
+            if !self.state.is_anonymous_clone(outer) {
                 self.schedule_cleanup(rsc, node);
             }
             return;
@@ -83,8 +83,8 @@ impl Scheduler {
             if (i as i64) < start {
                 continue;
             }
-            let is_untreated = i + 1 == ops.len() && self.is_expired_failure(node, op);
-            if !(is_untreated && self.reschedule(rsc, node, op)) {
+            let is_unhandled = i + 1 == ops.len() && self.is_expired_failure(node, op);
+            if !(is_unhandled && self.reschedule(rsc, node, op)) {
                 self.check_op(rsc, node, op);
             }
         }
@@ -277,7 +277,7 @@ impl Scheduler {
     ) -> ActIx {
         let key = op_key(&self.state.rscs[rsc].id, task, interval);
         let ix = self.action(Some(rsc), &key, "cancel", Some(node), false);
-        self.state.rscs[rsc].with_key_mut(&key).mark = None;
+        self.state.rscs[rsc].with_key_mut(&key).task_hash = None;
         let action = &mut self.actions[ix];
         action.task = "cancel".into();
         action.cancel_task = Some(task.into());

@@ -42,7 +42,8 @@ impl Scheduler {
                 && self.state.nodes[node].shutdown
                 && !self.state.is_remote_kind(node)
             {
-                let shutdown = self.because(|| Origin::Shutdown, |sched| sched.shutdown_op(node));
+                let shutdown =
+                    self.with_reason(|| Origin::Shutdown, |sched| sched.shutdown_op(node));
                 if self.state.nodes[node].is_dc {
                     dc_action = Some(shutdown);
                 } else {
@@ -52,7 +53,7 @@ impl Scheduler {
             if unclean && !(have_managed && self.state.can_fence(Some(node))) {
                 let text =
                     format!("Node {} is unclean but cannot be fenced", self.state.nodes[node].name);
-                self.say(Severity::ConfigWarning, "schedule_fencing_and_shutdowns", text);
+                self.add_message(Severity::ConfigWarning, "schedule_fencing_and_shutdowns", text);
             }
         }
         if let Some(dc) = dc_action {
@@ -85,7 +86,7 @@ impl Scheduler {
             self.actions[ix].flags &= !flag::OPTIONAL;
             let stop = End { rsc: Some(rsc), key: None, action: Some(ix) };
             let end = End { action: Some(shutdown), ..End::default() };
-            self.order(stop, end, rel::ORDERED | rel::UFB);
+            self.order(stop, end, rel::ORDERED | rel::FIRST_BLOCKS_THEN);
         }
         shutdown
     }
@@ -94,15 +95,15 @@ impl Scheduler {
     fn fence_guest(&mut self, node: NodeIx) {
         let Some(launcher) = self.state.guest_launcher(node) else { return };
         let id = self.state.rscs[launcher].id.clone();
-        let stop = self.first_action(launcher, Some(&op_key(&id, "stop", 0)), None, None);
-        let start = self.first_action(launcher, Some(&op_key(&id, "start", 0)), None, None);
+        let stop = self.newest_action(launcher, Some(&op_key(&id, "stop", 0)), None, None);
+        let start = self.newest_action(launcher, Some(&op_key(&id, "start", 0)), None, None);
         let op = if start.is_some() { "reboot" } else { "off" };
         let fence = self.fence_op(node, Some(op), false, Some("guest is unclean"), false);
         self.actions[fence].flags &= !flag::OPTIONAL;
         self.actions[fence].flags |= flag::PSEUDO | flag::RUNNABLE;
         match stop {
             Some(stop) if self.actions[stop].not(flag::PSEUDO) => {
-                self.relate(stop, fence, rel::UFB | rel::FIT);
+                self.relate(stop, fence, rel::FIRST_BLOCKS_THEN | rel::FIRST_IMPLIES_THEN);
             }
             Some(stop) => {
                 let host = self.actions[stop].node;
@@ -111,26 +112,30 @@ impl Scheduler {
                     eco_format!("stonith-{}-{action}", self.state.nodes[host].name)
                 });
                 if let Some(host_fence) = name.and_then(|key| self.singletons.get(&key).copied()) {
-                    self.relate(host_fence, fence, rel::UFB | rel::FIT);
+                    self.relate(
+                        host_fence,
+                        fence,
+                        rel::FIRST_BLOCKS_THEN | rel::FIRST_IMPLIES_THEN,
+                    );
                 }
             }
             None => {
                 if let Some(connection) = self.state.nodes[node].connection {
                     let key = op_key(&self.state.rscs[connection].id, "stop", 0);
-                    if let Some(stop) = self.first_action(connection, Some(&key), None, None) {
+                    if let Some(stop) = self.newest_action(connection, Some(&key), None, None) {
                         self.relate(stop, fence, rel::ORDERED);
                     }
                 }
             }
         }
         self.order_vs_fencing(node, fence);
-        self.order_after_search(node, launcher);
+        self.order_after_launcher_probes(node, launcher);
     }
 
     /// The guest and its resources may be running on a node that has not been probed yet. Those
     /// resources must not start elsewhere until the launcher has been probed.
-    fn order_after_search(&mut self, guest: NodeIx, launcher: RscIx) {
-        if !self.may_run_somewhere(launcher) {
+    fn order_after_launcher_probes(&mut self, guest: NodeIx, launcher: RscIx) {
+        if !self.has_unprobed_node(launcher) {
             return;
         }
         for rsc in self.state.nodes[guest].running.clone() {
@@ -174,9 +179,9 @@ impl Scheduler {
                     if self.actions[ix].task == "start"
                         && r.allowed.get(node).is_some()
                         && !self.is_known_on(rsc, node)
-                        && !self.leads_to_search(rsc, node)
+                        && !self.probes_launcher_through(rsc, node)
                     {
-                        self.relate(fence, ix, rel::ORDERED | rel::UFB);
+                        self.relate(fence, ix, rel::ORDERED | rel::FIRST_BLOCKS_THEN);
                     }
                 }
             }
@@ -185,7 +190,7 @@ impl Scheduler {
 
     /// Whether the guest's launcher will be probed through this connection. The probe precedes the
     /// fencing of the guest, so the connection must not wait for that fencing.
-    fn leads_to_search(&self, connection: RscIx, guest: NodeIx) -> bool {
+    fn probes_launcher_through(&self, connection: RscIx, guest: NodeIx) -> bool {
         let Some(launcher) = self.state.guest_launcher(guest) else { return false };
         let behind = self
             .state
@@ -212,8 +217,8 @@ impl Scheduler {
         let id = self.state.rscs[rsc].id.clone();
         let implicit = self.state.rscs[rsc].needs_fencing || self.state.is_guest(node);
         let bundled = self.state.is_bundled(rsc);
-        let uber = self.state.uber(rsc);
-        let parent_stop = self.first_action(uber, None, Some("stop"), None);
+        let outer = self.state.uber(rsc);
+        let parent_stop = self.newest_action(outer, None, Some("stop"), None);
         for stop in self.find_actions(rsc, &op_key(&id, "stop", 0), Some(node)) {
             self.actions[stop].flags |= flag::PSEUDO | flag::RUNNABLE;
             if implicit {

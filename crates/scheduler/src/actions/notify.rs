@@ -14,7 +14,7 @@ type Entry = (RscIx, Option<NodeIx>);
 
 /// The lists from which the `notify_*` variables for agents are built.
 #[derive(Default)]
-struct Facts {
+struct NotifyLists {
     active: Vec<Entry>,
     inactive: Vec<Entry>,
     unpromoted: Vec<Entry>,
@@ -38,7 +38,7 @@ impl Scheduler {
         ix
     }
 
-    fn describe(&mut self, ix: ActIx, kind: &str, operation: &str) {
+    fn set_notify_meta(&mut self, ix: ActIx, kind: &str, operation: &str) {
         let meta = &mut self.actions[ix].meta;
         meta.insert("notify_type".into(), kind.into());
         meta.insert("notify_operation".into(), operation.into());
@@ -60,10 +60,10 @@ impl Scheduler {
         if let Some(action) = action {
             let pre = self.notify_pseudo(rsc, action, "notify", "pre");
             self.actions[pre].flags |= flag::RUNNABLE;
-            self.describe(pre, "pre", task);
+            self.set_notify_meta(pre, "pre", task);
             let done = self.notify_pseudo(rsc, action, "notified", "confirmed-pre");
             self.actions[done].flags |= flag::RUNNABLE;
-            self.describe(done, "pre", task);
+            self.set_notify_meta(done, "pre", task);
             self.relate(pre, done, rel::ORDERED);
             self.relate(done, action, rel::ORDERED);
             set.pre = Some(pre);
@@ -72,15 +72,15 @@ impl Scheduler {
         if let Some(complete) = complete {
             let runnable = self.actions[complete].flags & flag::RUNNABLE;
             let post = self.notify_pseudo(rsc, complete, "notify", "post");
-            self.give_top_priority(post);
+            self.set_top_priority(post);
             self.actions[post].flags = (self.actions[post].flags & !flag::RUNNABLE) | runnable;
-            self.describe(post, "post", task);
+            self.set_notify_meta(post, "post", task);
             let done = self.notify_pseudo(rsc, complete, "notified", "confirmed-post");
-            self.give_top_priority(done);
+            self.set_top_priority(done);
             self.actions[done].flags = (self.actions[done].flags & !flag::RUNNABLE) | runnable;
-            self.describe(done, "post", task);
-            self.relate(complete, post, rel::FIT);
-            self.relate(post, done, rel::FIT);
+            self.set_notify_meta(done, "post", task);
+            self.relate(complete, post, rel::FIRST_IMPLIES_THEN);
+            self.relate(post, done, rel::FIRST_IMPLIES_THEN);
             set.post = Some(post);
             set.post_done = Some(done);
         }
@@ -110,38 +110,38 @@ impl Scheduler {
     /// Notifies the remaining instances when fencing has stopped one of them. Source: §12.4.
     pub(crate) fn notify_after_fencing(&mut self, rsc: RscIx, fence: ActIx) {
         let set = self.notify_set(rsc, "stop", None, Some(fence));
-        let uber = self.state.uber(rsc);
+        let outer = self.state.uber(rsc);
         // Only the stops are listed here. The clone's own notifications carry the other lists.
-        let facts = self.facts(uber);
-        let nothing_stops = facts.stop.is_empty();
-        let (resources, nodes) = self.list(facts.stop, false);
+        let notify_lists = self.notify_lists(outer);
+        let nothing_stops = notify_lists.stop.is_empty();
+        let (resources, nodes) = self.format_entries(notify_lists.stop, false);
         let keys = Attrs::from([
             ("notify_stop_resource".into(), resources),
             ("notify_stop_uname".into(), nodes),
         ]);
-        self.announce(uber, "stop", set, &keys, nothing_stops);
+        self.notify_instances(outer, "stop", set, &keys, nothing_stops);
     }
 
-    fn facts(&self, rsc: RscIx) -> Facts {
-        let mut facts = Facts::default();
+    fn notify_lists(&self, rsc: RscIx) -> NotifyLists {
+        let mut notify_lists = NotifyLists::default();
         for leaf in self.state.leaves(rsc) {
             let r = &self.state.rscs[leaf];
             if r.orig_role == Role::Stopped && r.next_role == Role::Stopped && r.actions.is_empty()
             {
-                facts.inactive.push((leaf, None));
+                notify_lists.inactive.push((leaf, None));
                 continue;
             }
             let node = r.active.first().copied();
             match r.orig_role {
-                Role::Stopped | Role::Unknown => facts.inactive.push((leaf, None)),
-                Role::Started => facts.active.push((leaf, node)),
+                Role::Stopped | Role::Unknown => notify_lists.inactive.push((leaf, None)),
+                Role::Started => notify_lists.active.push((leaf, node)),
                 Role::Unpromoted => {
-                    facts.unpromoted.push((leaf, node));
-                    facts.active.push((leaf, node));
+                    notify_lists.unpromoted.push((leaf, node));
+                    notify_lists.active.push((leaf, node));
                 }
                 Role::Promoted => {
-                    facts.promoted.push((leaf, node));
-                    facts.active.push((leaf, node));
+                    notify_lists.promoted.push((leaf, node));
+                    notify_lists.active.push((leaf, node));
                 }
             }
             for ix in r.actions.iter().rev() {
@@ -157,19 +157,19 @@ impl Scheduler {
                     continue;
                 }
                 match action.task.as_str() {
-                    "start" => facts.start.push(entry),
-                    "stop" => facts.stop.push(entry),
-                    "promote" => facts.promote.push(entry),
-                    "demote" => facts.demote.push(entry),
+                    "start" => notify_lists.start.push(entry),
+                    "stop" => notify_lists.stop.push(entry),
+                    "promote" => notify_lists.promote.push(entry),
+                    "demote" => notify_lists.demote.push(entry),
                     _ => {}
                 }
             }
         }
-        facts
+        notify_lists
     }
 
     /// Formats entries as space-separated lists of resource ids and node names.
-    fn list(&self, mut entries: Vec<Entry>, single: bool) -> (EcoString, EcoString) {
+    fn format_entries(&self, mut entries: Vec<Entry>, single: bool) -> (EcoString, EcoString) {
         let id_of = |entry: &Entry| self.state.rscs[entry.0].id.clone();
         entries.sort_by(|a, b| {
             let node = |e: &Entry| e.1.map(|n| self.state.nodes[n].id.clone()).unwrap_or_default();
@@ -204,23 +204,23 @@ impl Scheduler {
         (or_blank(resources), or_blank(names))
     }
 
-    fn variables(&self, rsc: RscIx, facts: Facts) -> Attrs {
+    fn notify_variables(&self, rsc: RscIx, notify_lists: NotifyLists) -> Attrs {
         let mut keys = Attrs::new();
         let mut both = |names: &[&str], entries: Vec<Entry>| {
-            let (resources, nodes) = self.list(entries, false);
+            let (resources, nodes) = self.format_entries(entries, false);
             for name in names {
                 keys.insert(eco_format!("notify_{name}_resource"), resources.clone());
                 keys.insert(eco_format!("notify_{name}_uname"), nodes.clone());
             }
         };
-        both(&["stop"], facts.stop);
-        both(&["start"], facts.start);
-        both(&["demote"], facts.demote);
-        both(&["promote"], facts.promote);
-        both(&["active"], facts.active);
-        both(&["unpromoted", "slave"], facts.unpromoted);
-        both(&["promoted", "master"], facts.promoted);
-        let (inactive, _) = self.list(facts.inactive, true);
+        both(&["stop"], notify_lists.stop);
+        both(&["start"], notify_lists.start);
+        both(&["demote"], notify_lists.demote);
+        both(&["promote"], notify_lists.promote);
+        both(&["active"], notify_lists.active);
+        both(&["unpromoted", "slave"], notify_lists.unpromoted);
+        both(&["promoted", "master"], notify_lists.promoted);
+        let (inactive, _) = self.format_entries(notify_lists.inactive, true);
         keys.insert("notify_inactive_resource".into(), inactive);
         let names = |nodes: Vec<NodeIx>| {
             let names: Vec<&str> =
@@ -255,28 +255,28 @@ impl Scheduler {
         for (at, task) in [(0, "start"), (1, "stop"), (2, "promote"), (3, "demote")] {
             let set = self.state.rscs[clone].notify_sets[at];
             if set.pre.is_some() || set.post.is_some() {
-                self.fill_set(clone, task, set);
+                self.create_set_notifications(clone, task, set);
             }
         }
     }
 
-    fn fill_set(&mut self, clone: RscIx, task: &str, set: NotifySet) {
+    fn create_set_notifications(&mut self, clone: RscIx, task: &str, set: NotifySet) {
         if !self.state.rscs[clone].notify {
             return;
         }
-        let facts = self.facts(clone);
+        let notify_lists = self.notify_lists(clone);
         let own_empty = match task {
-            "start" => facts.start.is_empty(),
-            "stop" => facts.stop.is_empty(),
-            "promote" => facts.promote.is_empty(),
-            _ => facts.demote.is_empty(),
+            "start" => notify_lists.start.is_empty(),
+            "stop" => notify_lists.stop.is_empty(),
+            "promote" => notify_lists.promote.is_empty(),
+            _ => notify_lists.demote.is_empty(),
         };
-        let keys = self.variables(clone, facts);
-        self.announce(clone, task, set, &keys, own_empty);
+        let keys = self.notify_variables(clone, notify_lists);
+        self.notify_instances(clone, task, set, &keys, own_empty);
     }
 
     /// Creates the notifications of a set for all instances.
-    fn announce(
+    fn notify_instances(
         &mut self,
         clone: RscIx,
         task: &str,
@@ -285,7 +285,7 @@ impl Scheduler {
         own_empty: bool,
     ) {
         let required = if task == "stop" {
-            keys.get("notify_stop_resource").is_some_and(|list| list != " ")
+            keys.get("notify_stop_resource").is_some_and(|format_entries| format_entries != " ")
         } else {
             !own_empty
         };
@@ -327,7 +327,7 @@ impl Scheduler {
                 return;
             }
             for node in r.active.clone() {
-                let stop = self.first_action(leaf, None, Some("stop"), None);
+                let stop = self.newest_action(leaf, None, Some("stop"), None);
                 let n = &self.state.nodes[node];
                 if (n.unclean || n.remote_reset)
                     && stop.is_some_and(|s| self.actions[s].is(flag::PSEUDO))
@@ -345,7 +345,7 @@ impl Scheduler {
         if r.next_role == Role::Stopped {
             return;
         }
-        let start = self.first_action(leaf, None, Some("start"), None);
+        let start = self.newest_action(leaf, None, Some("start"), None);
         let Some(node) = r.assigned.map(|placed| placed.node) else { return };
         if self.state.is_remote_kind(node)
             && let Some(connection) = self.state.nodes[node].connection
@@ -386,7 +386,7 @@ impl Scheduler {
             self.relate(pseudo, notification, rel::ORDERED);
             self.relate(notification, done, rel::ORDERED);
             if post {
-                self.give_top_priority(notification);
+                self.set_top_priority(notification);
             }
         }
         let Some(post_done) = set.post_done.filter(|_| post) else { return };

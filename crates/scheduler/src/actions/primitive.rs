@@ -88,7 +88,7 @@ impl Scheduler {
             }
             if self.state.rscs[rsc].needs_unfencing {
                 let unfence = self.fence_op(node, Some("on"), true, None, false);
-                self.relate(stop, unfence, rel::TIF);
+                self.relate(stop, unfence, rel::THEN_IMPLIES_FIRST);
             }
         }
     }
@@ -96,7 +96,7 @@ impl Scheduler {
     fn step_start(&mut self, rsc: RscIx, node: Option<NodeIx>, optional: bool) {
         let start = self.task_action(rsc, "start", node, true);
         if let Some(node) = node {
-            self.order_vs_unfence(rsc, node, start, rel::FIT);
+            self.order_after_unfencing(rsc, node, start, rel::FIRST_IMPLIES_THEN);
         }
         if self.actions[start].is(flag::RUNNABLE) && !optional {
             self.actions[start].flags &= !flag::OPTIONAL;
@@ -154,7 +154,7 @@ impl Scheduler {
             moving = true;
             need_stop = true;
             migrate = self.can_migrate(rsc, current);
-            self.note_restart(rsc, if migrate { Restart::Migrate } else { Restart::Move });
+            self.trace_restart(rsc, if migrate { Restart::Migrate } else { Restart::Move });
         }
         let r = &self.state.rscs[rsc];
         if r.partial_source.is_some()
@@ -168,7 +168,7 @@ impl Scheduler {
         } else if r.partial_source.is_some() || r.partial_target.is_some() {
             need_stop = true;
             migrate = false;
-            self.note_restart(rsc, Restart::PartialMigration);
+            self.trace_restart(rsc, Restart::PartialMigration);
             let r = &mut self.state.rscs[rsc];
             r.partial_source = None;
             r.partial_target = None;
@@ -187,7 +187,7 @@ impl Scheduler {
             }
             self.state.rscs[rsc].stop_unexpected = unexpected;
             if multiply_active && need_stop {
-                self.note_restart(rsc, Restart::MultiplyActive);
+                self.trace_restart(rsc, Restart::MultiplyActive);
             }
         }
         if self.state.rscs[rsc].start_pending {
@@ -200,25 +200,25 @@ impl Scheduler {
         } else if r.failed {
             if r.stop_if_failed {
                 need_stop = true;
-                self.note_restart(rsc, Restart::Failed);
+                self.trace_restart(rsc, Restart::Failed);
             } else if r.next_role == Role::Promoted {
                 need_promote = true;
             }
         } else if r.blocked {
             need_stop = true;
-            self.note_restart(rsc, Restart::Blocked);
+            self.trace_restart(rsc, Restart::Blocked);
         } else if r.orig_role > Role::Started && current.is_some() && assigned.is_some() {
             let start = self.task_action(rsc, "start", assigned, true);
             if self.actions[start].not(flag::OPTIONAL) {
                 need_stop = true;
-                self.note_restart(rsc, Restart::StartAgain);
+                self.trace_restart(rsc, Restart::StartAgain);
             }
         }
         self.restart_steps(rsc, current, assigned, need_stop, need_promote);
         self.role_steps(rsc, assigned);
-        self.because(|| Origin::Recurring, |sched| sched.create_recurring(rsc));
+        self.with_reason(|| Origin::Recurring, |sched| sched.create_recurring(rsc));
         if migrate && let (Some(current), Some(assigned)) = (current, assigned) {
-            self.because(
+            self.with_reason(
                 || Origin::Migration,
                 |sched| sched.create_migration(rsc, current, assigned),
             );

@@ -121,7 +121,7 @@ impl Scheduler {
             {
                 any = true;
                 let key = op_key(&self.state.rscs[remote].id, "monitor", 0);
-                if let Some(probe) = self.first_action(remote, Some(&key), None, Some(node)) {
+                if let Some(probe) = self.newest_action(remote, Some(&key), None, Some(node)) {
                     let start = op_key(&self.state.rscs[replica.container].id, "start", 0);
                     self.order(
                         End::key(replica.container, start),
@@ -135,10 +135,11 @@ impl Scheduler {
     }
 
     /// Whether some online cluster node has not been probed for the resource yet.
-    pub(crate) fn may_run_somewhere(&self, rsc: RscIx) -> bool {
+    pub(crate) fn has_unprobed_node(&self, rsc: RscIx) -> bool {
         let probed = &self.state.rscs[rsc].probed;
-        let is_asked = |node: NodeIx| self.state.is_remote_kind(node) || probed.get(node).is_some();
-        self.state.nodes.ids().any(|node| self.state.nodes[node].online && !is_asked(node))
+        let is_probed =
+            |node: NodeIx| self.state.is_remote_kind(node) || probed.get(node).is_some();
+        self.state.nodes.ids().any(|node| self.state.nodes[node].online && !is_probed(node))
     }
 
     /// Whether the guest's launcher will be stopped, recovered or moved.
@@ -150,8 +151,8 @@ impl Scheduler {
     }
 
     fn create_probe(&mut self, rsc: RscIx, node: NodeIx) -> bool {
-        let uber = self.state.uber(rsc);
-        let top = if self.state.rscs[uber].variant == Variant::Clone { uber } else { rsc };
+        let outer = self.state.uber(rsc);
+        let top = if self.state.rscs[outer].variant == Variant::Clone { outer } else { rsc };
         let r = &self.state.rscs[rsc];
         if self.state.is_remote_kind(node) {
             let guest_on_guest = self.state.is_guest(node)
@@ -179,7 +180,7 @@ impl Scheduler {
                     .assigned
                     .is_some_and(|p| self.state.rscs[launcher].probed.get(p.node).is_none());
                 if unprobed
-                    || (!self.state.is_bundle_node(node) && self.may_run_somewhere(launcher))
+                    || (!self.state.is_bundle_node(node) && self.has_unprobed_node(launcher))
                 {
                     self.order_tasks(launcher, "monitor", top, "start", rel::ORDERED);
                 }
@@ -192,7 +193,7 @@ impl Scheduler {
         }
         let probe = self.task_action(rsc, "monitor", Some(node), false);
         self.actions[probe].flags &= !flag::OPTIONAL;
-        self.order_vs_unfence(rsc, node, probe, rel::ORDERED);
+        self.order_after_unfencing(rsc, node, probe, rel::ORDERED);
         let r = &self.state.rscs[rsc];
         let target = if !r.active.contains(&node) {
             Some("7")
@@ -206,7 +207,7 @@ impl Scheduler {
         }
         let mut flags = rel::ORDERED;
         if self.actions[probe].not(flag::RUNNABLE) && self.state.rscs[top].active.is_empty() {
-            flags |= rel::UFB;
+            flags |= rel::FIRST_BLOCKS_THEN;
         }
         let start = self.state.rscs[top].task_key("start");
         let reload = self.state.rscs[rsc].task_key("reload-agent");
@@ -220,22 +221,29 @@ impl Scheduler {
     /// are shared.
     fn expect_result(&mut self, rsc: RscIx, probe: ActIx, target: &'static str) {
         let action = &mut self.actions[probe];
-        let pattern = self.state.rscs[rsc].with_key_mut(&action.key).pattern.as_mut();
-        let pattern = pattern.filter(|pattern| pattern.meta.shares_with(&action.meta));
-        if let Some((known, meta)) = pattern.as_ref().and_then(|pattern| pattern.expecting.as_ref())
+        let template = self.state.rscs[rsc].with_key_mut(&action.key).template.as_mut();
+        let template = template.filter(|template| template.meta.shares_with(&action.meta));
+        if let Some((known, meta)) =
+            template.as_ref().and_then(|template| template.expecting.as_ref())
             && *known == target
         {
             action.meta = meta.clone();
             return;
         }
         action.meta.insert("op_target_rc".into(), target.into());
-        if let Some(pattern) = pattern {
-            pattern.expecting = Some((target, action.meta.clone()));
+        if let Some(template) = template {
+            template.expecting = Some((target, action.meta.clone()));
         }
     }
 
     /// Orders unfencing of a node before an action that needs it.
-    pub(crate) fn order_vs_unfence(&mut self, rsc: RscIx, node: NodeIx, action: ActIx, flags: u32) {
+    pub(crate) fn order_after_unfencing(
+        &mut self,
+        rsc: RscIx,
+        node: NodeIx,
+        action: ActIx,
+        flags: u32,
+    ) {
         let r = &self.state.rscs[rsc];
         if !((r.fence_device && self.unfencing_enabled) || r.needs_unfencing) {
             return;

@@ -43,7 +43,7 @@ impl Scheduler {
         {
             return None;
         }
-        let twins = self
+        let duplicates = self
             .state
             .ops(rsc)
             .iter()
@@ -51,7 +51,7 @@ impl Scheduler {
                 other.get("name") == Some(name) && parse_interval(other.get("interval")) == interval
             })
             .count();
-        if twins > 1 {
+        if duplicates > 1 {
             return None;
         }
         let role = match op.get("role") {
@@ -138,12 +138,12 @@ impl Scheduler {
             let after = |sched: &mut Scheduler, task: &str, flags: u32| {
                 sched.order(End::key(rsc, op_key(&id, task, 0)), then.clone(), flags);
             };
-            after(self, "start", rel::FIT | rel::UFB);
-            after(self, "reload-agent", rel::FIT | rel::UFB);
+            after(self, "start", rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN);
+            after(self, "reload-agent", rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN);
             if next_role == Role::Promoted {
-                after(self, "promote", rel::ORDERED | rel::UFB);
+                after(self, "promote", rel::ORDERED | rel::FIRST_BLOCKS_THEN);
             } else if self.state.rscs[rsc].orig_role == Role::Promoted {
-                after(self, "demote", rel::ORDERED | rel::UFB);
+                after(self, "demote", rel::ORDERED | rel::FIRST_BLOCKS_THEN);
             }
         }
     }
@@ -160,7 +160,7 @@ impl Scheduler {
         };
         let then = End::key(rsc, op_key(&r.id, after, 0));
         let first = End { action: Some(cancel), ..End::default() };
-        self.order(first, then, rel::UFB);
+        self.order(first, then, rel::FIRST_BLOCKS_THEN);
     }
 
     fn recurring_inactive(&mut self, rsc: RscIx, assigned: Option<NodeIx>, op: &Recurring) {
@@ -175,7 +175,11 @@ impl Scheduler {
                     let cancel = self.cancel_action(rsc, &op.name, op.interval, node);
                     if matches!(next_role, Role::Started | Role::Unpromoted) {
                         let start = End::key(rsc, op_key(&self.state.rscs[rsc].id, "start", 0));
-                        self.order(End { action: Some(cancel), ..End::default() }, start, rel::UFB);
+                        self.order(
+                            End { action: Some(cancel), ..End::default() },
+                            start,
+                            rel::FIRST_BLOCKS_THEN,
+                        );
                     }
                 }
                 continue;
@@ -191,7 +195,7 @@ impl Scheduler {
         if managed {
             let key = op_key(&self.state.rscs[rsc].id, "monitor", 0);
             for probe in self.find_actions(rsc, &key, Some(node)) {
-                self.relate(probe, monitor, rel::UFB);
+                self.relate(probe, monitor, rel::FIRST_BLOCKS_THEN);
             }
         }
         let mut runnable = true;
@@ -204,7 +208,7 @@ impl Scheduler {
                 self.order(
                     End { action: Some(stop), ..End::default() },
                     End { rsc: Some(rsc), key: None, action: Some(monitor) },
-                    rel::FIT | rel::UFB,
+                    rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN,
                 );
             }
         }

@@ -11,27 +11,27 @@ use crate::model::{Role, Variant};
 use crate::text::op_key;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Connection {
+enum ConnectionState {
     Unknown,
     Alive,
-    Resting,
+    Moving,
     Failed,
     Stopped,
 }
 
 impl Scheduler {
-    fn connection_state(&self, node: NodeIx) -> Connection {
+    fn connection_state(&self, node: NodeIx) -> ConnectionState {
         let Some(connection) = self.state.nodes[node].connection else {
-            return Connection::Unknown;
+            return ConnectionState::Unknown;
         };
         let c = &self.state.rscs[connection];
         let (current, count, _) = self.state.active_choice(connection);
         if c.next_role == Role::Stopped || c.assigned.is_none() {
             if current.is_some_and(|host| self.state.nodes[host].unclean) {
-                return Connection::Failed;
+                return ConnectionState::Failed;
             }
             if !c.failed {
-                return Connection::Stopped;
+                return ConnectionState::Stopped;
             }
             let n = &self.state.nodes[node];
             if c.next_role == Role::Stopped
@@ -39,24 +39,24 @@ impl Scheduler {
                 && n.remote_fenced
                 && n.attrs.get("shutdown").is_none_or(|v| v == "0")
             {
-                return Connection::Unknown;
+                return ConnectionState::Unknown;
             }
-            return Connection::Failed;
+            return ConnectionState::Failed;
         }
-        let Some(host) = current else { return Connection::Unknown };
+        let Some(host) = current else { return ConnectionState::Unknown };
         let host = &self.state.nodes[host];
         if host.unclean || !host.online {
-            return Connection::Resting;
+            return ConnectionState::Moving;
         }
         if count > 1 && c.partial_source.is_some() && c.partial_target.is_some() {
-            return Connection::Resting;
+            return ConnectionState::Moving;
         }
-        Connection::Alive
+        ConnectionState::Alive
     }
 
     /// Whether a remote node's connection is unrecoverable.
     pub(crate) fn connection_failed(&self, node: NodeIx) -> bool {
-        self.connection_state(node) == Connection::Failed
+        self.connection_state(node) == ConnectionState::Failed
     }
 
     /// Handles remote nodes that were last known to be up and are being reconnected. The previous
@@ -144,7 +144,7 @@ impl Scheduler {
         self.order(
             start,
             End { action: Some(ix), ..End::default() },
-            flags | rel::UFB | rel::ORDERED,
+            flags | rel::FIRST_BLOCKS_THEN | rel::ORDERED,
         );
     }
 
@@ -164,9 +164,13 @@ impl Scheduler {
         if matches!(task.as_str(), "start" | "promote") {
             let start = End::key(launcher, op_key(&self.state.rscs[launcher].id, "start", 0));
             let then = End { action: Some(ix), ..End::default() };
-            self.order(start, then.clone(), rel::FIT | rel::UFB | rel::GUEST_ALLOWED);
+            self.order(
+                start,
+                then.clone(),
+                rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN | rel::GUEST_ALLOWED,
+            );
             let start = End::key(connection, op_key(&self.state.rscs[connection].id, "start", 0));
-            self.order(start, then, rel::UFB | rel::GUEST_ALLOWED);
+            self.order(start, then, rel::FIRST_BLOCKS_THEN | rel::GUEST_ALLOWED);
         } else if as_stop {
             if !launcher_failed {
                 let stop = End::key(connection, op_key(&self.state.rscs[connection].id, "stop", 0));
@@ -176,7 +180,7 @@ impl Scheduler {
         } else if self.is_recurring(ix) {
             // Recurring operations restart with the connection. Cancellations need not wait for it.
             if task != "cancel" {
-                self.connection_start_first(connection, ix, rel::FIT);
+                self.connection_start_first(connection, ix, rel::FIRST_IMPLIES_THEN);
             }
         } else {
             self.connection_start_first(connection, ix, rel::NONE);
@@ -192,11 +196,15 @@ impl Scheduler {
         }
         match task.as_str() {
             "start" | "promote" => {
-                let flags = if state == Connection::Failed { rel::FIT } else { rel::NONE };
+                let flags = if state == ConnectionState::Failed {
+                    rel::FIRST_IMPLIES_THEN
+                } else {
+                    rel::NONE
+                };
                 self.connection_start_first(connection, ix, flags);
             }
             "stop" => {
-                if state == Connection::Alive
+                if state == ConnectionState::Alive
                     && self.state.rscs[connection].failed
                     && self.state.nodes[node].unclean
                     && !self.state.options.fencing
@@ -204,28 +212,30 @@ impl Scheduler {
                     // The resource cannot be stopped, and without fencing it is never assumed to
                     // be. Pacemaker waits for the stop indefinitely. Omitting the ordering lets the
                     // connection recover.
-                } else if state == Connection::Alive {
-                    self.connection_stop_last(connection, ix, rel::TIF);
-                } else if state == Connection::Failed {
+                } else if state == ConnectionState::Alive {
+                    self.connection_stop_last(connection, ix, rel::THEN_IMPLIES_FIRST);
+                } else if state == ConnectionState::Failed {
                     self.fence_node(
                         node,
                         "resources are active but connection is unrecoverable",
                         false,
                     );
                 } else if self.state.rscs[connection].next_role == Role::Stopped {
-                    self.connection_stop_last(connection, ix, rel::TIF);
+                    self.connection_stop_last(connection, ix, rel::THEN_IMPLIES_FIRST);
                 } else {
                     self.connection_start_first(connection, ix, rel::NONE);
                 }
             }
             "demote" => {
-                if matches!(state, Connection::Resting | Connection::Unknown) {
+                if matches!(state, ConnectionState::Moving | ConnectionState::Unknown) {
                     self.connection_start_first(connection, ix, rel::NONE);
                 }
             }
-            _ if self.is_recurring(ix) => self.connection_start_first(connection, ix, rel::FIT),
+            _ if self.is_recurring(ix) => {
+                self.connection_start_first(connection, ix, rel::FIRST_IMPLIES_THEN)
+            }
             _ => {
-                if task == "monitor" && state == Connection::Failed {
+                if task == "monitor" && state == ConnectionState::Failed {
                     self.fence_node(
                         node,
                         "resources are in unknown state and connection is unrecoverable",
@@ -233,8 +243,8 @@ impl Scheduler {
                     );
                 }
                 let host = self.state.current_node(connection);
-                if host.is_some() && state == Connection::Stopped {
-                    self.connection_stop_last(connection, ix, rel::UFB);
+                if host.is_some() && state == ConnectionState::Stopped {
+                    self.connection_stop_last(connection, ix, rel::FIRST_BLOCKS_THEN);
                 } else {
                     self.connection_start_first(connection, ix, rel::NONE);
                 }

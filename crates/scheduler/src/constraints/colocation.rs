@@ -129,7 +129,7 @@ impl Scheduler {
                 let text = format!(
                     "Ignoring constraint '{id}' because resource '{missing}' does not exist"
                 );
-                self.say(Severity::ConfigWarning, "unpack_simple_colocation", text);
+                self.add_message(Severity::ConfigWarning, "unpack_simple_colocation", text);
             }
         }
     }
@@ -179,7 +179,7 @@ impl Scheduler {
         }
     }
 
-    fn pair(
+    fn add_set_colocation(
         &mut self,
         id: &str,
         dependent: RscIx,
@@ -219,18 +219,18 @@ impl Scheduler {
             self.set_members(set).into_iter().map_while(|member| member).collect();
         if score > 0 {
             let with_last = set.get("ordering").is_none_or(|o| o.eq_ignore_ascii_case("group"));
-            for pair in members.windows(2) {
-                let (previous, this) = (pair[0], pair[1]);
+            for add_set_colocation in members.windows(2) {
+                let (previous, this) = (add_set_colocation[0], add_set_colocation[1]);
                 let (dependent, primary) =
                     if with_last { (this, previous) } else { (previous, this) };
                 let influence = self.influence(influence, dependent);
-                self.pair(id, dependent, primary, score, (role, role), influence);
+                self.add_set_colocation(id, dependent, primary, score, (role, role), influence);
             }
         } else {
             for (n, this) in members.iter().enumerate() {
                 let influence = self.influence(influence, *this);
                 for earlier in &members[..n] {
-                    self.pair(id, *this, *earlier, score, (role, role), influence);
+                    self.add_set_colocation(id, *this, *earlier, score, (role, role), influence);
                 }
             }
         }
@@ -271,7 +271,14 @@ impl Scheduler {
         for dependent in from.into_iter().flatten() {
             let influence = self.influence(influence, dependent);
             for primary in to.iter().copied().flatten() {
-                self.pair(id, dependent, primary, score, (dependent_role, primary_role), influence);
+                self.add_set_colocation(
+                    id,
+                    dependent,
+                    primary,
+                    score,
+                    (dependent_role, primary_role),
+                    influence,
+                );
             }
         }
     }

@@ -17,14 +17,16 @@ impl Scheduler {
     /// Creates the implicit constraints of a resource and its descendants, depth first.
     pub(crate) fn internal_constraints(&mut self, rsc: RscIx) {
         match self.state.rscs[rsc].variant {
-            Variant::Primitive => self.because(|| Origin::Own(rsc), |s| s.primitive_internal(rsc)),
-            Variant::Group => self.because(|| Origin::Group(rsc), |s| s.group_internal(rsc)),
-            Variant::Clone => self.because(|| Origin::Clone(rsc), |s| s.clone_internal(rsc)),
-            Variant::Bundle => self.because(|| Origin::Bundle(rsc), |s| s.bundle_internal(rsc)),
+            Variant::Primitive => {
+                self.with_reason(|| Origin::Own(rsc), |s| s.primitive_internal(rsc))
+            }
+            Variant::Group => self.with_reason(|| Origin::Group(rsc), |s| s.group_internal(rsc)),
+            Variant::Clone => self.with_reason(|| Origin::Clone(rsc), |s| s.clone_internal(rsc)),
+            Variant::Bundle => self.with_reason(|| Origin::Bundle(rsc), |s| s.bundle_internal(rsc)),
         }
     }
 
-    fn own(&mut self, rsc: RscIx, first: &str, then: &str, flags: u32) {
+    fn order_own_tasks(&mut self, rsc: RscIx, first: &str, then: &str, flags: u32) {
         self.order_tasks(rsc, first, rsc, then, flags);
     }
 
@@ -37,13 +39,23 @@ impl Scheduler {
             && self.state.rscs[rsc].needs_unfencing;
         let check_utilization = !self.state.rscs[rsc].utilization.is_empty()
             && self.state.options.placement != Placement::Default;
-        self.own(rsc, "stop", "start", rel::ORDERED | rel::FIT | rel::INTERMEDIATE_STOP);
+        self.order_own_tasks(
+            rsc,
+            "stop",
+            "start",
+            rel::ORDERED | rel::FIRST_IMPLIES_THEN | rel::INTERMEDIATE_STOP,
+        );
         let top = self.state.uber(rsc);
         if self.state.rscs[top].promotable || self.state.rscs[rsc].orig_role > Role::Unpromoted {
-            self.own(rsc, "demote", "stop", rel::PROMOTED_TIF);
-            self.own(rsc, "start", "promote", rel::UFB);
+            self.order_own_tasks(rsc, "demote", "stop", rel::PROMOTED_THEN_IMPLIES_FIRST);
+            self.order_own_tasks(rsc, "start", "promote", rel::FIRST_BLOCKS_THEN);
         }
-        self.own(rsc, "lrm_delete", "monitor", rel::IF_ON_SAME_NODE | rel::THEN_CANCELS_FIRST);
+        self.order_own_tasks(
+            rsc,
+            "lrm_delete",
+            "monitor",
+            rel::IF_ON_SAME_NODE | rel::THEN_CANCELS_FIRST,
+        );
         let allowed = self.state.in_order(&self.state.rscs[rsc].allowed);
         if check_unfencing {
             self.order_unfencing(rsc, &allowed);
@@ -63,26 +75,26 @@ impl Scheduler {
                     entry.score = -INFINITY;
                 }
             }
-            self.note(rsc, |_| Source::NotOnRemote);
+            self.trace_scores(rsc, |_| Source::NotOnRemote);
         }
         if self.state.rscs[rsc].is_connection {
-            self.only_where_held(rsc);
+            self.ban_unsupported_hosts(rsc);
         }
     }
 
     /// Bans a connection from nodes whose controller does not support remote connections. Relying
     /// on probes would be too late: until all nodes were probed, a virtual machine would be moved
     /// from node to node in search of one that can run its guest connection.
-    fn only_where_held(&mut self, rsc: RscIx) {
+    fn ban_unsupported_hosts(&mut self, rsc: RscIx) {
         for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
-            let held = self.state.nodes[node].attrs.get(connections::ATTRIBUTE);
-            if held.is_some_and(|held| held == connections::NONE)
+            let support = self.state.nodes[node].attrs.get(connections::ATTRIBUTE);
+            if support.is_some_and(|support| support == connections::NONE)
                 && let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
             {
                 entry.score = -INFINITY;
             }
         }
-        self.note(rsc, |_| Source::CannotConnect);
+        self.trace_scores(rsc, |_| Source::CannotConnect);
     }
 
     fn order_unfencing(&mut self, rsc: RscIx, allowed: &[NodeIx]) {
@@ -138,7 +150,7 @@ impl Scheduler {
                         entry.score = -INFINITY;
                     }
                 }
-                self.note(launcher, |_| Source::Container);
+                self.trace_scores(launcher, |_| Source::Container);
             }
             self.order_tasks(launcher, "monitor", rsc, "stop", rel::ORDERED);
         }
@@ -161,11 +173,17 @@ impl Scheduler {
                     entry.score = -INFINITY;
                 }
             }
-            self.note(rsc, |_| Source::Container);
+            self.trace_scores(rsc, |_| Source::Container);
             return;
         }
-        self.order_tasks(launcher, "start", rsc, "start", rel::FIT | rel::UFB);
-        self.order_tasks(rsc, "stop", launcher, "stop", rel::TIF);
+        self.order_tasks(
+            launcher,
+            "start",
+            rsc,
+            "start",
+            rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN,
+        );
+        self.order_tasks(rsc, "stop", launcher, "stop", rel::THEN_IMPLIES_FIRST);
         self.new_colocation(Colocation {
             id: "#resource-with-container".into(),
             dependent: rsc,
@@ -180,9 +198,9 @@ impl Scheduler {
     }
 
     fn group_internal(&mut self, group: RscIx) {
-        self.own(group, "stop", "stopped", rel::UFB);
-        self.own(group, "stopped", "start", rel::ORDERED);
-        self.own(group, "start", "running", rel::UFB);
+        self.order_own_tasks(group, "stop", "stopped", rel::FIRST_BLOCKS_THEN);
+        self.order_own_tasks(group, "stopped", "start", rel::ORDERED);
+        self.order_own_tasks(group, "start", "running", rel::FIRST_BLOCKS_THEN);
         let (ordered, colocated) =
             (self.state.rscs[group].ordered, self.state.rscs[group].colocated);
         let promotable = self.state.rscs[self.state.uber(group)].promotable;
@@ -203,24 +221,25 @@ impl Scheduler {
                     influence: self.state.rscs[member].critical,
                 });
             }
-            let (mut down, mut post_down) = (rel::TIFG, rel::FITG);
+            let (mut down, mut post_down) = (rel::THEN_GRAPHS_FIRST, rel::FIRST_GRAPHS_THEN);
             if previous.is_none() && ordered {
                 down |= rel::ORDERED;
-                post_down = rel::FIT;
+                post_down = rel::FIRST_IMPLIES_THEN;
             }
-            let up = rel::UFB | rel::FIT | rel::FITG;
+            let up = rel::FIRST_BLOCKS_THEN | rel::FIRST_IMPLIES_THEN | rel::FIRST_GRAPHS_THEN;
             if promotable {
                 self.order_tasks(group, "demote", member, "demote", down);
                 self.order_tasks(member, "demote", group, "demoted", post_down);
                 self.order_tasks(member, "promote", group, "promoted", up);
-                self.order_tasks(group, "promote", member, "promote", rel::TIFG);
+                self.order_tasks(group, "promote", member, "promote", rel::THEN_GRAPHS_FIRST);
             }
             self.order_tasks(group, "stop", member, "stop", down);
             self.order_tasks(member, "stop", group, "stopped", post_down);
-            self.order_tasks(group, "start", member, "start", rel::TIFG);
+            self.order_tasks(group, "start", member, "start", rel::THEN_GRAPHS_FIRST);
             self.order_tasks(member, "start", group, "running", up);
             if !ordered {
-                let flags = rel::FIT | rel::UFB | rel::TIFG;
+                let flags =
+                    rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN | rel::THEN_GRAPHS_FIRST;
                 self.order_tasks(group, "start", member, "start", flags);
                 if promotable {
                     self.order_tasks(group, "promote", member, "promote", flags);
@@ -245,27 +264,45 @@ impl Scheduler {
     }
 
     fn order_member(&mut self, previous: RscIx, member: RscIx, promotable: bool) {
-        self.order_tasks(previous, "start", member, "start", rel::FIT | rel::UFB);
+        self.order_tasks(
+            previous,
+            "start",
+            member,
+            "start",
+            rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN,
+        );
         self.order_tasks(member, "stop", previous, "stop", rel::ORDERED | rel::INTERMEDIATE_STOP);
         if !self.state.rscs[member].active.is_empty() && self.state.rscs[previous].active.is_empty()
         {
-            self.order_tasks(member, "stop", previous, "start", rel::TIF | rel::UFB);
+            self.order_tasks(
+                member,
+                "stop",
+                previous,
+                "start",
+                rel::THEN_IMPLIES_FIRST | rel::FIRST_BLOCKS_THEN,
+            );
         }
         if promotable {
-            self.order_tasks(previous, "promote", member, "promote", rel::FIT | rel::UFB);
+            self.order_tasks(
+                previous,
+                "promote",
+                member,
+                "promote",
+                rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN,
+            );
             self.order_tasks(member, "demote", previous, "demote", rel::ORDERED);
         }
     }
 
     fn clone_internal(&mut self, clone: RscIx) {
-        self.own(clone, "stopped", "start", rel::ORDERED);
-        self.own(clone, "start", "running", rel::UFB);
-        self.own(clone, "stop", "stopped", rel::UFB);
+        self.order_own_tasks(clone, "stopped", "start", rel::ORDERED);
+        self.order_own_tasks(clone, "start", "running", rel::FIRST_BLOCKS_THEN);
+        self.order_own_tasks(clone, "stop", "stopped", rel::FIRST_BLOCKS_THEN);
         let promotable = self.state.rscs[clone].promotable;
         let ordered = self.state.rscs[clone].clone.ordered;
         if promotable {
-            self.own(clone, "demoted", "stop", rel::ORDERED);
-            self.own(clone, "running", "promote", rel::UFB);
+            self.order_own_tasks(clone, "demoted", "stop", rel::ORDERED);
+            self.order_own_tasks(clone, "running", "promote", rel::FIRST_BLOCKS_THEN);
         }
         if ordered {
             self.sort_children_by_number(clone);
@@ -273,10 +310,16 @@ impl Scheduler {
         let children = self.state.rscs[clone].children.clone();
         for (n, child) in children.iter().copied().enumerate() {
             self.internal_constraints(child);
-            self.order_tasks(clone, "start", child, "start", rel::UFB | rel::TIFG);
-            self.order_tasks(child, "start", clone, "running", rel::FITG);
-            self.order_tasks(clone, "stop", child, "stop", rel::TIFG);
-            self.order_tasks(child, "stop", clone, "stopped", rel::FITG);
+            self.order_tasks(
+                clone,
+                "start",
+                child,
+                "start",
+                rel::FIRST_BLOCKS_THEN | rel::THEN_GRAPHS_FIRST,
+            );
+            self.order_tasks(child, "start", clone, "running", rel::FIRST_GRAPHS_THEN);
+            self.order_tasks(clone, "stop", child, "stop", rel::THEN_GRAPHS_FIRST);
+            self.order_tasks(child, "stop", clone, "stopped", rel::FIRST_GRAPHS_THEN);
             if ordered {
                 for later in &children[n + 1..] {
                     self.order_tasks(child, "start", *later, "start", rel::ORDERED);
@@ -290,7 +333,7 @@ impl Scheduler {
     }
 
     /// Orders the phases of a promotable clone or bundle: demote, stop, start, promote.
-    fn restart_set(&mut self, rsc: RscIx) {
+    fn order_promotable_phases(&mut self, rsc: RscIx) {
         for (first, then) in [
             ("stopped", "start"),
             ("stopped", "promote"),
@@ -300,12 +343,12 @@ impl Scheduler {
             ("running", "promote"),
             ("demote", "demoted"),
         ] {
-            self.own(rsc, first, then, rel::ORDERED);
+            self.order_own_tasks(rsc, first, then, rel::ORDERED);
         }
     }
 
     fn promotable_internal(&mut self, clone: RscIx, children: &[RscIx], ordered: bool) {
-        self.restart_set(clone);
+        self.order_promotable_phases(clone);
         let mut previous: Option<RscIx> = None;
         for child in children.iter().copied() {
             self.order_tasks(child, "demote", child, "promote", rel::ORDERED);
@@ -314,8 +357,8 @@ impl Scheduler {
             if let Some(previous) = previous.filter(|_| ordered) {
                 self.order_tasks(previous, "promote", child, "promote", rel::ORDERED);
             }
-            self.order_tasks(clone, "demote", child, "demote", rel::TIFG);
-            self.order_tasks(child, "demote", clone, "demoted", rel::FITG);
+            self.order_tasks(clone, "demote", child, "demote", rel::THEN_GRAPHS_FIRST);
+            self.order_tasks(child, "demote", clone, "demoted", rel::FIRST_GRAPHS_THEN);
             if let Some(previous) = previous.filter(|_| ordered) {
                 self.order_tasks(child, "demote", previous, "demote", rel::ORDERED);
             }
@@ -327,17 +370,35 @@ impl Scheduler {
         for replica in self.state.rscs[bundle].bundle.replicas.clone() {
             let container = replica.container;
             self.internal_constraints(container);
-            self.order_tasks(bundle, "start", container, "start", rel::UFB | rel::TIFG);
+            self.order_tasks(
+                bundle,
+                "start",
+                container,
+                "start",
+                rel::FIRST_BLOCKS_THEN | rel::THEN_GRAPHS_FIRST,
+            );
             if let Some(child) = replica.child {
-                self.order_tasks(bundle, "stop", child, "stop", rel::TIFG);
+                self.order_tasks(bundle, "stop", child, "stop", rel::THEN_GRAPHS_FIRST);
             }
-            self.order_tasks(bundle, "stop", container, "stop", rel::TIFG);
-            self.order_tasks(container, "start", bundle, "running", rel::FITG);
-            self.order_tasks(container, "stop", bundle, "stopped", rel::FITG);
+            self.order_tasks(bundle, "stop", container, "stop", rel::THEN_GRAPHS_FIRST);
+            self.order_tasks(container, "start", bundle, "running", rel::FIRST_GRAPHS_THEN);
+            self.order_tasks(container, "stop", bundle, "stopped", rel::FIRST_GRAPHS_THEN);
             if let Some(ip) = replica.ip {
                 self.internal_constraints(ip);
-                self.order_tasks(ip, "start", container, "start", rel::UFB | rel::GUEST_ALLOWED);
-                self.order_tasks(container, "stop", ip, "stop", rel::TIF | rel::GUEST_ALLOWED);
+                self.order_tasks(
+                    ip,
+                    "start",
+                    container,
+                    "start",
+                    rel::FIRST_BLOCKS_THEN | rel::GUEST_ALLOWED,
+                );
+                self.order_tasks(
+                    container,
+                    "stop",
+                    ip,
+                    "stop",
+                    rel::THEN_IMPLIES_FIRST | rel::GUEST_ALLOWED,
+                );
                 self.new_colocation(Colocation {
                     id: "#ip-with-container".into(),
                     dependent: ip,
@@ -355,17 +416,17 @@ impl Scheduler {
             }
         }
         let Some(inner) = self.state.rscs[bundle].bundle.inner else { return };
-        self.order_tasks(bundle, "start", inner, "start", rel::TIFG);
-        self.order_tasks(inner, "running", bundle, "running", rel::FITG);
-        self.order_tasks(bundle, "stop", inner, "stop", rel::TIFG);
-        self.order_tasks(inner, "stopped", bundle, "stopped", rel::FITG);
+        self.order_tasks(bundle, "start", inner, "start", rel::THEN_GRAPHS_FIRST);
+        self.order_tasks(inner, "running", bundle, "running", rel::FIRST_GRAPHS_THEN);
+        self.order_tasks(bundle, "stop", inner, "stop", rel::THEN_GRAPHS_FIRST);
+        self.order_tasks(inner, "stopped", bundle, "stopped", rel::FIRST_GRAPHS_THEN);
         self.internal_constraints(inner);
         if self.state.rscs[inner].promotable {
-            self.restart_set(bundle);
-            self.order_tasks(bundle, "demote", inner, "demote", rel::TIFG);
-            self.order_tasks(inner, "demoted", bundle, "demoted", rel::FITG);
-            self.order_tasks(bundle, "promote", inner, "promote", rel::TIFG);
-            self.order_tasks(inner, "promoted", bundle, "promoted", rel::FITG);
+            self.order_promotable_phases(bundle);
+            self.order_tasks(bundle, "demote", inner, "demote", rel::THEN_GRAPHS_FIRST);
+            self.order_tasks(inner, "demoted", bundle, "demoted", rel::FIRST_GRAPHS_THEN);
+            self.order_tasks(bundle, "promote", inner, "promote", rel::THEN_GRAPHS_FIRST);
+            self.order_tasks(inner, "promoted", bundle, "promoted", rel::FIRST_GRAPHS_THEN);
         }
     }
 }

@@ -85,7 +85,7 @@ impl Scheduler {
                     let text = format!(
                         "Ignoring constraint '{id}' because resource '{rsc}' does not exist"
                     );
-                    self.say(Severity::ConfigWarning, "unpack_simple_location", text);
+                    self.add_message(Severity::ConfigWarning, "unpack_simple_location", text);
                 }
             }
         }
@@ -111,7 +111,7 @@ impl Scheduler {
                 "Ignoring constraint '{}' because rsc-pattern has invalid value '{pattern}'",
                 xml.id().unwrap_or("")
             );
-            self.say(Severity::ConfigError, "unpack_rsc_location", text);
+            self.add_message(Severity::ConfigError, "unpack_rsc_location", text);
             return;
         };
         for rsc in self.state.top.clone() {
@@ -157,7 +157,7 @@ impl Scheduler {
                 let text = format!(
                     "Ignoring location constraint {id} because '{score}' is not a valid score"
                 );
-                return self.say(Severity::ConfigError, "unpack_rsc_location", text);
+                return self.add_message(Severity::ConfigError, "unpack_rsc_location", text);
             };
             let Some(node) = self.state.find_node(Some(node), Some(node)) else { return };
             let Some(role) = read_role(role.or_else(|| xml.get("role"))) else { return };
@@ -290,7 +290,7 @@ impl Scheduler {
             if exclusive {
                 self.state.rscs[rsc].exclusive_probes = true;
             }
-            self.note_added(rsc, node, score, |_| Source::Location(location));
+            self.trace_addition(rsc, node, score, |_| Source::Location(location));
         }
     }
 }

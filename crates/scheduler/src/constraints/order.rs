@@ -47,12 +47,12 @@ fn flags_for(kind: Kind, task: &str, symmetry: Symmetry) -> u32 {
     match symmetry {
         Symmetry::Asymmetric => flags |= rel::ASYMMETRIC,
         Symmetry::Symmetric => {
-            flags |= rel::FIT;
+            flags |= rel::FIRST_IMPLIES_THEN;
             if matches!(task, "start" | "promote" | "migrate_from") {
-                flags |= rel::UFB;
+                flags |= rel::FIRST_BLOCKS_THEN;
             }
         }
-        Symmetry::Inverse => flags |= rel::TIF,
+        Symmetry::Inverse => flags |= rel::THEN_IMPLIES_FIRST,
     }
     flags
 }
@@ -83,7 +83,7 @@ impl Scheduler {
             _ => None,
         };
         self.orderings.push(Ordering { flags, first, then });
-        self.note_ordering();
+        self.trace_ordering();
         if let Some((a, b, (first_task, then_task))) = moving {
             self.order_migration(a, b, &first_task, &then_task);
         }
@@ -201,7 +201,7 @@ impl Scheduler {
                 let text = format!(
                     "Ignoring constraint '{id}' because resource '{missing}' does not exist"
                 );
-                self.say(Severity::ConfigWarning, "get_ordering_resource", text);
+                self.add_message(Severity::ConfigWarning, "get_ordering_resource", text);
                 return;
             }
             (a, b) => (a, b),
@@ -257,7 +257,7 @@ impl Scheduler {
     fn inverse_of(&mut self, task: &str) -> Option<&'static str> {
         let found = inverse(task);
         if found.is_none() {
-            self.say(
+            self.add_message(
                 Severity::ConfigWarning,
                 "invert_action",
                 format!("Unknown action '{task}' specified in order constraint"),
@@ -289,9 +289,14 @@ impl Scheduler {
         let gate = self.pseudo_op(&format!("clone-one-or-more:{id}"));
         self.actions[gate].required_runnable_before = min;
         for child in self.state.rscs[first].children.clone() {
-            self.order_task_to_action(child, first_task, gate, rel::MIN_RUNNABLE | rel::FITG);
+            self.order_task_to_action(
+                child,
+                first_task,
+                gate,
+                rel::MIN_RUNNABLE | rel::FIRST_GRAPHS_THEN,
+            );
         }
-        self.order_action_to_task(gate, then, then_task, flags | rel::UFB);
+        self.order_action_to_task(gate, then, then_task, flags | rel::FIRST_BLOCKS_THEN);
     }
 
     fn order_sets(&mut self, _id: &str, sets: &[Element], kind: Kind, symmetry: Symmetry) {
@@ -358,10 +363,15 @@ impl Scheduler {
             let gate = self.pseudo_op(&eco_format!("one-or-more:{}", set1.id().unwrap_or("")));
             self.actions[gate].required_runnable_before = 1;
             for first in from.into_iter().flatten() {
-                self.order_task_to_action(first, &task1, gate, rel::MIN_RUNNABLE | rel::FITG);
+                self.order_task_to_action(
+                    first,
+                    &task1,
+                    gate,
+                    rel::MIN_RUNNABLE | rel::FIRST_GRAPHS_THEN,
+                );
             }
             for then in to.into_iter().flatten() {
-                self.order_action_to_task(gate, then, &task2, flags | rel::UFB);
+                self.order_action_to_task(gate, then, &task2, flags | rel::FIRST_BLOCKS_THEN);
             }
             return;
         }

@@ -1,8 +1,8 @@
 //! Explains why an action is scheduled or blocked, and what it waits for.
 
 use super::choice::{why_unassigned, why_unmanaged};
-use super::words::{node_is, origin_reason, why_stopped};
-use super::{ActionReport, Because, Wait};
+use super::words::{origin_reason, unusable_reason, why_stopped};
+use super::{ActionReport, Wait, WaitReason};
 use crate::Plan;
 use crate::action::{flag, rel};
 use crate::ids::{ActIx, Id, NodeIx, RscIx};
@@ -29,7 +29,7 @@ pub fn explain_action(plan: &Plan, ix: ActIx) -> ActionReport {
     ActionReport {
         number: ix.index() + 1,
         key: action.key.to_string(),
-        what: action_words(plan, ix),
+        what: describe_action(plan, ix),
         task: action.task.to_string(),
         node: action.node.map(|node| plan.state.node_name(node)),
         resource: action.rsc.map(|rsc| plan.state.rsc_name(rsc)),
@@ -67,7 +67,7 @@ fn is_probe(plan: &Plan, ix: ActIx) -> bool {
 }
 
 /// Describes an action, for example "start vip on alpha".
-pub(super) fn action_words(plan: &Plan, ix: ActIx) -> String {
+pub(super) fn describe_action(plan: &Plan, ix: ActIx) -> String {
     let action = &plan.actions[ix];
     let node =
         action.node.map_or_else(String::new, |node| format!(" on {}", plan.state.nodes[node].name));
@@ -120,7 +120,7 @@ pub(super) fn why_needed(plan: &Plan, ix: ActIx) -> Vec<String> {
     {
         let needed = format!(
             "it goes with: {}{}",
-            action_words(plan, cause),
+            describe_action(plan, cause),
             by_constraint(plan, at, cause)
         );
         let own = plan.actions[cause].rsc == plan.actions[ix].rsc;
@@ -196,18 +196,18 @@ fn direct_cause(plan: &Plan, ix: ActIx) -> String {
         "migrate_to" | "migrate_from" => {
             format!("{id} moves and can do so without a stop (allow-migrate)")
         }
-        "stop" => need_stop(plan, ix, rsc),
-        "start" => need_start(plan, ix, rsc),
+        "stop" => stop_cause(plan, ix, rsc),
+        "start" => start_cause(plan, ix, rsc),
         _ => reason.map_or_else(|| "it is part of the transition".into(), str::to_owned),
     }
 }
 
-fn need_stop(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
+fn stop_cause(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
     let r = &plan.state.rscs[rsc];
     let id = &r.id;
     let here = plan.actions[ix].node;
     if r.assigned.is_none() {
-        return nowhere_short(plan, rsc);
+        return unassigned_clause(plan, rsc);
     }
     let unexpected = here.is_some() && r.assigned.map(|p| p.node) != here && r.active.len() > 1;
     if unexpected {
@@ -240,14 +240,14 @@ fn need_stop(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
     }
 }
 
-fn nowhere_short(plan: &Plan, rsc: RscIx) -> String {
+fn unassigned_clause(plan: &Plan, rsc: RscIx) -> String {
     let text = why_unassigned(plan, rsc);
     let text = text.trim_end_matches('.');
     let mut letters = text.chars();
     letters.next().map_or_else(String::new, |first| first.to_lowercase().chain(letters).collect())
 }
 
-fn need_start(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
+fn start_cause(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
     let r = &plan.state.rscs[rsc];
     let id = &r.id;
     let node = plan.actions[ix].node;
@@ -282,7 +282,7 @@ fn why_blocked_chain(plan: &Plan, ix: ActIx) -> Vec<String> {
             Some(cause) if !known && why.len() < CHAIN_MAX && cause != at => {
                 why.push(format!(
                     "it waits for: {}{}, which cannot be done",
-                    action_words(plan, cause),
+                    describe_action(plan, cause),
                     by_constraint(plan, at, cause)
                 ));
                 at = cause;
@@ -317,7 +317,7 @@ fn implied_obstacle(plan: &Plan, ix: ActIx, depth: usize) -> Option<String> {
     let first = action
         .before
         .iter()
-        .filter(|relation| relation.flags & (rel::UFB | rel::MIN_RUNNABLE) != 0)
+        .filter(|relation| relation.flags & (rel::FIRST_BLOCKS_THEN | rel::MIN_RUNNABLE) != 0)
         .map(|relation| relation.action)
         .find(blocked);
     let member = || {
@@ -336,9 +336,9 @@ fn implied_obstacle(plan: &Plan, ix: ActIx, depth: usize) -> Option<String> {
         let rsc = action.rsc?;
         let r = &plan.state.rscs[rsc];
         let nowhere = r.variant == Variant::Primitive && r.assigned.is_none();
-        return nowhere.then(|| nowhere_short(plan, rsc));
+        return nowhere.then(|| unassigned_clause(plan, rsc));
     };
-    let words = action_words(plan, cause);
+    let words = describe_action(plan, cause);
     let why = obstacle(plan, cause).or_else(|| implied_obstacle(plan, cause, depth + 1));
     Some(match why {
         Some(why) => format!("it waits for: {words}, which cannot be done: {why}"),
@@ -369,20 +369,20 @@ fn obstacle(plan: &Plan, ix: ActIx) -> Option<String> {
         let nowhere = plan.state.rscs[rsc].variant == Variant::Primitive
             && plan.state.rscs[rsc].assigned.is_none();
         return nowhere
-            .then(|| format!("{}: {}", plan.state.rscs[rsc].id, nowhere_short(plan, rsc)));
+            .then(|| format!("{}: {}", plan.state.rscs[rsc].id, unassigned_clause(plan, rsc)));
     };
     let n = &plan.state.nodes[node];
     if n.unclean && !plan.state.can_fence(Some(node)) {
         return Some(format!("node {} must be fenced and cannot be", n.name));
     }
     if !n.online || n.pending || n.unclean {
-        return node_is(&plan.state, node).map(|state| format!("node {} {state}", n.name));
+        return unusable_reason(&plan.state, node).map(|state| format!("node {} {state}", n.name));
     }
     let rsc = action.rsc?;
     let given_up = matches!(action.task.as_str(), "start" | "promote")
         && plan.state.rscs[rsc].variant == Variant::Primitive
         && plan.state.rscs[rsc].assigned.is_none();
-    given_up.then(|| nowhere_short(plan, rsc))
+    given_up.then(|| unassigned_clause(plan, rsc))
 }
 
 // --- what it waits for --------------------------------------------------------------------
@@ -413,7 +413,7 @@ fn dependencies(plan: &Plan, ix: ActIx) -> Vec<Wait> {
         .collect()
 }
 
-fn reasons_to_wait(plan: &Plan, first: ActIx, then: ActIx) -> Vec<Because> {
+fn reasons_to_wait(plan: &Plan, first: ActIx, then: ActIx) -> Vec<WaitReason> {
     let known = plan.trace.as_ref().and_then(|trace| trace.relations.get(&(first, then)));
     if let Some(known) = known {
         return known.iter().map(|origin| origin_reason(&plan.state, origin)).collect();
@@ -427,12 +427,12 @@ fn reasons_to_wait(plan: &Plan, first: ActIx, then: ActIx) -> Vec<Because> {
         Origin::Probe
     } else if let Some(rsc) = b.rsc.or(a.rsc) {
         let notify = a.key.contains("notify") || b.key.contains("notify");
-        let uber = plan.state.uber(rsc);
-        match plan.state.rscs[uber].variant {
-            _ if notify => Origin::Notify(uber),
-            Variant::Group => Origin::Group(uber),
-            Variant::Clone => Origin::Clone(uber),
-            Variant::Bundle => Origin::Bundle(uber),
+        let outer = plan.state.uber(rsc);
+        match plan.state.rscs[outer].variant {
+            _ if notify => Origin::Notify(outer),
+            Variant::Group => Origin::Group(outer),
+            Variant::Clone => Origin::Clone(outer),
+            Variant::Bundle => Origin::Bundle(outer),
             Variant::Primitive => Origin::Own(rsc),
         }
     } else {

@@ -4,7 +4,7 @@ use super::words::{list, score_term, unusable, why_stopped};
 use super::{NodeView, PromotionView, Term};
 use crate::ids::{NodeIx, RscIx};
 use crate::score::{self, INFINITY};
-use crate::trace::{Candidate, Decision, How, PromotionSource, Source, TieBreak, Verdict};
+use crate::trace::{Candidate, Decision, DecisionKind, PromotionSource, Source, TieBreak, Verdict};
 use crate::{ClusterState, Plan};
 
 /// If all nodes are rejected for the same reason, at most this many are listed by name.
@@ -101,7 +101,7 @@ fn why_not_chosen(
         ),
         (Some(TieBreak::Capacity), _) => format!("as good, but {name} has more room"),
         (Some(TieBreak::Running), _) => format!("as good, but it runs on {name} already"),
-        (Some(TieBreak::Asked), _) => format!("as good, but {name} is its place"),
+        (Some(TieBreak::Preferred), _) => format!("as good, but {name} is its place"),
         (Some(TieBreak::Name), _) => format!("as good, but the name {name} comes first"),
         _ => format!("possible, but {name} was chosen"),
     }
@@ -196,14 +196,14 @@ pub(crate) fn why_unmanaged(state: &ClusterState, rsc: RscIx) -> String {
     let mut at = Some(rsc);
     while let Some(current) = at {
         let meta = &state.rscs[current].meta;
-        let says = |name: &str, value: bool| {
+        let meta_is = |name: &str, value: bool| {
             meta.get(name).and_then(|v| crate::text::parse_bool(v)) == Some(value)
         };
         let id = state.printable_id(current);
-        if says("is-managed", false) {
+        if meta_is("is-managed", false) {
             return format!("{id} is not managed (is-managed=false)");
         }
-        if says("maintenance", true) {
+        if meta_is("maintenance", true) {
             return format!("{id} is in maintenance mode");
         }
         at = state.rscs[current].parent;
@@ -225,7 +225,7 @@ pub(crate) fn why_unassigned(plan: &Plan, rsc: RscIx) -> String {
     }
     let decision = plan.trace.as_ref().and_then(|trace| trace.decision(rsc));
     match decision.map(|d| d.how) {
-        Some(How::NoPartner(ix)) => {
+        Some(DecisionKind::NoColocatedInstance(ix)) => {
             let c = &plan.colocations[ix];
             return format!(
                 "It must run with an instance of {} (colocation constraint {}), and none is \
@@ -233,7 +233,7 @@ pub(crate) fn why_unassigned(plan: &Plan, rsc: RscIx) -> String {
                 plan.state.rscs[c.primary].id, c.id
             );
         }
-        Some(How::NoPeer(first)) => {
+        Some(DecisionKind::NoInterleavedInstance(first)) => {
             return format!(
                 "It has to follow an instance of {} on the same node, and there is none.",
                 plan.state.rscs[first].id

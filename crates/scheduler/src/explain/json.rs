@@ -4,7 +4,7 @@
 use base::Json;
 
 use super::{
-    ActionReport, Because, NodeReport, NodeView, PromotionView, ResourceReport, Term, Wait,
+    ActionReport, NodeReport, NodeView, PromotionView, ResourceReport, Term, Wait, WaitReason,
 };
 
 /// Version of the format.
@@ -82,8 +82,8 @@ impl From<&ResourceReport> for Json {
     }
 }
 
-impl From<&Because> for Json {
-    fn from(because: &Because) -> Json {
+impl From<&WaitReason> for Json {
+    fn from(because: &WaitReason) -> Json {
         Json::Object(vec![
             ("source", because.source.into()),
             ("id", because.id.clone().into()),
@@ -122,14 +122,14 @@ impl From<&ActionReport> for Json {
 
 impl From<&NodeReport> for Json {
     fn from(report: &NodeReport) -> Json {
-        let tenants: Vec<Json> = report
-            .tenants
+        let resources: Vec<Json> = report
+            .resources
             .iter()
-            .map(|tenant| {
+            .map(|hosted| {
                 Json::Object(vec![
-                    ("resource", tenant.resource.as_str().into()),
-                    ("role", tenant.role.into()),
-                    ("fate", tenant.fate.as_str().into()),
+                    ("resource", hosted.resource.as_str().into()),
+                    ("role", hosted.role.into()),
+                    ("fate", hosted.outcome.as_str().into()),
                 ])
             })
             .collect();
@@ -139,7 +139,7 @@ impl From<&NodeReport> for Json {
             ("status", report.status.as_str().into()),
             ("usable", report.usable.into()),
             ("summary", report.summary.clone().into()),
-            ("resources", Json::List(tenants)),
+            ("resources", Json::List(resources)),
             ("arriving", report.arriving.clone().into()),
             ("actions", report.actions.iter().collect::<Vec<_>>().into()),
         ])

@@ -2,9 +2,9 @@
 
 use super::action::explain_action;
 use super::choice::why_unmanaged;
-use super::resource::needed_on;
+use super::resource::required_action;
 use super::words::{list, unusable};
-use super::{NodeReport, Tenant};
+use super::{HostedResource, NodeReport};
 use crate::Plan;
 use crate::action::flag;
 use crate::ids::{ActIx, NodeIx, RscIx};
@@ -40,7 +40,7 @@ pub fn explain_node(plan: &Plan, node: NodeIx) -> NodeReport {
         status: plan.state.node_status(node).to_owned(),
         usable: n.unusable().is_none(),
         summary: node_summary(plan, node),
-        tenants: n.running.iter().map(|rsc| hosted_resource(plan, *rsc, node)).collect(),
+        resources: n.running.iter().map(|rsc| hosted_resource(plan, *rsc, node)).collect(),
         arriving,
         actions,
     }
@@ -115,16 +115,18 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
     summary
 }
 
-fn hosted_resource(plan: &Plan, rsc: RscIx, node: NodeIx) -> Tenant {
+fn hosted_resource(plan: &Plan, rsc: RscIx, node: NodeIx) -> HostedResource {
     let r = &plan.state.rscs[rsc];
-    let fate = if !r.managed {
+    let outcome = if !r.managed {
         format!("is left alone: {}", why_unmanaged(&plan.state, rsc))
     } else {
         match r.assigned.map(|placed| placed.node) {
             None => "is stopped".to_owned(),
             Some(to) if to != node => format!("goes to {}", plan.state.nodes[to].name),
             Some(_) if r.next_role == Role::Stopped => "is stopped".to_owned(),
-            Some(_) if needed_on(plan, rsc, "stop", node).is_some() => "is restarted".to_owned(),
+            Some(_) if required_action(plan, rsc, "stop", node).is_some() => {
+                "is restarted".to_owned()
+            }
             Some(_) => match (r.orig_role, r.next_role) {
                 (Role::Promoted, Role::Unpromoted) => "is demoted".to_owned(),
                 (a, Role::Promoted) if a != Role::Promoted => "is promoted".to_owned(),
@@ -132,5 +134,5 @@ fn hosted_resource(plan: &Plan, rsc: RscIx, node: NodeIx) -> Tenant {
             },
         }
     };
-    Tenant { resource: plan.state.rsc_name(rsc), role: r.orig_role.name(), fate }
+    HostedResource { resource: plan.state.rsc_name(rsc), role: r.orig_role.name(), outcome }
 }

@@ -5,7 +5,7 @@ use ecow::EcoVec;
 use super::ResourceReport;
 use super::action::{actions_of_resource, why_blocked, why_needed};
 use super::choice::{node_views, promotion_view, why_unassigned, why_unmanaged};
-use super::words::{list, node_is, why_stopped};
+use super::words::{list, unusable_reason, why_stopped};
 use crate::action::flag;
 use crate::ids::{NodeIx, RscIx};
 use crate::model::{Role, Variant};
@@ -115,7 +115,7 @@ fn collective_summary(state: &ClusterState, rsc: RscIx) -> Vec<String> {
         summary.push(format!("{next} of {total} {what} should run, on {}.", places(false)));
     }
     if state.is_disabled(rsc) {
-        summary.push(format!("{}.", capital(&why_stopped(state, rsc))));
+        summary.push(format!("{}.", capitalize(&why_stopped(state, rsc))));
     }
     summary
 }
@@ -181,7 +181,7 @@ fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String>
                 None => summary.push(format!("It {how} from {a} to {b}.")),
             }
         }
-        (Some(node), Some(_)) => summary.extend(same_place(plan, rsc, node)),
+        (Some(node), Some(_)) => summary.extend(summary_without_move(plan, rsc, node)),
     }
     if let Some(choice) = why_chosen(plan, rsc) {
         summary.push(choice);
@@ -189,15 +189,15 @@ fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String>
     if let Some(on) = on
         && assigned != Some(on)
     {
-        summary.extend(what_would_help(plan, rsc, on));
+        summary.extend(why_not_on(plan, rsc, on));
     }
     summary
 }
 
-fn same_place(plan: &Plan, rsc: RscIx, node: NodeIx) -> Vec<String> {
+fn summary_without_move(plan: &Plan, rsc: RscIx, node: NodeIx) -> Vec<String> {
     let name = &plan.state.nodes[node].name;
     let r = &plan.state.rscs[rsc];
-    let stop = needed_on(plan, rsc, "stop", node);
+    let stop = required_action(plan, rsc, "stop", node);
     if r.next_role == Role::Stopped {
         return vec![format!("It will be stopped: {}.", why_stopped(&plan.state, rsc))];
     }
@@ -221,7 +221,7 @@ fn same_place(plan: &Plan, rsc: RscIx, node: NodeIx) -> Vec<String> {
 }
 
 /// Finds a required action of the resource by task and node.
-pub(super) fn needed_on(
+pub(super) fn required_action(
     plan: &Plan,
     rsc: RscIx,
     task: &str,
@@ -267,7 +267,7 @@ fn why_chosen(plan: &Plan, rsc: RscIx) -> Option<String> {
             "{winner} has the highest score, {score}; next is {name} with {}.",
             score::text(other.score)
         ),
-        TieBreak::Asked => format!(
+        TieBreak::Preferred => format!(
             "{winner} and {name} are equally good (score {score}); {winner} is where it is or \
              was meant to go."
         ),
@@ -290,9 +290,9 @@ fn why_chosen(plan: &Plan, rsc: RscIx) -> Option<String> {
     })
 }
 
-fn what_would_help(plan: &Plan, rsc: RscIx, on: NodeIx) -> Vec<String> {
+fn why_not_on(plan: &Plan, rsc: RscIx, on: NodeIx) -> Vec<String> {
     let name = &plan.state.nodes[on].name;
-    if let Some(why) = node_is(&plan.state, on) {
+    if let Some(why) = unusable_reason(&plan.state, on) {
         return vec![format!("It cannot run on {name}: the node {why}.")];
     }
     let Some(view) = node_views(plan, rsc, Some(on)).pop() else { return Vec::new() };
@@ -312,7 +312,7 @@ fn what_would_help(plan: &Plan, rsc: RscIx, on: NodeIx) -> Vec<String> {
     }
 }
 
-pub(super) fn capital(text: &str) -> String {
+pub(super) fn capitalize(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }

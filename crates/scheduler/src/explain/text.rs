@@ -133,10 +133,10 @@ pub fn node(report: &NodeReport) -> String {
     for sentence in &report.summary {
         line(&mut out, 1, sentence);
     }
-    if !report.tenants.is_empty() {
+    if !report.resources.is_empty() {
         line(&mut out, 1, "Resources there:");
-        for tenant in &report.tenants {
-            line(&mut out, 2, &format!("{} ({}) {}", tenant.resource, tenant.role, tenant.fate));
+        for hosted in &report.resources {
+            line(&mut out, 2, &format!("{} ({}) {}", hosted.resource, hosted.role, hosted.outcome));
         }
     }
     if !report.arriving.is_empty() {

@@ -1,6 +1,6 @@
 //! The phrases that describe where scores and orderings come from.
 
-use super::{Because, Term};
+use super::{Term, WaitReason};
 use crate::ids::{ColIx, LocIx, NodeIx, RscIx};
 use crate::model::Role;
 use crate::score::{self, INFINITY};
@@ -32,7 +32,7 @@ pub(super) fn unusable(why: Unusable) -> &'static str {
     }
 }
 
-fn role_words(role: Role) -> String {
+fn role_suffix(role: Role) -> String {
     if role == Role::Unknown { String::new() } else { format!(" in role {}", role.name()) }
 }
 
@@ -300,21 +300,21 @@ fn colocation_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &m
     term.source = "colocation";
     term.id = Some(c.id.to_string());
     term.with = Some(plan.state.rsc_name(c.primary));
-    let primary = format!("{}{}", plan.state.rscs[c.primary].id, role_words(c.primary_role));
-    let who = if plan.state.is_ancestor(c.dependent, contribution.rsc) {
+    let primary = format!("{}{}", plan.state.rscs[c.primary].id, role_suffix(c.primary_role));
+    let subject = if plan.state.is_ancestor(c.dependent, contribution.rsc) {
         "it".to_owned()
     } else {
         plan.state.rscs[c.dependent].id.to_string()
     };
     let place = primary_place(&plan.state, c.primary, c.primary_role);
     let relation = if c.score >= INFINITY {
-        format!("{who} must run with {primary}, {place}")
+        format!("{subject} must run with {primary}, {place}")
     } else if c.score <= -INFINITY {
-        format!("{who} must not run with {primary}, {place}")
+        format!("{subject} must not run with {primary}, {place}")
     } else if c.score > 0 {
-        format!("{who} should run with {primary}, {place}")
+        format!("{subject} should run with {primary}, {place}")
     } else {
-        format!("{who} should keep away from {primary}, {place}")
+        format!("{subject} should keep away from {primary}, {place}")
     };
     let attribute = if c.node_attribute == "#uname" {
         String::new()
@@ -332,14 +332,15 @@ fn dependents_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &m
     let dependent = &plan.state.rscs[c.dependent].id;
     let lowered = contribution.after < contribution.before;
     let lost = contribution.after.is_some_and(|score| score <= -INFINITY);
-    let wish = match (lowered, c.score < 0) {
+    let preference = match (lowered, c.score < 0) {
         (true, false) if lost => "cannot run there",
         (false, false) => "would rather run there",
         (true, false) => "would rather not run there",
         (false, true) => "keeps away from it and does not want the node",
         (true, true) => "keeps away from it and wants the node",
     };
-    term.text = format!("{dependent}, which depends on it, {wish} ({})", colocation_name(plan, ix));
+    term.text =
+        format!("{dependent}, which depends on it, {preference} ({})", colocation_name(plan, ix));
     if lost && let Some(cause) = root_cause(plan, c.dependent, contribution.node, &mut Vec::new()) {
         term.text.push_str(&format!("; for {cause}"));
     }
@@ -381,7 +382,7 @@ fn root_cause(plan: &Plan, rsc: RscIx, node: NodeIx, seen: &mut Vec<RscIx>) -> O
 }
 
 /// Why an ordering exists.
-pub(super) fn origin_reason(state: &ClusterState, origin: &Origin) -> Because {
+pub(super) fn origin_reason(state: &ClusterState, origin: &Origin) -> WaitReason {
     let id = |rsc: RscIx| Some(state.rsc_name(rsc));
     let (source, id, text) = match origin {
         Origin::Constraint(constraint) => {
@@ -416,7 +417,7 @@ pub(super) fn origin_reason(state: &ClusterState, origin: &Origin) -> Because {
         Origin::Recurring => ("recurring", None, "a resource is watched once it runs".into()),
         Origin::Migration => ("migration", None, "the steps of a live migration".into()),
     };
-    Because { source, id, text }
+    WaitReason { source, id, text }
 }
 
 /// Formats a score change with an explicit sign.
@@ -429,6 +430,6 @@ pub(super) fn change_text(change: Option<i32>) -> String {
 }
 
 /// Describes why a node cannot run resources; `None` if it can.
-pub(super) fn node_is(state: &ClusterState, node: NodeIx) -> Option<&'static str> {
+pub(super) fn unusable_reason(state: &ClusterState, node: NodeIx) -> Option<&'static str> {
     state.nodes[node].unusable().map(unusable)
 }

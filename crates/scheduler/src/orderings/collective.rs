@@ -8,7 +8,7 @@ use crate::Scheduler;
 use crate::action::{flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Role, Variant};
-use crate::trace::How;
+use crate::trace::DecisionKind;
 
 impl Scheduler {
     fn collective_instances(&self, rsc: RscIx) -> EcoVec<RscIx> {
@@ -50,10 +50,10 @@ impl Scheduler {
         let mut changed = self.update_base(first, then, flags, filter, kind);
         let task = self.actions[then].task.clone();
         for instance in self.collective_instances(rsc) {
-            let Some(action) = self.first_action(instance, None, Some(&task), node) else {
+            let Some(action) = self.newest_action(instance, None, Some(&task), node) else {
                 continue;
             };
-            if self.flags_seen(action, node) & flag::RUNNABLE == 0 {
+            if self.effective_flags(action, node) & flag::RUNNABLE == 0 {
                 continue;
             }
             let change = self.update_pair(instance, first, action, node, flags, filter, kind);
@@ -66,7 +66,7 @@ impl Scheduler {
     }
 
     /// Maps a replica's container to the resource inside it, for tasks that this resource performs.
-    fn acting(&self, instance: RscIx, task: &str, is_first: bool) -> RscIx {
+    fn acting_resource(&self, instance: RscIx, task: &str, is_first: bool) -> RscIx {
         if !self.state.rscs[instance].replica_container {
             return instance;
         }
@@ -96,8 +96,8 @@ impl Scheduler {
         node: Option<NodeIx>,
         is_first: bool,
     ) -> Option<ActIx> {
-        let rsc = self.acting(instance, &self.actions[ix].task, is_first);
-        self.first_action(rsc, None, Some(task), node)
+        let rsc = self.acting_resource(instance, &self.actions[ix].task, is_first);
+        self.newest_action(rsc, None, Some(task), node)
     }
 
     fn update_interleaved(
@@ -121,10 +121,16 @@ impl Scheduler {
             let found = self.compatible_instance(then_instance, first_rsc, Role::Unknown, current);
             let Some(first_instance) = found else {
                 if !current
-                    && kind & (rel::UFB | rel::FIT) != 0
+                    && kind & (rel::FIRST_BLOCKS_THEN | rel::FIRST_IMPLIES_THEN) != 0
                     && self.assign_to(then_instance, None, true, true)
                 {
-                    self.note_decision(then_instance, How::NoPeer(first_rsc), &[], None, None);
+                    self.trace_decision(
+                        then_instance,
+                        DecisionKind::NoInterleavedInstance(first_rsc),
+                        &[],
+                        None,
+                        None,
+                    );
                     changed |= THEN;
                 }
                 continue;
@@ -136,11 +142,11 @@ impl Scheduler {
             let Some(b) = self.instance_action(then, then_instance, &then_task, None, false) else {
                 continue;
             };
-            self.note_relation_moved((first, then), (a, b));
+            self.trace_relation_moved((first, then), (a, b));
             if self.relate(a, b, kind) {
                 changed |= FIRST | THEN;
             }
-            let seen = self.flags_seen(a, node);
+            let seen = self.effective_flags(a, node);
             changed |= self.update_pair(then_instance, a, b, node, seen, filter, kind);
         }
         changed

@@ -52,7 +52,7 @@ impl Scheduler {
     }
 
     /// The flags of an action, taking the members of a collective into account.
-    pub(crate) fn flags_seen(&mut self, ix: ActIx, node: Option<NodeIx>) -> u32 {
+    pub(crate) fn effective_flags(&mut self, ix: ActIx, node: Option<NodeIx>) -> u32 {
         let Some(rsc) = self.actions[ix].rsc else { return self.actions[ix].flags };
         match self.state.rscs[rsc].variant {
             Variant::Primitive => self.actions[ix].flags,
@@ -79,9 +79,9 @@ impl Scheduler {
         let task = self.actions[ix].task.clone();
         let base = base_task(&task).to_owned();
         for member in self.state.rscs[group].children.clone() {
-            match self.first_action(member, None, Some(&base), node) {
+            match self.newest_action(member, None, Some(&base), node) {
                 Some(action) => {
-                    let seen = self.flags_seen(action, node);
+                    let seen = self.effective_flags(action, node);
                     if flags & flag::OPTIONAL != 0 && seen & flag::OPTIONAL == 0 {
                         flags &= !flag::OPTIONAL;
                         self.actions[ix].flags &= !flag::OPTIONAL;
@@ -109,10 +109,10 @@ impl Scheduler {
         let mut any_runnable = false;
         for instance in instances {
             let at = if self.state.is_primitive(*instance) { node } else { None };
-            let Some(action) = self.first_action(*instance, None, Some(&task), at) else {
+            let Some(action) = self.newest_action(*instance, None, Some(&task), at) else {
                 continue;
             };
-            let seen = self.flags_seen(action, node);
+            let seen = self.effective_flags(action, node);
             if flags & flag::OPTIONAL != 0 && seen & flag::OPTIONAL == 0 {
                 flags &= !flag::OPTIONAL;
                 self.actions[ix].flags &= !flag::OPTIONAL;
@@ -131,11 +131,11 @@ impl Scheduler {
     /// The flags to use in a relation with an action on `node`.
     pub(crate) fn flags_for_relation(&mut self, ix: ActIx, node: Option<NodeIx>) -> u32 {
         let Some(rsc) = self.actions[ix].rsc else { return self.actions[ix].flags };
-        let flags = self.flags_seen(ix, None);
+        let flags = self.effective_flags(ix, None);
         if node.is_none() || self.state.rscs[rsc].variant != Variant::Clone {
             return flags;
         }
-        let on_node = self.flags_seen(ix, node);
+        let on_node = self.effective_flags(ix, node);
         if flags & flag::RUNNABLE != 0 && on_node & flag::RUNNABLE == 0 {
             return on_node | flag::RUNNABLE;
         }

@@ -62,7 +62,7 @@ impl Scheduler {
         if self.state.rscs[clone].variant < Variant::Clone
             || action.task != "start"
             || self.actions[probe].is(flag::RUNNABLE)
-            || flags & rel::UFB != 0
+            || flags & rel::FIRST_BLOCKS_THEN != 0
         {
             return;
         }
@@ -75,7 +75,7 @@ impl Scheduler {
             {
                 continue;
             }
-            self.relate(probe, then, rel::ORDERED | rel::UFB);
+            self.relate(probe, then, rel::ORDERED | rel::FIRST_BLOCKS_THEN);
         }
     }
 
@@ -121,7 +121,7 @@ impl Scheduler {
         for at in (0..self.actions[after].after.len()).rev() {
             let relation = self.actions[after].after[at];
             let next = relation.action;
-            let follows = if relation.flags & rel::FIT != 0 {
+            let follows = if relation.flags & rel::FIRST_IMPLIES_THEN != 0 {
                 true
             } else if let (Some(rsc), Some(child)) = (rsc, self.actions[next].rsc) {
                 self.state.rscs[rsc].variant > Variant::Primitive

@@ -26,12 +26,13 @@ impl Scheduler {
     /// Updates an action's flags from its predecessors and propagates any change.
     pub(crate) fn update_action(&mut self, then: ActIx) {
         self.update_steps += 1;
-        let tired = self.update_steps > STEPS_MIN + STEPS_PER_ACTION * self.actions.len() as u64;
-        if self.update_depth >= DEPTH_MAX || tired {
-            if !self.update_given_up {
-                self.update_given_up = true;
+        let over_limit =
+            self.update_steps > STEPS_MIN + STEPS_PER_ACTION * self.actions.len() as u64;
+        if self.update_depth >= DEPTH_MAX || over_limit {
+            if !self.update_aborted {
+                self.update_aborted = true;
                 let text = format!("Gave up on the consequences of {}", self.actions[then].key);
-                self.say(Severity::Error, "update_action", text);
+                self.add_message(Severity::Error, "update_action", text);
             }
             return;
         }
@@ -121,7 +122,7 @@ impl Scheduler {
             first = self.ordered_as(first);
         }
         if first != relation.action {
-            self.note_relation_moved((relation.action, then), (first, then));
+            self.trace_relation_moved((relation.action, then), (first, then));
             if self.relate(first, then, relation.flags) {
                 self.actions[then].before[at].flags = rel::NONE;
                 return (first, THEN);
@@ -149,7 +150,7 @@ impl Scheduler {
         } else {
             op_key(id, completed, 0)
         };
-        self.first_action(rsc, Some(&key), None, None).unwrap_or(ix)
+        self.newest_action(rsc, Some(&key), None, None).unwrap_or(ix)
     }
 
     fn apply_relation(
@@ -166,12 +167,12 @@ impl Scheduler {
         let then_rsc = self.actions[then].rsc;
         let first_rsc = self.actions[first].rsc;
         if flags & rel::FIRST_IMPLIES_SAME_NODE_THEN != 0 {
-            flags = (flags & !rel::FIRST_IMPLIES_SAME_NODE_THEN) | rel::FIT;
+            flags = (flags & !rel::FIRST_IMPLIES_SAME_NODE_THEN) | rel::FIRST_IMPLIES_THEN;
             self.actions[then].before[at].flags = flags;
             node = self.actions[first].node;
         }
         let required = first_flags & flag::OPTIONAL == 0;
-        if flags & rel::FIT != 0 {
+        if flags & rel::FIRST_IMPLIES_THEN != 0 {
             if let Some(rsc) = then_rsc {
                 changed |= self.update_pair(
                     rsc,
@@ -180,11 +181,11 @@ impl Scheduler {
                     node,
                     first_flags & flag::OPTIONAL,
                     flag::OPTIONAL,
-                    rel::FIT,
+                    rel::FIRST_IMPLIES_THEN,
                 );
             } else if required && self.actions[then].is(flag::OPTIONAL) {
                 self.actions[then].flags &= !flag::OPTIONAL;
-                self.note_cleared(then, flag::OPTIONAL, first);
+                self.trace_cleared(then, flag::OPTIONAL, first);
                 changed |= THEN;
             }
         }
@@ -202,7 +203,7 @@ impl Scheduler {
                 rel::INTERMEDIATE_STOP,
             );
         }
-        if flags & rel::TIF != 0 {
+        if flags & rel::THEN_IMPLIES_FIRST != 0 {
             if let Some(rsc) = first_rsc {
                 changed |= self.update_pair(
                     rsc,
@@ -211,15 +212,15 @@ impl Scheduler {
                     self.actions[first].node,
                     first_flags,
                     flag::OPTIONAL,
-                    rel::TIF,
+                    rel::THEN_IMPLIES_FIRST,
                 );
             } else if required && self.actions[first].is(flag::RUNNABLE) {
                 self.actions[first].flags &= !flag::RUNNABLE;
-                self.note_cleared(first, flag::RUNNABLE, then);
+                self.trace_cleared(first, flag::RUNNABLE, then);
                 changed |= FIRST;
             }
         }
-        if flags & rel::PROMOTED_TIF != 0
+        if flags & rel::PROMOTED_THEN_IMPLIES_FIRST != 0
             && let Some(rsc) = then_rsc
         {
             changed |= self.update_pair(
@@ -229,7 +230,7 @@ impl Scheduler {
                 node,
                 first_flags & flag::OPTIONAL,
                 flag::OPTIONAL,
-                rel::PROMOTED_TIF,
+                rel::PROMOTED_THEN_IMPLIES_FIRST,
             );
         }
         if flags & rel::MIN_RUNNABLE != 0 {
@@ -261,17 +262,31 @@ impl Scheduler {
             if first_flags & flag::RUNNABLE == 0 && active {
                 self.actions[then].before[at].flags = rel::NONE;
             } else {
-                changed |=
-                    self.update_pair(rsc, first, then, node, first_flags, flag::RUNNABLE, rel::UFB);
+                changed |= self.update_pair(
+                    rsc,
+                    first,
+                    then,
+                    node,
+                    first_flags,
+                    flag::RUNNABLE,
+                    rel::FIRST_BLOCKS_THEN,
+                );
             }
         }
-        if flags & rel::UFB != 0 {
+        if flags & rel::FIRST_BLOCKS_THEN != 0 {
             if let Some(rsc) = then_rsc {
-                changed |=
-                    self.update_pair(rsc, first, then, node, first_flags, flag::RUNNABLE, rel::UFB);
+                changed |= self.update_pair(
+                    rsc,
+                    first,
+                    then,
+                    node,
+                    first_flags,
+                    flag::RUNNABLE,
+                    rel::FIRST_BLOCKS_THEN,
+                );
             } else if first_flags & flag::RUNNABLE == 0 && self.actions[then].is(flag::RUNNABLE) {
                 self.actions[then].flags &= !flag::RUNNABLE;
-                self.note_cleared(then, flag::RUNNABLE, first);
+                self.trace_cleared(then, flag::RUNNABLE, first);
                 changed |= THEN;
             }
         }
@@ -299,12 +314,12 @@ impl Scheduler {
         flags: u32,
     ) -> u8 {
         if self.actions[first].is(flag::RUNNABLE)
-            && flags & rel::FITG != 0
+            && flags & rel::FIRST_GRAPHS_THEN != 0
             && first_flags & flag::OPTIONAL == 0
         {
             self.actions[then].flags |= flag::ALWAYS;
         }
-        if flags & rel::TIFG != 0 && then_flags & flag::OPTIONAL == 0 {
+        if flags & rel::THEN_GRAPHS_FIRST != 0 && then_flags & flag::OPTIONAL == 0 {
             self.actions[first].flags |= flag::ALWAYS;
         }
         let blocked_stop = self.actions[first].task == "stop"
@@ -312,12 +327,12 @@ impl Scheduler {
             && self.actions[first]
                 .rsc
                 .is_some_and(|r| !self.state.rscs[r].managed && self.state.rscs[r].blocked);
-        if flags & (rel::FIT | rel::TIF | rel::INTERMEDIATE_STOP) != 0
+        if flags & (rel::FIRST_IMPLIES_THEN | rel::THEN_IMPLIES_FIRST | rel::INTERMEDIATE_STOP) != 0
             && blocked_stop
             && self.actions[then].is(flag::RUNNABLE)
         {
             self.actions[then].flags &= !flag::RUNNABLE;
-            self.note_cleared(then, flag::RUNNABLE, first);
+            self.trace_cleared(then, flag::RUNNABLE, first);
             return THEN;
         }
         0
@@ -340,7 +355,7 @@ impl Scheduler {
                 let mut changed = self.update_base(first, then, flags, filter, kind);
                 let task = self.actions[then].task.clone();
                 for member in self.state.rscs[rsc].children.clone() {
-                    if let Some(action) = self.first_action(member, None, Some(&task), node) {
+                    if let Some(action) = self.newest_action(member, None, Some(&task), node) {
                         changed |=
                             self.update_pair(member, first, action, node, flags, filter, kind);
                     }
@@ -359,7 +374,7 @@ impl Scheduler {
             return;
         }
         self.actions[action].flags &= !which;
-        self.note_cleared(action, which, cause);
+        self.trace_cleared(action, which, cause);
         if self.actions[action].rsc == self.actions[cause].rsc {
             return;
         }
@@ -392,7 +407,7 @@ impl Scheduler {
         if kind & rel::ASYMMETRIC != 0 {
             self.update_asymmetric(first, then);
         }
-        if kind & rel::TIF != 0 && then_required {
+        if kind & rel::THEN_IMPLIES_FIRST != 0 && then_required {
             if filter & flag::OPTIONAL != 0
                 && flags & flag::OPTIONAL == 0
                 && first_flags & flag::OPTIONAL != 0
@@ -403,7 +418,7 @@ impl Scheduler {
                 self.clear_because(first, flag::MIGRATABLE, then);
             }
         }
-        if kind & rel::PROMOTED_TIF != 0
+        if kind & rel::PROMOTED_THEN_IMPLIES_FIRST != 0
             && filter & flag::OPTIONAL != 0
             && then_required
             && self.actions[then]
@@ -431,7 +446,7 @@ impl Scheduler {
             self.clear_because(then, flag::MIGRATABLE, first);
             self.actions[then].flags &= !flag::PSEUDO;
         }
-        if kind & rel::UFB != 0
+        if kind & rel::FIRST_BLOCKS_THEN != 0
             && filter & flag::RUNNABLE != 0
             && then_flags & flag::RUNNABLE != 0
             && flags & flag::RUNNABLE == 0
@@ -439,7 +454,7 @@ impl Scheduler {
             self.clear_because(then, flag::RUNNABLE, first);
             self.clear_because(then, flag::MIGRATABLE, first);
         }
-        if kind & rel::FIT != 0
+        if kind & rel::FIRST_IMPLIES_THEN != 0
             && filter & flag::OPTIONAL != 0
             && then_flags & flag::OPTIONAL != 0
             && flags & flag::OPTIONAL == 0

@@ -64,7 +64,7 @@ impl Scheduler {
                     entry.score = if own { 0 } else { -INFINITY };
                 }
             }
-            self.note(inner, |_| Source::Container);
+            self.trace_scores(inner, |_| Source::Container);
             self.assign(inner, None, stop_if_fail);
         }
         self.state.rscs[bundle].unassigned = false;
@@ -84,7 +84,7 @@ impl Scheduler {
                 entry.score = INFINITY;
             }
         }
-        self.note(child, |_| Source::Container);
+        self.trace_scores(child, |_| Source::Container);
         let Some(inner) = self.state.rscs[child].parent else { return };
         self.state.rscs[inner].assigning = true;
         self.assign(child, Some(own), stop_if_fail);

@@ -8,7 +8,7 @@ use crate::Scheduler;
 use crate::ids::{ColIx, NodeIx, RscIx};
 use crate::model::{Role, Variant};
 use crate::score::{self, INFINITY};
-use crate::trace::{How, Source};
+use crate::trace::{DecisionKind, Source};
 
 /// What a colocation changes for the dependent.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -124,7 +124,13 @@ impl Scheduler {
             match self.compatible_instance(dependent, clone, Role::Unknown, false) {
                 Some(instance) => return self.apply_colocation(dependent, instance, ix, true),
                 None if colocation.score >= INFINITY => {
-                    self.note_decision(dependent, How::NoPartner(ix), &[], None, None);
+                    self.trace_decision(
+                        dependent,
+                        DecisionKind::NoColocatedInstance(ix),
+                        &[],
+                        None,
+                        None,
+                    );
                     self.assign_to(dependent, None, true, true);
                     return 0;
                 }
@@ -166,7 +172,7 @@ impl Scheduler {
                 entry.score = -INFINITY;
             }
         }
-        self.note(dependent, |_| Source::With(ix));
+        self.trace_scores(dependent, |_| Source::With(ix));
     }
 
     fn apply_bundle(&mut self, dependent: RscIx, bundle: RscIx, ix: ColIx) -> i32 {
@@ -181,7 +187,13 @@ impl Scheduler {
                     return self.apply_colocation(dependent, container, ix, true);
                 }
                 None if colocation.score >= INFINITY => {
-                    self.note_decision(dependent, How::NoPartner(ix), &[], None, None);
+                    self.trace_decision(
+                        dependent,
+                        DecisionKind::NoColocatedInstance(ix),
+                        &[],
+                        None,
+                        None,
+                    );
                     self.assign_to(dependent, None, true, true);
                 }
                 None => {}
@@ -364,7 +376,7 @@ impl Scheduler {
         }
         if colocation.score.abs() >= INFINITY || self.any_available(&work) {
             self.state.rscs[dependent].allowed = work;
-            self.note(dependent, |_| Source::With(ix));
+            self.trace_scores(dependent, |_| Source::With(ix));
         }
     }
 
@@ -427,7 +439,7 @@ impl Scheduler {
                 .leaves(instance)
                 .first()
                 .and_then(|leaf| self.state.rscs[*leaf].assigned);
-            self.note(dependent, |_| Source::With(ix));
+            self.trace_scores(dependent, |_| Source::With(ix));
             collected.push((node, entry.map_or(0, |placed| placed.entry.score)));
         }
         if colocation.score < INFINITY
@@ -453,7 +465,7 @@ impl Scheduler {
                 };
             }
         }
-        self.note(dependent, |_| Source::With(ix));
+        self.trace_scores(dependent, |_| Source::With(ix));
     }
 
     /// Source: §4.5.

@@ -138,7 +138,7 @@ impl Scheduler {
             for r in std::iter::once(instance).chain(members) {
                 if let Some(entry) = self.state.rscs[r].allowed.get_mut(node) {
                     entry.score = -INFINITY;
-                    self.note(r, |_| Source::Instance);
+                    self.trace_scores(r, |_| Source::Instance);
                 }
             }
         }
@@ -170,7 +170,7 @@ impl Scheduler {
         let saved: Vec<NodeTable> =
             tree.iter().map(|r| self.state.rscs[*r].allowed.clone()).collect();
         let saved_counts = self.state.rscs[collective].allowed.clone();
-        let mark = self.note_mark(&tree);
+        let checkpoint = self.trace_checkpoint(&tree);
         let mut reserved = 0;
         let mut kept = false;
         while reserved < available {
@@ -182,7 +182,7 @@ impl Scheduler {
             for (r, table) in tree.iter().zip(&saved) {
                 self.state.rscs[*r].allowed = table.clone();
             }
-            self.note_forget(&mark, &tree);
+            self.trace_rollback(&checkpoint, &tree);
             if chosen.is_none() {
                 // Its members, if any, stay as they are.
                 self.state.rscs[instance].unassigned = true;

@@ -135,12 +135,12 @@ impl Scheduler {
         if orig == bundle || data.replicas.iter().any(|r| r.container == orig) {
             return true;
         }
-        let uber = self.state.uber(orig);
-        if data.inner != Some(uber) || !self.state.rscs[uber].promotable {
+        let outer = self.state.uber(orig);
+        if data.inner != Some(outer) || !self.state.rscs[outer].promotable {
             return false;
         }
-        if orig == uber {
-            self.state.rscs[uber].clone.promotion_constrained
+        if orig == outer {
+            self.state.rscs[outer].clone.promotion_constrained
         } else {
             !self.state.rscs[orig].unassigned
         }

@@ -5,7 +5,7 @@ use crate::ids::{ColIx, NodeIx, RscIx};
 use crate::model::{Role, Variant};
 use crate::options::NoQuorum;
 use crate::score::INFINITY;
-use crate::trace::{How, Source};
+use crate::trace::{DecisionKind, Source};
 
 impl Scheduler {
     pub(crate) fn assign_primitive(
@@ -42,10 +42,10 @@ impl Scheduler {
         if !self.state.rscs[rsc].managed {
             self.state.rscs[rsc].next_role = self.state.rscs[rsc].orig_role;
             let node = self.state.current_node(rsc);
-            self.note_decision(rsc, How::Unmanaged, &[], node, node);
+            self.trace_decision(rsc, DecisionKind::Unmanaged, &[], node, node);
             self.assign_to(rsc, node, true, stop_if_fail);
         } else if self.state.options.stop_all {
-            self.note_decision(rsc, How::StopAll, &[], None, None);
+            self.trace_decision(rsc, DecisionKind::StopAll, &[], None, None);
             self.assign_to(rsc, None, true, stop_if_fail);
         } else if self.state.rscs[rsc].unassigned {
             self.assign_best(rsc, prefer, stop_if_fail);
@@ -99,17 +99,17 @@ impl Scheduler {
         let colocation = &self.colocations[ix];
         let (primary, score, role) =
             (colocation.primary, colocation.score, colocation.dependent_role);
-        let archive = (role >= Role::Promoted || (score < 0 && score > -INFINITY))
+        let saved = (role >= Role::Promoted || (score < 0 && score > -INFINITY))
             .then(|| self.state.rscs[rsc].allowed.clone());
         if self.state.rscs[primary].unassigned {
             self.assign(primary, None, true);
         }
         self.apply_colocation(rsc, primary, ix, true);
-        if let Some(archive) = archive
+        if let Some(saved) = saved
             && !self.any_available(&self.state.rscs[rsc].allowed)
         {
-            self.state.rscs[rsc].allowed = archive;
-            self.note(rsc, |_| Source::WithUndone(ix));
+            self.state.rscs[rsc].allowed = saved;
+            self.trace_scores(rsc, |_| Source::WithUndone(ix));
         }
     }
 
@@ -126,7 +126,7 @@ impl Scheduler {
             sched.state.rscs[rsc].allowed.get(node).map_or(-INFINITY, |entry| entry.score)
         };
         let best = nodes.first().copied();
-        let (mut chosen, mut how) = (best, How::Best);
+        let (mut chosen, mut how) = (best, DecisionKind::Best);
         let preferred = prefer.filter(|wanted| {
             self.state.rscs[rsc].allowed.get(*wanted).is_some_and(|entry| {
                 best.is_none_or(|best| entry.score >= score(self, best))
@@ -134,7 +134,7 @@ impl Scheduler {
             })
         });
         if preferred.is_some() {
-            (chosen, how) = (preferred, How::Asked);
+            (chosen, how) = (preferred, DecisionKind::Preferred);
         } else if let Some(best) = best {
             let unique_clone = self.state.rscs[rsc].parent.is_some_and(|parent| {
                 self.state.rscs[parent].variant == Variant::Clone && self.state.rscs[parent].unique
@@ -147,10 +147,10 @@ impl Scheduler {
                 && self.state.available(running, Some(self.state.nodes[running].base.score), false)
                 && nodes.iter().take_while(|n| score(self, **n) == top).any(|n| *n == running)
             {
-                (chosen, how) = (Some(running), How::Stays);
+                (chosen, how) = (Some(running), DecisionKind::Stays);
             }
         }
-        self.note_decision(rsc, how, &nodes, chosen, active);
+        self.trace_decision(rsc, how, &nodes, chosen, active);
         self.assign_to(rsc, chosen, false, stop_if_fail);
     }
 }

@@ -33,7 +33,7 @@ impl Scheduler {
                     if let Some(entry) = self.state.rscs[child].allowed.get_mut(node) {
                         entry.score = score::add(entry.score, value);
                     }
-                    self.note_added(child, node, value, |_| Source::Promotion);
+                    self.trace_addition(child, node, value, |_| Source::Promotion);
                     let r = &mut self.state.rscs[child];
                     r.priority = r.priority.max(value);
                 }
@@ -84,15 +84,15 @@ impl Scheduler {
         let r = &self.state.rscs[rsc];
         let applies = || {
             if !r.unique {
-                let twins: Vec<RscIx> = self
+                let instances: Vec<RscIx> = self
                     .state
                     .leaves(self.state.uber(rsc))
                     .into_iter()
                     .filter(|t| self.state.rscs[*t].xml.id() == r.xml.id())
                     .collect();
-                match twins.iter().find(|t| self.state.rscs[**t].active.contains(&node)) {
+                match instances.iter().find(|t| self.state.rscs[**t].active.contains(&node)) {
                     Some(active) if *active == rsc => return true,
-                    None if twins
+                    None if instances
                         .iter()
                         .any(|t| self.state.rscs[*t].probed.get(node).is_some()) =>
                     {
@@ -144,11 +144,11 @@ impl Scheduler {
                 } else {
                     PromotionSource::Attribute
                 };
-                self.note_promotion(child, source, self.state.rscs[child].priority);
+                self.trace_promotion(child, source, self.state.rscs[child].priority);
             }
             Role::Unpromoted | Role::Stopped => {
                 self.state.rscs[child].priority = -INFINITY;
-                self.note_promotion(child, PromotionSource::Role, -INFINITY);
+                self.trace_promotion(child, PromotionSource::Role, -INFINITY);
             }
             Role::Promoted => {}
         }
@@ -163,7 +163,7 @@ impl Scheduler {
                 let value = *value;
                 let sum = score::add(self.state.rscs[child].priority, value);
                 self.state.rscs[child].priority = sum;
-                self.note_promotion(child, PromotionSource::Location(ix), sum);
+                self.trace_promotion(child, PromotionSource::Location(ix), sum);
             }
         }
         for ix in self.this_with(child) {
@@ -172,7 +172,7 @@ impl Scheduler {
             self.apply_colocation(child, primary, ix, true);
             let after = self.state.rscs[child].priority;
             if after != before {
-                self.note_promotion(child, PromotionSource::Colocation(ix), after);
+                self.trace_promotion(child, PromotionSource::Colocation(ix), after);
             }
         }
         self.state.rscs[child].promotion_priority = self.state.rscs[child].priority;
@@ -197,7 +197,7 @@ impl Scheduler {
                 entry.score = score::add(entry.score, priority);
             }
         }
-        self.note(clone, |_| Source::Promotion);
+        self.trace_scores(clone, |_| Source::Promotion);
         let mut nodes = self.state.rscs[clone].allowed.clone();
         for ix in self.with_this(clone) {
             let colocation = &self.colocations[ix];
@@ -212,7 +212,7 @@ impl Scheduler {
             self.add_colocated(dependent, clone, nodes, Some(ix), factor, mode, &mut guard);
         }
         self.state.rscs[clone].allowed = nodes;
-        self.note(clone, |_| Source::Promotion);
+        self.trace_scores(clone, |_| Source::Promotion);
         let no_ticket = self.state.rscs[clone].tickets.iter().find(|constraint| {
             constraint.role == Role::Promoted
                 && self
@@ -239,7 +239,7 @@ impl Scheduler {
                 -INFINITY
             };
             if self.state.rscs[child].promotion_priority != priority {
-                self.note_promotion(child, PromotionSource::Clone, priority);
+                self.trace_promotion(child, PromotionSource::Clone, priority);
             }
             self.state.rscs[child].promotion_priority = priority;
         }
@@ -270,7 +270,7 @@ impl Scheduler {
                 self.score_lines.push(line);
             }
             let done = self.promote_if_possible(clone, child, promoted);
-            self.note_verdict(clone, child, promoted, done);
+            self.trace_verdict(clone, child, promoted, done);
             promoted += i32::from(done);
         }
     }

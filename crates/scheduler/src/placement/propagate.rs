@@ -31,10 +31,10 @@ impl Scheduler {
         rsc: RscIx,
     ) -> Option<&EcoString> {
         // For colocations, a bundled resource is located on the host of its container.
-        let uber = self.state.uber(rsc);
-        let inner = self.state.rscs[uber]
+        let outer = self.state.uber(rsc);
+        let inner = self.state.rscs[outer]
             .parent
-            .is_some_and(|bundle| self.state.rscs[bundle].bundle.inner == Some(uber));
+            .is_some_and(|bundle| self.state.rscs[bundle].bundle.inner == Some(outer));
         if inner && self.state.is_bundle_node(node) {
             return self.node_attr(node, name, Some("host"), true);
         }
@@ -61,7 +61,7 @@ impl Scheduler {
         let guard = &mut HashSet::new();
         self.add_colocated(dependent, primary, Some(&mut nodes), Some(ix), factor, mode, guard);
         self.state.rscs[primary].allowed = nodes;
-        self.note(primary, |_| Source::Dependents(ix));
+        self.trace_scores(primary, |_| Source::Dependents(ix));
     }
 
     /// Adds the preferences of `source` and its colocated resources to `nodes`. If `nodes` is

@@ -143,12 +143,12 @@ impl Scheduler {
             if !self.state.available(node, Some(entry.score), false) {
                 continue;
             }
-            if self.has_room(node, &together) {
+            if self.has_capacity(node, &together) {
                 any_capable = true;
             } else {
                 incapable.push(node);
             }
-            if !self.has_room(node, &alone) {
+            if !self.has_capacity(node, &alone) {
                 cannot_alone.push(node);
             }
             if most_capable.is_none_or(|best| self.compare_capacity(node, best).is_lt()) {
@@ -162,7 +162,7 @@ impl Scheduler {
         if any_capable { None } else { most_capable }
     }
 
-    fn has_room(&self, node: NodeIx, demand: &Load) -> bool {
+    fn has_capacity(&self, node: NodeIx, demand: &Load) -> bool {
         // An unspecified capacity is zero.
         demand.iter().all(|(name, value)| {
             *value <= self.state.nodes[node].utilization.get(name).copied().unwrap_or(0)

@@ -8,8 +8,8 @@ use ecow::EcoString;
 use hashbrown::HashMap;
 use xml::Element;
 
-use super::inject::{add_failcount, forget, set_state};
-use super::{OpSpec, Places, Record, Step, count_change, node_state, record_op};
+use super::inject::{add_failcount, erase_node_status, set_state};
+use super::{HistoryIndex, OpSpec, Record, Step, count_change, node_state, record_op};
 use crate::ids::Id;
 use crate::model::Attrs;
 use crate::score::INFINITY;
@@ -44,7 +44,7 @@ struct Engine<'a> {
     now: i64,
     steps: Vec<Step>,
     /// By node name.
-    places: HashMap<EcoString, Places>,
+    history_index: HashMap<EcoString, HistoryIndex>,
     abort_priority: i32,
 }
 
@@ -65,7 +65,7 @@ pub fn execute(cib: &mut Arc<Element>, plan: &Plan, fails: &[OpSpec], now: i64) 
         failed_offsets: (offset("failed-start-offset"), offset("failed-stop-offset")),
         now,
         steps: Vec::new(),
-        places: HashMap::new(),
+        history_index: HashMap::new(),
         abort_priority: 0,
     };
     let mut outcomes: Vec<Option<Outcome>> = vec![None; plan.actions.len()];
@@ -77,10 +77,10 @@ pub fn execute(cib: &mut Arc<Element>, plan: &Plan, fails: &[OpSpec], now: i64) 
             }
             let step = synapse.step;
             // Only actions with infinite priority run after a failed input.
-            let anyhow = step.priority >= INFINITY;
+            let runs_after_failure = step.priority >= INFINITY;
             let ready = step.inputs.iter().all(|input| match outcomes[input.index()] {
                 Some(Outcome::Done) => true,
-                Some(Outcome::Failed) => anyhow,
+                Some(Outcome::Failed) => runs_after_failure,
                 None => false,
             });
             if !ready {
@@ -160,7 +160,7 @@ impl Engine<'_> {
                 ("crm-debug-origin", "simulate_fencing_action"),
             ],
         );
-        for _ in 0..changed + forget(state) {
+        for _ in 0..changed + erase_node_status(state) {
             count_change(self.cib, false);
         }
     }
@@ -243,8 +243,8 @@ impl Engine<'_> {
             now: self.now,
         };
         let state = node_state(self.cib, &node, id);
-        let places = self.places.entry(node.as_str().into()).or_default();
-        record_op(state, &node, &record, places);
+        let history_index = self.history_index.entry(node.as_str().into()).or_default();
+        record_op(state, &node, &record, history_index);
         count_change(self.cib, false);
         if !failed {
             return true;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ecow::EcoString;
 use xml::Element;
 
-use super::{OpSpec, Places, Record, Step, count_change, node_state, record_op};
+use super::{HistoryIndex, OpSpec, Record, Step, count_change, node_state, record_op};
 use crate::ClusterState;
 use crate::text::parse_bool;
 
@@ -215,8 +215,8 @@ fn set_node(
             ("crm-debug-origin", "crm_simulate"),
         ],
     );
-    let forgotten = if online { 0 } else { forget(state) };
-    for _ in 0..changed + forgotten {
+    let erased = if online { 0 } else { erase_node_status(state) };
+    for _ in 0..changed + erased {
         count_change(cib, false);
     }
     true
@@ -233,7 +233,7 @@ pub(super) fn set_state(state: &mut Element, attributes: &[(&str, &str)]) -> usi
 
 /// Erases a node's history and transient attributes. Returns the number of CIB updates that this
 /// represents.
-pub(super) fn forget(state: &mut Element) -> usize {
+pub(super) fn erase_node_status(state: &mut Element) -> usize {
     let volatile = |child: &Element| matches!(child.name(), "lrm" | "transient_attributes");
     let count = state.children().filter(|child| volatile(child)).count();
     state.retain_children(|child| !volatile(child));
@@ -287,7 +287,7 @@ fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, cluster: &ClusterState, now:
         notify: None,
         now,
     };
-    record_op(state, &spec.node, &record, &mut Places::default());
+    record_op(state, &spec.node, &record, &mut HistoryIndex::default());
     count_change(cib, false);
     steps
 }

@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn each_state_asks_for_what_it_says() {
+    fn each_state_yields_the_expected_changes() {
         assert_eq!(actions(State::Running), 0);
         let (start, failed) = (actions(State::Start), actions(State::Failed));
         assert!(start > failed && failed > 0, "{start} {failed}");

@@ -54,19 +54,19 @@ impl<'a> Dice<'a> {
 
 /// The kind of history to generate.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Past {
+enum HistoryKind {
     None,
     Plausible,
     Wild,
 }
 
 /// The state of the generator.
-struct Maker<'d, 'a> {
+struct Generator<'d, 'a> {
     dice: &'d mut Dice<'a>,
     /// No fencing, remote nodes, history or failures.
-    calm: bool,
+    healthy: bool,
     /// Allow impossible histories: any operation on any node with any result.
-    wild: bool,
+    arbitrary: bool,
     serial: usize,
     /// Cluster nodes, then remote and guest nodes.
     nodes: Vec<String>,
@@ -84,27 +84,27 @@ const SCORES: [&str; 9] =
 
 /// A random CIB. It is nearly always valid, but may be unrealistic.
 pub fn random(dice: &mut Dice<'_>) -> Element {
-    let past = if dice.once_in(3) { Past::Wild } else { Past::Plausible };
-    make(dice, past)
+    let history = if dice.once_in(3) { HistoryKind::Wild } else { HistoryKind::Plausible };
+    make(dice, history)
 }
 
 /// A random CIB with a realistic history: most resources run normally, and a few have failed or
 /// pending operations.
 pub fn plausible(dice: &mut Dice<'_>) -> Element {
-    make(dice, Past::Plausible)
+    make(dice, HistoryKind::Plausible)
 }
 
 /// A random CIB of a healthy, newly formed cluster without remote nodes or fencing.
-pub fn calm(dice: &mut Dice<'_>) -> Element {
-    make(dice, Past::None)
+pub fn healthy(dice: &mut Dice<'_>) -> Element {
+    make(dice, HistoryKind::None)
 }
 
-fn make(dice: &mut Dice<'_>, past: Past) -> Element {
-    let (calm, wild) = (past == Past::None, past == Past::Wild);
-    let mut maker = Maker {
+fn make(dice: &mut Dice<'_>, history: HistoryKind) -> Element {
+    let (healthy, arbitrary) = (history == HistoryKind::None, history == HistoryKind::Wild);
+    let mut generator = Generator {
         dice,
-        calm,
-        wild,
+        healthy,
+        arbitrary,
         spread: BTreeSet::new(),
         serial: 0,
         nodes: Vec::new(),
@@ -112,16 +112,16 @@ fn make(dice: &mut Dice<'_>, past: Past) -> Element {
         targets: Vec::new(),
         agents: Vec::new(),
     };
-    let count = 1 + maker.dice.roll(4);
-    maker.nodes = (1..=count).map(|n| format!("n{n}")).collect();
-    let options = maker.options();
-    let resources = maker.resources();
-    let constraints = maker.constraints();
-    let nodes = maker.nodes();
-    let tags = maker.tags();
-    let defaults = maker.defaults();
-    let status = maker.status();
-    let quorate = if !calm && maker.dice.once_in(5) { "0" } else { "1" };
+    let count = 1 + generator.dice.roll(4);
+    generator.nodes = (1..=count).map(|n| format!("n{n}")).collect();
+    let options = generator.options();
+    let resources = generator.resources();
+    let constraints = generator.constraints();
+    let nodes = generator.nodes();
+    let tags = generator.tags();
+    let defaults = generator.defaults();
+    let status = generator.status();
+    let quorate = if !healthy && generator.dice.once_in(5) { "0" } else { "1" };
     let mut configuration = Element::new("configuration")
         .with_child(Element::new("crm_config").with_child(options))
         .with_child(nodes)
@@ -142,7 +142,7 @@ fn make(dice: &mut Dice<'_>, past: Past) -> Element {
         .with_child(status)
 }
 
-impl Maker<'_, '_> {
+impl Generator<'_, '_> {
     fn id(&mut self, prefix: &str) -> String {
         self.serial += 1;
         format!("{prefix}-{}", self.serial)
@@ -167,11 +167,11 @@ impl Maker<'_, '_> {
     /// Selects each name with a probability of `1 / times`, together with one of its values.
     fn some(
         &mut self,
-        offers: &[(&'static str, &[&'static str])],
+        choices: &[(&'static str, &[&'static str])],
         times: usize,
     ) -> Vec<(&'static str, &'static str)> {
         let mut chosen = Vec::new();
-        for (name, values) in offers {
+        for (name, values) in choices {
             if self.dice.once_in(times) {
                 chosen.push((*name, self.dice.pick(values)));
             }
@@ -180,7 +180,7 @@ impl Maker<'_, '_> {
     }
 
     fn options(&mut self) -> Element {
-        if self.calm {
+        if self.healthy {
             let pairs = self.some(
                 &[("symmetric-cluster", &["false"]), ("placement-strategy", &["balanced"])],
                 4,
@@ -235,8 +235,8 @@ impl Maker<'_, '_> {
                 node.push(self.block("instance_attributes", &attributes));
             }
             if self.dice.once_in(3) {
-                let room = self.some(&[("cpu", &["1", "2", "8"]), ("ram", &["4", "16"])], 1);
-                node.push(self.block("utilization", &room));
+                let utilization = self.some(&[("cpu", &["1", "2", "8"]), ("ram", &["4", "16"])], 1);
+                node.push(self.block("utilization", &utilization));
             }
             list.push(node);
         }

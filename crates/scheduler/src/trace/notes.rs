@@ -2,8 +2,8 @@
 //! not allocate.
 
 use super::{
-    Candidate, Contribution, Decision, How, Origin, Promotion, PromotionSource, PromotionStep,
-    Restart, Source, TieBreak, Trace, Unusable, Verdict,
+    Candidate, Contribution, Decision, DecisionKind, Origin, Promotion, PromotionSource,
+    PromotionStep, Restart, Source, TieBreak, Trace, Unusable, Verdict,
 };
 use crate::Scheduler;
 use crate::action::flag;
@@ -13,14 +13,14 @@ use crate::model::Role;
 impl Scheduler {
     /// Attributes all changes in a resource's scores since the last call to `source`.
     #[inline]
-    pub(crate) fn note(&mut self, rsc: RscIx, source: impl FnOnce(&Scheduler) -> Source) {
+    pub(crate) fn trace_scores(&mut self, rsc: RscIx, source: impl FnOnce(&Scheduler) -> Source) {
         if self.trace.is_some() {
             let source = source(self);
-            self.note_changes(rsc, &source);
+            self.trace_changes(rsc, &source);
         }
     }
 
-    fn note_changes(&mut self, rsc: RscIx, source: &Source) {
+    fn trace_changes(&mut self, rsc: RscIx, source: &Source) {
         let Some(trace) = self.trace.as_deref_mut() else { return };
         let table = &self.state.rscs[rsc].allowed;
         if trace.shadow.len() <= rsc.index() {
@@ -47,7 +47,7 @@ impl Scheduler {
 
     /// Records an addition to a score, even if it had no effect.
     #[inline]
-    pub(crate) fn note_added(
+    pub(crate) fn trace_addition(
         &mut self,
         rsc: RscIx,
         node: NodeIx,
@@ -60,7 +60,7 @@ impl Scheduler {
         let source = source(self);
         let noted = |trace: &Trace| trace.scores.get(rsc.index()).map_or(0, Vec::len);
         let from = self.trace.as_deref().map_or(0, noted);
-        self.note_changes(rsc, &source);
+        self.trace_changes(rsc, &source);
         let score = self.state.rscs[rsc].allowed.get(node).map(|entry| entry.score);
         let Some(trace) = self.trace.as_deref_mut() else { return };
         let Some(scores) = trace.scores.get_mut(rsc.index()) else { return };
@@ -80,17 +80,17 @@ impl Scheduler {
     }
 
     /// Returns a checkpoint for [`trace_rollback`](Self::trace_rollback).
-    pub(crate) fn note_mark(&self, rscs: &[RscIx]) -> Vec<usize> {
+    pub(crate) fn trace_checkpoint(&self, rscs: &[RscIx]) -> Vec<usize> {
         let Some(trace) = &self.trace else { return Vec::new() };
         rscs.iter().map(|rsc| trace.scores.get(rsc.index()).map_or(0, Vec::len)).collect()
     }
 
     /// Discards the score changes recorded since the checkpoint, after a tentative assignment.
-    pub(crate) fn note_forget(&mut self, mark: &[usize], rscs: &[RscIx]) {
+    pub(crate) fn trace_rollback(&mut self, checkpoint: &[usize], rscs: &[RscIx]) {
         let Some(trace) = self.trace.as_deref_mut() else { return };
-        for (rsc, mark) in rscs.iter().zip(mark) {
+        for (rsc, checkpoint) in rscs.iter().zip(checkpoint) {
             if let Some(scores) = trace.scores.get_mut(rsc.index()) {
-                scores.truncate(*mark);
+                scores.truncate(*checkpoint);
             }
             if let Some(shadow) = trace.shadow.get_mut(rsc.index()) {
                 *shadow = self.state.rscs[*rsc].allowed.clone();
@@ -101,10 +101,10 @@ impl Scheduler {
     // --- decisions ----------------------------------------------------------------------------
 
     /// Records the choice among `nodes`, which are in order of preference.
-    pub(crate) fn note_decision(
+    pub(crate) fn trace_decision(
         &mut self,
         rsc: RscIx,
-        how: How,
+        how: DecisionKind,
         nodes: &[NodeIx],
         chosen: Option<NodeIx>,
         active: Option<NodeIx>,
@@ -112,7 +112,7 @@ impl Scheduler {
         if self.trace.is_none() {
             return;
         }
-        self.note_changes(rsc, &Source::Unknown);
+        self.trace_changes(rsc, &Source::Unknown);
         let table = &self.state.rscs[rsc].allowed;
         let candidates = nodes
             .iter()
@@ -138,7 +138,7 @@ impl Scheduler {
         winner: NodeIx,
         other: NodeIx,
         active: Option<NodeIx>,
-        how: How,
+        how: DecisionKind,
     ) -> TieBreak {
         use crate::options::Placement;
         let score = |node| table.get(node).map_or(-crate::score::INFINITY, |entry| entry.score);
@@ -152,8 +152,8 @@ impl Scheduler {
             return TieBreak::Score;
         }
         match how {
-            How::Asked => return TieBreak::Asked,
-            How::Stays => return TieBreak::Running,
+            DecisionKind::Preferred => return TieBreak::Preferred,
+            DecisionKind::Stays => return TieBreak::Running,
             _ => {}
         }
         let strategy = self.state.options.placement;
@@ -169,7 +169,7 @@ impl Scheduler {
     }
 
     /// Records the final assignment, which may differ from the choice.
-    pub(crate) fn note_placed(&mut self, rsc: RscIx, node: Option<NodeIx>) {
+    pub(crate) fn trace_assignment(&mut self, rsc: RscIx, node: Option<NodeIx>) {
         let Some(trace) = self.trace.as_deref_mut() else { return };
         if let Some(decision) = trace.decisions.iter_mut().rev().find(|d| d.rsc == rsc) {
             decision.chosen = node;
@@ -178,14 +178,14 @@ impl Scheduler {
 
     // --- promotion ----------------------------------------------------------------------------
 
-    pub(crate) fn note_promotion(&mut self, rsc: RscIx, source: PromotionSource, after: i32) {
+    pub(crate) fn trace_promotion(&mut self, rsc: RscIx, source: PromotionSource, after: i32) {
         if let Some(trace) = self.trace.as_deref_mut() {
             trace.promotion.push(PromotionStep { rsc, source, after });
         }
     }
 
     /// Records whether an instance was promoted, and why.
-    pub(crate) fn note_verdict(&mut self, clone: RscIx, rsc: RscIx, promoted: i32, done: bool) {
+    pub(crate) fn trace_verdict(&mut self, clone: RscIx, rsc: RscIx, promoted: i32, done: bool) {
         if self.trace.is_none() {
             return;
         }
@@ -213,7 +213,7 @@ impl Scheduler {
     // --- orderings ----------------------------------------------------------------------------
 
     /// Runs `work` and attributes all orderings that it creates to `origin`.
-    pub(crate) fn because<R>(
+    pub(crate) fn with_reason<R>(
         &mut self,
         origin: impl FnOnce() -> Origin,
         work: impl FnOnce(&mut Scheduler) -> R,
@@ -227,21 +227,21 @@ impl Scheduler {
         result
     }
 
-    pub(crate) fn note_ordering(&mut self) {
+    pub(crate) fn trace_ordering(&mut self) {
         if let Some(trace) = self.trace.as_deref_mut() {
             trace.ordering_origins.push(trace.origin.clone());
         }
     }
 
     /// Attributes subsequent relations to the ordering with this index.
-    pub(crate) fn note_applying(&mut self, ordering: Option<usize>) {
+    pub(crate) fn trace_applying(&mut self, ordering: Option<usize>) {
         if let Some(trace) = self.trace.as_deref_mut() {
             trace.origin =
                 ordering.and_then(|at| trace.ordering_origins.get(at).cloned()).flatten();
         }
     }
 
-    pub(crate) fn note_relation(&mut self, first: ActIx, then: ActIx) {
+    pub(crate) fn trace_relation(&mut self, first: ActIx, then: ActIx) {
         if let Some(trace) = self.trace.as_deref_mut()
             && let Some(origin) = trace.origin.clone()
         {
@@ -253,7 +253,7 @@ impl Scheduler {
     }
 
     /// Copies a relation's origins when it is redirected to a collective's completion or instances.
-    pub(crate) fn note_relation_moved(&mut self, old: (ActIx, ActIx), new: (ActIx, ActIx)) {
+    pub(crate) fn trace_relation_moved(&mut self, old: (ActIx, ActIx), new: (ActIx, ActIx)) {
         if let Some(trace) = self.trace.as_deref_mut()
             && let Some(origins) = trace.relations.get(&old).cloned()
         {
@@ -267,7 +267,7 @@ impl Scheduler {
     }
 
     /// Records that `cause` cleared a flag of `action`.
-    pub(crate) fn note_cleared(&mut self, action: ActIx, which: u32, cause: ActIx) {
+    pub(crate) fn trace_cleared(&mut self, action: ActIx, which: u32, cause: ActIx) {
         if let Some(trace) = self.trace.as_deref_mut() {
             match which {
                 flag::OPTIONAL => {
@@ -281,7 +281,7 @@ impl Scheduler {
         }
     }
 
-    pub(crate) fn note_restart(&mut self, rsc: RscIx, why: Restart) {
+    pub(crate) fn trace_restart(&mut self, rsc: RscIx, why: Restart) {
         if let Some(trace) = self.trace.as_deref_mut() {
             trace.restarts.entry(rsc).or_insert(why);
         }

@@ -9,7 +9,7 @@ use scheduler::Input;
 /// `#default` there removes the resource's value. This matches Pacemaker 2.1.5 and
 /// `spec/scheduler-unpack.md` §2.
 #[test]
-fn defaults_of_resources_can_take_back_what_a_resource_says() {
+fn resource_defaults_can_remove_a_value() {
     for (default, expected) in [("#default", None), ("Started", Some("Stopped"))] {
         let text = format!(
             "<cib crm_feature_set='3.16.1' validate-with='pacemaker-4.0' have-quorum='1' \
@@ -22,9 +22,9 @@ fn defaults_of_resources_can_take_back_what_a_resource_says() {
              </rsc_defaults></configuration><status/></cib>"
         );
         let cib = Arc::new(xml::parse(&text).unwrap());
-        let sched = scheduler::status(&cib, Input::default());
-        let rsc = sched.find_resource("a").unwrap();
-        let role = sched.rscs[rsc].meta.get("target-role").map(|role| role.as_str());
+        let state = scheduler::status(&cib, Input::default());
+        let rsc = state.find_resource("a").unwrap();
+        let role = state.rscs[rsc].meta.get("target-role").map(|role| role.as_str());
         assert_eq!(role, expected, "{default}");
     }
 }

@@ -43,7 +43,7 @@ fn document(success: u32, secure: &str) -> String {
 /// With a later success, the results match Pacemaker 2.1.5. If the failure is the latest entry,
 /// Pacemaker assumes indefinitely that the resource is running, whereas Quorate checks again.
 #[test]
-fn an_operation_whose_failure_expired_is_scheduled_anew() {
+fn expired_failure_reschedules_the_operation() {
     let same = "op-secure-params=' x ' op-secure-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8'";
     for (success, secure, expected) in
         [(11, "", true), (11, same, true), (30, "", true), (30, same, false)]
@@ -59,7 +59,7 @@ fn an_operation_whose_failure_expired_is_scheduled_anew() {
 /// `recheck-by` follows the configured timeout even for a blocking failure, which never expires.
 /// This matches Pacemaker 2.1.5.
 #[test]
-fn a_blocking_failure_is_looked_at_when_it_would_have_expired() {
+fn blocking_failure_sets_recheck_time() {
     for on_fail in ["block", "restart"] {
         let text = document(11, "")
             .replace(
@@ -91,7 +91,7 @@ fn a_blocking_failure_is_looked_at_when_it_would_have_expired() {
 /// Fail counts can be lost when the attribute manager restarts. Expiry must not be delayed until
 /// `cluster-recheck-interval` in that case.
 #[test]
-fn a_failure_without_a_count_is_looked_at_when_it_expires() {
+fn failure_without_fail_count_sets_recheck_time() {
     let changed = format!("last-rc-change='{}'", NOW - 100_000 + 20);
     let text = document(11, "").replace(&changed, &format!("last-rc-change='{NOW}'"));
     let cib = Arc::new(xml::parse(&text).unwrap());
@@ -103,7 +103,7 @@ fn a_failure_without_a_count_is_looked_at_when_it_expires() {
 
 /// The monitor is cancelled if it was removed or the resource is in maintenance mode.
 #[test]
-fn an_expired_failure_keeps_no_operation_alive() {
+fn expired_failure_does_not_prevent_cancellation() {
     for (from, to) in [
         ("<op id='o2' name='monitor' interval='10s'/>", ""),
         (

@@ -22,17 +22,17 @@ fn document() -> String {
 /// The group does not occupy its first member's node, so members of other instances can use it and
 /// each node gets one of each. This matches Pacemaker 2.1.5.
 #[test]
-fn members_that_go_their_own_ways_take_no_place_for_the_group() {
+fn non_colocated_group_uses_no_clone_slot() {
     let cib = Arc::new(xml::parse(&document()).expect("well-formed"));
     let input = Input { now: 1_700_000_000, ..Input::default() };
     let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-    let sched = scheduler::schedule(&cib, options).state;
+    let state = scheduler::schedule(&cib, options).state;
     for member in ["a:", "b:"] {
-        let mut nodes: Vec<&str> = sched
+        let mut nodes: Vec<&str> = state
             .rscs
             .iter()
             .filter(|rsc| rsc.id.starts_with(member))
-            .filter_map(|rsc| rsc.assigned.map(|placed| sched.nodes[placed.node].name.as_str()))
+            .filter_map(|rsc| rsc.assigned.map(|placed| state.nodes[placed.node].name.as_str()))
             .collect();
         nodes.sort_unstable();
         assert_eq!(nodes, ["n1", "n2", "n3"], "{member}");

@@ -53,7 +53,7 @@ fn awaited(histories: [&str; 2], guest: &str) -> Vec<String> {
 }
 
 #[test]
-fn what_may_run_in_a_virtual_machine_waits_for_who_looks_for_that() {
+fn start_waits_for_virtual_machine_probes() {
     let inside = |state: &str, more: &str| {
         format!(
             "<node_state remote_node='true' id='inside' uname='inside' {state}>{more}</node_state>"
@@ -79,7 +79,7 @@ fn what_may_run_in_a_virtual_machine_waits_for_who_looks_for_that() {
 }
 
 #[test]
-fn once_it_is_found_those_inside_are_asked() {
+fn running_guest_is_probed() {
     let b = history("b", "monitor", 7);
     let (found, not) = (history("vm", "monitor", 0) + &b, history("vm", "monitor", 7) + &b);
     assert_eq!(awaited([&found, &not], ""), ["b_monitor_0"]);
@@ -100,7 +100,7 @@ fn waits(graph: &Element) -> Vec<(String, Vec<String>)> {
 /// A virtual machine must be stopped because its connection was lost, and must also be probed on a
 /// remote node that is being connected. In Pacemaker's graph these actions deadlock.
 #[test]
-fn the_search_on_a_remote_node_does_not_wait_for_the_end_of_the_virtual_machine() {
+fn remote_probe_does_not_wait_for_virtual_machine_stop() {
     let remote = |id: &str, task: &str, rc: u32| {
         let history = history(id, task, rc).replace("heartbeat", "pacemaker");
         history.replace("type='Dummy'", "type='remote'")
@@ -138,9 +138,12 @@ fn the_search_on_a_remote_node_does_not_wait_for_the_end_of_the_virtual_machine(
     assert!(text.contains("vm_stop_0") && text.contains("vm_monitor_0"), "{text}");
     // The fail count is cleared only after the connection has been stopped.
     let mut synapses = graph.children_named("synapse").map(Element::to_text);
-    let forgets =
+    let clear_failcount =
         synapses.find(|s| s.contains("inside_clear_failcount_0\" on_node")).expect("it is");
-    assert!(forgets.contains("<trigger>") && forgets.contains("inside_stop_0"), "{forgets}");
+    assert!(
+        clear_failcount.contains("<trigger>") && clear_failcount.contains("inside_stop_0"),
+        "{clear_failcount}"
+    );
     while !left.is_empty() {
         let before = left.len();
         let open: Vec<String> = left.iter().map(|(id, _)| id.clone()).collect();

@@ -1,22 +1,22 @@
 //! Integration tests, combined into one executable to reduce build time.
 
-mod absence;
-mod beside_debian;
 mod bundles;
 mod common;
+mod corrupted;
 mod defaults;
 mod expired;
 mod groups;
 mod guests;
-mod hostile;
 mod missing_agent;
-mod present;
+mod pacemaker_parity;
+mod probe_fast_path;
 mod properties;
 mod readme;
 mod recheck;
 mod releases;
 mod remote_fencing;
 mod simulate;
+mod status_text;
 mod survive;
 mod trace;
 mod values;

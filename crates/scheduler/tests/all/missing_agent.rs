@@ -6,7 +6,7 @@ use std::sync::Arc;
 use scheduler::{Input, PlanOptions, explain};
 
 #[test]
-fn the_recorded_result_and_its_reason_are_told() {
+fn explanation_has_result_and_exit_reason() {
     let key = "1:1:7:6786b6a2-3f80-428f-b0a3-a1a9af40dbae";
     let document = format!(
         "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' have-quorum='1' \

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use scheduler::simulate::execute;
-use scheduler::synthetic::{Dice, calm, plausible, random};
+use scheduler::synthetic::{Dice, healthy, plausible, random};
 use scheduler::{Input, Plan, PlanOptions};
 use xml::{Element, Node};
 
@@ -40,8 +40,8 @@ fn for_seeds(
 }
 
 #[test]
-fn what_is_made_up_is_valid() {
-    for make in [calm, plausible, random] {
+fn synthetic_cibs_are_valid() {
+    for make in [healthy, plausible, random] {
         for_seeds(300, make, |seed, cib| {
             let problems = cib::schema::validate(cib);
             assert!(problems.is_ok(), "seed {seed}: {problems:?}");
@@ -69,12 +69,12 @@ fn a_plan_is_a_function_of_its_input() {
 
 /// Where resources end up: every primitive with its node and role.
 fn placement(cib: &Arc<Element>) -> Vec<String> {
-    let sched = plan(cib, false).state;
-    let mut all: Vec<String> = sched
+    let state = plan(cib, false).state;
+    let mut all: Vec<String> = state
         .rscs
         .iter()
         .map(|rsc| {
-            let node = rsc.assigned.map(|placed| sched.nodes[placed.node].name.clone());
+            let node = rsc.assigned.map(|placed| state.nodes[placed.node].name.clone());
             format!("{} {node:?} {:?}", rsc.id, rsc.next_role)
         })
         .collect();
@@ -84,8 +84,8 @@ fn placement(cib: &Arc<Element>) -> Vec<String> {
 
 /// Reverses everything whose order should not matter: nodes, name/value pairs, operations, history
 /// entries and XML attributes.
-fn turn_around(element: &mut Element) {
-    let turned = matches!(
+fn reverse_unordered(element: &mut Element) {
+    let reversed = matches!(
         element.name(),
         "nodes"
             | "instance_attributes"
@@ -96,7 +96,7 @@ fn turn_around(element: &mut Element) {
             | "cluster_property_set"
     );
     let has_rule = element.children().any(|child| child.name() == "rule");
-    if turned && !has_rule {
+    if reversed && !has_rule {
         element.nodes_mut().reverse();
     }
     let attrs: Vec<(String, String)> =
@@ -107,17 +107,17 @@ fn turn_around(element: &mut Element) {
     }
     for node in element.nodes_mut() {
         if let Node::Element(child) = node {
-            turn_around(Arc::make_mut(child));
+            reverse_unordered(Arc::make_mut(child));
         }
     }
 }
 
 #[test]
-fn the_order_of_what_has_no_order_does_not_count() {
+fn placement_ignores_insignificant_order() {
     for_seeds(400, random, |seed, cib| {
-        let mut turned = (**cib).clone();
-        turn_around(&mut turned);
-        assert_eq!(placement(cib), placement(&Arc::new(turned)), "seed {seed}");
+        let mut reversed = (**cib).clone();
+        reverse_unordered(&mut reversed);
+        assert_eq!(placement(cib), placement(&Arc::new(reversed)), "seed {seed}");
     });
 }
 
@@ -129,9 +129,9 @@ fn execute_plan(cib: &mut Arc<Element>) -> bool {
 }
 
 #[test]
-fn when_a_plan_was_executed_in_a_calm_cluster_there_is_nothing_left_to_do() {
+fn healthy_cluster_settles_in_one_transition() {
     let executed = std::cell::Cell::new(0);
-    for_seeds(400, calm, |seed, cib| {
+    for_seeds(400, healthy, |seed, cib| {
         let mut cib = cib.clone();
         if !execute_plan(&mut cib) {
             return;
@@ -149,7 +149,7 @@ fn when_a_plan_was_executed_in_a_calm_cluster_there_is_nothing_left_to_do() {
 
 /// Whether the simulation leaves this action's effect out of the CIB, so that it is planned again.
 /// This applies to cleanups, shutdowns, cancellations and unfencing.
-fn leaves_no_mark(action: &Element) -> bool {
+fn is_not_simulated(action: &Element) -> bool {
     match action.get("operation").unwrap_or_default() {
         "clear_failcount" | "lrm_delete" | "delete" | "do_shutdown" | "cancel" => true,
         "stonith" => action
@@ -168,7 +168,7 @@ fn real_actions(cib: &Arc<Element>) -> Vec<Element> {
 
 /// Whether the resource has a failed or pending history entry. The simulation does not replace that
 /// entry, so the recovery is planned again.
-fn has_open_record(cib: &Element, resource: &str) -> bool {
+fn has_failed_or_pending_entry(cib: &Element, resource: &str) -> bool {
     let of_it = |e: &&Element| e.name() == "lrm_resource" && e.id() == Some(resource);
     cib.descendants().filter(of_it).flat_map(Element::children).any(|record| {
         let expected = record.get("transition-key").and_then(|key| key.split(':').nth(2));
@@ -179,17 +179,17 @@ fn has_open_record(cib: &Element, resource: &str) -> bool {
 /// Whether the action is expected to be planned again, as Pacemaker 2.1.5 does for the same CIBs.
 /// This includes actions on remote and guest nodes, whose results are ignored while the node is
 /// unseen.
-fn comes_again(cib: &Element, action: &Element) -> bool {
+fn is_expected_to_repeat(cib: &Element, action: &Element) -> bool {
     let resource = action.child("primitive").and_then(Element::id).unwrap_or_default();
     let on = action.get("on_node").unwrap_or_default();
     let cluster_node = cib.descendants().any(|e| e.name() == "node" && e.get("uname") == Some(on));
-    leaves_no_mark(action) || has_open_record(cib, resource) || !cluster_node
+    is_not_simulated(action) || has_failed_or_pending_entry(cib, resource) || !cluster_node
 }
 
 /// With failures, pending operations, maintenance, standby, shutdowns, fencing, remote and guest
 /// nodes, bundles, tickets and every kind of constraint.
 #[test]
-fn when_a_plan_was_executed_there_is_nothing_left_but_what_comes_again() {
+fn only_expected_actions_repeat() {
     let executed = std::cell::Cell::new((0, 0));
     for_seeds(300, plausible, |seed, cib| {
         let mut cib = cib.clone();
@@ -201,7 +201,7 @@ fn when_a_plan_was_executed_there_is_nothing_left_but_what_comes_again() {
         let (all, done) = executed.get();
         executed.set((all + 1, done + usize::from(left.is_empty())));
         // Other actions may depend on a repeated one.
-        let excused = left.iter().any(|action| comes_again(&cib, action));
+        let excused = left.iter().any(|action| is_expected_to_repeat(&cib, action));
         assert!(left.is_empty() || excused, "seed {seed}: {left:?}");
     });
     // Over a third of the cases must settle fully, so that the exceptions cannot hide a general
@@ -211,7 +211,7 @@ fn when_a_plan_was_executed_there_is_nothing_left_but_what_comes_again() {
 }
 
 #[test]
-fn plans_come_to_rest() {
+fn plans_converge() {
     for_seeds(200, random, |seed, cib| {
         let mut cib = cib.clone();
         let mut before = Vec::new();

@@ -44,7 +44,7 @@ fn document(place: &str) -> String {
 
 /// Matches Pacemaker 2.1.5 and `spec/scheduler-unpack.md` §3.3.
 #[test]
-fn every_rule_that_will_change_its_mind_counts() {
+fn every_date_rule_sets_recheck_time() {
     for (place, expected) in [
         ("nowhere", None),
         ("node attributes", Some(THEN)),

@@ -30,7 +30,7 @@ fn starts(feature_set: &str) -> (usize, String) {
 /// Pacemaker 3 treats this clone as globally unique. If that depended on the DC's own version, the
 /// instances would restart whenever the DC changed.
 #[test]
-fn several_instances_on_a_node_need_no_word_since_pacemaker_3() {
+fn clone_node_max_implies_unique_since_pacemaker_3() {
     assert_eq!(starts("3.16.1"), (1, "3.16.1".to_owned()));
     assert_eq!(starts("3.19.6"), (1, "3.19.6".to_owned()));
     assert_eq!(starts("3.20.0"), (2, "3.20.0".to_owned()));

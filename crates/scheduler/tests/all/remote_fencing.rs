@@ -35,7 +35,7 @@ fn summary(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_fencing_that_has_not_ended_is_asked_for_again() {
+fn unfinished_fencing_is_requested_again() {
     let fence = "Fence (reboot) rem1 'its fencing began and is not known to have ended'";
     for (state, expected) in [
         ("", false),
@@ -50,7 +50,7 @@ fn a_fencing_that_has_not_ended_is_asked_for_again() {
 
 /// If the node were reconnected first, the late fencing result would be mistaken for a new one.
 #[test]
-fn it_is_not_connected_before_the_fencing_has_ended() {
+fn reconnect_waits_for_fencing() {
     // The node's history is still present.
     let history = "node_fencing='1'><lrm id='rem1'><lrm_resources><lrm_resource id='a' class='ocf' \
         provider='pacemaker' type='Dummy'><lrm_rsc_op id='a_last_0' operation='start' \
@@ -64,7 +64,7 @@ fn it_is_not_connected_before_the_fencing_has_ended() {
 
 /// The controller that held the connection may have started a resource just before it died.
 #[test]
-fn what_may_run_on_a_remote_node_waits_until_it_is_connected_again() {
+fn start_waits_for_remote_reconnect() {
     let history = "><lrm id='rem1'><lrm_resources><lrm_resource id='a' class='ocf' \
         provider='pacemaker' type='Dummy'><lrm_rsc_op id='a_last_0' operation='monitor' \
         operation_key='a_monitor_0' interval='0' call-id='3' rc-code='7' op-status='0' \

@@ -40,8 +40,8 @@ fn counters(cib: &Element) -> (u32, u32) {
 
 fn injected(injections: &Injections) -> (Arc<Element>, Vec<Step>) {
     let mut cib = document();
-    let sched = scheduler::status(&cib, input());
-    let steps = inject(&mut cib, injections, &sched, NOW);
+    let cluster_state = scheduler::status(&cib, input());
+    let steps = inject(&mut cib, injections, &cluster_state, NOW);
     (cib, steps)
 }
 
@@ -51,7 +51,7 @@ fn state<'a>(cib: &'a Element, name: &str) -> &'a Element {
 }
 
 #[test]
-fn events_are_counted_as_the_documents_keeper_counts_them() {
+fn events_increment_the_cib_version() {
     let none = Injections::default;
     for (injections, expected, text) in [
         (Injections { node_up: vec!["n1".into()], ..none() }, (10, 6), "Bringing node n1 online"),
@@ -87,7 +87,7 @@ fn events_are_counted_as_the_documents_keeper_counts_them() {
 }
 
 #[test]
-fn what_makes_no_sense_is_said_in_upstreams_words() {
+fn invalid_specs_get_pacemakers_messages() {
     for (spec, message) in [
         ("a_stop@n1", "Invalid operation spec: a_stop@n1.  Only found 2 fields"),
         ("a_stop_0", "Invalid operation spec: a_stop_0.  Only found 1 fields"),
@@ -120,7 +120,7 @@ fn a_failure_is_recorded_and_counted() {
 }
 
 #[test]
-fn a_transition_on_paper_is_one_change_an_action() {
+fn each_simulated_action_is_one_update() {
     let mut cib = document();
     let options = PlanOptions { input: input(), transition_id: 1, compat_2_1: false };
     let plan = scheduler::schedule(&cib, options);
@@ -136,7 +136,7 @@ fn a_transition_on_paper_is_one_change_an_action() {
 }
 
 #[test]
-fn a_failure_on_paper_stops_what_follows() {
+fn simulated_failure_aborts_the_transition() {
     let mut cib = document();
     let options = PlanOptions { input: input(), transition_id: 1, compat_2_1: false };
     let plan = scheduler::schedule(&cib, options);
@@ -151,7 +151,7 @@ fn a_failure_on_paper_stops_what_follows() {
 }
 
 #[test]
-fn a_record_keeps_what_the_new_one_does_not_say() {
+fn updated_entry_keeps_other_attributes() {
     let mut cib = document();
     let options = PlanOptions { input: input(), transition_id: 1, compat_2_1: false };
     let history = xml::parse(

@@ -10,7 +10,7 @@ use scheduler::survive::{Quorum, Study};
 use scheduler::whatif::{Play, settle};
 
 #[test]
-fn every_failure_of_one_node_is_judged() {
+fn single_node_failures_are_explained() {
     let Some(all) = inputs() else { return };
     assert!(all.len() > 600, "only {} inputs", all.len());
     let mut tried = 0;
@@ -38,7 +38,7 @@ fn every_failure_of_one_node_is_judged() {
 }
 
 #[test]
-fn what_is_at_rest_stays_at_rest() {
+fn settled_cluster_stays_stable() {
     let Some(all) = inputs() else { return };
     for path in all.into_iter().step_by(7) {
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();

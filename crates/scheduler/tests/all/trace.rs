@@ -27,8 +27,8 @@ fn everything_can_be_explained(plan: &Plan, name: &str) {
     }
     for action in plan.actions.ids() {
         let report = explain::explain_action(plan, action);
-        let told = report.state == "not-needed" || !report.why.is_empty();
-        assert!(told, "{name}: no reason for {}", report.key);
+        let explained = report.state == "not-needed" || !report.why.is_empty();
+        assert!(explained, "{name}: no reason for {}", report.key);
         for wait in &report.waits_for {
             let known = report.state != "planned" || !wait.because.is_empty();
             assert!(known, "{name}: {} waits for {} without a reason", report.key, wait.key);
@@ -74,7 +74,7 @@ fn the_plan_is_the_same_with_and_without_the_trace() {
 }
 
 #[test]
-fn so_it_is_for_made_up_clusters() {
+fn trace_is_complete_for_synthetic_clusters() {
     let mut gaps = Vec::new();
     for seed in 0..150 {
         gaps.extend(check(random(&mut Dice::new(seed)), &format!("seed {seed}")));

@@ -62,10 +62,10 @@ const VALUES: &[(At, &str, &[&str], bool, bool)] = &[
 
 fn plan() -> (Plan, Vec<(String, String, bool, bool)>) {
     let (mut resources, mut constraints, mut wanted) = (String::new(), String::new(), Vec::new());
-    for (place, name, values, starts, speaks) in VALUES {
+    for (place, name, values, starts, warns) in VALUES {
         for value in *values {
             let id = format!("r{:03}", wanted.len());
-            wanted.push((id.clone(), format!("{place:?} {name}={value:?}"), *starts, *speaks));
+            wanted.push((id.clone(), format!("{place:?} {name}={value:?}"), *starts, *warns));
             let pair = format!("<nvpair id='{id}-v' name='{name}' value='{value}'/>");
             let primitive = |id: &str, inside: &str| {
                 format!(
@@ -126,17 +126,17 @@ fn plan() -> (Plan, Vec<(String, String, bool, bool)>) {
 }
 
 #[test]
-fn values_that_cannot_be_read_are_taken_as_pacemaker_does_and_named() {
+fn invalid_values_match_pacemaker_and_are_reported() {
     let (plan, wanted) = plan();
     let mut wrong = Vec::new();
-    for (id, what, starts, speaks) in wanted {
+    for (id, what, starts, warns) in wanted {
         let is_about = |text: &str| text.contains(&id);
         let lines = plan.summary.iter().map(|line| line.text.as_str());
         let started = lines.filter(|line| line.contains("Start")).any(is_about);
-        let said: Vec<&str> =
+        let messages: Vec<&str> =
             plan.state.messages.iter().map(|m| m.text.as_str()).filter(|t| is_about(t)).collect();
-        if (started, !said.is_empty()) != (starts, speaks) {
-            wrong.push(format!("{what}: starts: {started}, says {said:?}"));
+        if (started, !messages.is_empty()) != (starts, warns) {
+            wrong.push(format!("{what}: starts: {started}, says {messages:?}"));
         }
     }
     assert!(wrong.is_empty(), "{wrong:#?}");

@@ -2,19 +2,19 @@
 
 use xml::Element;
 
-use super::{Maker, SCORES};
+use super::{Generator, SCORES};
 
 const ROLES: [&str; 4] = ["Started", "Promoted", "Unpromoted", "Stopped"];
 const TASKS: [&str; 4] = ["start", "stop", "promote", "demote"];
 
-impl Maker<'_, '_> {
+impl Generator<'_, '_> {
     pub(super) fn constraints(&mut self) -> Element {
         let mut list = Element::new("constraints");
         if self.targets.is_empty() {
             return list;
         }
         for _ in 0..self.dice.roll(7) {
-            if self.calm {
+            if self.healthy {
                 self.forward().into_iter().for_each(|constraint| list.push(constraint));
                 continue;
             }
@@ -115,9 +115,9 @@ impl Maker<'_, '_> {
         colocation
     }
 
-    fn set(&mut self, offers: &[(&'static str, &[&'static str])]) -> Element {
+    fn set(&mut self, choices: &[(&'static str, &[&'static str])]) -> Element {
         let mut set = Element::new("resource_set").with("id", self.id("set"));
-        for (name, value) in self.some(offers, 3) {
+        for (name, value) in self.some(choices, 3) {
             set.set(name, value);
         }
         for _ in 0..1 + self.dice.roll(3) {

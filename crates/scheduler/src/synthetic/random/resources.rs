@@ -2,7 +2,7 @@
 
 use xml::Element;
 
-use super::Maker;
+use super::Generator;
 
 const META: &[(&str, &[&str])] = &[
     ("target-role", &["Stopped", "Started", "Promoted", "Unpromoted"]),
@@ -18,7 +18,7 @@ const META: &[(&str, &[&str])] = &[
     ("requires", &["nothing", "quorum", "fencing", "unfencing"]),
 ];
 
-impl Maker<'_, '_> {
+impl Generator<'_, '_> {
     pub(super) fn resources(&mut self) -> Element {
         let mut list = Element::new("resources");
         let template = self.dice.once_in(6);
@@ -35,7 +35,7 @@ impl Maker<'_, '_> {
             );
         }
         for _ in 0..1 + self.dice.roll(6) {
-            let kinds = if self.calm { 9 } else { 12 };
+            let kinds = if self.healthy { 9 } else { 12 };
             let resource = match self.dice.roll(kinds) {
                 0..=3 => self.primitive("p", true),
                 4 if template => self.primitive_of_template(),
@@ -77,8 +77,8 @@ impl Maker<'_, '_> {
         self.settings(&mut primitive, 7);
         self.parameters(&mut primitive, 5);
         if self.dice.once_in(4) {
-            let room = self.some(&[("cpu", &["1", "2"]), ("ram", &["4"])], 2);
-            primitive.push(self.block("utilization", &room));
+            let utilization = self.some(&[("cpu", &["1", "2"]), ("ram", &["4"])], 2);
+            primitive.push(self.block("utilization", &utilization));
         }
         let operations = self.operations(&id, kind == "Stateful");
         primitive.push(operations);
@@ -94,7 +94,7 @@ impl Maker<'_, '_> {
 
     /// Sometimes adds parameters that the history lacks, which causes a restart or unfencing.
     fn parameters(&mut self, of: &mut Element, times: usize) {
-        if self.calm || !self.dice.once_in(times) {
+        if self.healthy || !self.dice.once_in(times) {
             return;
         }
         let pairs = self.some(
@@ -108,7 +108,7 @@ impl Maker<'_, '_> {
 
     fn operations(&mut self, id: &str, stateful: bool) -> Element {
         let mut list = Element::new("operations");
-        let offers: &[(&str, &str, Option<&str>)] = if stateful {
+        let choices: &[(&str, &str, Option<&str>)] = if stateful {
             &[
                 ("monitor", "10s", None),
                 ("monitor", "11s", Some("Promoted")),
@@ -124,12 +124,12 @@ impl Maker<'_, '_> {
                 ("stop", "0", None),
             ]
         };
-        for (name, interval, role) in offers {
+        for (name, interval, role) in choices {
             // Monitors for the Stopped role can keep a cluster from settling: the single instance
             // of a unique clone with `clone-max=0` is an orphan, so its history is deleted
             // repeatedly. Pacemaker 2.1.5 does the same with `globally-unique`. Newer versions,
             // like Quorate, also treat `clone-node-max` above 1 as unique.
-            if !self.dice.once_in(2) || (self.calm && *role == Some("Stopped")) {
+            if !self.dice.once_in(2) || (self.healthy && *role == Some("Stopped")) {
                 continue;
             }
             let mut op = Element::new("op")
@@ -178,11 +178,11 @@ impl Maker<'_, '_> {
             &[("ordered", &["false"]), ("collocated", &["false"]), ("target-role", &["Stopped"])],
             6,
         );
-        if !meta.is_empty() && !self.calm {
+        if !meta.is_empty() && !self.healthy {
             group.push(self.block("meta_attributes", &meta));
         }
         for _ in 0..1 + self.dice.roll(3) {
-            let member = self.primitive("m", !self.calm);
+            let member = self.primitive("m", !self.healthy);
             group.push(member);
         }
         group
@@ -205,7 +205,7 @@ impl Maker<'_, '_> {
             3,
         );
         meta.extend(self.some(META, 10));
-        if self.calm {
+        if self.healthy {
             // Unique clones and clones without instances may never settle.
             meta.retain(|(name, value)| *name != "globally-unique" && *value != "0");
         }
@@ -236,7 +236,7 @@ impl Maker<'_, '_> {
         meta.extend(self.some(META, 10));
         let meta = self.block("meta_attributes", &meta);
         let known = self.agents.len();
-        let inner = if !self.calm && self.dice.once_in(3) {
+        let inner = if !self.healthy && self.dice.once_in(3) {
             let mut group = Element::new("group").with("id", self.id("pg"));
             for _ in 0..1 + self.dice.roll(3) {
                 group.push(self.agent("s", false, "ocf", "pacemaker", "Stateful"));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use xml::Element;
 
-use super::Maker;
+use super::Generator;
 
 /// The digest of a non-recurring operation without parameters.
 const NO_PARAMETERS: &str = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
@@ -13,12 +13,12 @@ const NO_PARAMETERS: &str = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
 const ONLY_THE_DEFAULT_TIMEOUT: &str = "4811cef7f7f94e3a35a70be7916cb2fd";
 
 /// Maps each active (resource, node) pair to whether the resource is promoted there.
-type Homes = BTreeMap<(String, String), bool>;
+type ActiveNodes = BTreeMap<(String, String), bool>;
 
 /// The base for all timestamps.
 const EPOCH: usize = 1_700_000_000;
 
-impl Maker<'_, '_> {
+impl Generator<'_, '_> {
     pub(super) fn status(&mut self) -> Element {
         let mut status = Element::new("status");
         if self.dice.once_in(4) {
@@ -29,14 +29,16 @@ impl Maker<'_, '_> {
             }
             status.push(Element::new("tickets").with_child(ticket));
         }
-        let fresh = self.calm || self.dice.once_in(4);
-        let wild = self.wild;
-        let homes = if fresh || wild { Homes::new() } else { self.homes() };
+        let fresh = self.healthy || self.dice.once_in(4);
+        let arbitrary = self.arbitrary;
+        let active_nodes =
+            if fresh || arbitrary { ActiveNodes::new() } else { self.active_nodes() };
         for (at, name) in self.nodes.clone().into_iter().enumerate() {
             let mut state =
                 Element::new("node_state").with("id", (at + 1).to_string()).with("uname", &name);
-            let bound = if wild { 8 } else { 16 };
-            let facts: &[(&str, &str)] = match if self.calm { 7 } else { self.dice.roll(bound) } {
+            let bound = if arbitrary { 8 } else { 16 };
+            let facts: &[(&str, &str)] = match if self.healthy { 7 } else { self.dice.roll(bound) }
+            {
                 0 => &[
                     ("in_ccm", "false"),
                     ("crmd", "offline"),
@@ -66,7 +68,7 @@ impl Maker<'_, '_> {
                 state.set(fact, value);
             }
             let down = state.get("expected") == Some("down");
-            self.fill(&mut state, &name, fresh || (down && !wild), &homes);
+            self.fill(&mut state, &name, fresh || (down && !arbitrary), &active_nodes);
             status.push(state);
         }
         for name in self.remotes.clone() {
@@ -75,14 +77,14 @@ impl Maker<'_, '_> {
                     .with("id", &name)
                     .with("uname", &name)
                     .with("remote_node", "true");
-                self.fill(&mut state, &name, fresh, &homes);
+                self.fill(&mut state, &name, fresh, &active_nodes);
                 status.push(state);
             }
         }
         status
     }
 
-    fn fill(&mut self, state: &mut Element, node: &str, fresh: bool, homes: &Homes) {
+    fn fill(&mut self, state: &mut Element, node: &str, fresh: bool, active_nodes: &ActiveNodes) {
         let owner = state.id().unwrap_or(node).to_owned();
         let mut attributes = self.some(
             &[
@@ -93,11 +95,11 @@ impl Maker<'_, '_> {
                 ("terminate", &["true"]),
                 ("probe_complete", &["true"]),
             ],
-            if self.wild { 12 } else { 24 },
+            if self.arbitrary { 12 } else { 24 },
         );
         let mut failures = Vec::new();
         for (id, ..) in self.agents.clone() {
-            if !self.calm && self.dice.once_in(if self.wild { 8 } else { 24 }) {
+            if !self.healthy && self.dice.once_in(if self.arbitrary { 8 } else { 24 }) {
                 let count = self.dice.pick(&["1", "3", "INFINITY"]);
                 failures.push((format!("fail-count-{id}#monitor_10000"), count));
                 failures.push((format!("last-failure-{id}#monitor_10000"), "1700000000"));
@@ -107,7 +109,7 @@ impl Maker<'_, '_> {
             }
         }
         attributes.retain(|(name, _)| *name != "terminate" || !failures.is_empty());
-        if self.calm {
+        if self.healthy {
             attributes.clear();
         }
         let pairs: Vec<(&str, &str)> = attributes
@@ -124,10 +126,10 @@ impl Maker<'_, '_> {
                 agents.push(("orphan".into(), "ocf", "pacemaker", "Dummy"));
             }
             for (id, class, provider, kind) in agents {
-                if self.dice.once_in(if self.wild { 3 } else { 10 }) {
+                if self.dice.once_in(if self.arbitrary { 3 } else { 10 }) {
                     continue;
                 }
-                if !self.wild && !self.may_live(&id, node) {
+                if !self.arbitrary && !self.may_run_on(&id, node) {
                     continue;
                 }
                 let mut history = Element::new("lrm_resource")
@@ -137,12 +139,12 @@ impl Maker<'_, '_> {
                 if !provider.is_empty() {
                     history.set("provider", provider);
                 }
-                let soup = self.wild || self.dice.once_in(10);
-                if !soup || self.dice.once_in(2) {
-                    let role = homes.get(&(id.clone(), node.to_owned())).copied();
+                let scrambled = self.arbitrary || self.dice.once_in(10);
+                if !scrambled || self.dice.once_in(2) {
+                    let role = active_nodes.get(&(id.clone(), node.to_owned())).copied();
                     self.plausible(&id, node, role).into_iter().for_each(|op| history.push(op));
                 }
-                for _ in 0..if soup { 1 + self.dice.roll(3) } else { 0 } {
+                for _ in 0..if scrambled { 1 + self.dice.roll(3) } else { 0 } {
                     let op = self.op(&id, node);
                     if history.children().all(|known| known.id() != op.id()) {
                         history.push(op);
@@ -202,15 +204,15 @@ impl Maker<'_, '_> {
 
     /// Bundle nodes run only bundled primitives. Bundles, fence devices, connections and virtual
     /// machines run only on cluster nodes.
-    fn may_live(&self, id: &str, node: &str) -> bool {
-        let made = self.remotes.iter().any(|name| name == node);
-        let maker = !id.starts_with("bi-") && id.starts_with(['b', 'f', 'r', 'v']);
-        id.starts_with("bi-") == node.starts_with("b-") && !(made && maker)
+    fn may_run_on(&self, id: &str, node: &str) -> bool {
+        let is_remote = self.remotes.iter().any(|name| name == node);
+        let needs_cluster_node = !id.starts_with("bi-") && id.starts_with(['b', 'f', 'r', 'v']);
+        id.starts_with("bi-") == node.starts_with("b-") && !(is_remote && needs_cluster_node)
     }
 
     /// Chooses where each resource is active. The result is usually a valid placement.
-    fn homes(&mut self) -> Homes {
-        let mut homes = Homes::new();
+    fn active_nodes(&mut self) -> ActiveNodes {
+        let mut active_nodes = ActiveNodes::new();
         for (id, _, _, kind) in self.agents.clone() {
             let inside = id.starts_with("bi-");
             let spread = self.spread.contains(&id);
@@ -232,12 +234,12 @@ impl Maker<'_, '_> {
             };
             for host in hosts {
                 if !self.dice.once_in(6) {
-                    homes.insert((id.clone(), host), promoted);
+                    active_nodes.insert((id.clone(), host), promoted);
                     promoted = false;
                 }
             }
         }
-        homes
+        active_nodes
     }
 
     /// A realistic history for a resource that is stopped (`None`), started or promoted.

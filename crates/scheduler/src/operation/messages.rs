@@ -9,22 +9,22 @@ use crate::model::Severity;
 use crate::text::scan_int;
 
 impl Scheduler {
-    pub(super) fn say_unexpected(&mut self, entry: &Entry) {
-        let (result, of, facts) = self.failure(entry);
+    pub(super) fn log_unexpected_result(&mut self, entry: &Entry) {
+        let (result, of, facts) = self.failure_parts(entry);
         let text = format!("Unexpected result ({result}) was recorded for {of} | {facts}");
-        self.say(Severity::Caution, "unpack_rsc_op_failure", text);
+        self.add_message(Severity::Caution, "unpack_rsc_op_failure", text);
     }
 
-    pub(super) fn say_pretended(&mut self, entry: &Entry) {
-        let (result, of, facts) = self.failure(entry);
+    pub(super) fn log_ignored_failure(&mut self, entry: &Entry) {
+        let (result, of, facts) = self.failure_parts(entry);
         // This message has the result after the task name.
         let of = of.replacen(" of ", &format!(" ({result}) of "), 1);
         let text = format!("Pretending failed {of} succeeded | {facts}");
-        self.say(Severity::Caution, "unpack_rsc_op", text);
+        self.add_message(Severity::Caution, "unpack_rsc_op", text);
     }
 
     /// Returns the message parts: the result, `TASK of RESOURCE on NODE at TIME`, and `rc=… id=…`.
-    fn failure(&self, entry: &Entry) -> (String, String, String) {
+    fn failure_parts(&self, entry: &Entry) -> (String, String, String) {
         // Only OCF exit statuses have a description here.
         let code = i32::try_from(entry.rc).ok().filter(|rc| matches!(rc, 0..=9 | 190 | 191));
         let mut result = agent_word(code.unwrap_or(-1)).to_owned();

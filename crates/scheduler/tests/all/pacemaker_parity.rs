@@ -4,7 +4,7 @@
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-use scheduler::present::Style;
+use scheduler::status_text::Style;
 use scheduler::{Input, Plan, PlanOptions};
 
 fn plan(cib: &str) -> Plan {
@@ -86,7 +86,7 @@ const HAS_CPUS: &str =
 const PROBED: &[Record] = &[("p", "monitor", 7)];
 
 #[test]
-fn a_node_has_none_of_a_capacity_that_it_does_not_mention() {
+fn unspecified_capacity_is_zero() {
     let cib = cluster(BY_CAPACITY, NEEDS_A_CPU, &[("", "", PROBED)]);
     assert!(summary(&cib).is_empty(), "{:?}", summary(&cib));
     let cib = cluster(BY_CAPACITY, NEEDS_A_CPU, &[("", "", PROBED), (HAS_CPUS, "", PROBED)]);
@@ -94,7 +94,7 @@ fn a_node_has_none_of_a_capacity_that_it_does_not_mention() {
 }
 
 #[test]
-fn a_transient_capacity_counts_and_covers_the_permanent_one() {
+fn transient_capacity_overrides_permanent() {
     let cib = cluster(BY_CAPACITY, NEEDS_A_CPU, &[("", "", PROBED), ("", HAS_CPUS, PROBED)]);
     assert_eq!(summary(&cib), ["Start p (n2 )"]);
     let none = HAS_CPUS.replace("\"h", "\"t").replace("value=\"2\"", "value=\"0\"");
@@ -104,7 +104,7 @@ fn a_transient_capacity_counts_and_covers_the_permanent_one() {
 
 /// `target-role` may also be set on the cloned resource.
 #[test]
-fn lists_of_instances_tell_the_target_role_of_what_is_cloned() {
+fn instance_lists_show_inner_target_role() {
     let clone = |own: &str, inner: &str| {
         let meta = |id: &str, role: &str| match role {
             "" => String::new(),
@@ -127,9 +127,10 @@ fn lists_of_instances_tell_the_target_role_of_what_is_cloned() {
     ] {
         let cib = cluster("", &clone(own, inner), &[("", "", &[("s", task, 0)])]);
         let cib = Arc::new(xml::parse(&cib).expect("a document"));
-        let sched = scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
+        let cluster_state =
+            scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
         let style = Style { inactive: true, ..Style::default() };
-        let text = sched.status_block("Now", style);
+        let text = cluster_state.status_block("Now", style);
         assert!(text.contains(expected), "{own:?} {inner:?}: {text}");
     }
 }
@@ -141,12 +142,12 @@ const REMOTES: &str = r#"<primitive id="r1" class="ocf" provider="pacemaker" typ
 
 /// A resource's scores on its allowed nodes, sorted by node name.
 fn scores(cib: &str, rsc: &str) -> Vec<(String, i32)> {
-    let sched = plan(cib).state;
-    let rsc = sched.find_resource(rsc).expect("a resource");
-    let table = &sched.rscs[rsc].allowed;
+    let cluster_state = plan(cib).state;
+    let rsc = cluster_state.find_resource(rsc).expect("a resource");
+    let table = &cluster_state.rscs[rsc].allowed;
     let mut all: Vec<(String, i32)> = table
         .iter()
-        .map(|(node, entry)| (sched.nodes[node].name.to_string(), entry.score))
+        .map(|(node, entry)| (cluster_state.nodes[node].name.to_string(), entry.score))
         .collect();
     all.sort();
     all
@@ -167,7 +168,7 @@ fn a_remote_node_has_no_attributes_before_its_status() {
 
 /// Nodes without `#uname` all compare equal in a colocation.
 #[test]
-fn colocations_do_not_tell_unseen_remote_nodes_apart() {
+fn colocations_treat_unseen_remote_nodes_as_equal() {
     let constraints = r#"<constraints><rsc_location id="l" rsc="q" node="r1" score="100"/>
         <rsc_location id="m" rsc="p" node="r2" score="50"/>
         <rsc_colocation id="c" rsc="p" with-rsc="q" score="INFINITY"/></constraints>"#;
@@ -179,7 +180,7 @@ fn colocations_do_not_tell_unseen_remote_nodes_apart() {
 
 /// In an asymmetric cluster a guest's connection has an entry for every node, banned or not.
 #[test]
-fn in_asymmetric_clusters_guest_connections_know_the_nodes_of_bundles() {
+fn asymmetric_guest_connections_have_scores_for_bundle_nodes() {
     let bundle = r#"<bundle id="b"><docker image="i" replicas="1"/>
         <network ip-range-start="10.0.0.1" control-port="9999"/>
         <primitive id="bi" class="ocf" provider="pacemaker" type="Dummy"/></bundle>"#;
@@ -219,15 +220,17 @@ fn a_removed_guest_is_unclean_until_its_status_was_read() {
         )
         .replace(r#"name="stonith-enabled" value="false""#, r#"name="x" value="x""#);
     let parsed = Arc::new(xml::parse(&cib).expect("a document"));
-    let sched = scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
-    let text = sched.status_block("Now", Style::default());
+    let cluster_state =
+        scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
+    let text = cluster_state.status_block("Now", Style::default());
     assert!(text.contains("GuestNode g: UNCLEAN"), "{text}");
     let seen = cib.replace(
         "</status>",
         r#"<node_state id="g" uname="g" remote_node="true"><lrm id="g"/></node_state></status>"#,
     );
     let parsed = Arc::new(xml::parse(&seen).expect("a document"));
-    let sched = scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
-    let text = sched.status_block("Now", Style::default());
+    let cluster_state =
+        scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
+    let text = cluster_state.status_block("Now", Style::default());
     assert!(!text.contains("UNCLEAN"), "{text}");
 }

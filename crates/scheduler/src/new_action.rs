@@ -8,7 +8,9 @@ use ecow::{EcoString, eco_format};
 use xml::Element;
 
 use crate::Scheduler;
-use crate::action::{Action, Needs, OnFail, Pattern, Relation, SameKey, flag, task_mark};
+use crate::action::{
+    Action, ActionTemplate, KeyedActions, Needs, OnFail, Relation, flag, task_hash,
+};
 use crate::action_meta::action_meta;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Attrs, NodeKind, Role};
@@ -95,10 +97,10 @@ impl Scheduler {
             let interval = parse_op_key(key).map_or(0, |(_, _, interval)| interval);
             let same = self.state.rscs[rsc].with_key_mut(key);
             action.key = if same.key == key { same.key.clone() } else { key.into() };
-            match same.pattern.as_ref().filter(|pattern| pattern.task == task) {
-                Some(pattern) => {
-                    action.meta = pattern.meta.clone();
-                    action.op_xml = pattern.op.clone();
+            match same.template.as_ref().filter(|template| template.task == task) {
+                Some(template) => {
+                    action.meta = template.meta.clone();
+                    action.op_xml = template.op.clone();
                 }
                 None => {
                     let op = self.op_for(rsc, key, task, interval);
@@ -106,8 +108,8 @@ impl Scheduler {
                         action_meta(&self.state, rsc, node, task, interval, op.as_deref());
                     if self.meta_is_same_everywhere(rsc, op.as_deref()) {
                         let (task, op, meta) = (task.into(), op.clone(), action.meta.clone());
-                        let pattern = Pattern { task, op, meta, expecting: None };
-                        self.state.rscs[rsc].with_key_mut(key).pattern = Some(pattern);
+                        let template = ActionTemplate { task, op, meta, expecting: None };
+                        self.state.rscs[rsc].with_key_mut(key).template = Some(template);
                     }
                     action.op_xml = op;
                 }
@@ -122,11 +124,11 @@ impl Scheduler {
             Some(rsc) => {
                 self.state.rscs[rsc].actions.push(ix);
                 let same = self.state.rscs[rsc].with_key_mut(key);
-                let mark = Some(task_mark(task));
+                let hash = Some(task_hash(task));
                 if same.actions.is_empty() {
-                    same.mark = mark;
-                } else if same.mark != mark {
-                    same.mark = None;
+                    same.task_hash = hash;
+                } else if same.task_hash != hash {
+                    same.task_hash = None;
                 }
                 same.actions.push(ix);
             }
@@ -333,14 +335,14 @@ impl Scheduler {
     }
 
     /// The newest action of a resource with that task (or key), on that node if given.
-    pub(crate) fn first_action(
+    pub(crate) fn newest_action(
         &self,
         rsc: RscIx,
         key: Option<&str>,
         task: Option<&str>,
         node: Option<NodeIx>,
     ) -> Option<ActIx> {
-        let fits = |same: &SameKey| {
+        let fits = |same: &KeyedActions| {
             same.actions.iter().rev().copied().find(|a| {
                 let action = &self.actions[*a];
                 (node.is_none() || action.node == node)
@@ -352,8 +354,10 @@ impl Scheduler {
         }
         // Searching per key skips the probes, which are most of the actions. The newest action has
         // the highest id.
-        let mark = task.map(task_mark);
-        let may_have = |same: &&SameKey| mark.is_none() || same.mark.is_none() || same.mark == mark;
+        let hash = task.map(task_hash);
+        let may_have = |same: &&KeyedActions| {
+            hash.is_none() || same.task_hash.is_none() || same.task_hash == hash
+        };
         self.state.rscs[rsc].by_key.iter().filter(may_have).filter_map(fits).max()
     }
 
@@ -379,7 +383,7 @@ impl Scheduler {
         let side = |action| Relation { action, flags, graphed: false };
         self.actions[first].after.push(side(then));
         self.actions[then].before.push(side(first));
-        self.note_relation(first, then);
+        self.trace_relation(first, then);
         true
     }
 
@@ -585,7 +589,7 @@ impl Scheduler {
         changed
     }
 
-    pub(crate) fn give_top_priority(&mut self, ix: ActIx) {
+    pub(crate) fn set_top_priority(&mut self, ix: ActIx) {
         self.actions[ix].priority = INFINITY;
     }
 }

@@ -9,12 +9,12 @@ use scheduler::{Input, PlanOptions};
 use xml::Element;
 
 /// Rewrites every interval `0` as `00` and returns the count.
-fn disguise(element: &mut Element) -> usize {
+fn force_general_path(element: &mut Element) -> usize {
     if element.name() == "lrm_rsc_op" && element.get("interval") == Some("0") {
         element.set("interval", "00");
         return 1;
     }
-    element.children_mut().map(disguise).sum()
+    element.children_mut().map(force_general_path).sum()
 }
 
 /// Compares the plans from both paths. Returns the number of rewritten operations.
@@ -27,26 +27,26 @@ fn check(name: &str, cib: Element, now: i64) -> usize {
         (plan.graph_text(), summary)
     };
     let mut other = cib.clone();
-    let count = disguise(&mut other);
+    let count = force_general_path(&mut other);
     assert!(plan(&cib) == plan(&other), "{name}: another plan");
     count
 }
 
 #[test]
-fn the_short_way_leads_where_the_long_one_does() {
+fn fast_path_matches_on_conformance_inputs() {
     let Some(inputs) = crate::common::inputs() else { return };
-    let mut disguised = 0;
+    let mut rewritten = 0;
     for path in inputs {
         let text = std::fs::read_to_string(&path).unwrap();
         // Some inputs are deliberately malformed.
         let Ok(cib) = xml::parse(&text) else { continue };
-        disguised += check(&path.display().to_string(), cib, 1_700_000_000);
+        rewritten += check(&path.display().to_string(), cib, 1_700_000_000);
     }
-    assert!(disguised > 1000, "{disguised} operations in all conformance cases");
+    assert!(rewritten > 1000, "{rewritten} operations in all conformance cases");
 }
 
 #[test]
-fn so_it_does_for_made_up_clusters() {
+fn fast_path_matches_on_synthetic_clusters() {
     for seed in 1..=100 {
         for make in [random, plausible] {
             check(&format!("seed {seed}"), make(&mut Dice::new(seed)), 1_700_000_200);

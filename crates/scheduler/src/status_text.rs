@@ -417,14 +417,15 @@ impl ClusterState {
 
     /// The exit status of a masked probe failure of that resource.
     fn masked_failure(&self, rsc: RscIx, node: Option<NodeIx>) -> Option<i32> {
-        let uber = self.uber(rsc);
+        let outer = self.uber(rsc);
         self.failed_ops
             .iter()
             .find(|failed| {
                 let same = failed.rsc == self.rscs[rsc].id
-                    || (self.rscs[uber].variant == Variant::Clone
+                    || (self.rscs[outer].variant == Variant::Clone
                         && self.find_resource(&failed.rsc).is_some_and(|f| {
-                            self.uber(f) == uber && self.rscs[f].xml.id() == self.rscs[rsc].xml.id()
+                            self.uber(f) == outer
+                                && self.rscs[f].xml.id() == self.rscs[rsc].xml.id()
                         }));
                 same && matches!(failed.rc, 2 | 5)
                     && failed.xml.get("operation") == Some("monitor")

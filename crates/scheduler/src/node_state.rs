@@ -308,7 +308,7 @@ impl Scheduler {
             self.state.nodes[node].unclean = false;
             self.state.nodes[node].seen = true;
         }
-        self.set_own_attrs(node);
+        self.set_builtin_attrs(node);
         if let Some(attrs) = state.child("transient_attributes") {
             self.overwrite_node_attrs(node, attrs);
         }
@@ -363,11 +363,11 @@ impl Scheduler {
         }
         if !self.state.can_fence(Some(node)) {
             let text = format!("Cluster node {} is unclean: {reason}", self.state.nodes[node].name);
-            self.say(Severity::Warning, "pe_fence_node", text);
+            self.add_message(Severity::Warning, "pe_fence_node", text);
         } else {
             let text =
                 format!("Cluster node {} will be fenced: {reason}", self.state.nodes[node].name);
-            self.say(Severity::Warning, "pe_fence_node", text);
+            self.add_message(Severity::Warning, "pe_fence_node", text);
         }
         self.state.nodes[node].unclean = true;
         self.fence_op(node, None, true, Some(reason), priority_delay);

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use scheduler::Input;
-use scheduler::present::Style;
+use scheduler::status_text::Style;
 
 /// A two-node cluster in which resource `a` is active on the first `nodes` nodes.
 fn active_on(nodes: usize) -> String {
@@ -34,15 +34,15 @@ fn active_on(nodes: usize) -> String {
 
 /// Source: `spec/scheduler-graph.md` §5.1.
 #[test]
-fn what_runs_on_several_nodes_is_described() {
+fn multiply_active_resource_shows_description() {
     for (nodes, expected) in [
         (1, "a\t(ocf:pacemaker:Dummy):\t Started n1"),
         (2, "a\t(ocf:pacemaker:Dummy):\t Started (my text) [ n1 n2 ]"),
     ] {
         let cib = Arc::new(xml::parse(&active_on(nodes)).unwrap());
-        let sched = scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
+        let state = scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
         let style = Style { v3: true, description: true, ..Style::default() };
-        let lines = sched.resource_lines(1, style);
+        let lines = state.resource_lines(1, style);
         assert_eq!(lines[0].text, expected);
     }
 }
@@ -65,8 +65,8 @@ fn a_monitor_in_progress_is_shown_for_clones() {
                 1,
             );
         let cib = Arc::new(xml::parse(&text).unwrap());
-        let sched = scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
-        let lines = sched.resource_lines(1, Style { v3: true, ..Style::default() });
+        let state = scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
+        let lines = state.resource_lines(1, Style { v3: true, ..Style::default() });
         lines.into_iter().map(|line| line.text).collect::<Vec<_>>()
     };
     assert_eq!(pending(0), ["Clone Set: c [a]:", "Started: [ n1 n2 ]"]);

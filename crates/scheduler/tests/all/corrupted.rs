@@ -135,12 +135,12 @@ fn damaged_clusters_are_explained_without_panic() {
         let cib = Arc::new(cib);
         let input = Input { now: 1_700_000_000, trace: true, ..Input::default() };
         let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-        let sched = &plan.state;
-        for rsc in &sched.top {
+        let state = &plan.state;
+        for rsc in &state.top {
             let report = explain::explain_resource(&plan, *rsc, None);
             drop(explain::text::resource(&report, true));
         }
-        for node in sched.nodes.ids() {
+        for node in state.nodes.ids() {
             drop(explain::text::node(&explain::explain_node(&plan, node)));
         }
         for action in plan.actions.ids() {

@@ -6,7 +6,7 @@
 //! matches Pacemaker 2.1.5 on 240 clusters of 5 to 20 nodes with cyclic capacities.
 
 /// The smallest table has `1 << MIN_SHIFT` slots.
-const SMALLEST: usize = 3;
+const MIN_SHIFT: usize = 3;
 
 /// The modulus for each table size: the largest prime below each power of two, starting at 8.
 const PRIMES: [u32; 12] = [7, 13, 31, 61, 127, 251, 509, 1021, 2039, 4093, 8191, 16381];
@@ -15,7 +15,7 @@ const PRIMES: [u32; 12] = [7, 13, 31, 61, 127, 251, 509, 1021, 2039, 4093, 8191,
 fn slot(name: &str, shift: usize) -> usize {
     let hash =
         name.bytes().fold(0_u32, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
-    let prime = PRIMES[(shift - SMALLEST).min(PRIMES.len() - 1)];
+    let prime = PRIMES[(shift - MIN_SHIFT).min(PRIMES.len() - 1)];
     (hash.max(2).wrapping_mul(11) % prime) as usize
 }
 
@@ -30,8 +30,8 @@ fn probe(mut at: usize, shift: usize, taken: impl Fn(usize) -> bool) -> usize {
 }
 
 /// Inserts `names` into a table one by one, and returns their indexes in iteration order.
-pub(super) fn listed(names: &[&str]) -> Vec<usize> {
-    let mut shift = SMALLEST;
+pub(super) fn hash_order(names: &[&str]) -> Vec<usize> {
+    let mut shift = MIN_SHIFT;
     let mut slots: Vec<Option<usize>> = vec![None; 1 << shift];
     for (at, name) in names.iter().enumerate() {
         let free = probe(slot(name, shift), shift, |at| slots[at].is_some());
@@ -74,7 +74,7 @@ mod tests {
     #[test]
     fn small_tables_list_from_their_last_slot() {
         let names = ["1", "2", "3", "4", "5", "6", "7"];
-        let order: Vec<&str> = listed(&names).into_iter().map(|at| names[at]).collect();
+        let order: Vec<&str> = hash_order(&names).into_iter().map(|at| names[at]).collect();
         assert_eq!(order, ["6", "4", "2", "7", "5", "3", "1"]);
     }
 
@@ -83,7 +83,7 @@ mod tests {
         for count in [0, 1, 7, 8, 15, 16, 30, 31, 200, 20_000] {
             let names: Vec<String> = (0..count).map(|n| format!("node{n}")).collect();
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
-            let mut order = listed(&names);
+            let mut order = hash_order(&names);
             order.sort_unstable();
             assert_eq!(order, (0..count).collect::<Vec<_>>());
         }
