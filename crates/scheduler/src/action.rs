@@ -94,7 +94,6 @@ pub enum Needs {
 
 /// The response to a failed action (`on-fail`), from least to most severe.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-#[allow(missing_docs)] // named as the values of on-fail
 pub enum OnFail {
     #[default]
     Ignore,
@@ -122,7 +121,6 @@ pub struct Relation {
 
 /// An operation on a resource or node, or a pseudo action (`spec/scheduler.md` §2.3).
 #[derive(Clone, Debug)]
-#[allow(missing_docs)] // named as in the specification (§2.3)
 pub struct Action {
     pub rsc: Option<RscIx>,
     pub node: Option<NodeIx>,

@@ -66,7 +66,6 @@ pub struct Ticket {
 
 /// What to do with a resource when its ticket is lost.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs)] // named as the values of loss-policy
 pub enum LossPolicy {
     Stop,
     Demote,

@@ -291,7 +291,7 @@ mod tests {
         let at = |now: i64| fence_devices(&cib, "n1", Input { now, ..Input::default() });
         let first = at(1000);
         assert!(first.devices[0].params.contains_key("tag"));
-        let change = first.changes_at.expect("a time to look again");
+        let change = first.changes_at.expect("the rule sets a change time");
         assert!((86_400..=86_401).contains(&change), "{change}");
         assert!(!at(change + 1).devices[0].params.contains_key("tag"));
     }

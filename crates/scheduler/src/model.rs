@@ -69,7 +69,6 @@ pub enum NodeKind {
 
 /// A cluster, remote or guest node. The flags are described in `spec/scheduler.md` §2.1.
 #[derive(Clone, Debug)]
-#[allow(missing_docs)] // the flags are named as the specification names them (§2.1)
 pub struct Node {
     pub id: EcoString,
     pub name: EcoString,
@@ -143,7 +142,6 @@ pub struct Placed {
 
 /// Settings of a clone.
 #[derive(Clone, Debug, Default)]
-#[allow(missing_docs)] // named as the meta attributes
 pub struct CloneData {
     pub promoted_max: i32,
     pub promoted_node_max: i32,
@@ -160,7 +158,6 @@ pub struct CloneData {
 
 /// One replica of a bundle (`spec/scheduler-unpack.md` §6.8).
 #[derive(Clone, Debug)]
-#[allow(missing_docs)] // see `spec/scheduler-unpack.md` §6.8
 pub struct Replica {
     pub index: usize,
     pub ip_address: Option<EcoString>,
@@ -174,7 +171,6 @@ pub struct Replica {
 
 /// Settings of a bundle.
 #[derive(Clone, Debug, Default)]
-#[allow(missing_docs)] // see `spec/scheduler-unpack.md` §6.8
 pub struct BundleData {
     pub image: EcoString,
     pub runtime: EcoString,
@@ -201,7 +197,6 @@ pub struct NotifySet {
 /// A primitive, or a collective (group, clone or bundle). The fields are described in
 /// `spec/scheduler.md` §2.2.
 #[derive(Clone, Debug)]
-#[allow(missing_docs)] // named as in the specification (§2.2)
 pub struct Resource {
     pub id: EcoString,
     /// The element, template expanded. Its id has no instance number.

@@ -15,7 +15,6 @@ pub use cib::settings::{NoQuorum, Placement};
 
 /// The parsed cluster options.
 #[derive(Clone, Debug, Default)]
-#[allow(missing_docs)] // named as the options
 pub struct Options {
     pub no_quorum: NoQuorum,
     /// `no-quorum-policy` as configured, for display. `no_quorum` is the effective policy.

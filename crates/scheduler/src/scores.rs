@@ -9,7 +9,6 @@ use ecow::EcoString;
 use crate::score;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields are named as what is shown")]
 pub enum ScoreLine {
     /// A resource's score on a node.
     Allocation { function: &'static str, rsc: EcoString, node: EcoString, score: i32 },

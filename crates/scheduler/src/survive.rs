@@ -262,7 +262,7 @@ impl FailureSimulator<'_> {
             ..Events::default()
         };
         let applied = apply(&mut cib, &events, &self.state, baseline.input.now);
-        debug_assert!(applied.is_ok(), "the nodes are out of the state itself");
+        debug_assert!(applied.is_ok(), "the node names come from the same state");
         self.elect(&mut cib, failed);
         let end = settle(&cib, Play { input: baseline.input, brief: true, ..Play::default() });
         let mut verdict = Verdict {

@@ -160,8 +160,11 @@ impl Scheduler {
 
 fn invalid_duration_message(what: &str, value: &str) -> String {
     match parse_interval(Some(value)) {
-        0 => format!("{what} counts as 0 because '{value}' is not a time"),
-        ms => format!("{what} counts as {} because '{value}' is not a time", readable_interval(ms)),
+        0 => format!("{what} counts as 0 because '{value}' is not a valid duration"),
+        ms => format!(
+            "{what} counts as {} because '{value}' is not a valid duration",
+            readable_interval(ms)
+        ),
     }
 }
 

@@ -51,7 +51,7 @@ pub enum EventError {
     #[error("resource `{0}` does not run, so it cannot fail (name a node: {0}@NODE)")]
     NotRunning(String),
     /// Only primitives can fail.
-    #[error("resource `{0}` is a collective: name one of its members or instances")]
+    #[error("resource `{0}` is a group, clone or bundle: name one of its members or instances")]
     Collective(String),
 }
 

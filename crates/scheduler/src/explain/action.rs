@@ -96,9 +96,9 @@ pub(super) fn describe_action(plan: &Plan, ix: ActIx) -> String {
             let every = action.meta.get("interval").map_or("", |ms| ms.as_str());
             format!("monitor {id}{node} every {every} ms")
         }
-        "cancel" => format!("end a monitor of {id}{node}"),
-        "delete" | "lrm_delete" => format!("forget the history of {id}{node}"),
-        "clear_failcount" => format!("forget the failures of {id}{node}"),
+        "cancel" => format!("cancel a monitor of {id}{node}"),
+        "delete" | "lrm_delete" => format!("clear the history of {id}{node}"),
+        "clear_failcount" => format!("clear the failures of {id}{node}"),
         "reload-agent" => format!("reload {id}{node}"),
         "migrate_to" => format!("migrate {id} away from{}", node.trim_start_matches(" on")),
         "migrate_from" => format!("complete the migration of {id}{node}"),
@@ -119,7 +119,7 @@ pub(super) fn why_needed(plan: &Plan, ix: ActIx) -> Vec<String> {
         && let Some(cause) = trace.required_by.get(&at).copied()
     {
         let needed = format!(
-            "it goes with: {}{}",
+            "it is required by: {}{}",
             describe_action(plan, cause),
             by_constraint(plan, at, cause)
         );
@@ -178,19 +178,19 @@ fn direct_cause(plan: &Plan, ix: ActIx) -> String {
         }
         "monitor" => {
             if action.meta.get("op_target_rc").is_some_and(|rc| rc == "7") {
-                format!("it is watched that {id} does not run on {node}")
+                format!("a monitor checks that {id} stays stopped on {node}")
             } else {
-                format!("{id} is watched while it runs")
+                format!("{id} is monitored while it runs")
             }
         }
         "cancel" => "the monitor is no longer configured, or belongs to another role".into(),
-        "delete" | "lrm_delete" => "the history there is of no more use".into(),
+        "delete" | "lrm_delete" => "the history on that node is obsolete".into(),
         "clear_failcount" => {
             "the failures are no longer valid: the configuration changed, they expired, or \
              the resource is gone"
                 .into()
         }
-        "notify" | "notified" => "instances want to be told of changes (notify=true)".into(),
+        "notify" | "notified" => "instances are notified of changes (notify=true)".into(),
         "promote" => format!("{id} should be promoted on {node}"),
         "demote" => format!("{id} should no longer be promoted on {node}"),
         "migrate_to" | "migrate_from" => {
@@ -211,7 +211,7 @@ fn stop_cause(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
     }
     let unexpected = here.is_some() && r.assigned.map(|p| p.node) != here && r.active.len() > 1;
     if unexpected {
-        return format!("{id} runs more often than it should");
+        return format!("{id} is active on more than one node");
     }
     let restart = plan.trace.as_ref().and_then(|trace| trace.restarts.get(&rsc));
     match restart {
@@ -222,9 +222,9 @@ fn stop_cause(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
         Some(Restart::Failed) => format!("{id} failed and is recovered"),
         Some(Restart::Blocked) => format!("{id} is blocked"),
         Some(Restart::MultiplyActive) => {
-            format!("{id} runs more often than it should (multiple-active)")
+            format!("{id} is active on more than one node (multiple-active)")
         }
-        Some(Restart::PartialMigration) => format!("a migration of {id} broke off"),
+        Some(Restart::PartialMigration) => format!("a migration of {id} was interrupted"),
         Some(Restart::StartAgain) | None => match &plan.actions[ix].reason {
             Some(reason) => format!("{id} is restarted ({reason})"),
             None if r.next_role == Role::Stopped => why_stopped(&plan.state, rsc),

@@ -101,7 +101,7 @@ fn why_not_chosen(
         ),
         (Some(TieBreak::Capacity), _) => format!("as good, but {name} has more room"),
         (Some(TieBreak::Running), _) => format!("as good, but it runs on {name} already"),
-        (Some(TieBreak::Preferred), _) => format!("as good, but {name} is its place"),
+        (Some(TieBreak::Preferred), _) => format!("as good, but {name} is the preferred node"),
         (Some(TieBreak::Name), _) => format!("as good, but the name {name} comes first"),
         _ => format!("possible, but {name} was chosen"),
     }
@@ -131,7 +131,7 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
             outcome.max
         ),
         Verdict::Frozen => "there is no quorum (no-quorum-policy=freeze)".into(),
-        Verdict::NoPlace => "it runs nowhere, or its node is not fit for it".into(),
+        Verdict::NoPlace => "it runs nowhere, or it cannot be promoted on its node".into(),
     };
     let steps = trace.promotion.iter().filter(|step| step.rsc == rsc);
     let terms = steps
@@ -190,7 +190,7 @@ pub(crate) fn why_unmanaged(state: &ClusterState, rsc: RscIx) -> String {
     if r.blocked {
         return "it is blocked, because an operation failed that on-fail=block is set for (or \
                 fencing would be needed and is disabled), or because of multiple-active or a \
-                ticket; people have to look after it"
+                ticket; an administrator must fix the cause"
             .into();
     }
     let mut at = Some(rsc);

@@ -140,7 +140,11 @@ pub fn node(report: &NodeReport) -> String {
         }
     }
     if !report.arriving.is_empty() {
-        line(&mut out, 1, &format!("Resources that come there: {}", report.arriving.join(", ")));
+        line(
+            &mut out,
+            1,
+            &format!("Resources that will start there: {}", report.arriving.join(", ")),
+        );
     }
     if !report.actions.is_empty() {
         line(&mut out, 1, "Actions:");

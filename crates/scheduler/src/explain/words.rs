@@ -51,7 +51,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
             term.source = "base";
             term.text = match c.after {
                 Some(score) if score < 0 => "the node cannot run resources now".into(),
-                _ => "where every node starts".into(),
+                _ => "initial score".into(),
             };
         }
         Source::Location(ix) => location_term(plan, *ix, c.rsc, &mut term),
@@ -94,7 +94,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         }
         Source::OnFail => {
             term.source = "on-fail";
-            term.text = "it failed there, and on-fail tells it to go elsewhere".into();
+            term.text = "it failed there, and its on-fail policy moves it elsewhere".into();
         }
         Source::Unmanaged => {
             term.source = "unmanaged";
@@ -143,9 +143,9 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
                 .map(|(name, value)| format!("{name}={value}"))
                 .collect();
             let needs = if demand.is_empty() {
-                "what must be with it needs more".to_owned()
+                "the resources colocated with it need more".to_owned()
             } else {
-                format!("it (with what must be with it) needs {}, more", demand.join(" "))
+                format!("it (with its colocated resources) needs {}, more", demand.join(" "))
             };
             term.text = format!("{needs} than the node has left (utilization)");
         }
@@ -162,16 +162,13 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         Source::Instance => {
             term.source = "instance-limit";
             let clone = plan.state.uber(c.rsc);
-            term.text =
-                format!("{} has no (more) place for an instance there", plan.state.rscs[clone].id);
+            term.text = format!("{} cannot run another instance there", plan.state.rscs[clone].id);
         }
         Source::InstanceMax => {
             term.source = "clone-max";
             let clone = plan.state.uber(c.rsc);
-            term.text = format!(
-                "{} has as many instances as it may (clone-max)",
-                plan.state.rscs[clone].id
-            );
+            term.text =
+                format!("{} has reached its instance limit (clone-max)", plan.state.rscs[clone].id);
         }
         Source::Promotion => {
             term.source = "promotion-score";
@@ -241,12 +238,12 @@ fn location_term(plan: &Plan, ix: LocIx, rsc: RscIx, term: &mut Term) {
     let target = plan.state.printable_id(location.rsc);
     term.text = if id.starts_with("cli-ban-") {
         format!(
-            "somebody banned {target} there by hand: constraint {id}; crm resource clear \
+            "an administrator banned {target} there: constraint {id}; crm resource clear \
              {target} lifts it"
         )
     } else if id.starts_with("cli-prefer-") {
         format!(
-            "somebody moved {target} there by hand: constraint {id}; crm resource clear \
+            "an administrator moved {target} there: constraint {id}; crm resource clear \
              {target} lifts it"
         )
     } else {
@@ -336,8 +333,8 @@ fn dependents_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &m
         (true, false) if lost => "cannot run there",
         (false, false) => "would rather run there",
         (true, false) => "would rather not run there",
-        (false, true) => "keeps away from it and does not want the node",
-        (true, true) => "keeps away from it and wants the node",
+        (false, true) => "avoids it and prefers other nodes",
+        (true, true) => "avoids it and prefers this node",
     };
     term.text =
         format!("{dependent}, which depends on it, {preference} ({})", colocation_name(plan, ix));
@@ -389,7 +386,7 @@ pub(super) fn origin_reason(state: &ClusterState, origin: &Origin) -> WaitReason
             ("order", Some(constraint.to_string()), format!("order constraint {constraint}"))
         }
         Origin::Group(rsc) => {
-            ("group", id(*rsc), format!("group {} goes in order", state.rscs[*rsc].id))
+            ("group", id(*rsc), format!("group {} starts and stops in order", state.rscs[*rsc].id))
         }
         Origin::Clone(rsc) => (
             "clone",
@@ -414,7 +411,7 @@ pub(super) fn origin_reason(state: &ClusterState, origin: &Origin) -> WaitReason
         }
         Origin::Remote => ("remote", None, "the connection to a remote node comes first".into()),
         Origin::Config => ("configuration", None, "its configuration changed".into()),
-        Origin::Recurring => ("recurring", None, "a resource is watched once it runs".into()),
+        Origin::Recurring => ("recurring", None, "a resource is monitored once it runs".into()),
         Origin::Migration => ("migration", None, "the steps of a live migration".into()),
     };
     WaitReason { source, id, text }

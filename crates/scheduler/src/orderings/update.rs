@@ -31,7 +31,10 @@ impl Scheduler {
         if self.update_depth >= DEPTH_MAX || over_limit {
             if !self.update_aborted {
                 self.update_aborted = true;
-                let text = format!("Gave up on the consequences of {}", self.actions[then].key);
+                let text = format!(
+                    "Could not apply the orderings of {}: they do not converge. Check the constraints for cycles",
+                    self.actions[then].key
+                );
                 self.add_message(Severity::Error, "update_action", text);
             }
             return;

@@ -11,7 +11,6 @@ use crate::text::parse_bool;
 
 /// The events to inject, named after the options of `crm_simulate`.
 #[derive(Clone, Debug, Default)]
-#[allow(missing_docs)] // named as the options of crm_simulate
 pub struct Injections {
     pub quorum: Option<EcoString>,
     pub watchdog: Option<EcoString>,

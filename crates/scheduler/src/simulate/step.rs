@@ -5,7 +5,6 @@ use ecow::EcoString;
 
 /// One injected event or executed action.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields are named as what is shown")]
 pub enum Step {
     Quorum(EcoString),
     Watchdog(EcoString),

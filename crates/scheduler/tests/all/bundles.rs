@@ -1,5 +1,5 @@
 //! A failed bundle connection must not affect the container.
-#![allow(clippy::unwrap_used, reason = "a test's own document is right")]
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
 //! Tests guest nodes whose virtual machine has not been probed or whose connection was lost.
-#![allow(clippy::unwrap_used, reason = "a test's own document is right")]
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 
@@ -138,8 +138,9 @@ fn remote_probe_does_not_wait_for_virtual_machine_stop() {
     assert!(text.contains("vm_stop_0") && text.contains("vm_monitor_0"), "{text}");
     // The fail count is cleared only after the connection has been stopped.
     let mut synapses = graph.children_named("synapse").map(Element::to_text);
-    let clear_failcount =
-        synapses.find(|s| s.contains("inside_clear_failcount_0\" on_node")).expect("it is");
+    let clear_failcount = synapses
+        .find(|s| s.contains("inside_clear_failcount_0\" on_node"))
+        .expect("the fail count is cleared");
     assert!(
         clear_failcount.contains("<trigger>") && clear_failcount.contains("inside_stop_0"),
         "{clear_failcount}"

@@ -1,5 +1,5 @@
 //! The explanation for a missing agent includes the recorded result and exit reason.
-#![allow(clippy::unwrap_used, reason = "a test's own document is right")]
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 

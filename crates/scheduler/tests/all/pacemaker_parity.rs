@@ -8,7 +8,7 @@ use scheduler::status_text::Style;
 use scheduler::{Input, Plan, PlanOptions};
 
 fn plan(cib: &str) -> Plan {
-    let cib = Arc::new(xml::parse(cib).expect("a document"));
+    let cib = Arc::new(xml::parse(cib).expect("valid XML"));
     let input = Input { now: 1_700_000_000, ..Input::default() };
     scheduler::schedule(&cib, PlanOptions { input, transition_id: 1, compat_2_1: false })
 }
@@ -39,16 +39,17 @@ fn cluster(options: &str, resources: &str, nodes: &[(&str, &str, &[Record])]) ->
                 rc-code="{rc}" op-status="0" interval="0"
                 op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8"/></lrm_resource>"#
             )
-            .expect("a string takes everything");
+            .expect("writing to a String cannot fail");
         }
-        write!(list, r#"<node id="{id}" uname="n{id}">{inside}</node>"#).expect("as above");
+        write!(list, r#"<node id="{id}" uname="n{id}">{inside}</node>"#)
+            .expect("writing to a String cannot fail");
         write!(
             status,
             r#"<node_state id="{id}" uname="n{id}" in_ccm="true" crmd="online" join="member"
             expected="member"><transient_attributes id="{id}">{transient}</transient_attributes>
             <lrm id="{id}"><lrm_resources>{lrm}</lrm_resources></lrm></node_state>"#
         )
-        .expect("as above");
+        .expect("writing to a String cannot fail");
     }
     format!(
         r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" have-quorum="1"
@@ -126,7 +127,7 @@ fn instance_lists_show_inner_target_role() {
         ("", "", "start", "* Unpromoted: [ n1 ]"),
     ] {
         let cib = cluster("", &clone(own, inner), &[("", "", &[("s", task, 0)])]);
-        let cib = Arc::new(xml::parse(&cib).expect("a document"));
+        let cib = Arc::new(xml::parse(&cib).expect("valid XML"));
         let cluster_state =
             scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
         let style = Style { inactive: true, ..Style::default() };
@@ -219,7 +220,7 @@ fn a_removed_guest_is_unclean_until_its_status_was_read() {
             r#"id="g" class="ocf" provider="pacemaker" type="remote" container="vm""#,
         )
         .replace(r#"name="stonith-enabled" value="false""#, r#"name="x" value="x""#);
-    let parsed = Arc::new(xml::parse(&cib).expect("a document"));
+    let parsed = Arc::new(xml::parse(&cib).expect("valid XML"));
     let cluster_state =
         scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
     let text = cluster_state.status_block("Now", Style::default());
@@ -228,7 +229,7 @@ fn a_removed_guest_is_unclean_until_its_status_was_read() {
         "</status>",
         r#"<node_state id="g" uname="g" remote_node="true"><lrm id="g"/></node_state></status>"#,
     );
-    let parsed = Arc::new(xml::parse(&seen).expect("a document"));
+    let parsed = Arc::new(xml::parse(&seen).expect("valid XML"));
     let cluster_state =
         scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
     let text = cluster_state.status_block("Now", Style::default());

@@ -28,7 +28,7 @@ fn check(name: &str, cib: Element, now: i64) -> usize {
     };
     let mut other = cib.clone();
     let count = force_general_path(&mut other);
-    assert!(plan(&cib) == plan(&other), "{name}: another plan");
+    assert!(plan(&cib) == plan(&other), "{name}: plans differ");
     count
 }
 

@@ -54,14 +54,14 @@ fn the_trace_changes_nothing() {
     for_seeds(400, random, |seed, cib| {
         let (off, on) = (plan(cib, false), plan(cib, true));
         assert_eq!(summary(&off), summary(&on), "seed {seed}");
-        assert!(off.graph_text() == on.graph_text(), "seed {seed}: another graph");
+        assert!(off.graph_text() == on.graph_text(), "seed {seed}: graphs differ");
     });
 }
 
 #[test]
 fn a_plan_is_a_function_of_its_input() {
     for_seeds(200, random, |seed, cib| {
-        let again = Arc::new(xml::parse(&cib.to_pretty()).expect("what was written is read"));
+        let again = Arc::new(xml::parse(&cib.to_pretty()).expect("serialized XML parses"));
         let (first, second) = (plan(cib, false), plan(&again, false));
         assert!(first.graph_text() == second.graph_text(), "seed {seed}");
     });

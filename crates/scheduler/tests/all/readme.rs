@@ -31,10 +31,10 @@ fn every_module_is_in_the_table() {
     let mut all = BTreeSet::new();
     modules(&root.join("src"), "", &mut all);
     let missing: Vec<&String> = all.iter().filter(|m| !named.contains(m.as_str())).collect();
-    assert!(missing.is_empty(), "the README does not say what is in {missing:?}");
+    assert!(missing.is_empty(), "modules missing from the README: {missing:?}");
     let gone: Vec<&&str> = named
         .iter()
         .filter(|name| name.contains('/') && !name.contains('.') && !all.contains(**name))
         .collect();
-    assert!(gone.is_empty(), "the README names what is not there: {gone:?}");
+    assert!(gone.is_empty(), "the README lists modules that do not exist: {gone:?}");
 }

@@ -16,7 +16,7 @@ fn starts(feature_set: &str) -> (usize, String) {
          id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/></status>\
          </cib>"
     );
-    let cib = xml::parse(&cib).expect("a document");
+    let cib = xml::parse(&cib).expect("valid XML");
     let input = Input { now: 1_700_000_000, ..Input::default() }.in_cluster(&cib);
     let options = PlanOptions { input, ..PlanOptions::default() };
     let graph = scheduler::schedule(&Arc::new(cib), options).graph_element();

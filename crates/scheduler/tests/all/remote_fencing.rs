@@ -1,5 +1,5 @@
 //! Tests remote nodes whose controller was lost while operations or fencing were in progress.
-#![allow(clippy::unwrap_used, reason = "a test's own document is right")]
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! Checks what a simulation writes to the CIB, including the version counters. The expected values
 //! were recorded from Pacemaker's `crm_simulate`.
-#![allow(clippy::unwrap_used, reason = "a test's own document is right")]
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
 //! Tests status output that the conformance cases do not cover.
-#![allow(clippy::unwrap_used, reason = "a test's own document is right")]
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 

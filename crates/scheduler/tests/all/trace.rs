@@ -15,13 +15,13 @@ use xml::Element;
 fn everything_can_be_explained(plan: &Plan, name: &str) {
     for rsc in &plan.state.top {
         let report = explain::explain_resource(plan, *rsc, None);
-        assert!(!report.summary.is_empty(), "{name}: nothing to say of {}", report.id);
+        assert!(!report.summary.is_empty(), "{name}: no summary for {}", report.id);
         assert!(!explain::text::resource(&report, true).is_empty());
         assert!(!Json::from(&report).to_string().is_empty());
     }
     for node in plan.state.nodes.ids() {
         let report = explain::explain_node(plan, node);
-        assert!(!report.summary.is_empty(), "{name}: nothing to say of {}", report.name);
+        assert!(!report.summary.is_empty(), "{name}: no summary for {}", report.name);
         assert!(!explain::text::node(&report).is_empty());
         assert!(!Json::from(&report).to_string().is_empty());
     }
@@ -45,7 +45,7 @@ fn check(cib: Element, name: &str) -> Vec<String> {
     assert!(off.trace.is_none());
     let traced = Input { trace: true, ..input };
     let on = scheduler::schedule(&cib, PlanOptions { input: traced, ..options });
-    assert!(off.graph_text() == on.graph_text(), "{name}: another graph");
+    assert!(off.graph_text() == on.graph_text(), "{name}: graphs differ");
     assert_eq!(off.summary, on.summary, "{name}");
     assert_eq!(off.score_lines, on.score_lines, "{name}");
     everything_can_be_explained(&on, name);

@@ -96,7 +96,7 @@ fn plan() -> (Plan, Vec<(String, String, bool, bool)>) {
                          <date_expression id='{id}-d' operation='date_spec'><date_spec id='{id}-s' \
                          {name}='{value}'/></date_expression></rule></rsc_location>"
                     )
-                    .expect("text takes text");
+                    .expect("writing to a String cannot fail");
                     primitive(&id, "")
                 }
             };
@@ -122,7 +122,7 @@ fn plan() -> (Plan, Vec<(String, String, bool, bool)>) {
     // A Wednesday.
     let input = Input { now: 1_798_027_200, ..Input::default() };
     let options = PlanOptions { input, transition_id: 1, compat_2_1: true };
-    (scheduler::schedule(&Arc::new(xml::parse(&cib).expect("a document")), options), wanted)
+    (scheduler::schedule(&Arc::new(xml::parse(&cib).expect("valid XML")), options), wanted)
 }
 
 #[test]
