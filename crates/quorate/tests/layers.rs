@@ -52,7 +52,9 @@ fn crates_use_only_what_the_table_allows() {
             .collect();
         wrong.extend(used.difference(allowed).map(|used| format!("{name} must not use {used}")));
         let gone = allowed.difference(&used);
-        wrong.extend(gone.map(|gone| format!("{name} no longer uses {gone}: remove it from the table")));
+        wrong.extend(
+            gone.map(|gone| format!("{name} no longer uses {gone}: remove it from the table")),
+        );
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }

@@ -1,4 +1,4 @@
-//! Constraints between resources and nodes, and how they are read.
+//! Constraint types, and the parsing that all constraints share.
 //! Source: `spec/scheduler-constraints.md`.
 
 mod colocation;
@@ -10,37 +10,34 @@ mod ticket;
 use ecow::EcoString;
 use xml::Element;
 
+use crate::Scheduler;
 use crate::ids::{NodeIx, ProbeMode, RscIx};
-use crate::model::{Attrs, Role, Sched};
+use crate::model::{Attrs, Role};
 use crate::trace::Origin;
 
-/// Where a resource should (not) run.
+/// A resource's preference for or against nodes.
 #[derive(Clone, Debug)]
 pub struct Location {
-    /// The constraint's id.
     pub id: EcoString,
-    /// The resource.
     pub rsc: RscIx,
     /// Nodes with scores.
     pub nodes: Vec<(NodeIx, i32)>,
-    /// The role it is about; `Unknown` for any.
+    /// The role to which it applies; `Unknown` for any.
     pub role: Role,
     /// `resource-discovery`
     pub probe_mode: ProbeMode,
-    /// Node health says so; the id is that of the strategy.
+    /// Derived from node health. `id` is then the name of the health strategy.
     pub health: bool,
 }
 
-/// Which resources should (not) run together.
+/// A preference for running two resources together or apart.
 #[derive(Clone, Debug)]
 pub struct Colocation {
-    /// The constraint's id.
     pub id: EcoString,
-    /// Follows.
+    /// The resource that is placed relative to the primary (`rsc`).
     pub dependent: RscIx,
-    /// Leads.
+    /// The resource that is placed first (`with-rsc`).
     pub primary: RscIx,
-    /// How much.
     pub score: i32,
     /// The dependent's role; `Unknown` for any.
     pub dependent_role: Role,
@@ -48,20 +45,20 @@ pub struct Colocation {
     pub primary_role: Role,
     /// The node attribute whose value must be equal.
     pub node_attribute: EcoString,
-    /// People wrote it (rather than a group implying it).
+    /// Configured by the user rather than implied, for example by a group.
     pub explicit: bool,
-    /// The dependent's wishes count for the primary.
+    /// The dependent's preferences affect the placement of the primary.
     pub influence: bool,
 }
 
-/// What is known of a ticket.
+/// The state of a ticket.
 #[derive(Clone, Debug, Default)]
 pub struct Ticket {
     /// Held by this cluster.
     pub granted: bool,
     /// Held, but not to be used.
     pub standby: bool,
-    /// Epoch.
+    /// Seconds since the epoch.
     pub last_granted: Option<i64>,
     /// Other attributes.
     pub state: Attrs,
@@ -69,7 +66,6 @@ pub struct Ticket {
 
 /// What to do with a resource when its ticket is lost.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs)] // named as the values of loss-policy
 pub enum LossPolicy {
     Stop,
     Demote,
@@ -77,31 +73,27 @@ pub enum LossPolicy {
     Freeze,
 }
 
-/// A resource that needs a ticket.
+/// A resource's dependency on a ticket.
 #[derive(Clone, Debug)]
 pub struct TicketConstraint {
-    /// The ticket.
     pub ticket: EcoString,
     /// The role it is needed for; `Unknown` for any.
     pub role: Role,
-    /// What happens without it.
     pub loss: LossPolicy,
 }
 
-/// What an id in a constraint stands for.
+/// What an id in a constraint refers to.
 pub(crate) enum Target {
-    /// A resource.
     Resource(RscIx),
     /// Members of a tag or of a template.
     Several(Vec<EcoString>),
-    /// Nothing.
     Missing,
 }
 
-impl Sched {
+impl Scheduler {
     /// Reads all constraints in document order.
     pub(crate) fn unpack_constraints(&mut self) {
-        let cib = self.cib.clone();
+        let cib = self.state.cib.clone();
         let Some(constraints) = cib.at(&["configuration", "constraints"]) else { return };
         for xml in constraints.children() {
             if xml.id().is_none() {
@@ -112,7 +104,7 @@ impl Sched {
                 "rsc_colocation" => self.unpack_colocation(xml),
                 "rsc_order" => {
                     let origin = || Origin::Constraint(xml.id().unwrap_or("").into());
-                    self.because(origin, |sched| sched.unpack_order(xml));
+                    self.with_reason(origin, |sched| sched.unpack_order(xml));
                 }
                 "rsc_ticket" => self.unpack_ticket(xml),
                 _ => {}
@@ -120,16 +112,8 @@ impl Sched {
         }
     }
 
-    /// The resource that a constraint means by an id.
-    pub(crate) fn constraint_rsc(&self, id: &str) -> Option<RscIx> {
-        if let Some(rsc) = self.find_resource(id) {
-            return Some(rsc);
-        }
-        Some(self.uber(self.find_by_history_id(id)?))
-    }
-
     pub(crate) fn constraint_target(&self, id: &str) -> Target {
-        if let Some(rsc) = self.constraint_rsc(id) {
+        if let Some(rsc) = self.state.constraint_rsc(id) {
             return Target::Resource(rsc);
         }
         match self.tagged(id) {
@@ -143,7 +127,7 @@ impl Sched {
         if let Some(members) = self.templates.get(id) {
             return (!members.is_empty()).then(|| members.clone());
         }
-        self.tags.get(id).cloned()
+        self.state.tags.get(id).cloned()
     }
 
     /// A constraint's sets with tags replaced by their members.
@@ -154,7 +138,7 @@ impl Sched {
                 expanded.clear_children();
                 for reference in set.children_named("resource_ref") {
                     let id = reference.id().unwrap_or("");
-                    let members = match self.constraint_rsc(id) {
+                    let members = match self.state.constraint_rsc(id) {
                         Some(_) => None,
                         None => self.tagged(id),
                     };
@@ -170,7 +154,7 @@ impl Sched {
             .collect()
     }
 
-    /// A set standing for one attribute of a constraint.
+    /// Builds a resource set to replace a constraint attribute such as `rsc` or `first`.
     pub(crate) fn set_of(id: &str, members: &[EcoString], sequential: bool) -> Element {
         let mut set = Element::new("resource_set").with("id", id);
         if !sequential {
@@ -182,15 +166,15 @@ impl Sched {
         set
     }
 
-    /// The resources a set names; those that do not exist are `None`.
+    /// Resolves the members of a set. Unknown ids yield `None`.
     pub(crate) fn set_members(&self, set: &Element) -> Vec<Option<RscIx>> {
         set.children_named("resource_ref")
-            .map(|reference| reference.id().and_then(|id| self.constraint_rsc(id)))
+            .map(|reference| reference.id().and_then(|id| self.state.constraint_rsc(id)))
             .collect()
     }
 }
 
-/// A role in a constraint: `Unknown` when it does not restrict, `None` when it is no role.
+/// Parses the role in a constraint: `Unknown` if any role matches, `None` if it is invalid.
 pub(crate) fn constraint_role(text: Option<&str>) -> Option<Role> {
     match text {
         None => Some(Role::Unknown),

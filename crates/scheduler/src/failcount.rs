@@ -1,12 +1,12 @@
-//! Fail counts: node attributes that remember how often an operation failed, and when.
+//! Reads fail counts: the node attributes that record how often and when an operation failed.
 //! Source: `spec/scheduler-history.md` §9.
 
 use crate::ids::{NodeIx, RscIx};
-use crate::model::Sched;
 use crate::score::{self, INFINITY};
 use crate::text::{base_id, ms_to_s, parse_interval, scan_int};
+use crate::{ClusterState, Scheduler};
 
-impl Sched {
+impl ClusterState {
     /// Fail count and time of the last failure as recorded, expired or not.
     pub fn raw_failcount(&self, rsc: RscIx, node: NodeIx) -> (i32, i64) {
         let r = &self.rscs[rsc];
@@ -31,7 +31,7 @@ impl Sched {
             instance_fits && op_fits
         };
         let (mut count, mut last) = (0, 0);
-        // This is asked for every resource and node, and mostly nothing has failed.
+        // This runs for every resource and node, so skip the attributes that cannot match.
         for (attr, value) in self.nodes[node].attrs.beginning_at("fail-count-") {
             if matches(attr, "fail-count-") {
                 count = score::add(count, score::parse(value, self.options.health).unwrap_or(0));
@@ -42,19 +42,22 @@ impl Sched {
         (count, last)
     }
 
-    /// The fail count that counts, and the time of the last failure.
-    pub fn failcount(&mut self, rsc: RscIx, node: NodeIx, launched: bool) -> (i32, i64) {
+    /// The effective fail count (0 once expired) and the time of the last failure. `launched` adds
+    /// the failures of the resources that run inside this one.
+    pub fn failcount(&self, rsc: RscIx, node: NodeIx, launched: bool) -> (i32, i64) {
         let (mut count, mut last) = self.raw_failcount(rsc, node);
-        if count > 0 && self.rscs[rsc].failure_timeout_ms > 0 && self.failure_blocks(rsc) {
-            self.rscs[rsc].failure_timeout_ms = 0;
-        }
+
         let timeout = ms_to_s(self.rscs[rsc].failure_timeout_ms);
-        if timeout > 0 && last > 0 && self.now > last.saturating_add(timeout) {
+        if timeout > 0
+            && last > 0
+            && self.now > last.saturating_add(timeout)
+            && !(count > 0 && self.failure_blocks(rsc))
+        {
             count = 0;
         }
-        // A bundle's container is not the worse for the failures of the connection into it.
+        // Failures of a bundle's connection do not count against its container.
         if launched && !self.is_bundled(rsc) {
-            for inner in self.rscs[rsc].launched.clone() {
+            for inner in self.rscs[rsc].launched.iter().copied() {
                 let (inner_count, inner_last) = self.failcount(inner, node, false);
                 count = score::add(count, inner_count);
                 last = last.max(inner_last);
@@ -63,7 +66,7 @@ impl Sched {
         (count.min(INFINITY), last)
     }
 
-    /// Has an operation with `on-fail=block` of this resource failed?
+    /// Whether an operation of this resource with `on-fail=block` has failed.
     fn failure_blocks(&self, rsc: RscIx) -> bool {
         let base = base_id(&self.rscs[rsc].id);
         let blocking: Vec<(String, u32)> = self
@@ -104,6 +107,34 @@ impl Sched {
                         })
                 })
         })
+    }
+}
+
+impl Scheduler {
+    /// Like [`ClusterState::failcount`], but a blocking failure also disables the resource's
+    /// failure timeout for the rest of the run.
+    pub(crate) fn check_failcount(
+        &mut self,
+        rsc: RscIx,
+        node: NodeIx,
+        launched: bool,
+    ) -> (i32, i64) {
+        self.disable_timeout_if_blocked(rsc, node);
+        if launched && !self.state.is_bundled(rsc) {
+            for inner in self.state.rscs[rsc].launched.clone() {
+                self.disable_timeout_if_blocked(inner, node);
+            }
+        }
+        self.state.failcount(rsc, node, launched)
+    }
+
+    fn disable_timeout_if_blocked(&mut self, rsc: RscIx, node: NodeIx) {
+        if self.state.rscs[rsc].failure_timeout_ms > 0
+            && self.state.raw_failcount(rsc, node).0 > 0
+            && self.state.failure_blocks(rsc)
+        {
+            self.state.rscs[rsc].failure_timeout_ms = 0;
+        }
     }
 }
 

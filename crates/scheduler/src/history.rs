@@ -1,5 +1,6 @@
-//! The status section, second half: which resource each history belongs to, and what the sorted
-//! operations say about its state. Source: `spec/scheduler-history.md` §4 and §7.
+//! Unpacks resource histories: matches each to a resource and derives the resource's state from its
+//! operations.
+//! Source: `spec/scheduler-history.md` §4 and §7.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -8,15 +9,16 @@ use ecow::EcoString;
 use hashbrown::HashMap;
 use xml::Element;
 
+use crate::Scheduler;
 use crate::action::{OnFail, flag};
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{MultipleActive, NodeKind, Role, Sched, Variant};
+use crate::model::{MultipleActive, NodeKind, Role, Variant};
 use crate::placement::stable_sort;
 use crate::score::INFINITY;
 use crate::text::{base_id, is_true, parse_interval_ms_attr, scan_int};
 use crate::trace::Source;
 
-/// Histories of a node by id.
+/// A node's `lrm_resource` elements by resource id.
 pub type HistoriesOfNode = HashMap<EcoString, Vec<Arc<Element>>>;
 
 /// Order of two history entries of one resource on one node: the older one first.
@@ -24,7 +26,8 @@ pub(crate) fn cmp_ops(a: &Element, b: &Element) -> Ordering {
     cmp_ops_on(a, b, true)
 }
 
-/// [`cmp_ops`], also for entries of different nodes, whose call ids say nothing.
+/// Like [`cmp_ops`], but also handles entries from different nodes, whose call ids are not
+/// comparable.
 pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering {
     if same_node && a.id() == b.id() {
         return Ordering::Equal;
@@ -42,7 +45,8 @@ pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering 
     if call_a >= 0 && call_b >= 0 {
         return change(a).cmp(&change(b));
     }
-    // One of them is pending: newer, unless it is of an older transition of the same controller.
+    // One entry is pending. It is newer unless it belongs to an earlier transition of the same
+    // controller.
     let magic = |op: &Element| -> Option<(i64, String)> {
         let key = op.get("transition-magic")?.split_once(';')?.1;
         let mut fields = key.split(':');
@@ -67,14 +71,13 @@ pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering 
 pub(crate) fn sorted_ops(history: &Element) -> Vec<Arc<Element>> {
     let mut ops: Vec<Arc<Element>> =
         history.shared_children().rev().filter(|op| op.name() == "lrm_rsc_op").cloned().collect();
-    // Most have one or two.
+    // Most histories have one or two entries.
     if let [a, b] = &ops[..] {
         if cmp_ops(a, b).is_gt() {
             ops.reverse();
         }
     } else if ops.len() > 2 {
-        // A pending operation can be older than one entry and newer than another that is older
-        // still.
+        // Pending operations make the order non-transitive, so the standard sort could panic.
         let mut order: Vec<usize> = (0..ops.len()).collect();
         stable_sort(&mut order, &mut |a, b| cmp_ops(&ops[a], &ops[b]));
         ops = order.into_iter().map(|at| ops[at].clone()).collect();
@@ -82,9 +85,9 @@ pub(crate) fn sorted_ops(history: &Element) -> Vec<Arc<Element>> {
     ops
 }
 
-/// Whether all that a history says is that a probe did not find the resource. Most histories of a
-/// big cluster do, so this is quick, and what follows from it is done without looking further.
-fn is_of_absence(history: &Element) -> bool {
+/// Whether the history consists of a single probe that found the resource stopped. Most histories
+/// in a large cluster do, so they have a fast path.
+fn is_stopped_probe(history: &Element) -> bool {
     let mut ops = history.children();
     let (Some(op), None) = (ops.next(), ops.next()) else { return false };
     op.name() == "lrm_rsc_op"
@@ -95,7 +98,7 @@ fn is_of_absence(history: &Element) -> bool {
         && !op.id().is_some_and(|id| id.ends_with("_last_failure_0"))
 }
 
-/// First and last index of the operations that describe the present run: (start, stop).
+/// The indexes of the last start (or equivalent) and the last successful stop; -1 if absent.
 pub(crate) fn active_window(ops: &[Arc<Element>]) -> (i64, i64) {
     let (mut start, mut stop, mut monitor, mut promotion) = (-1, -1, -1, -1);
     for (i, op) in ops.iter().enumerate() {
@@ -116,7 +119,7 @@ pub(crate) fn active_window(ops: &[Arc<Element>]) -> (i64, i64) {
     (start, stop)
 }
 
-impl Sched {
+impl Scheduler {
     pub(crate) fn unpack_node_history(&mut self, node: NodeIx, state: &Element) {
         let histories: Vec<Arc<Element>> = state
             .child("lrm")
@@ -128,13 +131,13 @@ impl Sched {
         let mut launched_removed = false;
         let mut absent = Vec::with_capacity(histories.len());
         for history in &histories {
-            let is_absence = is_of_absence(history);
-            let rsc = self.unpack_history(node, history, is_absence);
-            launched_removed |= rsc.is_some_and(|rsc| self.rscs[rsc].removed_launched);
-            let is_settled = |rsc: &RscIx| is_absence && self.is_as_configured(*rsc, history);
+            let only_probed = is_stopped_probe(history);
+            let rsc = self.unpack_history(node, history, only_probed);
+            launched_removed |= rsc.is_some_and(|rsc| self.state.rscs[rsc].removed_launched);
+            let is_settled = |rsc: &RscIx| only_probed && self.is_as_configured(*rsc, history);
             absent.push(rsc.filter(is_settled));
         }
-        let n = &mut self.nodes[node];
+        let n = &mut self.state.nodes[node];
         if n.state.as_deref().is_some_and(|own| std::ptr::eq(own, state)) {
             n.absent = absent;
         }
@@ -143,24 +146,25 @@ impl Sched {
                 let (Some(container), Some(id)) = (history.get("container"), history.id()) else {
                     continue;
                 };
-                let Some(rsc) = self.find_resource(id) else { continue };
-                if !self.rscs[rsc].removed_launched || self.rscs[rsc].launcher.is_some() {
+                let Some(rsc) = self.state.find_resource(id) else { continue };
+                if !self.state.rscs[rsc].removed_launched || self.state.rscs[rsc].launcher.is_some()
+                {
                     continue;
                 }
-                if let Some(launcher) = self.find_resource(container) {
-                    self.rscs[rsc].launcher = Some(launcher);
-                    self.rscs[launcher].launched.push(rsc);
+                if let Some(launcher) = self.state.find_resource(container) {
+                    self.state.rscs[rsc].launcher = Some(launcher);
+                    self.state.rscs[launcher].launched.push(rsc);
                 }
             }
         }
     }
 
-    /// Whether a history is of a resource that only it can be of, and of the agent it has now.
+    /// Whether the history unambiguously belongs to this configured resource and its current agent.
     fn is_as_configured(&self, rsc: RscIx, history: &Element) -> bool {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         !r.removed
             && history.id() == Some(r.id.as_str())
-            && !self.is_anonymous_clone(self.uber(rsc))
+            && !self.state.is_anonymous_clone(self.state.uber(rsc))
             && self.has_agent(rsc, history)
     }
 
@@ -168,11 +172,11 @@ impl Sched {
         &mut self,
         node: NodeIx,
         history: &Arc<Element>,
-        is_absence: bool,
+        only_probed: bool,
     ) -> Option<RscIx> {
         let id = history.id()?;
         let is_empty = !history.children().any(|op| op.name() == "lrm_rsc_op");
-        if is_empty && !self.options.shutdown_lock {
+        if is_empty && !self.state.options.shutdown_lock {
             return None;
         }
         let rsc = match self.find_for_history(node, id) {
@@ -184,18 +188,18 @@ impl Sched {
                 self.create_removed(history)?
             }
         };
-        if self.options.shutdown_lock {
+        if self.state.options.shutdown_lock {
             self.unpack_shutdown_lock(rsc, node, history);
         }
         if is_empty {
             return None;
         }
-        let saved = self.rscs[rsc].orig_role;
-        self.rscs[rsc].orig_role = Role::Unknown;
+        let saved = self.state.rscs[rsc].orig_role;
+        self.state.rscs[rsc].orig_role = Role::Unknown;
         let mut on_fail = OnFail::Ignore;
-        if is_absence && self.rscs[rsc].failure_timeout_ms == 0 {
-            // What `unpack_op` would come to.
-            let r = &mut self.rscs[rsc];
+        if only_probed && self.state.rscs[rsc].failure_timeout_ms == 0 {
+            // Fast path with the same result as `unpack_op`.
+            let r = &mut self.state.rscs[rsc];
             (r.orig_role, r.next_role) = (Role::Stopped, Role::Unknown);
         } else {
             let ops = sorted_ops(history);
@@ -203,16 +207,16 @@ impl Sched {
             for op in &ops {
                 self.unpack_op(rsc, node, op, &mut last_failure, &mut on_fail);
             }
-            self.note_active_recurring(rsc, node, &ops);
+            self.add_active_recurring(rsc, node, &ops);
         }
         self.process_state(rsc, node, on_fail);
-        if let Some(target) = self.target_role(rsc) {
-            let r = &mut self.rscs[rsc];
+        if let Some(target) = self.state.target_role(rsc) {
+            let r = &mut self.state.rscs[rsc];
             if r.next_role == Role::Unknown || target < r.next_role {
                 r.next_role = target;
             }
         }
-        let r = &mut self.rscs[rsc];
+        let r = &mut self.state.rscs[rsc];
         r.orig_role = saved.max(r.orig_role);
         Some(rsc)
     }
@@ -221,21 +225,21 @@ impl Sched {
         let Some(time) = history.get("shutdown-lock").and_then(scan_int).filter(|t| *t != 0) else {
             return;
         };
-        let limit = self.options.shutdown_lock_limit_s;
-        if limit > 0 && self.now > time.saturating_add(limit) {
+        let limit = self.state.options.shutdown_lock_limit_s;
+        if limit > 0 && self.state.now > time.saturating_add(limit) {
             self.clear_history_action(rsc, node);
         } else {
-            self.rscs[rsc].lock_node = Some(node);
-            self.rscs[rsc].lock_time = time;
+            self.state.rscs[rsc].lock_node = Some(node);
+            self.state.rscs[rsc].lock_time = time;
         }
     }
 
-    /// Recurring operations that are running exist as optional actions.
-    fn note_active_recurring(&mut self, rsc: RscIx, node: NodeIx, ops: &[Arc<Element>]) {
+    /// Creates optional actions for the recurring operations that are already running.
+    fn add_active_recurring(&mut self, rsc: RscIx, node: NodeIx, ops: &[Arc<Element>]) {
         let (start, stop) = active_window(ops);
         for (i, op) in ops.iter().enumerate() {
             let i = i as i64;
-            if !self.nodes[node].online {
+            if !self.state.nodes[node].online {
                 break;
             }
             if (start < stop && i <= stop) || i < start {
@@ -246,58 +250,53 @@ impl Sched {
                 continue;
             }
             let task = op.get("operation").unwrap_or("");
-            let key = crate::text::op_key(&self.rscs[rsc].id, task, interval);
+            let key = crate::text::op_key(&self.state.rscs[rsc].id, task, interval);
             self.action(Some(rsc), &key, task, Some(node), true);
         }
     }
 
-    /// The resource that a history is about. Source: §4.1.
+    /// Finds the resource to which a history belongs. Source: §4.1.
     fn find_for_history(&mut self, node: NodeIx, id: &str) -> Option<RscIx> {
-        let mut found = self.find_resource(id).or_else(|| self.find_by_history_id(id));
+        let mut found = self.state.find_resource(id).or_else(|| self.state.find_by_history_id(id));
         if found.is_none() {
             let first = format!("{}:0", base_id(id));
-            found = self.find_resource(&first).filter(|rsc| !self.rscs[*rsc].unique);
+            found = self.state.find_resource(&first).filter(|rsc| !self.state.rscs[*rsc].unique);
         }
         let found = found?;
-        if self.rscs[found].variant != Variant::Primitive {
+        if self.state.rscs[found].variant != Variant::Primitive {
             return None;
         }
-        let uber = self.uber(found);
+        let outer = self.state.uber(found);
         let mut rsc = found;
-        if self.is_anonymous_clone(uber) {
-            rsc = if self.is_bundled(found) {
-                self.replica_child_on(uber, node)?
+        if self.state.is_anonymous_clone(outer) {
+            rsc = if self.state.is_bundled(found) {
+                self.replica_child_on(outer, node)?
             } else {
-                self.anonymous_instance(uber, node, base_id(id))?
+                self.anonymous_instance(outer, node, base_id(id))?
             };
         }
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if r.id != id && r.history_id.as_deref() != Some(id) {
             self.set_history_id(rsc, Some(id.into()));
         }
         Some(rsc)
     }
 
-    /// The oldest resource that the history knows by that id.
-    pub(crate) fn find_by_history_id(&self, id: &str) -> Option<RscIx> {
-        self.by_history_id.get(id)?.first().copied()
-    }
-
     fn set_history_id(&mut self, rsc: RscIx, id: Option<EcoString>) {
         if let Some(id) = &id {
-            self.by_history_id.entry(id.clone()).or_default().insert(rsc);
+            self.state.by_history_id.entry(id.clone()).or_default().insert(rsc);
         }
-        if let Some(old) = std::mem::replace(&mut self.rscs[rsc].history_id, id)
-            && self.rscs[rsc].history_id.as_ref() != Some(&old)
-            && let Some(known) = self.by_history_id.get_mut(&old)
+        if let Some(old) = std::mem::replace(&mut self.state.rscs[rsc].history_id, id)
+            && self.state.rscs[rsc].history_id.as_ref() != Some(&old)
+            && let Some(known) = self.state.by_history_id.get_mut(&old)
         {
             known.remove(&rsc);
         }
     }
 
     fn replica_child_on(&self, inner: RscIx, node: NodeIx) -> Option<RscIx> {
-        let bundle = self.rscs[inner].parent?;
-        self.rscs[bundle]
+        let bundle = self.state.rscs[inner].parent?;
+        self.state.rscs[bundle]
             .bundle
             .replicas
             .iter()
@@ -306,23 +305,24 @@ impl Sched {
     }
 
     fn member_named(&self, instance: RscIx, base: &str) -> Option<RscIx> {
-        self.tree(instance).into_iter().find(|r| {
-            self.rscs[*r].variant == Variant::Primitive && base_id(&self.rscs[*r].id) == base
+        self.state.tree(instance).into_iter().find(|r| {
+            self.state.rscs[*r].variant == Variant::Primitive
+                && base_id(&self.state.rscs[*r].id) == base
         })
     }
 
     fn anonymous_instance(&mut self, clone: RscIx, node: NodeIx, base: &str) -> Option<RscIx> {
         let (mut chosen, mut inactive, mut skip_inactive) = (None, None, false);
-        for instance in self.rscs[clone].children.clone() {
-            let mut locations = self.locations_of(instance, true);
-            if let Some(pending) = self.rscs[instance].pending_node
+        for instance in self.state.rscs[clone].children.clone() {
+            let mut locations = self.state.locations_of(instance, true);
+            if let Some(pending) = self.state.rscs[instance].pending_node
                 && !locations.contains(&pending)
             {
                 locations.push(pending);
             }
             if locations.contains(&node) {
                 let Some(member) = self.member_named(instance, base) else { continue };
-                if self.rscs[member].active.is_empty() {
+                if self.state.rscs[member].active.is_empty() {
                     chosen = Some(member);
                     break;
                 }
@@ -330,10 +330,10 @@ impl Sched {
             } else if locations.is_empty()
                 && !skip_inactive
                 && inactive.is_none()
-                && !self.rscs[instance].blocked
+                && !self.state.rscs[instance].blocked
             {
                 inactive = self.member_named(instance, base).filter(|member| {
-                    self.rscs[*member].pending_node.is_none_or(|pending| pending == node)
+                    self.state.rscs[*member].pending_node.is_none_or(|pending| pending == node)
                 });
             }
         }
@@ -341,11 +341,11 @@ impl Sched {
             chosen = inactive;
         }
         if let Some(rsc) = chosen {
-            let n = &self.nodes[node];
+            let n = &self.state.nodes[node];
             let lost = !n.online || n.unclean;
-            if !self.rscs[rsc].needs_fencing
+            if !self.state.rscs[rsc].needs_fencing
                 && lost
-                && !self.is_guest(node)
+                && !self.state.is_guest(node)
                 && !self.is_universal(clone)
             {
                 chosen = None;
@@ -359,77 +359,77 @@ impl Sched {
         chosen
     }
 
-    /// A resource that is in the history but not configured. Source: §4.2.
+    /// Creates an orphan: a resource that has a history but is not configured. Source: §4.2.
     fn create_removed(&mut self, history: &Element) -> Option<RscIx> {
         let mut xml = Element::new("primitive");
         for (name, value) in history.attrs() {
             xml.set(name, value);
         }
         let rsc = self.unpack_resource(&Arc::new(xml), None, None)?;
-        self.top.push(rsc);
+        self.state.top.push(rsc);
         self.register_tree(rsc);
-        self.rscs[rsc].removed = true;
-        if self.rscs[rsc].is_connection {
-            let id = self.rscs[rsc].id.clone();
-            let remote = match self.find_node(Some(&id), Some(&id)) {
+        self.state.rscs[rsc].removed = true;
+        if self.state.rscs[rsc].is_connection {
+            let id = self.state.rscs[rsc].id.clone();
+            let remote = match self.state.find_node(Some(&id), Some(&id)) {
                 Some(remote) => remote,
                 None => self.create_node(&id, &id, NodeKind::Remote, 0),
             };
-            // What it runs in, if anything, is found out later.
+            // Its launcher, if any, is linked later.
             self.link_connections(rsc);
-            self.nodes[remote].shutdown = true;
+            self.state.nodes[remote].shutdown = true;
         }
         if history.has("container") {
-            self.rscs[rsc].removed_launched = true;
+            self.state.rscs[rsc].removed_launched = true;
         }
-        if self.options.stop_removed {
+        if self.state.options.stop_removed {
             self.ban_everywhere(rsc, &Source::Removed);
         } else {
-            self.rscs[rsc].managed = false;
+            self.state.rscs[rsc].managed = false;
         }
         Some(rsc)
     }
 
-    /// What the operations add up to. Source: §7.
+    /// Applies the combined result of a resource's operations on a node. Source: §7.
     fn process_state(&mut self, rsc: RscIx, node: NodeIx, original_on_fail: OnFail) {
         let mut on_fail = original_on_fail;
-        let known_active = self.rscs[rsc].orig_role > Role::Stopped;
-        if self.rscs[rsc].orig_role != Role::Unknown {
+        let known_active = self.state.rscs[rsc].orig_role > Role::Stopped;
+        if self.state.rscs[rsc].orig_role != Role::Unknown {
             self.mark_probed(rsc, node);
         }
-        let n = &self.nodes[node];
-        if known_active && !n.online && !n.maintenance && self.rscs[rsc].managed {
+        let n = &self.state.nodes[node];
+        if known_active && !n.online && !n.maintenance && self.state.rscs[rsc].managed {
             self.fence_for_lost(rsc, node);
         }
-        if self.nodes[node].unclean {
+        if self.state.nodes[node].unclean {
             on_fail = OnFail::Ignore;
         }
-        self.react(rsc, node, on_fail, known_active);
-        if self.rscs[rsc].is_connection && self.rscs[rsc].failed {
-            let id = self.rscs[rsc].id.clone();
-            if let Some(remote) = self.node_by_name(&id)
-                && self.nodes[remote].unclean
+        self.apply_on_fail(rsc, node, on_fail, known_active);
+        if self.state.rscs[rsc].is_connection && self.state.rscs[rsc].failed {
+            let id = self.state.rscs[rsc].id.clone();
+            if let Some(remote) = self.state.node_by_name(&id)
+                && self.state.nodes[remote].unclean
             {
-                self.nodes[remote].seen = true;
+                self.state.nodes[remote].seen = true;
             }
         }
         if known_active {
             self.add_active(rsc, node, original_on_fail != OnFail::Ignore);
             if on_fail != OnFail::Ignore {
-                self.rscs[rsc].failed = true;
+                self.state.rscs[rsc].failed = true;
                 if !matches!(on_fail, OnFail::Demote | OnFail::Block) {
-                    self.rscs[rsc].stop_if_failed = true;
+                    self.state.rscs[rsc].stop_if_failed = true;
                 }
             }
-        } else if self.rscs[rsc].history_id.as_deref().is_some_and(|id| id.contains(':')) {
+        } else if self.state.rscs[rsc].history_id.as_deref().is_some_and(|id| id.contains(':')) {
             self.set_history_id(rsc, None);
-        } else if !self.rscs[rsc].by_key.is_empty() {
-            let key = self.rscs[rsc].task_key("stop");
+        } else if !self.state.rscs[rsc].by_key.is_empty() {
+            let key = self.state.rscs[rsc].task_key("stop");
             for action in self.find_actions(rsc, &key, Some(node)) {
                 self.actions[action].flags |= flag::OPTIONAL;
             }
         }
-        let r = &mut self.rscs[rsc];
+        let r = &mut self.state.rscs[rsc];
         if r.orig_role == Role::Stopped
             && !r.active.is_empty()
             && r.partial_target.is_some()
@@ -442,30 +442,30 @@ impl Sched {
     fn mark_probed(&mut self, rsc: RscIx, node: NodeIx) {
         let mut at = Some(rsc);
         while let Some(current) = at {
-            let base = self.nodes[node].base;
-            self.rscs[current].probed.insert(node, base);
-            if self.rscs[current].unique {
+            let base = self.state.nodes[node].base;
+            self.state.rscs[current].probed.insert(node, base);
+            if self.state.rscs[current].unique {
                 break;
             }
-            at = self.rscs[current].parent;
+            at = self.state.rscs[current].parent;
         }
     }
 
     fn fence_for_lost(&mut self, rsc: RscIx, node: NodeIx) {
-        let id = self.rscs[rsc].id.clone();
-        let mut fence = self.options.fencing;
+        let id = self.state.rscs[rsc].id.clone();
+        let mut fence = self.state.options.fencing;
         let mut reason = format!("{id} is thought to be active there");
-        if self.is_guest(node) {
-            self.rscs[rsc].failed = true;
-            self.rscs[rsc].stop_if_failed = true;
+        if self.state.is_guest(node) {
+            self.state.rscs[rsc].failed = true;
+            self.state.rscs[rsc].stop_if_failed = true;
             fence = true;
-        } else if fence && self.is_remote_node(node) {
-            let connection = self.nodes[node].connection;
-            if connection.is_some_and(|c| !self.rscs[c].failed) {
+        } else if fence && self.state.is_remote_node(node) {
+            let connection = self.state.nodes[node].connection;
+            if connection.is_some_and(|c| !self.state.rscs[c].failed) {
                 reason = format!(
                     "{id} is active there (fencing will be revoked if remote connection can be re-established elsewhere)"
                 );
-                self.nodes[node].seen = false;
+                self.state.nodes[node].seen = false;
             }
         }
         if fence {
@@ -473,38 +473,38 @@ impl Sched {
         }
     }
 
-    fn react(&mut self, rsc: RscIx, node: NodeIx, on_fail: OnFail, known_active: bool) {
-        let id = self.rscs[rsc].id.clone();
+    fn apply_on_fail(&mut self, rsc: RscIx, node: NodeIx, on_fail: OnFail, known_active: bool) {
+        let id = self.state.rscs[rsc].id.clone();
         match on_fail {
             OnFail::Ignore => {}
             OnFail::Demote => {
-                self.rscs[rsc].failed = true;
+                self.state.rscs[rsc].failed = true;
                 let key = crate::text::op_key(&id, "demote", 0);
                 self.action(Some(rsc), &key, "demote", Some(node), false);
             }
             OnFail::Fence => self.fence_node(node, &format!("{id} failed there"), false),
             OnFail::Standby => {
-                self.nodes[node].standby = true;
-                self.nodes[node].fail_standby = true;
+                self.state.nodes[node].standby = true;
+                self.state.nodes[node].fail_standby = true;
             }
             OnFail::Block => {
-                self.rscs[rsc].managed = false;
-                self.rscs[rsc].blocked = true;
+                self.state.rscs[rsc].managed = false;
+                self.state.rscs[rsc].blocked = true;
             }
             OnFail::Ban => self.add_score(rsc, node, -INFINITY, &Source::OnFail),
-            OnFail::Stop => self.rscs[rsc].next_role = Role::Stopped,
+            OnFail::Stop => self.state.rscs[rsc].next_role = Role::Stopped,
             OnFail::Restart => {
                 if known_active {
-                    self.rscs[rsc].failed = true;
-                    self.rscs[rsc].stop_if_failed = true;
+                    self.state.rscs[rsc].failed = true;
+                    self.state.rscs[rsc].stop_if_failed = true;
                     self.stop_action(rsc, node, false);
                 }
             }
             OnFail::RestartContainer => {
-                self.rscs[rsc].failed = true;
-                self.rscs[rsc].stop_if_failed = true;
-                let launcher = self.rscs[rsc].launcher;
-                if self.is_bundled(rsc) {
+                self.state.rscs[rsc].failed = true;
+                self.state.rscs[rsc].stop_if_failed = true;
+                let launcher = self.state.rscs[rsc].launcher;
+                if self.state.is_bundled(rsc) {
                     let container = launcher.or_else(|| self.container_of_child(rsc));
                     self.stop_needed.extend(container);
                 } else if let Some(launcher) = launcher {
@@ -514,13 +514,13 @@ impl Sched {
                 }
             }
             OnFail::ResetRemote => {
-                self.rscs[rsc].failed = true;
-                self.rscs[rsc].stop_if_failed = true;
-                if self.options.fencing {
-                    let remote = self.find_node(Some(&id), Some(&id));
+                self.state.rscs[rsc].failed = true;
+                self.state.rscs[rsc].stop_if_failed = true;
+                if self.state.options.fencing {
+                    let remote = self.state.find_node(Some(&id), Some(&id));
                     if let Some(remote) = remote
-                        && self.is_remote_node(remote)
-                        && !self.nodes[remote].remote_fenced
+                        && self.state.is_remote_node(remote)
+                        && !self.state.nodes[remote].remote_fenced
                     {
                         self.fence_node(remote, "remote connection is unrecoverable", false);
                     }
@@ -528,8 +528,8 @@ impl Sched {
                 if known_active {
                     self.stop_action(rsc, node, false);
                 }
-                if self.rscs[rsc].remote_reconnect_ms != 0 {
-                    self.rscs[rsc].next_role = Role::Stopped;
+                if self.state.rscs[rsc].remote_reconnect_ms != 0 {
+                    self.state.rscs[rsc].next_role = Role::Stopped;
                 }
             }
         }
@@ -537,102 +537,80 @@ impl Sched {
 
     /// The container of a bundled primitive's replica.
     pub(crate) fn container_of_child(&self, rsc: RscIx) -> Option<RscIx> {
-        let top = self.top_of(rsc, true);
-        self.rscs[top]
+        let top = self.state.top_of(rsc, true);
+        self.state.rscs[top]
             .bundle
             .replicas
             .iter()
-            .find(|r| r.child.is_some_and(|child| self.is_ancestor(child, rsc)))
+            .find(|r| r.child.is_some_and(|child| self.state.is_ancestor(child, rsc)))
             .map(|r| r.container)
     }
 
-    /// Notes that a resource is active on a node. Source: §7.1.
+    /// Records that a resource is active on a node. Source: §7.1.
     pub(crate) fn add_active(&mut self, rsc: RscIx, node: NodeIx, failed: bool) {
-        if self.rscs[rsc].active.contains(&node) {
+        if self.state.rscs[rsc].active.contains(&node) {
             return;
         }
-        self.rscs[rsc].active.push(node);
-        let primitive = self.rscs[rsc].variant == Variant::Primitive;
+        self.state.rscs[rsc].active.push(node);
+        let primitive = self.state.rscs[rsc].variant == Variant::Primitive;
         if primitive {
-            self.nodes[node].running.push(rsc);
+            self.state.nodes[node].running.push(rsc);
             self.add_node_priority(rsc, node, failed);
-            if self.nodes[node].maintenance {
-                self.rscs[rsc].managed = false;
-                self.rscs[rsc].maintenance = true;
+            if self.state.nodes[node].maintenance {
+                self.state.rscs[rsc].managed = false;
+                self.state.rscs[rsc].maintenance = true;
             }
         }
-        if !self.rscs[rsc].managed {
+        if !self.state.rscs[rsc].managed {
             self.add_score(rsc, node, INFINITY, &Source::Unmanaged);
-            let mut at = self.rscs[rsc].parent;
+            let mut at = self.state.rscs[rsc].parent;
             while let Some(parent) = at {
-                self.rscs[parent].active.push(node);
-                at = self.rscs[parent].parent;
+                self.state.rscs[parent].active.push(node);
+                at = self.state.rscs[parent].parent;
             }
             return;
         }
         if primitive {
-            let (_, all, clean) = self.active_choice(rsc);
-            let count = if self.rscs[rsc].needs_fencing { all } else { clean };
+            let (_, all, clean) = self.state.active_choice(rsc);
+            let count = if self.state.rscs[rsc].needs_fencing { all } else { clean };
             if count > 1 {
                 self.multiply_active(rsc);
             }
         }
-        if let Some(parent) = self.rscs[rsc].parent {
+        if let Some(parent) = self.state.rscs[rsc].parent {
             self.add_active(parent, node, false);
         }
     }
 
     fn multiply_active(&mut self, rsc: RscIx) {
-        match self.rscs[rsc].multiple_active {
+        match self.state.rscs[rsc].multiple_active {
             MultipleActive::StopStart | MultipleActive::StopUnexpected => {}
             MultipleActive::StopOnly => {
-                self.rscs[rsc].allowed = Default::default();
-                for node in self.node_order.clone() {
-                    let entry = crate::ids::Allowed { score: -INFINITY, ..self.nodes[node].base };
-                    self.rscs[rsc].allowed.insert(node, entry);
+                self.state.rscs[rsc].allowed = Default::default();
+                for node in self.state.node_order.clone() {
+                    let entry =
+                        crate::ids::Allowed { score: -INFINITY, ..self.state.nodes[node].base };
+                    self.state.rscs[rsc].allowed.insert(node, entry);
                 }
-                self.note(rsc, |_| Source::MultiplyActive);
+                self.trace_scores(rsc, |_| Source::MultiplyActive);
             }
             MultipleActive::Block => {
-                self.rscs[rsc].managed = false;
-                self.rscs[rsc].blocked = true;
-                if let Some(parent) = self.rscs[rsc].parent
-                    && matches!(self.rscs[parent].variant, Variant::Group | Variant::Bundle)
-                    && self.rscs[parent].multiple_active == MultipleActive::Block
+                self.state.rscs[rsc].managed = false;
+                self.state.rscs[rsc].blocked = true;
+                if let Some(parent) = self.state.rscs[rsc].parent
+                    && matches!(self.state.rscs[parent].variant, Variant::Group | Variant::Bundle)
+                    && self.state.rscs[parent].multiple_active == MultipleActive::Block
                 {
-                    for sibling in self.rscs[parent].children.clone() {
-                        self.rscs[sibling].managed = false;
-                        self.rscs[sibling].blocked = true;
+                    for sibling in self.state.rscs[parent].children.clone() {
+                        self.state.rscs[sibling].managed = false;
+                        self.state.rscs[sibling].blocked = true;
                     }
                 }
             }
         }
     }
 
-    /// All histories by name of the node and id. Few inputs ever ask, so the first question makes
-    /// the index.
-    pub(crate) fn histories(&self) -> &HashMap<EcoString, HistoriesOfNode> {
-        self.history_index.get_or_init(|| {
-            let mut index = HashMap::<EcoString, HistoriesOfNode>::new();
-            let status = self.cib.child("status");
-            for state in status.into_iter().flat_map(|s| s.children_named("node_state")) {
-                let Some(name) = state.get("uname") else { continue };
-                let of_node = index.entry(name.into()).or_default();
-                let lists = state.children_named("lrm");
-                for history in lists
-                    .flat_map(|lrm| lrm.children_named("lrm_resources"))
-                    .flat_map(Element::shared_children)
-                {
-                    if let Some(id) = history.id() {
-                        of_node.entry(id.into()).or_default().push(history.clone());
-                    }
-                }
-            }
-            index
-        })
-    }
-
-    /// The history entries of one operation, found as an exact match over the whole status.
+    /// Finds the history entry of an operation. Returns `None` unless exactly one matches.
     pub(crate) fn find_history_op(
         &self,
         rsc: &str,
@@ -641,7 +619,7 @@ impl Sched {
         source: Option<&str>,
         target: Option<&str>,
     ) -> Option<Arc<Element>> {
-        let histories = self.histories().get(node)?.get(rsc)?;
+        let histories = self.state.histories().get(node)?.get(rsc)?;
         let mut found = histories.iter().flat_map(|h| h.shared_children()).filter(|entry| {
             entry.get("operation") == Some(op)
                 && source.is_none_or(|s| entry.get("migrate_source") == Some(s))
@@ -653,7 +631,8 @@ impl Sched {
 
     /// All operations recorded for a resource on a node.
     pub(crate) fn history_ops(&self, rsc: &str, node: &str) -> Vec<Arc<Element>> {
-        self.histories()
+        self.state
+            .histories()
             .get(node)
             .and_then(|of_node| of_node.get(rsc))
             .into_iter()
@@ -664,8 +643,7 @@ impl Sched {
             .collect()
     }
 
-    /// True if a meta attribute says so.
     pub(crate) fn meta_is_true(&self, rsc: RscIx, name: &str) -> bool {
-        is_true(self.rscs[rsc].meta.get(name).map(EcoString::as_str))
+        is_true(self.state.rscs[rsc].meta.get(name).map(EcoString::as_str))
     }
 }

@@ -3,20 +3,21 @@
 use std::time::Duration;
 
 use cib::settings::{self, HealthStrategy, Key, Reader, Values};
-pub use cib::settings::{NoQuorum, Placement};
 use ecow::EcoString;
 
-use crate::model::{Sched, Severity};
-use crate::rules::{self, RuleInput};
+use crate::Scheduler;
+use crate::model::Severity;
+use crate::rules;
 use crate::score::{Health, INFINITY};
 use crate::text::{ms_to_s, scan_int};
 
-/// Cluster options, read.
+pub use cib::settings::{NoQuorum, Placement};
+
+/// The parsed cluster options.
 #[derive(Clone, Debug, Default)]
-#[allow(missing_docs)] // named as the options
 pub struct Options {
     pub no_quorum: NoQuorum,
-    /// `no-quorum-policy` as a word that survived validation (for display).
+    /// `no-quorum-policy` as configured, for display. `no_quorum` is the effective policy.
     pub no_quorum_configured: NoQuorum,
     pub shutdown_lock: bool,
     pub shutdown_lock_limit_s: i64,
@@ -43,24 +44,23 @@ pub struct Options {
     pub health: Health,
     pub placement: Placement,
     pub cluster_name: Option<EcoString>,
-    /// Of the designated controller.
     pub dc_version: Option<EcoString>,
     pub cluster_infrastructure: Option<EcoString>,
     pub have_watchdog: bool,
-    /// How many inputs to keep; negative: all.
+    /// The number of input files to keep; negative means unlimited.
     pub error_inputs_max: i64,
     pub warning_inputs_max: i64,
     pub inputs_max: i64,
 }
 
 impl Options {
-    /// Reads them. What depends on the state of the cluster (`no_quorum`) is not settled yet.
+    /// Parses the options. The caller adjusts `no_quorum`, which depends on the cluster's state.
     pub fn read(values: &Values<'_>) -> Options {
         let text = |key: &Key<String>| values.text(key).map(EcoString::from);
         let seconds = |key: &Key<Duration>| {
             ms_to_s(u32::try_from(values.get(key).as_millis()).unwrap_or(u32::MAX))
         };
-        // The graph has these as they were written.
+        // These values are copied into the graph verbatim.
         let time_text = |key: &Key<Duration>| values.text(key).unwrap_or_default().into();
         let fencing = values.get(&settings::FENCING_ENABLED);
         let startup_fencing = values.get(&settings::STARTUP_FENCING);
@@ -111,7 +111,7 @@ impl Options {
     }
 }
 
-/// The scores that colours of health stand for.
+/// The scores of the health colours under a strategy.
 fn health(strategy: HealthStrategy, values: &Values<'_>) -> Health {
     let configured = Health {
         red: values.get(&settings::NODE_HEALTH_RED).value(),
@@ -126,63 +126,57 @@ fn health(strategy: HealthStrategy, values: &Values<'_>) -> Health {
     }
 }
 
-impl Sched {
-    /// Reads the cluster options.
+impl Scheduler {
     pub(crate) fn unpack_options(&mut self) {
-        let cib = self.cib.clone();
-        let input = self.rule_input();
+        let cib = self.state.cib.clone();
+        let input = self.state.rule_input();
         let values = Values::of(&cib, |rule| rules::passes(rule, &input));
         let change = input.next_change.get();
-        self.recheck_at(change);
+        self.state.recheck_at(change);
         let mut options = Options::read(&values);
         for text in values.complaints(Reader::Scheduler) {
-            self.say(Severity::ConfigError, "cluster_option_value", text);
+            self.add_message(Severity::ConfigError, "cluster_option_value", text);
         }
         if !options.startup_fencing {
             let text = "Blind faith: not fencing unseen nodes";
-            self.say(Severity::Caution, "unpack_config", text);
+            self.add_message(Severity::Caution, "unpack_config", text);
         }
         if options.have_watchdog {
-            self.have_fencing = true;
+            self.state.have_fencing = true;
         }
         let panic = cib.get("no-quorum-panic").and_then(scan_int).is_some_and(|n| n != 0);
         options.no_quorum = match options.no_quorum_configured {
             NoQuorum::Fence if !options.fencing => {
-                self.say(
+                self.add_message(
                     Severity::ConfigError,
                     "unpack_config",
                     "Resetting no-quorum-policy to 'stop' because fencing is disabled",
                 );
                 NoQuorum::Stop
             }
-            NoQuorum::Fence if !panic && !self.quorate => NoQuorum::Stop,
+            NoQuorum::Fence if !panic && !self.state.quorate => NoQuorum::Stop,
             other => other,
         };
-        if !self.quorate && options.no_quorum != NoQuorum::Ignore {
+        if !self.state.quorate && options.no_quorum != NoQuorum::Ignore {
             let text = "Fencing and resource management disabled due to lack of quorum";
-            self.say(Severity::Warning, "cluster_status", text);
+            self.add_message(Severity::Warning, "cluster_status", text);
         }
         self.unfencing_enabled = unfencing_enabled(&cib);
-        self.options = options;
-    }
-
-    /// Input for rules that may only look at the time.
-    pub(crate) fn rule_input(&self) -> RuleInput<'static> {
-        RuleInput { now: self.now, local_offset: self.local_offset, ..RuleInput::default() }
+        self.state.options = options;
     }
 }
 
 fn unfencing_enabled(cib: &xml::Element) -> bool {
     let Some(configuration) = cib.child("configuration") else { return false };
-    let says = |set: &xml::Element| {
+    let mentions_unfencing = |set: &xml::Element| {
         set.name() == "meta_attributes"
             && set.children_named("nvpair").any(|pair| {
                 matches!(pair.get("name"), Some("provides" | "requires"))
                     && pair.get("value") == Some("unfencing")
             })
     };
-    configuration.child("resources").is_some_and(|r| r.descendants().any(says))
-        || configuration.child("rsc_defaults").is_some_and(|r| r.children().any(says))
+    configuration.child("resources").is_some_and(|r| r.descendants().any(mentions_unfencing))
+        || configuration.child("rsc_defaults").is_some_and(|r| r.children().any(mentions_unfencing))
 }
 
 #[cfg(test)]
@@ -190,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_scheduler_reads_the_options_that_the_table_says() {
+    fn options_match_the_settings_table() {
         let differences = Reader::Scheduler.check(|values| {
             Options::read(values);
         });

@@ -1,24 +1,22 @@
-//! The transition in words: one line for each resource that changes, one for each node fenced.
+//! Builds the transition summary: one line per changed resource and per fenced node.
 //! Source: `spec/scheduler-graph.md` §6.
 
+use crate::Scheduler;
 use crate::action::flag;
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Role, Sched, Variant};
-use crate::present::Line;
+use crate::model::{Role, Variant};
+use crate::status_text::Line;
 
 /// One line of the summary.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Item {
-    /// Something happens to a node: `Fence (reboot)`, `Shutdown`.
+    /// An action on a node: `Fence (reboot)` or `Shutdown`.
     Node {
-        /// What.
         task: String,
-        /// The node, with the resource it lives in if it is a guest.
+        /// The node's name, followed by its launcher if it is a guest.
         node: String,
-        /// Why.
         reason: String,
     },
-    /// Something happens to a resource.
     Rsc(Change),
 }
 
@@ -27,24 +25,21 @@ pub enum Item {
 pub struct Change {
     /// `Start`, `Move`, ….
     pub verb: &'static str,
-    /// The resource.
     pub rsc: String,
-    /// The node it leaves, or is on.
+    /// The current node.
     pub from: Option<String>,
-    /// The node it comes to.
+    /// The target node.
     pub to: Option<String>,
     /// Its role before and after.
     pub roles: (&'static str, &'static str),
-    /// The roles are worth a word.
+    /// Whether the line includes the roles.
     pub show_roles: bool,
-    /// Why.
     pub reason: Option<String>,
-    /// It cannot be done.
+    /// The action is required but cannot run.
     pub blocked: bool,
 }
 
 impl Change {
-    /// The roles are the same before and after.
     pub fn same_role(&self) -> bool {
         self.roles.0 == self.roles.1
     }
@@ -84,7 +79,7 @@ impl Change {
 
 /// The summary as items of a list, aligned.
 pub fn lines(items: &[Item], level: usize) -> Vec<Line> {
-    // Upstream widens the columns as it goes, the first by more than it needs.
+    // Pacemaker widens the columns incrementally, and adds padding whenever it widens the first.
     let (mut rsc_width, mut detail_width) = (5, 5);
     for item in items {
         let Item::Rsc(change) = item else { continue };
@@ -106,8 +101,7 @@ pub fn lines(items: &[Item], level: usize) -> Vec<Line> {
     items.iter().map(|item| Line::plain(level, text(item))).collect()
 }
 
-impl Sched {
-    /// The items of the transition summary.
+impl Scheduler {
     pub(crate) fn transition_summary(&mut self) -> Vec<Item> {
         let mut items = Vec::new();
         for ix in self.actions.ids().rev() {
@@ -116,12 +110,12 @@ impl Sched {
                 continue;
             }
             let (Some(node), Some(reason)) = (action.node, &action.reason) else { continue };
-            let mut name = self.nodes[node].name.to_string();
+            let mut name = self.state.nodes[node].name.to_string();
             let task = match action.task.as_str() {
                 "do_shutdown" => "Shutdown".to_owned(),
                 "stonith" => {
-                    if let Some(launcher) = self.guest_launcher(node) {
-                        name.push_str(&format!(" (resource: {})", self.rscs[launcher].id));
+                    if let Some(launcher) = self.state.guest_launcher(node) {
+                        name.push_str(&format!(" (resource: {})", self.state.rscs[launcher].id));
                     }
                     let op = action.meta.get("stonith_action").map_or("", |op| op.as_str());
                     format!("Fence ({op})")
@@ -131,7 +125,7 @@ impl Sched {
             items.push(Item::Node { task, node: name, reason: reason.to_string() });
         }
         let mut changes = Vec::new();
-        for rsc in self.top.clone() {
+        for rsc in self.state.top.clone() {
             self.summarize(rsc, &mut changes);
         }
         items.extend(changes.into_iter().map(Item::Rsc));
@@ -139,15 +133,15 @@ impl Sched {
     }
 
     fn summarize(&mut self, rsc: RscIx, out: &mut Vec<Change>) {
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.summarize_primitive(rsc, out),
             Variant::Group | Variant::Clone => {
-                for child in self.rscs[rsc].children.clone() {
+                for child in self.state.rscs[rsc].children.clone() {
                     self.summarize(child, out);
                 }
             }
             Variant::Bundle => {
-                for replica in self.rscs[rsc].bundle.replicas.clone() {
+                for replica in self.state.rscs[rsc].bundle.replicas.clone() {
                     let parts =
                         [replica.ip, Some(replica.container), replica.remote, replica.child];
                     for part in parts.into_iter().flatten() {
@@ -159,21 +153,21 @@ impl Sched {
     }
 
     fn task_on(&mut self, rsc: RscIx, task: &str, node: Option<NodeIx>) -> Option<ActIx> {
-        let key = crate::text::op_key(&self.rscs[rsc].id, task, 0);
+        let key = crate::text::op_key(&self.state.rscs[rsc].id, task, 0);
         self.claim_actions(rsc, &key, node).first().copied()
     }
 
-    fn is_off(&self, ix: Option<ActIx>, which: u32) -> bool {
+    fn lacks_flag(&self, ix: Option<ActIx>, which: u32) -> bool {
         ix.is_some_and(|ix| self.actions[ix].not(which))
     }
 
     fn summarize_primitive(&mut self, rsc: RscIx, out: &mut Vec<Change>) {
-        let next = self.rscs[rsc].assigned.map(|placed| placed.node);
-        let current = self.current_node(rsc);
-        if current.is_some() && self.rscs[rsc].orig_role == Role::Stopped {
-            self.rscs[rsc].orig_role = Role::Started;
+        let next = self.state.rscs[rsc].assigned.map(|placed| placed.node);
+        let current = self.state.current_node(rsc);
+        if current.is_some() && self.state.rscs[rsc].orig_role == Role::Stopped {
+            self.state.rscs[rsc].orig_role = Role::Started;
         }
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if (current.is_none() && next.is_none() && r.removed) || !r.managed {
             return;
         }
@@ -214,7 +208,7 @@ impl Sched {
         out: &mut Vec<Change>,
     ) {
         let migrate = next.and_then(|n| self.task_on(rsc, "migrate_from", Some(n)));
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let mut line = |verb, from, to, action: Option<ActIx>, source: Option<ActIx>| {
             out.extend(self.change(verb, rsc, from, to, action, source));
         };
@@ -223,10 +217,10 @@ impl Sched {
         } else if r.reload {
             line("Reload", current, next, start, None);
         } else if start.is_none_or(|s| self.actions[s].is(flag::OPTIONAL)) {
-            if self.is_off(demote, flag::OPTIONAL) && self.is_off(promote, flag::OPTIONAL) {
+            if self.lacks_flag(demote, flag::OPTIONAL) && self.lacks_flag(promote, flag::OPTIONAL) {
                 line("Re-promote", current, next, promote, demote);
             }
-        } else if self.is_off(start, flag::RUNNABLE) {
+        } else if self.lacks_flag(start, flag::RUNNABLE) {
             let source = stop.filter(|s| self.actions[*s].reason.is_some()).or(start);
             line("Stop", current, None, stop, source);
         } else if moving {
@@ -250,9 +244,9 @@ impl Sched {
         demote: Option<ActIx>,
         out: &mut Vec<Change>,
     ) {
-        let r = &self.rscs[rsc];
-        let stopping =
-            stop.is_some() && (r.next_role == Role::Stopped || self.is_off(start, flag::RUNNABLE));
+        let r = &self.state.rscs[rsc];
+        let stopping = stop.is_some()
+            && (r.next_role == Role::Stopped || self.lacks_flag(start, flag::RUNNABLE));
         if stopping {
             for node in r.active.clone() {
                 let stop = self.task_on(rsc, "stop", Some(node));
@@ -270,7 +264,7 @@ impl Sched {
             line("Move", current, next, stop, None);
         } else if r.reload {
             line("Reload", current, next, start, None);
-        } else if self.is_off(stop, flag::OPTIONAL) {
+        } else if self.lacks_flag(stop, flag::OPTIONAL) {
             line("Restart", current, next, start, None);
         } else if r.orig_role == Role::Promoted {
             line("Demote", current, next, demote, None);
@@ -290,11 +284,11 @@ impl Sched {
         action: Option<ActIx>,
         source: Option<ActIx>,
     ) -> Option<Change> {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if from.is_none() && to.is_none() {
             return None;
         }
-        let name = |node: NodeIx| self.nodes[node].name.to_string();
+        let name = |node: NodeIx| self.state.nodes[node].name.to_string();
         let source = source.or(action);
         Some(Change {
             verb,

@@ -1,12 +1,11 @@
-//! What survives? Every set of nodes up to a size fails, and the cluster is played to its end.
+//! Simulates node failures to find the resources that would not survive them.
 //!
-//! A study first lets the state come to rest (what is to be started is started), so that failures
-//! hit a cluster that does what it should. What runs then should run after every failure, apart
-//! from what is exempt ([`Exempt`]). Trying a set ([`Trial::try_set`]) is a pure function, so
-//! callers can try many sets at once on as many threads as they like.
+//! The cluster is first simulated until it is stable. Every resource that runs then should also run
+//! after each failure, unless it is [`Exempt`]. [`FailureSimulator::try_set`] is a pure function,
+//! so sets of nodes can be tried in parallel.
 //!
-//! Quorum is counted as votequorum does it: a vote for each cluster node, more than half of them
-//! needed. In a cluster of two nodes one is enough, as `two_node` has it.
+//! Quorum is counted as by votequorum: one vote per cluster node, and a majority is required. In a
+//! two-node cluster one vote is enough, as with `two_node`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,19 +13,18 @@ use std::sync::Arc;
 use ecow::EcoString;
 use xml::Element;
 
-use crate::explain::list;
+use crate::explain::{blocked_start, explain_resource, list, why_unassigned, why_unmanaged};
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{NodeKind, Role, Sched};
+use crate::model::{NodeKind, Role};
 use crate::options::NoQuorum;
 use crate::whatif::{Events, Placement, Play, Settled, apply, settle};
-use crate::{Input, PlanOptions, schedule, status};
+use crate::{ClusterState, Input, Plan, PlanOptions, schedule, status};
 
 /// Why a resource need not run after a failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Exempt {
-    /// People disabled it.
+    /// It is disabled by `target-role`.
     Disabled,
-    /// It is not managed: the cluster may not touch it.
     Unmanaged,
     /// It is no longer configured.
     Removed,
@@ -35,7 +33,7 @@ pub enum Exempt {
 }
 
 impl Exempt {
-    /// For people.
+    /// A human-readable reason.
     pub fn text(self) -> &'static str {
         match self {
             Exempt::Disabled => "it is disabled (target-role)",
@@ -45,7 +43,7 @@ impl Exempt {
         }
     }
 
-    /// For programs.
+    /// A stable, machine-readable name.
     pub fn word(self) -> &'static str {
         match self {
             Exempt::Disabled => "disabled",
@@ -56,7 +54,7 @@ impl Exempt {
     }
 }
 
-/// How quorum is found out.
+/// How quorum is determined after a failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Quorum {
     /// By counting votes.
@@ -66,109 +64,104 @@ pub enum Quorum {
     Always,
 }
 
-/// A cluster at rest, ready to be hit.
+/// The stable state against which failures are simulated.
 pub struct Study {
     input: Input,
     quorum: Quorum,
-    /// The document at rest.
     pub cib: Arc<Element>,
-    /// What holds for the whole cluster.
+    /// Cluster-wide conditions, such as maintenance mode.
     pub notes: Vec<String>,
-    /// Whether it has quorum.
     pub quorate: bool,
-    /// Cluster nodes that can fail: members that are there.
+    /// The online cluster nodes, which are the candidates for failure.
     pub nodes: Vec<NodeIx>,
-    /// Votes that are expected.
+    /// The expected votes.
     members: usize,
-    /// Where everything runs.
     pub placement: Placement,
-    /// False if the cluster does not come to rest.
+    /// False if the simulation did not reach a stable state.
     pub stable: bool,
-    /// What need not survive, and why.
+    /// Resources that need not survive, with the reason.
     pub exempt: BTreeMap<EcoString, Exempt>,
-    /// Why what does not run even without a failure does not.
+    /// Resources that are stopped even without a failure, with an explanation.
     pub idle: BTreeMap<EcoString, String>,
-    /// What is cloned: it survives while one instance does.
+    /// Cloned resources. They survive as long as one instance does.
     pub cloned: Vec<EcoString>,
 }
 
-/// Tries sets of one study; each thread has one of its own.
-pub struct Trial<'a> {
-    study: &'a Study,
-    sched: Sched,
+/// Simulates failures against a [`Baseline`]. Each thread needs its own.
+pub struct FailureSimulator<'a> {
+    baseline: &'a Study,
+    state: ClusterState,
 }
 
-/// A resource that should run and does not, or not as it should.
+/// A resource that is stopped or no longer promoted after a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Loss {
-    /// The resource.
     pub resource: EcoString,
     /// Where it ran.
     pub was: Vec<EcoString>,
     /// Why it does not run.
     pub why: String,
-    /// It runs, but nothing of it is promoted any more.
+    /// It still runs, but no instance is promoted.
     pub demoted: bool,
 }
 
-/// What came of a failure.
+/// The outcome of one simulated failure.
 #[derive(Clone, Debug)]
 pub struct Verdict {
     /// The nodes that failed.
     pub failed: Vec<EcoString>,
-    /// Whether the rest has quorum.
+    /// Whether the remaining nodes have quorum.
     pub quorate: bool,
     /// Nodes that were fenced.
     pub fenced: Vec<EcoString>,
-    /// Operations until the cluster was at rest again.
+    /// The number of operations needed for recovery.
     pub operations: usize,
-    /// False if it did not come to rest.
+    /// False if the simulation did not reach a stable state.
     pub stable: bool,
-    /// Where everything runs then.
+    /// The placement after recovery.
     pub placement: Placement,
-    /// Resources that run somewhere else.
+    /// The number of resources that moved.
     pub moved: usize,
-    /// Clones with fewer instances than before: exempt while one is left.
+    /// Clones that lost some instances but not all.
     pub degraded: Vec<EcoString>,
-    /// What should run and does not.
     pub lost: Vec<Loss>,
 }
 
 impl Study {
-    /// Lets a state come to rest.
+    /// Simulates the cluster until it is stable.
     pub fn new(cib: &Arc<Element>, input: Input, quorum: Quorum) -> Study {
-        let Settled { cib, sched, stable, .. } = settle(cib, Play { input, ..Play::default() });
-        let is_member = |node: &NodeIx| sched.nodes[*node].kind == NodeKind::Cluster;
-        let is_up = |node: &NodeIx| sched.nodes[*node].online && !sched.nodes[*node].unclean;
-        let members: Vec<NodeIx> = sched.node_order.iter().copied().filter(is_member).collect();
-        let mut study = Study {
+        let Settled { cib, state, stable, .. } = settle(cib, Play { input, ..Play::default() });
+        let is_member = |node: &NodeIx| state.nodes[*node].kind == NodeKind::Cluster;
+        let is_up = |node: &NodeIx| state.nodes[*node].online && !state.nodes[*node].unclean;
+        let members: Vec<NodeIx> = state.node_order.iter().copied().filter(is_member).collect();
+        let mut baseline = Study {
             input,
             quorum,
-            notes: sched.cluster_notes(),
-            quorate: sched.quorate,
+            notes: state.cluster_notes(),
+            quorate: state.quorate,
             members: members.len(),
             nodes: members.into_iter().filter(is_up).collect(),
-            placement: sched.placement(),
+            placement: state.placement(),
             cib,
             stable,
             exempt: BTreeMap::new(),
             idle: BTreeMap::new(),
             cloned: Vec::new(),
         };
-        study.sort_out(&sched);
-        study
+        baseline.classify_resources(&state);
+        baseline
     }
 
-    /// Finds out what need not survive.
-    fn sort_out(&mut self, sched: &Sched) {
-        // Spare instances of a clone say nothing about the others.
+    /// Finds the exempt and the cloned resources.
+    fn classify_resources(&mut self, state: &ClusterState) {
+        // A clone is exempt only if all of its instances are.
         let mut units: BTreeMap<EcoString, Option<Exempt>> = BTreeMap::new();
-        for rsc in sched.primitives() {
-            let unit = sched.unit(rsc);
-            if sched.instance_of(rsc).is_some() && !self.cloned.contains(&unit) {
+        for rsc in state.primitives() {
+            let unit = state.unit(rsc);
+            if state.instance_of(rsc).is_some() && !self.cloned.contains(&unit) {
                 self.cloned.push(unit.clone());
             }
-            let why = sched.exempt(rsc);
+            let why = exemption(state, rsc);
             units.entry(unit).and_modify(|known| *known = known.and(why)).or_insert(why);
         }
         let mut idle = Vec::new();
@@ -183,12 +176,11 @@ impl Study {
         self.idle = reasons(&self.cib, self.input, &idle);
     }
 
-    /// Begins to try sets.
-    pub fn trial(&self) -> Trial<'_> {
-        Trial { study: self, sched: status(&self.cib, self.input) }
+    pub fn trial(&self) -> FailureSimulator<'_> {
+        FailureSimulator { baseline: self, state: status(&self.cib, self.input) }
     }
 
-    /// All sets of up to `failures` nodes that leave a node, the small ones first.
+    /// All sets of up to `failures` nodes, smallest first. At least one node always remains.
     pub fn sets(&self, failures: usize) -> Vec<Vec<NodeIx>> {
         let nodes = &self.nodes;
         let mut all: Vec<Vec<NodeIx>> = Vec::new();
@@ -217,7 +209,7 @@ impl Study {
         if self.members == 2 { left > 0 } else { left * 2 > self.members }
     }
 
-    fn judge(&self, verdict: &mut Verdict, cib: &Arc<Element>) {
+    fn find_losses(&self, verdict: &mut Verdict, cib: &Arc<Element>) {
         let mut missing = Vec::new();
         for (unit, before) in &self.placement.0 {
             if self.exempt.contains_key(unit) {
@@ -256,23 +248,23 @@ impl Study {
     }
 }
 
-impl Trial<'_> {
-    /// Lets nodes fail at once, and the rest of the cluster do what it can.
+impl FailureSimulator<'_> {
+    /// Simulates the simultaneous failure of these nodes and the recovery.
     pub fn try_set(&self, failed: &[NodeIx]) -> Verdict {
-        let study = self.study;
+        let baseline = self.baseline;
         let names: Vec<EcoString> =
-            failed.iter().map(|node| self.sched.nodes[*node].name.clone()).collect();
-        let quorate = study.has_quorum_without(failed);
-        let mut cib = study.cib.clone();
+            failed.iter().map(|node| self.state.nodes[*node].name.clone()).collect();
+        let quorate = baseline.has_quorum_without(failed);
+        let mut cib = baseline.cib.clone();
         let events = Events {
             node_fail: names.iter().map(ToString::to_string).collect(),
-            quorum: (quorate != study.quorate).then_some(quorate),
+            quorum: (quorate != baseline.quorate).then_some(quorate),
             ..Events::default()
         };
-        let applied = apply(&mut cib, &events, &self.sched, study.input.now);
-        debug_assert!(applied.is_ok(), "the nodes are out of the state itself");
+        let applied = apply(&mut cib, &events, &self.state, baseline.input.now);
+        debug_assert!(applied.is_ok(), "the node names come from the same state");
         self.elect(&mut cib, failed);
-        let end = settle(&cib, Play { input: study.input, brief: true, ..Play::default() });
+        let end = settle(&cib, Play { input: baseline.input, brief: true, ..Play::default() });
         let mut verdict = Verdict {
             failed: names,
             quorate,
@@ -284,22 +276,22 @@ impl Trial<'_> {
             degraded: Vec::new(),
             lost: Vec::new(),
         };
-        study.judge(&mut verdict, &end.cib);
+        baseline.find_losses(&mut verdict, &end.cib);
         verdict
     }
 
     /// If the DC is among the failed, another node takes over.
     fn elect(&self, cib: &mut Arc<Element>, failed: &[NodeIx]) {
-        let lost = self.sched.dc.is_some_and(|dc| failed.contains(&dc));
-        let next = self.study.nodes.iter().find(|node| !failed.contains(node));
+        let lost = self.state.dc.is_some_and(|dc| failed.contains(&dc));
+        let next = self.baseline.nodes.iter().find(|node| !failed.contains(node));
         if let Some(next) = next.filter(|_| lost) {
-            let id = self.sched.nodes[*next].id.clone();
+            let id = self.state.nodes[*next].id.clone();
             Arc::make_mut(cib).set("dc-uuid", id);
         }
     }
 }
 
-/// Why resources do not run in a state, each in a sentence.
+/// Explains in one sentence each why these resources do not run.
 pub fn reasons(
     cib: &Arc<Element>,
     input: Input,
@@ -310,80 +302,78 @@ pub fn reasons(
     }
     let input = Input { trace: true, ..input };
     let plan = schedule(cib, PlanOptions { input, ..PlanOptions::default() });
-    let sched = &plan.sched;
+    let state = &plan.state;
     let mut found: BTreeMap<EcoString, String> = BTreeMap::new();
-    for rsc in sched.primitives() {
-        let unit = sched.unit(rsc);
+    for rsc in state.primitives() {
+        let unit = state.unit(rsc);
         if units.contains(&unit) && !found.contains_key(&unit) {
-            let why = sched.why_not_running(rsc);
+            let why = why_not_running(&plan, rsc);
             found.insert(unit, why);
         }
     }
     found
 }
 
-impl Sched {
-    /// Why the cluster need not run a resource.
-    pub(crate) fn exempt(&self, rsc: RscIx) -> Option<Exempt> {
-        let r = &self.rscs[rsc];
-        if r.removed {
-            Some(Exempt::Removed)
-        } else if self.is_disabled_above(rsc) {
-            Some(Exempt::Disabled)
-        } else if !r.managed {
-            Some(Exempt::Unmanaged)
-        } else {
-            None
-        }
+/// Why the cluster need not run a resource.
+pub(crate) fn exemption(state: &ClusterState, rsc: RscIx) -> Option<Exempt> {
+    let r = &state.rscs[rsc];
+    if r.removed {
+        Some(Exempt::Removed)
+    } else if state.is_disabled_above(rsc) {
+        Some(Exempt::Disabled)
+    } else if !r.managed {
+        Some(Exempt::Unmanaged)
+    } else {
+        None
     }
+}
 
-    /// Why a resource does not run (or, running, is not promoted), in a sentence.
-    pub fn why_not_running(&self, rsc: RscIx) -> String {
-        let quorate = self.quorate || self.options.no_quorum == NoQuorum::Ignore;
-        if !quorate && self.rscs[rsc].managed && self.rscs[rsc].assigned.is_some() {
-            return "This partition has no quorum (no-quorum-policy).".into();
-        }
-        let lost: Vec<String> = self.rscs[rsc]
-            .active
-            .iter()
-            .filter(|node| self.nodes[**node].unclean)
-            .map(|node| self.node_name(*node))
-            .collect();
-        if !lost.is_empty() && self.rscs[rsc].managed {
-            let why = if quorate { "cannot be fenced" } else { "may not be fenced without quorum" };
-            return format!(
-                "It may still run on {}, which {why}, so it cannot be started elsewhere.",
-                list(&lost)
-            );
-        }
-        match self.rscs[rsc].assigned {
-            _ if !self.rscs[rsc].managed => {
-                format!("The cluster leaves it alone: {}.", self.why_unmanaged(rsc))
-            }
-            None => self.nowhere(rsc),
-            Some(placed) => match self.blocked_start(rsc, placed.node) {
-                Some(why) => {
-                    let node = &self.nodes[placed.node].name;
-                    format!("It should start on {node}, but cannot: {why}.")
-                }
-                None => self.why_not_promoted(rsc),
-            },
-        }
+/// Why a resource does not run (or, running, is not promoted), in a sentence.
+fn why_not_running(plan: &Plan, rsc: RscIx) -> String {
+    let quorate = plan.state.quorate || plan.state.options.no_quorum == NoQuorum::Ignore;
+    if !quorate && plan.state.rscs[rsc].managed && plan.state.rscs[rsc].assigned.is_some() {
+        return "This partition has no quorum (no-quorum-policy).".into();
     }
-
-    fn why_not_promoted(&self, rsc: RscIx) -> String {
-        let outcome = self.trace.as_ref().and_then(|trace| {
-            let own = |p: &&crate::trace::Promotion| self.is_ancestor(p.rsc, rsc);
-            trace.promoted.iter().rev().find(own)
-        });
-        match outcome {
-            Some(outcome) => {
-                let report = self.explain_resource(outcome.rsc, None);
-                report
-                    .promotion
-                    .map_or_else(String::new, |p| format!("It is not promoted: {}.", p.text))
-            }
-            None => "It would be started in the next transition.".into(),
+    let lost: Vec<String> = plan.state.rscs[rsc]
+        .active
+        .iter()
+        .filter(|node| plan.state.nodes[**node].unclean)
+        .map(|node| plan.state.node_name(*node))
+        .collect();
+    if !lost.is_empty() && plan.state.rscs[rsc].managed {
+        let why = if quorate { "cannot be fenced" } else { "may not be fenced without quorum" };
+        return format!(
+            "It may still run on {}, which {why}, so it cannot be started elsewhere.",
+            list(&lost)
+        );
+    }
+    match plan.state.rscs[rsc].assigned {
+        _ if !plan.state.rscs[rsc].managed => {
+            format!("The cluster leaves it alone: {}.", why_unmanaged(&plan.state, rsc))
         }
+        None => why_unassigned(plan, rsc),
+        Some(placed) => match blocked_start(plan, rsc, placed.node) {
+            Some(why) => {
+                let node = &plan.state.nodes[placed.node].name;
+                format!("It should start on {node}, but cannot: {why}.")
+            }
+            None => why_not_promoted(plan, rsc),
+        },
+    }
+}
+
+fn why_not_promoted(plan: &Plan, rsc: RscIx) -> String {
+    let outcome = plan.trace.as_ref().and_then(|trace| {
+        let own = |p: &&crate::trace::Promotion| plan.state.is_ancestor(p.rsc, rsc);
+        trace.promoted.iter().rev().find(own)
+    });
+    match outcome {
+        Some(outcome) => {
+            let report = explain_resource(plan, outcome.rsc, None);
+            report
+                .promotion
+                .map_or_else(String::new, |p| format!("It is not promoted: {}.", p.text))
+        }
+        None => "It would be started in the next transition.".into(),
     }
 }

@@ -1,9 +1,7 @@
-//! What if? Events are put into a state, and the cluster is played to its end on paper: plan,
-//! execute, plan again, until nothing is left to do.
+//! Applies hypothetical events to a CIB, then simulates transitions until the cluster is stable.
 //!
-//! The documents are cheap copies (`xml` shares what is equal), so trying many things from one
-//! state costs little more than the planning. [`survive`](crate::survive) does that for failures
-//! of nodes. Nothing here does I/O.
+//! XML trees are copy-on-write, so trying many scenarios from one state costs little more than
+//! planning them. [`survive`](crate::survive) does this for node failures.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,15 +10,16 @@ use ecow::EcoString;
 use xml::Element;
 
 use crate::ids::RscIx;
-use crate::model::{Role, Sched, Variant};
-use crate::present::Line;
+use crate::model::{Role, Variant};
 use crate::simulate::{Injections, OpSpec, Step, execute, inject};
-use crate::{Input, PlanOptions, schedule, status};
+use crate::status_text::Line;
+use crate::survive::exemption;
+use crate::{ClusterState, Input, PlanOptions, schedule, status};
 
-/// Transitions after which a cluster that has not come to rest never will.
+/// A cluster that has not settled after this many transitions is considered unstable.
 const ROUNDS_MAX: usize = 8;
 
-/// What happens.
+/// The events to simulate.
 #[derive(Clone, Debug, Default)]
 pub struct Events {
     /// Nodes that leave cleanly.
@@ -29,135 +28,124 @@ pub struct Events {
     pub node_fail: Vec<String>,
     /// Nodes that are put into standby.
     pub standby: Vec<String>,
-    /// Nodes that come back: members again, and not in standby.
+    /// Nodes that rejoin and leave standby.
     pub online: Vec<String>,
     /// Resources that fail, on the node given or where they run.
     pub resource_fail: Vec<(String, Option<String>)>,
-    /// The partition has quorum, or has not.
+    /// Overrides whether the partition has quorum.
     pub quorum: Option<bool>,
-    /// Tickets that are granted.
     pub ticket_grant: Vec<String>,
-    /// Tickets that are revoked.
     pub ticket_revoke: Vec<String>,
-    /// Another configuration.
+    /// A CIB whose configuration replaces the current one.
     pub configuration: Option<Arc<Element>>,
 }
 
-/// Why events cannot happen.
+/// Why an event cannot be simulated.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum EventError {
-    /// There is no such node.
     #[error("there is no node `{0}`")]
     NoNode(String),
-    /// There is no such resource.
     #[error("there is no resource `{0}`")]
     NoResource(String),
     /// A resource that does not run cannot fail.
     #[error("resource `{0}` does not run, so it cannot fail (name a node: {0}@NODE)")]
     NotRunning(String),
     /// Only primitives can fail.
-    #[error("resource `{0}` is a collective: name one of its members or instances")]
+    #[error("resource `{0}` is a group, clone or bundle: name one of its members or instances")]
     Collective(String),
 }
 
-/// Where something runs: node and role.
+/// The nodes on which a resource runs, with its role on each.
 pub type Places = Vec<(EcoString, Role)>;
 
-/// Where everything runs. Instances of a clone count together, under the id without their number.
+/// The locations of all primitives. Clone instances are combined under the id without an instance
+/// number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Placement(pub BTreeMap<EcoString, Places>);
 
-/// How a resource's place changes.
+/// A difference between two placements.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// The resource.
     pub resource: EcoString,
     /// `starts`, `stops`, `moves`, `promotes`, `demotes` or `changes` (a clone's nodes).
     pub what: &'static str,
-    /// Where it was.
     pub from: Places,
-    /// Where it is then.
     pub to: Places,
 }
 
-/// An action that changes what runs.
+/// An executed operation other than a monitor or notification.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Deed {
-    /// Where.
+pub struct ExecutedAction {
     pub node: EcoString,
     /// `start`, `stop`, `promote`, `demote`, `migrate_to`, `migrate_from`.
     pub task: EcoString,
-    /// The resource, for an instance of a clone with its number.
+    /// The resource id, including any instance number.
     pub resource: EcoString,
 }
 
-/// The end of the play.
+/// The final result of a simulation.
 pub struct Settled {
-    /// The document then.
     pub cib: Arc<Element>,
-    /// The state then.
-    pub sched: Sched,
+    pub state: ClusterState,
     /// The summary of each transition.
     pub transitions: Vec<Vec<Line>>,
-    /// Nodes that were fenced (not: unfenced), in order.
+    /// Nodes that were fenced, in order. Unfencing is not included.
     pub fenced: Vec<EcoString>,
-    /// Operations that were executed.
+    /// The number of operations executed.
     pub operations: usize,
-    /// Those that change what runs, in order.
-    pub deeds: Vec<Deed>,
+    /// The operations that changed a resource's state, in order.
+    pub deeds: Vec<ExecutedAction>,
     /// Resources that were restarted where they are: stopped and started on the same node.
     pub restarted: Vec<EcoString>,
-    /// False if a transition could not be executed to its end or there was always another.
+    /// False if a transition could not be completed or the cluster never settled.
     pub stable: bool,
     input: Input,
 }
 
-/// How to play.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Play<'a> {
-    /// How to look at the input.
     pub input: Input,
     /// Operations that fail when they are executed.
     pub op_fail: &'a [OpSpec],
-    /// Stop as soon as everything runs where the plan wants it, instead of planning once more.
+    /// Stop once the placement matches the plan, without planning again to confirm it.
     pub brief: bool,
 }
 
-/// Plays a state to its end.
-pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
+/// Plans and simulates transitions until nothing is left to do.
+pub fn settle(cib: &Arc<Element>, settings: Play<'_>) -> Settled {
     let mut cib = cib.clone();
     let mut settled = Settled {
         cib: cib.clone(),
-        sched: Sched::default(),
+        state: ClusterState::default(),
         transitions: Vec::new(),
         fenced: Vec::new(),
         operations: 0,
         deeds: Vec::new(),
         restarted: Vec::new(),
         stable: false,
-        input: play.input,
+        input: settings.input,
     };
-    let options = PlanOptions { input: play.input, ..PlanOptions::default() };
-    let mut before: Option<(Placement, Sched)> = None;
+    let options = PlanOptions { input: settings.input, ..PlanOptions::default() };
+    let mut before: Option<(Placement, ClusterState)> = None;
     for _ in 0..ROUNDS_MAX {
         let plan = schedule(&cib, options);
-        let done = execute(&mut cib, &plan.sched, play.op_fail, play.input.now);
+        let done = execute(&mut cib, &plan, settings.op_fail, settings.input.now);
         if done.steps.iter().all(|step| matches!(step, Step::Pseudo { .. })) {
-            // Markers alone change nothing.
+            // Pseudo actions change nothing.
             settled.stable = !done.invalid;
             break;
         }
-        settled.note_steps(&done.steps);
+        settled.record_steps(&done.steps);
         let visible = !plan.summary.is_empty();
         settled.transitions.push(plan.summary);
         if done.invalid {
-            before = Some((Placement::default(), status(&cib, play.input)));
+            before = Some((Placement::default(), status(&cib, settings.input)));
             break;
         }
-        let after = status(&cib, play.input);
+        let after = status(&cib, settings.input);
         let placement = after.placement();
-        let fulfilled = play.brief && plan.sched.is_fulfilled_by(&after);
-        // Checks may go on for ever where nobody records their results.
+        let fulfilled = settings.brief && plan.state.is_fulfilled_by(&after);
+        // Actions whose results the simulation does not record would be repeated indefinitely.
         let only_checks = !visible && before.as_ref().is_some_and(|(was, _)| *was == placement);
         before = Some((placement, after));
         if fulfilled || only_checks {
@@ -165,14 +153,14 @@ pub fn settle(cib: &Arc<Element>, play: Play<'_>) -> Settled {
             break;
         }
     }
-    // What the last round left is what there is: markers change nothing.
-    settled.sched = before.map_or_else(|| status(&cib, play.input), |(_, sched)| sched);
+    // Reuse the last unpacked state, since only pseudo actions can have run after it.
+    settled.state = before.map_or_else(|| status(&cib, settings.input), |(_, state)| state);
     settled.cib = cib;
     settled
 }
 
 impl Settled {
-    fn note_steps(&mut self, steps: &[Step]) {
+    fn record_steps(&mut self, steps: &[Step]) {
         let mut stopped: Vec<(&EcoString, &EcoString)> = Vec::new();
         for step in steps {
             match step {
@@ -180,7 +168,7 @@ impl Settled {
                 Step::Resource { rsc, task, node, .. } => {
                     self.operations += 1;
                     if !matches!(task.as_str(), "monitor" | "notify" | "delete" | "meta-data") {
-                        self.deeds.push(Deed {
+                        self.deeds.push(ExecutedAction {
                             node: node.clone(),
                             task: task.clone(),
                             resource: rsc.clone(),
@@ -201,23 +189,22 @@ impl Settled {
         }
     }
 
-    /// Where everything runs then.
     pub fn placement(&self) -> Placement {
-        self.sched.placement()
+        self.state.placement()
     }
 
-    /// Why resources do not run then, each in a sentence.
+    /// Explains in one sentence each why these resources do not run in the final state.
     pub fn reasons(&self, units: &[EcoString]) -> BTreeMap<EcoString, String> {
         let input =
-            Input { now: self.sched.now, local_offset: self.sched.local_offset, ..self.input };
+            Input { now: self.state.now, local_offset: self.state.local_offset, ..self.input };
         crate::survive::reasons(&self.cib, input, units)
     }
 }
 
-impl Sched {
-    /// Does everything run (or rest) in `after` as this plan wants it? Then the next plan would
-    /// find nothing to do.
-    fn is_fulfilled_by(&self, after: &Sched) -> bool {
+impl ClusterState {
+    /// Whether `after` matches the assignments in this planned state, so that another transition
+    /// would be empty.
+    fn is_fulfilled_by(&self, after: &ClusterState) -> bool {
         let mut wanted = Placement::default();
         for rsc in self.primitives() {
             let places = wanted.0.entry(self.unit(rsc)).or_default();
@@ -226,14 +213,14 @@ impl Sched {
             if let Some(node) = node
                 && self.next_role(rsc) > Role::Stopped
             {
-                places.push((self.nodes[node].name.clone(), shown(self.next_role(rsc))));
+                places.push((self.nodes[node].name.clone(), normalize_role(self.next_role(rsc))));
             }
         }
         let nothing_broken = self.nodes.iter().all(|node| !node.unclean || !node.online);
         nothing_broken && wanted.sorted() == after.placement()
     }
 
-    /// What a primitive counts as: itself, or all instances of a clone's member together.
+    /// The key of a primitive in a [`Placement`]. All instances of a cloned primitive share one.
     pub(crate) fn unit(&self, rsc: RscIx) -> EcoString {
         let cloned = self.instance_of(rsc).is_some();
         let r = &self.rscs[rsc];
@@ -243,9 +230,10 @@ impl Sched {
         }
     }
 
-    /// Whether a resource of a [`Placement`] should run: it is configured and nobody disabled it.
+    /// Whether a resource in a [`Placement`] should run: it is configured, managed and not
+    /// disabled.
     pub fn is_wanted(&self, unit: &str) -> bool {
-        self.primitives().any(|rsc| self.unit(rsc) == unit && self.exempt(rsc).is_none())
+        self.primitives().any(|rsc| self.unit(rsc) == unit && exemption(self, rsc).is_none())
     }
 
     /// The clone that a primitive belongs to.
@@ -260,7 +248,8 @@ impl Sched {
         None
     }
 
-    /// Where everything runs: on nodes that are there; what a lost node runs nobody can tell.
+    /// The current placement. Offline and unclean nodes are left out, because their state is
+    /// unknown.
     pub fn placement(&self) -> Placement {
         let mut placement = Placement::default();
         for rsc in self.primitives() {
@@ -269,7 +258,7 @@ impl Sched {
             for node in &r.active {
                 let n = &self.nodes[*node];
                 if n.online && !n.unclean {
-                    places.push((n.name.clone(), shown(r.orig_role)));
+                    places.push((n.name.clone(), normalize_role(r.orig_role)));
                 }
             }
         }
@@ -277,8 +266,8 @@ impl Sched {
     }
 }
 
-/// Roles that differ only in how much is known of the agent are one.
-fn shown(role: Role) -> Role {
+/// Treats `Unpromoted` and `Unknown` as `Started`, for comparing placements.
+fn normalize_role(role: Role) -> Role {
     if role == Role::Unpromoted || role == Role::Unknown { Role::Started } else { role }
 }
 
@@ -293,7 +282,7 @@ impl Placement {
         self.0.get(unit).map_or(&[], Vec::as_slice)
     }
 
-    /// What is different in another placement.
+    /// The differences from this placement to `after`.
     pub fn changes(&self, after: &Placement) -> Vec<Change> {
         let mut units: Vec<&EcoString> = self.0.keys().chain(after.0.keys()).collect();
         units.sort();
@@ -329,27 +318,27 @@ impl Placement {
     }
 }
 
-/// Puts events into a state; `sched` is that state, read. Returns what happens, for people.
+/// Applies events to `cib`, whose unpacked form is `state`, and returns a description of each.
 ///
 /// # Errors
-/// Names a node or resource that does not exist (or does not run).
+/// Fails if an event names an unknown node, or a resource that is unknown or cannot fail.
 pub fn apply(
     cib: &mut Arc<Element>,
     events: &Events,
-    sched: &Sched,
+    state: &ClusterState,
     now: i64,
 ) -> Result<Vec<String>, EventError> {
     let name_of = |word: &String| -> Result<EcoString, EventError> {
-        let node = sched.find_node(Some(word), Some(word));
-        node.map(|node| sched.nodes[node].name.clone())
+        let node = state.find_node(Some(word), Some(word));
+        node.map(|node| state.nodes[node].name.clone())
             .ok_or_else(|| EventError::NoNode(word.clone()))
     };
     let names = |words: &[String]| words.iter().map(name_of).collect::<Result<Vec<_>, _>>();
-    let mut told = Vec::new();
+    let mut descriptions = Vec::new();
     let mut op_inject = Vec::new();
     for (word, node) in &events.resource_fail {
         let node = node.as_ref().map(name_of).transpose()?;
-        op_inject.push(sched.failure_of(word, node)?);
+        op_inject.push(state.failure_of(word, node)?);
     }
     let injections = Injections {
         quorum: events.quorum.map(|quorum| if quorum { "true" } else { "false" }.into()),
@@ -372,22 +361,22 @@ pub fn apply(
         changed.retain_children(|child| child.name() != "status");
         changed.push(status.unwrap_or_else(|| Element::new("status")));
         *cib = Arc::new(changed);
-        told.push("the configuration is replaced".to_owned());
+        descriptions.push("the configuration is replaced".to_owned());
     }
     for word in &events.standby {
         let name = name_of(word)?;
-        set_standby(cib, sched, &name, "on");
-        told.push(format!("{name} goes into standby"));
+        set_standby(cib, state, &name, "on");
+        descriptions.push(format!("{name} goes into standby"));
     }
     for word in &events.online {
-        set_standby(cib, sched, &name_of(word)?, "off");
+        set_standby(cib, state, &name_of(word)?, "off");
     }
-    let steps = inject(cib, &injections, sched, now);
-    told.extend(steps.iter().filter_map(event_text));
-    Ok(told)
+    let steps = inject(cib, &injections, state, now);
+    descriptions.extend(steps.iter().filter_map(event_text));
+    Ok(descriptions)
 }
 
-/// An event in a few words.
+/// A short description of an event.
 fn event_text(step: &Step) -> Option<String> {
     Some(match step {
         Step::Quorum(value) if value == "true" => "the partition has quorum".into(),
@@ -406,10 +395,10 @@ fn event_text(step: &Step) -> Option<String> {
     })
 }
 
-/// Sets a node's permanent `standby`, and forgets the transient one.
-fn set_standby(cib: &mut Arc<Element>, sched: &Sched, name: &str, value: &str) {
-    let Some(node) = sched.node_by_name(name) else { return };
-    let id = sched.nodes[node].id.clone();
+/// Sets a node's permanent `standby` attribute and removes the transient one.
+fn set_standby(cib: &mut Arc<Element>, state: &ClusterState, name: &str, value: &str) {
+    let Some(node) = state.node_by_name(name) else { return };
+    let id = state.nodes[node].id.clone();
     let document = Arc::make_mut(cib);
     let of_node = |element: &Element| element.id() == Some(id.as_str());
     let states = document.child_or_new("status");
@@ -442,8 +431,8 @@ fn set_standby(cib: &mut Arc<Element>, sched: &Sched, name: &str, value: &str) {
     set.push(pair);
 }
 
-impl Sched {
-    /// The result of an operation by which a resource's failure shows: its monitor finds it gone.
+impl ClusterState {
+    /// Builds the [`OpSpec`] text for a monitor that finds the resource stopped.
     fn failure_of(&self, word: &str, node: Option<EcoString>) -> Result<EcoString, EventError> {
         let rsc = self
             .find_resource(word)
@@ -454,14 +443,18 @@ impl Sched {
             Some(name) => self.rscs[rsc].active.iter().any(|n| self.nodes[*n].name == *name),
             None => !self.rscs[rsc].active.is_empty(),
         };
-        // Of a clone's instances, the one that runs there is meant.
-        let twins: Vec<RscIx> = self
+        // For a clone, use the instance that runs on the node.
+        let instances: Vec<RscIx> = self
             .primitives()
-            .filter(|twin| *twin == rsc || self.rscs[*twin].xml.id() == self.rscs[rsc].xml.id())
+            .filter(|instance| {
+                *instance == rsc || self.rscs[*instance].xml.id() == self.rscs[rsc].xml.id()
+            })
             .collect();
         let rsc = match self.rscs[rsc].variant {
             Variant::Primitive if on_node(rsc) => rsc,
-            Variant::Primitive => twins.into_iter().find(|twin| on_node(*twin)).unwrap_or(rsc),
+            Variant::Primitive => {
+                instances.into_iter().find(|instance| on_node(*instance)).unwrap_or(rsc)
+            }
             Variant::Clone => {
                 let leaves = self.leaves(rsc);
                 let same = leaves.windows(2).all(|pair| self.unit(pair[0]) == self.unit(pair[1]));
@@ -481,7 +474,7 @@ impl Sched {
             .iter()
             .filter(|op| op.get("name") == Some("monitor"))
             .filter(|op| match op.get("role").and_then(Role::parse) {
-                Some(wanted) => shown(wanted) == shown(role),
+                Some(wanted) => normalize_role(wanted) == normalize_role(role),
                 None => role != Role::Promoted,
             })
             .map(|op| crate::text::parse_interval(op.get("interval")))
@@ -493,7 +486,7 @@ impl Sched {
     }
 }
 
-/// The monitor that is taken to have noticed, where none is configured.
+/// The monitor interval to assume if the resource has no monitor.
 const UNCONFIGURED_MONITOR_MS: u32 = 10_000;
 
 /// OCF's "not running".

@@ -1,10 +1,10 @@
-//! A cluster of many nodes takes as much longer as it is larger, not the square of it.
+//! Checks that run time grows linearly with the size of the cluster.
 
 #![allow(clippy::unwrap_used)]
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use scheduler::{Input, status};
+use scheduler::{Input, PlanOptions, schedule, status};
 use xml::Element;
 
 fn cluster(count: usize) -> Arc<Element> {
@@ -24,14 +24,14 @@ fn cluster(count: usize) -> Arc<Element> {
 }
 
 #[test]
-fn many_nodes_take_time_by_their_number() {
-    // The least of some runs: others use the machine, too.
+fn unpacking_scales_linearly_with_nodes() {
+    // Take the fastest of several runs, because the machine may be busy.
     let least = |count: usize| {
         let cib = cluster(count);
         let run = || {
             let began = Instant::now();
-            let sched = status(&cib, Input::default());
-            assert_eq!(sched.nodes.len(), count);
+            let cluster_state = status(&cib, Input::default());
+            assert_eq!(cluster_state.nodes.len(), count);
             began.elapsed()
         };
         (0..5).map(|_| run()).min().unwrap()
@@ -43,13 +43,66 @@ fn many_nodes_take_time_by_their_number() {
 
 #[test]
 fn nodes_are_found_by_id_and_name_in_any_case() {
-    let sched = status(&cluster(30), Input::default());
+    let cluster_state = status(&cluster(30), Input::default());
     for at in [0, 3, 29] {
         let (id, name) = (format!("iD{at}"), format!("nODE{at}"));
-        let found = sched.find_node(Some(&id), None).unwrap();
-        assert_eq!(sched.nodes[found].name, format!("Node{at}"));
-        assert_eq!(sched.node_by_name(&name), Some(found));
+        let found = cluster_state.find_node(Some(&id), None).unwrap();
+        assert_eq!(cluster_state.nodes[found].name, format!("Node{at}"));
+        assert_eq!(cluster_state.node_by_name(&name), Some(found));
     }
-    assert_eq!(sched.find_node(Some("Node3"), Some("Id3")), None);
-    assert_eq!(sched.node_by_name("node30"), None);
+    assert_eq!(cluster_state.find_node(Some("Node3"), Some("Id3")), None);
+    assert_eq!(cluster_state.node_by_name("node30"), None);
+}
+
+/// Checks that planning time is about linear in the length of a chain of stopped resources.
+/// `link` builds the constraint between a resource and the next one.
+fn assert_chain_scales_linearly(link: fn(&str, &str) -> Element) {
+    let input = Input { now: 1_700_000_000, ..Input::default() };
+    let options = PlanOptions { input, ..PlanOptions::default() };
+    let best_time = |length: usize| {
+        let mut cib = cluster(3);
+        let root = Arc::make_mut(&mut cib);
+        root.set("have-quorum", "1");
+        let configuration = root.child_or_new("configuration");
+        let no_fencing =
+            Element::new("nvpair").with("name", "stonith-enabled").with("value", "false");
+        configuration
+            .child_or_new("crm_config")
+            .child_or_new("cluster_property_set")
+            .push(no_fencing);
+        for index in 0..length {
+            let id = format!("r{index}");
+            let primitive =
+                Element::new("primitive").with("id", &id).with("class", "lsb").with("type", "x");
+            configuration.child_or_new("resources").push(primitive);
+            if index > 0 {
+                let constraint =
+                    link(&format!("r{}", index - 1), &id).with("id", format!("c{index}"));
+                configuration.child_or_new("constraints").push(constraint);
+            }
+        }
+        let run = || {
+            let began = Instant::now();
+            assert_eq!(schedule(&cib, options).changes.len(), length);
+            began.elapsed()
+        };
+        (0..3).map(|_| run()).min().unwrap()
+    };
+    let (short, long) = (best_time(150), best_time(2400));
+    let limit = short * 16 * 4 + Duration::from_millis(50);
+    assert!(long < limit, "{short:?} for 150, {long:?} for 2400");
+}
+
+#[test]
+fn chained_colocations_scale_linearly() {
+    assert_chain_scales_linearly(|first, then| {
+        Element::new("rsc_colocation").with("rsc", then).with("with-rsc", first).with("score", "50")
+    });
+}
+
+#[test]
+fn chained_orderings_scale_linearly() {
+    assert_chain_scales_linearly(|first, then| {
+        Element::new("rsc_order").with("first", first).with("then", then)
+    });
 }

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use pacemaker_client::brake::Notice;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Message, NodeKind, Variant};
-use scheduler::present::Style;
+use scheduler::status_text::Style;
 use scheduler::text::{base_id, parse_op_key};
-use scheduler::{Input, Sched};
+use scheduler::{ClusterState, Input};
 use xml::Element;
 
 pub mod clock;
@@ -135,7 +135,7 @@ impl View {
 
 /// A cluster state, ready for display.
 pub struct View {
-    pub sched: Sched,
+    pub sched: ClusterState,
     pub cib: Arc<Element>,
     /// Effective time.
     pub now: i64,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
-use scheduler::present::Line;
+use scheduler::status_text::Line;
 
 use super::{Show, View, replica_members};
 

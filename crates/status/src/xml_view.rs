@@ -153,7 +153,7 @@ impl View {
 
     fn node_xml(&self, node: NodeIx, show: &Show) -> Element {
         let n = &self.sched.nodes[node];
-        let health = match scheduler::present::health(&self.sched, node) {
+        let health = match scheduler::status_text::health(&self.sched, node) {
             -1 => "red",
             0 => "yellow",
             _ => "green",

@@ -400,12 +400,15 @@ fn decisions(plans: &[&Snapshot]) -> (Vec<String>, Option<String>) {
                 continue;
             }
             if let Item::Rsc(change) = item
-                && let Some(Subject::Resource(rsc)) = plan.sched.subject(&change.rsc, None)
+                && let Some(Subject::Resource(rsc)) = plan.subject(&change.rsc, None)
             {
-                let rank = rank(change.verb, plan.sched.rscs[rsc].fence_device);
+                let rank = rank(change.verb, plan.state.rscs[rsc].fence_device);
                 if why.as_ref().is_none_or(|(known, _)| rank < *known) {
                     // Skip the first two sentences, which give the current and planned state.
-                    let reason = plan.sched.explain_resource(rsc, None).summary.into_iter().nth(2);
+                    let reason = scheduler::explain::explain_resource(&plan, rsc, None)
+                        .summary
+                        .into_iter()
+                        .nth(2);
                     why = reason.map(|reason| (rank, reason)).or(why);
                 }
             }

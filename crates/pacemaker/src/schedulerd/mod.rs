@@ -115,7 +115,7 @@ impl Core {
                 compat_2_1: true,
             },
         );
-        let has = |severity| plan.sched.messages.iter().any(|m| m.severity == severity);
+        let has = |severity| plan.state.messages.iter().any(|m| m.severity == severity);
         let flag = |value: bool| if value { "1" } else { "0" };
         let (errors, warnings) = (has(Severity::Error), has(Severity::Warning));
         let series = if errors {
@@ -125,9 +125,8 @@ impl Core {
         } else {
             Series::Input
         };
-        let wrap = series.limit(&plan.sched.options);
-        let mut reply =
-            envelope::reply("process_pe_message", request, Some(plan.sched.graph_element()));
+        let wrap = series.limit(&plan.state.options);
+        let mut reply = envelope::reply("process_pe_message", request, Some(plan.graph_element()));
         reply.set("graph-errors", flag(errors));
         reply.set("graph-warnings", flag(warnings));
         reply.set("config-errors", flag(has(Severity::ConfigError)));
@@ -144,7 +143,7 @@ impl Core {
             saving,
             transition,
             summary: plan.summary.into_iter().map(|line| line.text).collect(),
-            messages: plan.sched.messages,
+            messages: plan.state.messages,
         }
     }
 

@@ -1,12 +1,12 @@
-//! Reports as text for people.
+//! Formats reports as plain text.
 
 use std::fmt::Write;
 
+use super::words::change_text;
 use super::{ActionReport, NodeReport, NodeView, PromotionView, ResourceReport, Term};
-use crate::model::Sched;
 use crate::score;
 
-/// A report on a resource; `detail` also tells of nodes without any say and of monitors.
+/// Formats a resource report. `detail` adds monitors, pseudo actions and all dependencies.
 pub fn resource(report: &ResourceReport, detail: bool) -> String {
     let mut out = String::new();
     write_resource(&mut out, report, 0, detail);
@@ -60,7 +60,7 @@ fn write_resource(out: &mut String, report: &ResourceReport, depth: usize, detai
     }
 }
 
-/// Whether the same can be said of two nodes.
+/// Whether two nodes have the same explanation and can share a line.
 fn alike(a: &NodeView, b: &NodeView) -> bool {
     let terms = |view: &NodeView| -> Vec<(Option<i32>, String)> {
         view.terms.iter().map(|term| (term.change, term.text.clone())).collect()
@@ -78,7 +78,7 @@ fn write_terms(out: &mut String, terms: &[Term], depth: usize) {
     for term in terms {
         let change = match term.change {
             None => term.score.map_or_else(String::new, |s| format!("= {}", score::text(s))),
-            change => Sched::change_text(change),
+            change => change_text(change),
         };
         line(out, depth, &format!("{change:>9}  {}", term.text));
     }
@@ -117,10 +117,9 @@ fn write_action(out: &mut String, action: &ActionReport, depth: usize, detail: b
     }
 }
 
-/// Without `detail`, so many of the actions that one waits for are listed.
+/// The number of dependencies listed per action unless `detail` is set.
 const WAITS_SHOWN: usize = 4;
 
-/// A report on an action.
 pub fn action(report: &ActionReport) -> String {
     let mut out = String::new();
     let _ = writeln!(out, "{} ({})", report.key, report.what);
@@ -128,21 +127,24 @@ pub fn action(report: &ActionReport) -> String {
     out
 }
 
-/// A report on a node.
 pub fn node(report: &NodeReport) -> String {
     let mut out = String::new();
     line(&mut out, 0, &format!("{} ({}, {})", report.name, report.kind, report.status));
     for sentence in &report.summary {
         line(&mut out, 1, sentence);
     }
-    if !report.tenants.is_empty() {
+    if !report.resources.is_empty() {
         line(&mut out, 1, "Resources there:");
-        for tenant in &report.tenants {
-            line(&mut out, 2, &format!("{} ({}) {}", tenant.resource, tenant.role, tenant.fate));
+        for hosted in &report.resources {
+            line(&mut out, 2, &format!("{} ({}) {}", hosted.resource, hosted.role, hosted.outcome));
         }
     }
     if !report.arriving.is_empty() {
-        line(&mut out, 1, &format!("Resources that come there: {}", report.arriving.join(", ")));
+        line(
+            &mut out,
+            1,
+            &format!("Resources that will start there: {}", report.arriving.join(", ")),
+        );
     }
     if !report.actions.is_empty() {
         line(&mut out, 1, "Actions:");

@@ -1,14 +1,15 @@
-//! What the flags of a collective's action are, seen through its members.
+//! Derives the flags of a group, clone or bundle action from the actions of its members.
 //! Source: `spec/scheduler-actions.md` §11.4.
 
 use ecow::EcoVec;
 
+use crate::Scheduler;
 use crate::action::flag;
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Sched, Variant};
+use crate::model::Variant;
 use crate::text::parse_op_key;
 
-/// The task that a completion completes.
+/// Maps a completion such as `running` to its task, `start`.
 pub(crate) fn base_task(task: &str) -> &str {
     match task {
         "running" => "start",
@@ -19,7 +20,7 @@ pub(crate) fn base_task(task: &str) -> &str {
     }
 }
 
-/// The completion of a task.
+/// Maps a task such as `start` to its completion, `running`.
 pub(crate) fn completed_task(task: &str) -> Option<&'static str> {
     Some(match task {
         "start" | "running" => "running",
@@ -30,9 +31,9 @@ pub(crate) fn completed_task(task: &str) -> Option<&'static str> {
     })
 }
 
-impl Sched {
-    /// The task of instances that a collective's action stands for. Only primitives have no
-    /// completions of their own.
+impl Scheduler {
+    /// The instances' task that corresponds to a collective's action. Primitives have no completion
+    /// actions, so they use the base task.
     pub(crate) fn instance_task(&self, ix: ActIx) -> String {
         let action = &self.actions[ix];
         let notified = matches!(action.task.as_str(), "notify" | "notified")
@@ -41,32 +42,32 @@ impl Sched {
             .and_then(|(_, kind, _)| kind.split_once("_notify_"));
         let task = notified.map_or(action.task.as_str(), |(_, task)| task);
         let primitives = action.rsc.is_some_and(|rsc| {
-            let r = &self.rscs[rsc];
+            let r = &self.state.rscs[rsc];
             match r.variant {
                 Variant::Bundle => true,
-                _ => r.children.first().is_some_and(|child| self.is_primitive(*child)),
+                _ => r.children.first().is_some_and(|child| self.state.is_primitive(*child)),
             }
         });
         if primitives { base_task(task).to_owned() } else { task.to_owned() }
     }
 
-    /// Flags of an action as its resource's variant sees them.
-    pub(crate) fn flags_seen(&mut self, ix: ActIx, node: Option<NodeIx>) -> u32 {
+    /// The flags of an action, taking the members of a collective into account.
+    pub(crate) fn effective_flags(&mut self, ix: ActIx, node: Option<NodeIx>) -> u32 {
         let Some(rsc) = self.actions[ix].rsc else { return self.actions[ix].flags };
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.actions[ix].flags,
             Variant::Group => self.group_flags(rsc, ix, node),
             Variant::Clone => {
-                let children = self.rscs[rsc].children.clone();
+                let children = self.state.rscs[rsc].children.clone();
                 self.collective_flags(&children, ix, node)
             }
             Variant::Bundle => {
                 let task = self.instance_task(ix);
                 let notify = matches!(self.actions[ix].task.as_str(), "notify" | "notified");
                 let inner = notify || matches!(task.as_str(), "promote" | "demote");
-                let instances: EcoVec<RscIx> = match self.rscs[rsc].bundle.inner {
-                    Some(clone) if inner => self.rscs[clone].children.clone(),
-                    _ => self.rscs[rsc].bundle.replicas.iter().map(|r| r.container).collect(),
+                let instances: EcoVec<RscIx> = match self.state.rscs[rsc].bundle.inner {
+                    Some(clone) if inner => self.state.rscs[clone].children.clone(),
+                    _ => self.state.rscs[rsc].bundle.replicas.iter().map(|r| r.container).collect(),
                 };
                 self.collective_flags(&instances, ix, node)
             }
@@ -77,10 +78,10 @@ impl Sched {
         let mut flags = flag::OPTIONAL | flag::RUNNABLE | flag::PSEUDO;
         let task = self.actions[ix].task.clone();
         let base = base_task(&task).to_owned();
-        for member in self.rscs[group].children.clone() {
-            match self.first_action(member, None, Some(&base), node) {
+        for member in self.state.rscs[group].children.clone() {
+            match self.newest_action(member, None, Some(&base), node) {
                 Some(action) => {
-                    let seen = self.flags_seen(action, node);
+                    let seen = self.effective_flags(action, node);
                     if flags & flag::OPTIONAL != 0 && seen & flag::OPTIONAL == 0 {
                         flags &= !flag::OPTIONAL;
                         self.actions[ix].flags &= !flag::OPTIONAL;
@@ -107,11 +108,11 @@ impl Sched {
         let task = self.instance_task(ix);
         let mut any_runnable = false;
         for instance in instances {
-            let at = if self.is_primitive(*instance) { node } else { None };
-            let Some(action) = self.first_action(*instance, None, Some(&task), at) else {
+            let at = if self.state.is_primitive(*instance) { node } else { None };
+            let Some(action) = self.newest_action(*instance, None, Some(&task), at) else {
                 continue;
             };
-            let seen = self.flags_seen(action, node);
+            let seen = self.effective_flags(action, node);
             if flags & flag::OPTIONAL != 0 && seen & flag::OPTIONAL == 0 {
                 flags &= !flag::OPTIONAL;
                 self.actions[ix].flags &= !flag::OPTIONAL;
@@ -127,14 +128,14 @@ impl Sched {
         flags
     }
 
-    /// Flags that count in a relation with an action on `node`.
+    /// The flags to use in a relation with an action on `node`.
     pub(crate) fn flags_for_relation(&mut self, ix: ActIx, node: Option<NodeIx>) -> u32 {
         let Some(rsc) = self.actions[ix].rsc else { return self.actions[ix].flags };
-        let flags = self.flags_seen(ix, None);
-        if node.is_none() || self.rscs[rsc].variant != Variant::Clone {
+        let flags = self.effective_flags(ix, None);
+        if node.is_none() || self.state.rscs[rsc].variant != Variant::Clone {
             return flags;
         }
-        let on_node = self.flags_seen(ix, node);
+        let on_node = self.effective_flags(ix, node);
         if flags & flag::RUNNABLE != 0 && on_node & flag::RUNNABLE == 0 {
             return on_node | flag::RUNNABLE;
         }

@@ -1,17 +1,16 @@
-//! Events put into a state before planning. Source: `spec/scheduler-graph.md` §8.
+//! Injects events into a CIB before planning. Source: `spec/scheduler-graph.md` §8.
 
 use std::sync::Arc;
 
 use ecow::EcoString;
 use xml::Element;
 
-use super::{OpSpec, Places, Record, Step, count_change, node_state, record_op};
-use crate::model::Sched;
+use super::{HistoryIndex, OpSpec, Record, Step, count_change, node_state, record_op};
+use crate::ClusterState;
 use crate::text::parse_bool;
 
-/// What to inject.
+/// The events to inject, named after the options of `crm_simulate`.
 #[derive(Clone, Debug, Default)]
-#[allow(missing_docs)] // named as the options of crm_simulate
 pub struct Injections {
     pub quorum: Option<EcoString>,
     pub watchdog: Option<EcoString>,
@@ -26,7 +25,6 @@ pub struct Injections {
 }
 
 impl Injections {
-    /// True if there is nothing to do.
     pub fn is_empty(&self) -> bool {
         self.quorum.is_none()
             && self.watchdog.is_none()
@@ -74,7 +72,7 @@ fn get_attr<'a>(state: &'a Element, name: &str) -> Option<&'a str> {
         .get("value")
 }
 
-/// Counts a failure.
+/// Updates the fail count and last-failure attributes of an operation.
 pub(crate) fn add_failcount(
     state: &mut Element,
     rsc: &str,
@@ -98,11 +96,11 @@ pub(crate) fn add_failcount(
     })
 }
 
-/// Puts events into a CIB; returns what was done. `sched` is its state before.
+/// Injects events into a CIB and returns the steps taken. `cluster` is the state before the events.
 pub fn inject(
     cib: &mut Arc<Element>,
     injections: &Injections,
-    sched: &Sched,
+    cluster: &ClusterState,
     now: i64,
 ) -> Vec<Step> {
     let mut steps = Vec::new();
@@ -125,7 +123,7 @@ pub fn inject(
     ] {
         for node in list {
             steps.push(Step::Node { node: node.clone(), action });
-            if !set_node(cib, sched, node, (member, online)) {
+            if !set_node(cib, cluster, node, (member, online)) {
                 steps.push(Step::Wrong(format!("Node {node} is not in the configuration")));
             }
         }
@@ -144,7 +142,7 @@ pub fn inject(
     for text in &injections.op_inject {
         steps.push(Step::Spec(text.clone()));
         match OpSpec::parse(text) {
-            Ok(spec) => steps.extend(inject_op(cib, &spec, sched, now)),
+            Ok(spec) => steps.extend(inject_op(cib, &spec, cluster, now)),
             Err(message) => steps.push(Step::Wrong(message)),
         }
     }
@@ -177,26 +175,26 @@ fn set_option(cib: &mut Arc<Element>, name: &str, value: &str) {
     }
 }
 
-fn node_id(cib: &Element, sched: &Sched, name: &str) -> Option<EcoString> {
-    if let Some(node) = sched.node_by_name(name) {
-        return Some(sched.nodes[node].id.clone());
+fn node_id(cib: &Element, cluster: &ClusterState, name: &str) -> Option<EcoString> {
+    if let Some(node) = cluster.node_by_name(name) {
+        return Some(cluster.nodes[node].id.clone());
     }
-    // It may have come by an earlier event.
+    // An earlier event may have added the node.
     let nodes = cib.at(&["configuration", "nodes"])?;
     nodes.children_named("node").find(|n| n.get("uname") == Some(name))?.id().map(EcoString::from)
 }
 
-/// Sets a node's membership; false if there is no such node, and none can be made.
+/// Sets a node's membership. Returns false if the node is unknown and is not being brought online.
 fn set_node(
     cib: &mut Arc<Element>,
-    sched: &Sched,
+    cluster: &ClusterState,
     name: &str,
     (member, online): (bool, bool),
 ) -> bool {
-    let id = match node_id(cib, sched, name) {
+    let id = match node_id(cib, cluster, name) {
         Some(id) => id,
         None if member && online => {
-            // A node that nobody has heard of joins.
+            // Add the new node to the configuration.
             let nodes = Arc::make_mut(cib).child_or_new("configuration").child_or_new("nodes");
             nodes.push(Element::new("node").with("id", name).with("uname", name));
             count_change(cib, true);
@@ -216,14 +214,14 @@ fn set_node(
             ("crm-debug-origin", "crm_simulate"),
         ],
     );
-    let forgotten = if online { 0 } else { forget(state) };
-    for _ in 0..changed + forgotten {
+    let erased = if online { 0 } else { erase_node_status(state) };
+    for _ in 0..changed + erased {
         count_change(cib, false);
     }
     true
 }
 
-/// Sets attributes of a node's state; how many changes of the document that is.
+/// Sets attributes of a `node_state`. Returns the number of CIB updates that this represents.
 pub(super) fn set_state(state: &mut Element, attributes: &[(&str, &str)]) -> usize {
     let changed = attributes.iter().any(|(name, value)| state.get(name) != Some(value));
     for (name, value) in attributes {
@@ -232,8 +230,9 @@ pub(super) fn set_state(state: &mut Element, attributes: &[(&str, &str)]) -> usi
     usize::from(changed)
 }
 
-/// Removes what a node that is down knows no more; how many changes of the document that is.
-pub(super) fn forget(state: &mut Element) -> usize {
+/// Erases a node's history and transient attributes. Returns the number of CIB updates that this
+/// represents.
+pub(super) fn erase_node_status(state: &mut Element) -> usize {
     let volatile = |child: &Element| matches!(child.name(), "lrm" | "transient_attributes");
     let count = state.children().filter(|child| volatile(child)).count();
     state.retain_children(|child| !volatile(child));
@@ -253,21 +252,21 @@ fn set_ticket(cib: &mut Arc<Element>, ticket: &str, name: &str, value: &str) {
     }
 }
 
-fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, sched: &Sched, now: i64) -> Vec<Step> {
-    let Some(rsc) = sched.find_resource(&spec.rsc).or_else(|| sched.constraint_rsc(&spec.rsc))
+fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, cluster: &ClusterState, now: i64) -> Vec<Step> {
+    let Some(rsc) = cluster.find_resource(&spec.rsc).or_else(|| cluster.constraint_rsc(&spec.rsc))
     else {
         return vec![Step::Wrong(format!("Invalid resource name: {}", spec.rsc))];
     };
-    let Some(id) = node_id(cib, sched, &spec.node) else {
+    let Some(id) = node_id(cib, cluster, &spec.node) else {
         return vec![Step::Wrong(format!("Node {} is not in the configuration", spec.node))];
     };
-    let (class, provider, kind) = sched.agent(rsc);
+    let (class, provider, kind) = cluster.agent(rsc);
     let state = node_state(cib, &spec.node, Some(&id));
     let mut steps = Vec::new();
     let probe = spec.task == "monitor" && spec.interval == 0;
     if spec.rc != 0 && !(probe && spec.rc == 7) {
         let infinite =
-            spec.task == "stop" || (spec.task == "start" && sched.options.start_failure_fatal);
+            spec.task == "stop" || (spec.task == "start" && cluster.options.start_failure_fatal);
         steps.extend(add_failcount(state, &spec.rsc, &spec.task, spec.interval, infinite, now));
     }
     let record = Record {
@@ -287,7 +286,7 @@ fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, sched: &Sched, now: i64) -> 
         notify: None,
         now,
     };
-    record_op(state, &spec.node, &record, &mut Places::default());
+    record_op(state, &spec.node, &record, &mut HistoryIndex::default());
     count_change(cib, false);
     steps
 }

@@ -1,5 +1,5 @@
 //! Failures of recurring operations that have expired.
-#![allow(clippy::unwrap_used, reason = "a test's own document is right")]
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 
@@ -40,10 +40,10 @@ fn document(success: u32, secure: &str) -> String {
     )
 }
 
-/// With a later success the answers are those that Pacemaker 2.1.5 was seen to give. Where the failure
-/// is the last that is known, it takes the resource for running, for ever.
+/// With a later success, the results match Pacemaker 2.1.5. If the failure is the latest entry,
+/// Pacemaker assumes indefinitely that the resource is running, whereas Quorate checks again.
 #[test]
-fn an_operation_whose_failure_expired_is_scheduled_anew() {
+fn expired_failure_reschedules_the_operation() {
     let same = "op-secure-params=' x ' op-secure-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8'";
     for (success, secure, expected) in
         [(11, "", true), (11, same, true), (30, "", true), (30, same, false)]
@@ -51,15 +51,15 @@ fn an_operation_whose_failure_expired_is_scheduled_anew() {
         let cib = Arc::new(xml::parse(&document(success, secure)).unwrap());
         let input = Input { now: NOW, sanitized: true, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let graph = scheduler::schedule(&cib, options).sched.graph_text();
+        let graph = scheduler::schedule(&cib, options).graph_text();
         assert_eq!(graph.contains("a_monitor_10000"), expected, "{success} {secure}\n{graph}");
     }
 }
 
-/// The time to look again is that of the timeout as configured, even if the failure blocks and will
-/// not expire. Pacemaker 2.1.5 was seen to answer the same.
+/// `recheck-by` follows the configured timeout even for a blocking failure, which never expires.
+/// This matches Pacemaker 2.1.5.
 #[test]
-fn a_blocking_failure_is_looked_at_when_it_would_have_expired() {
+fn blocking_failure_sets_recheck_time() {
     for on_fail in ["block", "restart"] {
         let text = document(11, "")
             .replace(
@@ -82,28 +82,28 @@ fn a_blocking_failure_is_looked_at_when_it_would_have_expired() {
         let cib = Arc::new(xml::parse(&text).unwrap());
         let input = Input { now: NOW, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let graph = scheduler::schedule(&cib, options).sched.graph_text();
+        let graph = scheduler::schedule(&cib, options).graph_text();
         let expected = format!("recheck-by=\"{}\"", NOW + 61);
         assert!(graph.contains(&expected), "{on_fail}\n{graph}");
     }
 }
 
-/// Fail counts are lost with an attribute manager. A resource that waits for its failure to expire must
-/// not wait for `cluster-recheck-interval` then.
+/// Fail counts can be lost when the attribute manager restarts. Expiry must not be delayed until
+/// `cluster-recheck-interval` in that case.
 #[test]
-fn a_failure_without_a_count_is_looked_at_when_it_expires() {
+fn failure_without_fail_count_sets_recheck_time() {
     let changed = format!("last-rc-change='{}'", NOW - 100_000 + 20);
     let text = document(11, "").replace(&changed, &format!("last-rc-change='{NOW}'"));
     let cib = Arc::new(xml::parse(&text).unwrap());
     let input = Input { now: NOW, ..Input::default() };
     let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-    let graph = scheduler::schedule(&cib, options).sched.graph_text();
+    let graph = scheduler::schedule(&cib, options).graph_text();
     assert!(graph.contains(&format!("recheck-by=\"{}\"", NOW + 60)), "{graph}");
 }
 
-/// What is in maintenance is not watched, and what is not configured any more is not either.
+/// The monitor is cancelled if it was removed or the resource is in maintenance mode.
 #[test]
-fn an_expired_failure_keeps_no_operation_alive() {
+fn expired_failure_does_not_prevent_cancellation() {
     for (from, to) in [
         ("<op id='o2' name='monitor' interval='10s'/>", ""),
         (
@@ -118,7 +118,7 @@ fn an_expired_failure_keeps_no_operation_alive() {
         let cib = Arc::new(xml::parse(&text).unwrap());
         let input = Input { now: NOW, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let graph = scheduler::schedule(&cib, options).sched.graph_text();
+        let graph = scheduler::schedule(&cib, options).graph_text();
         assert!(graph.contains(" operation=\"cancel\""), "{from}\n{graph}");
         assert!(!graph.contains(" operation=\"monitor\""), "{from}\n{graph}");
     }

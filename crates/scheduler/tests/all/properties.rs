@@ -1,16 +1,16 @@
-//! What holds for every cluster, tried on made-up ones (`scheduler::synthetic::random`).
+//! Property tests on clusters from `scheduler::synthetic`.
 //!
-//! A failing case names its seed; `QUORATE_SEED=N cargo test -p scheduler --test all properties` runs
-//! that one alone and prints the document.
+//! A failure prints its seed. To rerun that case and print its CIB:
+//! `QUORATE_SEED=N cargo test -p scheduler --test all properties`
 
 use std::sync::Arc;
 
 use scheduler::simulate::execute;
-use scheduler::synthetic::{Dice, calm, plausible, random};
+use scheduler::synthetic::{Dice, healthy, plausible, random};
 use scheduler::{Input, Plan, PlanOptions};
 use xml::{Element, Node};
 
-/// Late enough for what is made up to have happened.
+/// Later than every generated timestamp.
 const NOW: i64 = 1_700_000_200;
 
 fn plan(cib: &Arc<Element>, trace: bool) -> Plan {
@@ -40,8 +40,8 @@ fn for_seeds(
 }
 
 #[test]
-fn what_is_made_up_is_valid() {
-    for make in [calm, plausible, random] {
+fn synthetic_cibs_are_valid() {
+    for make in [healthy, plausible, random] {
         for_seeds(300, make, |seed, cib| {
             let problems = cib::schema::validate(cib);
             assert!(problems.is_ok(), "seed {seed}: {problems:?}");
@@ -54,27 +54,27 @@ fn the_trace_changes_nothing() {
     for_seeds(400, random, |seed, cib| {
         let (off, on) = (plan(cib, false), plan(cib, true));
         assert_eq!(summary(&off), summary(&on), "seed {seed}");
-        assert!(off.sched.graph_text() == on.sched.graph_text(), "seed {seed}: another graph");
+        assert!(off.graph_text() == on.graph_text(), "seed {seed}: graphs differ");
     });
 }
 
 #[test]
 fn a_plan_is_a_function_of_its_input() {
     for_seeds(200, random, |seed, cib| {
-        let again = Arc::new(xml::parse(&cib.to_pretty()).expect("what was written is read"));
+        let again = Arc::new(xml::parse(&cib.to_pretty()).expect("serialized XML parses"));
         let (first, second) = (plan(cib, false), plan(&again, false));
-        assert!(first.sched.graph_text() == second.sched.graph_text(), "seed {seed}");
+        assert!(first.graph_text() == second.graph_text(), "seed {seed}");
     });
 }
 
 /// Where resources end up: every primitive with its node and role.
 fn placement(cib: &Arc<Element>) -> Vec<String> {
-    let sched = plan(cib, false).sched;
-    let mut all: Vec<String> = sched
+    let state = plan(cib, false).state;
+    let mut all: Vec<String> = state
         .rscs
         .iter()
         .map(|rsc| {
-            let node = rsc.assigned.map(|placed| sched.nodes[placed.node].name.clone());
+            let node = rsc.assigned.map(|placed| state.nodes[placed.node].name.clone());
             format!("{} {node:?} {:?}", rsc.id, rsc.next_role)
         })
         .collect();
@@ -82,10 +82,10 @@ fn placement(cib: &Arc<Element>) -> Vec<String> {
     all
 }
 
-/// Turns around the order of elements whose order has no meaning: nodes, name/value pairs within a
-/// block, operations, entries of a history, attributes of elements.
-fn turn_around(element: &mut Element) {
-    let turned = matches!(
+/// Reverses everything whose order should not matter: nodes, name/value pairs, operations, history
+/// entries and XML attributes.
+fn reverse_unordered(element: &mut Element) {
+    let reversed = matches!(
         element.name(),
         "nodes"
             | "instance_attributes"
@@ -96,7 +96,7 @@ fn turn_around(element: &mut Element) {
             | "cluster_property_set"
     );
     let has_rule = element.children().any(|child| child.name() == "rule");
-    if turned && !has_rule {
+    if reversed && !has_rule {
         element.nodes_mut().reverse();
     }
     let attrs: Vec<(String, String)> =
@@ -107,38 +107,38 @@ fn turn_around(element: &mut Element) {
     }
     for node in element.nodes_mut() {
         if let Node::Element(child) = node {
-            turn_around(Arc::make_mut(child));
+            reverse_unordered(Arc::make_mut(child));
         }
     }
 }
 
 #[test]
-fn the_order_of_what_has_no_order_does_not_count() {
+fn placement_ignores_insignificant_order() {
     for_seeds(400, random, |seed, cib| {
-        let mut turned = (**cib).clone();
-        turn_around(&mut turned);
-        assert_eq!(placement(cib), placement(&Arc::new(turned)), "seed {seed}");
+        let mut reversed = (**cib).clone();
+        reverse_unordered(&mut reversed);
+        assert_eq!(placement(cib), placement(&Arc::new(reversed)), "seed {seed}");
     });
 }
 
-/// Executes the plan for a document; false if that went wrong halfway (two actions wait for each
-/// other, say, as upstream lets them).
+/// Plans and simulates one transition. Returns false if it could not be completed, for example
+/// because of an ordering cycle that Pacemaker also produces.
 fn execute_plan(cib: &mut Arc<Element>) -> bool {
     let first = plan(cib, false);
-    !execute(cib, &first.sched, &[], NOW).invalid
+    !execute(cib, &first, &[], NOW).invalid
 }
 
 #[test]
-fn when_a_plan_was_executed_in_a_calm_cluster_there_is_nothing_left_to_do() {
+fn healthy_cluster_settles_in_one_transition() {
     let executed = std::cell::Cell::new(0);
-    for_seeds(400, calm, |seed, cib| {
+    for_seeds(400, healthy, |seed, cib| {
         let mut cib = cib.clone();
         if !execute_plan(&mut cib) {
             return;
         }
         executed.set(executed.get() + 1);
-        // Markers of collectives some of whose members cannot run are there again, as upstream's.
-        let left = plan(&cib, false).sched.graph_element();
+        // As in Pacemaker, pseudo actions recur for collectives with members that cannot run.
+        let left = plan(&cib, false).graph_element();
         let real =
             left.descendants().filter(|e| e.name() == "action_set").flat_map(Element::children);
         let real: Vec<_> = real.filter(|action| action.name() != "pseudo_event").collect();
@@ -147,10 +147,9 @@ fn when_a_plan_was_executed_in_a_calm_cluster_there_is_nothing_left_to_do() {
     assert!(executed.get() > 0);
 }
 
-/// What is done on paper without a mark in the document, so that it is planned again: failures and
-/// histories are forgotten by the cluster itself, a node goes down by itself, a cancelled
-/// operation's record stays, and unfencing is written down by the fence device alone.
-fn leaves_no_mark(action: &Element) -> bool {
+/// Whether the simulation leaves this action's effect out of the CIB, so that it is planned again.
+/// This applies to cleanups, shutdowns, cancellations and unfencing.
+fn is_not_simulated(action: &Element) -> bool {
     match action.get("operation").unwrap_or_default() {
         "clear_failcount" | "lrm_delete" | "delete" | "do_shutdown" | "cancel" => true,
         "stonith" => action
@@ -161,15 +160,15 @@ fn leaves_no_mark(action: &Element) -> bool {
 }
 
 fn real_actions(cib: &Arc<Element>) -> Vec<Element> {
-    let graph = plan(cib, false).sched.graph_element();
+    let graph = plan(cib, false).graph_element();
     let sets = graph.descendants().filter(|e| e.name() == "action_set");
     let actions = sets.flat_map(Element::children);
     actions.filter(|action| action.name() != "pseudo_event").cloned().collect()
 }
 
-/// Whether the history of a resource has a record of something that failed or is not done. It
-/// stays the newest of its operation, so what it asks for is asked for again.
-fn has_open_record(cib: &Element, resource: &str) -> bool {
+/// Whether the resource has a failed or pending history entry. The simulation does not replace that
+/// entry, so the recovery is planned again.
+fn has_failed_or_pending_entry(cib: &Element, resource: &str) -> bool {
     let of_it = |e: &&Element| e.name() == "lrm_resource" && e.id() == Some(resource);
     cib.descendants().filter(of_it).flat_map(Element::children).any(|record| {
         let expected = record.get("transition-key").and_then(|key| key.split(':').nth(2));
@@ -177,50 +176,50 @@ fn has_open_record(cib: &Element, resource: &str) -> bool {
     })
 }
 
-/// Whether an action is planned again for a reason that Pacemaker has, too. (It was asked, about
-/// the same documents: where one of these clusters leaves work to us, it leaves that to Pacemaker
-/// 2.1.5.) The third reason: what is found on a guest or a remote node, that nothing has been
-/// heard of, is not found there later.
-fn comes_again(cib: &Element, action: &Element) -> bool {
+/// Whether the action is expected to be planned again, as Pacemaker 2.1.5 does for the same CIBs.
+/// This includes actions on remote and guest nodes, whose results are ignored while the node is
+/// unseen.
+fn is_expected_to_repeat(cib: &Element, action: &Element) -> bool {
     let resource = action.child("primitive").and_then(Element::id).unwrap_or_default();
     let on = action.get("on_node").unwrap_or_default();
     let cluster_node = cib.descendants().any(|e| e.name() == "node" && e.get("uname") == Some(on));
-    leaves_no_mark(action) || has_open_record(cib, resource) || !cluster_node
+    is_not_simulated(action) || has_failed_or_pending_entry(cib, resource) || !cluster_node
 }
 
 /// With failures, pending operations, maintenance, standby, shutdowns, fencing, remote and guest
 /// nodes, bundles, tickets and every kind of constraint.
 #[test]
-fn when_a_plan_was_executed_there_is_nothing_left_but_what_comes_again() {
+fn only_expected_actions_repeat() {
     let executed = std::cell::Cell::new((0, 0));
     for_seeds(300, plausible, |seed, cib| {
         let mut cib = cib.clone();
-        // Twice: instances that take the place of removed ones are seen as such only then.
+        // Instances that replace orphans are recognized only in the second transition.
         if !execute_plan(&mut cib) || !execute_plan(&mut cib) {
             return;
         }
         let left = real_actions(&cib);
         let (all, done) = executed.get();
         executed.set((all + 1, done + usize::from(left.is_empty())));
-        // Other resources wait for one whose turn comes again.
-        let excused = left.iter().any(|action| comes_again(&cib, action));
+        // Other actions may depend on a repeated one.
+        let excused = left.iter().any(|action| is_expected_to_repeat(&cib, action));
         assert!(left.is_empty() || excused, "seed {seed}: {left:?}");
     });
-    // That many have really nothing left, so that what comes again is no excuse for everything.
+    // Over a third of the cases must settle fully, so that the exceptions cannot hide a general
+    // fault.
     let (all, done) = executed.get();
     assert!(all == 1 || done * 3 > all, "{done} of {all}");
 }
 
 #[test]
-fn plans_come_to_rest() {
+fn plans_converge() {
     for_seeds(200, random, |seed, cib| {
         let mut cib = cib.clone();
         let mut before = Vec::new();
         for _ in 0..8 {
             execute_plan(&mut cib);
             let left = plan(&cib, false);
-            // What cannot be done on paper (unfencing leaves no mark) is planned again and again.
-            if left.sched.graph.is_empty() || before.contains(&summary(&left)) {
+            // Actions whose effect is not simulated, such as unfencing, are planned every time.
+            if left.graph.is_empty() || before.contains(&summary(&left)) {
                 return;
             }
             before.push(summary(&left));

@@ -1,15 +1,15 @@
-//! When the plan has to be made anew because of a rule, wherever the rule is.
-#![allow(clippy::unwrap_used, reason = "a test's own document is right")]
+//! Checks that date rules set `recheck-by`, wherever they appear.
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 
 use scheduler::{Input, PlanOptions};
 
 const NOW: i64 = 1_700_000_000;
-/// 2040-01-01, and a second, because the rules want it to be later.
+/// One second after 2040-01-01, because the rules use `gt`.
 const THEN: &str = "2208988801";
 
-/// A cluster with one block of attributes that will count some day, in the place named.
+/// A cluster with one attribute block, at `place`, whose rule passes in the future.
 fn document(place: &str) -> String {
     let block = |here: &str, tag: &str| {
         if place != here {
@@ -42,9 +42,9 @@ fn document(place: &str) -> String {
     )
 }
 
-/// Source: `spec/scheduler-unpack.md` §3.3; Pacemaker 2.1.5 was seen to answer the same.
+/// Matches Pacemaker 2.1.5 and `spec/scheduler-unpack.md` §3.3.
 #[test]
-fn every_rule_that_will_change_its_mind_counts() {
+fn every_date_rule_sets_recheck_time() {
     for (place, expected) in [
         ("nowhere", None),
         ("node attributes", Some(THEN)),
@@ -60,8 +60,8 @@ fn every_rule_that_will_change_its_mind_counts() {
         let cib = Arc::new(xml::parse(&document(place)).unwrap());
         let input = Input { now: NOW, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let sched = scheduler::schedule(&cib, options).sched;
-        let graph = xml::parse(&sched.graph_text()).unwrap();
+        let plan = scheduler::schedule(&cib, options);
+        let graph = xml::parse(&plan.graph_text()).unwrap();
         assert_eq!(graph.get("recheck-by"), expected, "{place}");
     }
 }

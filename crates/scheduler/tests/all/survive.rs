@@ -1,5 +1,5 @@
-//! Every single node of every fifth conformance input fails: nothing panics, what is lost is
-//! explained, and nothing is said to run on a node that is gone.
+//! Simulates single-node failures on every fifth conformance input. Each loss must have an
+//! explanation, and no resource may remain on a failed node.
 #![allow(clippy::unwrap_used, reason = "a test that cannot read its cases must stop")]
 
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use scheduler::survive::{Quorum, Study};
 use scheduler::whatif::{Play, settle};
 
 #[test]
-fn every_failure_of_one_node_is_judged() {
+fn single_node_failures_are_explained() {
     let Some(all) = inputs() else { return };
     assert!(all.len() > 600, "only {} inputs", all.len());
     let mut tried = 0;
@@ -38,7 +38,7 @@ fn every_failure_of_one_node_is_judged() {
 }
 
 #[test]
-fn what_is_at_rest_stays_at_rest() {
+fn settled_cluster_stays_stable() {
     let Some(all) = inputs() else { return };
     for path in all.into_iter().step_by(7) {
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();

@@ -2,7 +2,7 @@
 
 use base::CrmExit;
 use scheduler::model::Variant;
-use scheduler::present::{self, Line};
+use scheduler::status_text::{self, Line};
 use scheduler::text::scan_int;
 use xml::Element;
 
@@ -25,7 +25,7 @@ pub(super) fn all(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
         lines.push(Line::plain(1, "No resources"));
     }
     lines.extend(items);
-    job.out.text(&present::render(&lines));
+    job.out.text(&status_text::render(&lines));
     let element = job.cluster.view.resources_xml(&show);
     if let Some(element) = element {
         job.out.xml(|| element);

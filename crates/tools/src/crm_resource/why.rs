@@ -35,7 +35,7 @@ fn reasons(job: &Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Reasons {
         && strategy != "none"
         && !strategy.is_empty()
     {
-        let health = scheduler::present::health(sched, node);
+        let health = scheduler::status_text::health(sched, node);
         if health < 0 || health == 0 && strategy == "only-green" {
             found.unhealthy = Some(strategy.to_string());
         }

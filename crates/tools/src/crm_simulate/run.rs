@@ -6,9 +6,9 @@ use std::sync::Arc;
 use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::Parsed;
-use scheduler::present::{Line, Style, render};
 use scheduler::scores::ScoreLine;
 use scheduler::simulate::{Injections, OpSpec, Step, execute, inject};
+use scheduler::status_text::{Line, Style, render};
 use scheduler::{Input, PlanOptions};
 use status::clock;
 use status::text::Block;
@@ -179,7 +179,7 @@ impl Run {
         &mut self,
         parsed: &Parsed,
         out: &mut Out,
-        state: scheduler::Sched,
+        state: scheduler::ClusterState,
         should_execute: bool,
     ) -> Result<(), Fail> {
         let mut input = self.input();
@@ -187,25 +187,25 @@ impl Run {
         input.show_utilization = parsed.has("show-utilization");
         let known = state.messages.len();
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let mut plan = scheduler::schedule_status(state, options);
-        for message in plan.sched.messages.iter().skip(known) {
+        let plan = scheduler::schedule_status(state, options);
+        for message in plan.state.messages.iter().skip(known) {
             admin::log::scheduler_message(message);
         }
-        self.show_scores(out, &plan.sched.score_lines, input);
+        self.show_scores(out, &plan.score_lines, input);
         self.list(out, "Transition Summary", &plan.summary);
         out.xml(|| xml_output::actions(&plan.changes));
         if let Some(file) = parsed.value("save-graph") {
-            write_file(file, &plan.sched.graph_text())?;
+            write_file(file, &plan.graph_text())?;
         }
         if let Some(file) = parsed.value("save-dotfile") {
-            let dot = plan.sched.to_dot(parsed.has("all-actions"), parsed.has("verbose"));
+            let dot = plan.to_dot(parsed.has("all-actions"), parsed.has("verbose"));
             write_file(file, &dot)?;
         }
         if should_execute {
             let now = clock::now();
-            let done = execute(&mut self.cib, &plan.sched, &self.op_fail, now);
+            let done = execute(&mut self.cib, &plan, &self.op_fail, now);
             if let Some(to_save) = &mut self.to_save {
-                execute(to_save, &plan.sched, &self.op_fail, now);
+                execute(to_save, &plan, &self.op_fail, now);
             }
             self.steps(out, "Executing Cluster Transition", &done.steps);
             out.xml(|| xml_output::transition(&done.steps));
@@ -290,7 +290,7 @@ impl Run {
 }
 
 /// The maintenance mode banner, and the numbers of disabled and blocked resources.
-fn header(sched: &scheduler::Sched) -> String {
+fn header(sched: &scheduler::ClusterState) -> String {
     let mut text = String::new();
     if sched.options.maintenance {
         text.push_str(

@@ -44,30 +44,30 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let state = State::read(location, "explain", parsed)?;
     let input = Input { trace: true, ..state.input() };
     let plan = scheduler::schedule(&state.cib, PlanOptions { input, ..PlanOptions::default() });
-    let sched = &plan.sched;
+    let sched = &plan.state;
     let on = parsed.value("on").map(|word| node_named(sched, word)).transpose()?;
     let detail = parsed.has("verbose");
     let notes = sched.cluster_notes();
     let mut reports: Vec<(&'static str, Json)> = Vec::new();
     let mut texts = Vec::new();
     for word in &parsed.rest {
-        let Some(subject) = sched.subject(word, on) else {
+        let Some(subject) = plan.subject(word, on) else {
             let message = format!("there is no resource, node or action `{word}`");
             return Err(Fail::new(CrmExit::Nosuch, message));
         };
         match subject {
             Subject::Resource(rsc) => {
-                let report = sched.explain_resource(rsc, on);
+                let report = scheduler::explain::explain_resource(&plan, rsc, on);
                 texts.push(text::resource(&report, detail));
                 reports.push(("resource", Json::from(&report)));
             }
             Subject::Node(node) => {
-                let report = sched.explain_node(node);
+                let report = scheduler::explain::explain_node(&plan, node);
                 texts.push(text::node(&report));
                 reports.push(("node", Json::from(&report)));
             }
             Subject::Action(action) => {
-                let report = sched.explain_action(action);
+                let report = scheduler::explain::explain_action(&plan, action);
                 texts.push(text::action(&report));
                 reports.push(("action", Json::from(&report)));
             }

@@ -1,13 +1,14 @@
-//! What made-up clusters showed beside Pacemaker 2.1.5, each as small as it can be.
+//! Minimal regression tests for differences found by comparing synthetic clusters with Pacemaker
+//! 2.1.5.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-use scheduler::present::Style;
+use scheduler::status_text::Style;
 use scheduler::{Input, Plan, PlanOptions};
 
 fn plan(cib: &str) -> Plan {
-    let cib = Arc::new(xml::parse(cib).expect("a document"));
+    let cib = Arc::new(xml::parse(cib).expect("valid XML"));
     let input = Input { now: 1_700_000_000, ..Input::default() };
     scheduler::schedule(&cib, PlanOptions { input, transition_id: 1, compat_2_1: false })
 }
@@ -18,11 +19,11 @@ fn summary(cib: &str) -> Vec<String> {
     plan(cib).summary.iter().map(|line| squeeze(&line.text)).collect()
 }
 
-/// A record of a history: resource, task, found (as expected).
+/// A history entry: resource, task and exit status, which is also the expected one.
 type Record = (&'static str, &'static str, u8);
 
-/// A cluster without fencing; nodes come with what is inside their elements, with transient
-/// attributes, and with a history.
+/// A cluster without fencing. Each node is given as the content of its `node` element, its
+/// transient attributes and its history.
 fn cluster(options: &str, resources: &str, nodes: &[(&str, &str, &[Record])]) -> String {
     let (mut list, mut status) = (String::new(), String::new());
     for (at, (inside, transient, history)) in nodes.iter().enumerate() {
@@ -38,16 +39,17 @@ fn cluster(options: &str, resources: &str, nodes: &[(&str, &str, &[Record])]) ->
                 rc-code="{rc}" op-status="0" interval="0"
                 op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8"/></lrm_resource>"#
             )
-            .expect("a string takes everything");
+            .expect("writing to a String cannot fail");
         }
-        write!(list, r#"<node id="{id}" uname="n{id}">{inside}</node>"#).expect("as above");
+        write!(list, r#"<node id="{id}" uname="n{id}">{inside}</node>"#)
+            .expect("writing to a String cannot fail");
         write!(
             status,
             r#"<node_state id="{id}" uname="n{id}" in_ccm="true" crmd="online" join="member"
             expected="member"><transient_attributes id="{id}">{transient}</transient_attributes>
             <lrm id="{id}"><lrm_resources>{lrm}</lrm_resources></lrm></node_state>"#
         )
-        .expect("as above");
+        .expect("writing to a String cannot fail");
     }
     format!(
         r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" have-quorum="1"
@@ -58,8 +60,8 @@ fn cluster(options: &str, resources: &str, nodes: &[(&str, &str, &[Record])]) ->
     )
 }
 
-/// An instance that only started, and is not managed, was to become unpromoted once more: stopped
-/// and started, with a start of the clone that nothing could complete.
+/// An unmanaged instance in role Started must not be restarted to become Unpromoted. That would
+/// require a start of the clone that can never complete.
 #[test]
 fn in_maintenance_an_instance_that_is_not_promoted_stays_as_it_is() {
     let maintenance = r#"<instance_attributes id="a"><nvpair id="a-m" name="maintenance"
@@ -74,7 +76,7 @@ fn in_maintenance_an_instance_that_is_not_promoted_stays_as_it_is() {
         &[(maintenance, "", &[("s", "promote", 0)]), (&second, "", &[("s", "start", 0)])],
     );
     let plan = plan(&cib);
-    assert!(plan.sched.graph.is_empty(), "{}", plan.sched.graph_text());
+    assert!(plan.graph.is_empty(), "{}", plan.graph_text());
 }
 
 const NEEDS_A_CPU: &str = r#"<primitive id="p" class="ocf" provider="pacemaker" type="Stateful">
@@ -85,7 +87,7 @@ const HAS_CPUS: &str =
 const PROBED: &[Record] = &[("p", "monitor", 7)];
 
 #[test]
-fn a_node_has_none_of_a_capacity_that_it_does_not_mention() {
+fn unspecified_capacity_is_zero() {
     let cib = cluster(BY_CAPACITY, NEEDS_A_CPU, &[("", "", PROBED)]);
     assert!(summary(&cib).is_empty(), "{:?}", summary(&cib));
     let cib = cluster(BY_CAPACITY, NEEDS_A_CPU, &[("", "", PROBED), (HAS_CPUS, "", PROBED)]);
@@ -93,7 +95,7 @@ fn a_node_has_none_of_a_capacity_that_it_does_not_mention() {
 }
 
 #[test]
-fn a_transient_capacity_counts_and_covers_the_permanent_one() {
+fn transient_capacity_overrides_permanent() {
     let cib = cluster(BY_CAPACITY, NEEDS_A_CPU, &[("", "", PROBED), ("", HAS_CPUS, PROBED)]);
     assert_eq!(summary(&cib), ["Start p (n2 )"]);
     let none = HAS_CPUS.replace("\"h", "\"t").replace("value=\"2\"", "value=\"0\"");
@@ -101,9 +103,9 @@ fn a_transient_capacity_counts_and_covers_the_permanent_one() {
     assert!(summary(&cib).is_empty(), "{:?}", summary(&cib));
 }
 
-/// What a clone is made of may say where its instances should be, too.
+/// `target-role` may also be set on the cloned resource.
 #[test]
-fn lists_of_instances_tell_the_target_role_of_what_is_cloned() {
+fn instance_lists_show_inner_target_role() {
     let clone = |own: &str, inner: &str| {
         let meta = |id: &str, role: &str| match role {
             "" => String::new(),
@@ -125,10 +127,11 @@ fn lists_of_instances_tell_the_target_role_of_what_is_cloned() {
         ("", "", "start", "* Unpromoted: [ n1 ]"),
     ] {
         let cib = cluster("", &clone(own, inner), &[("", "", &[("s", task, 0)])]);
-        let cib = Arc::new(xml::parse(&cib).expect("a document"));
-        let sched = scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
+        let cib = Arc::new(xml::parse(&cib).expect("valid XML"));
+        let cluster_state =
+            scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
         let style = Style { inactive: true, ..Style::default() };
-        let text = sched.status_block("Now", style);
+        let text = cluster_state.status_block("Now", style);
         assert!(text.contains(expected), "{own:?} {inner:?}: {text}");
     }
 }
@@ -138,20 +141,20 @@ const REMOTES: &str = r#"<primitive id="r1" class="ocf" provider="pacemaker" typ
     <primitive id="p" class="ocf" provider="pacemaker" type="Dummy"/>
     <primitive id="q" class="ocf" provider="pacemaker" type="Dummy"/>"#;
 
-/// The scores of a resource on the nodes it may be on, in the order of their names.
+/// A resource's scores on its allowed nodes, sorted by node name.
 fn scores(cib: &str, rsc: &str) -> Vec<(String, i32)> {
-    let sched = plan(cib).sched;
-    let rsc = sched.find_resource(rsc).expect("a resource");
-    let table = &sched.rscs[rsc].allowed;
+    let cluster_state = plan(cib).state;
+    let rsc = cluster_state.find_resource(rsc).expect("a resource");
+    let table = &cluster_state.rscs[rsc].allowed;
     let mut all: Vec<(String, i32)> = table
         .iter()
-        .map(|(node, entry)| (sched.nodes[node].name.to_string(), entry.score))
+        .map(|(node, entry)| (cluster_state.nodes[node].name.to_string(), entry.score))
         .collect();
     all.sort();
     all
 }
 
-/// A remote node that never was in the status has no name yet, as far as rules are concerned.
+/// A remote node without a status entry has no `#uname` for rules to match.
 #[test]
 fn a_remote_node_has_no_attributes_before_its_status() {
     let rule = r##"<constraints><rsc_location id="l" rsc="p"><rule id="lr" score="500">
@@ -164,9 +167,9 @@ fn a_remote_node_has_no_attributes_before_its_status() {
     assert_eq!(scores(&listed, "p"), [of("n1", 0), of("r1", 500), of("r2", 0)]);
 }
 
-/// What has no name is the same everywhere: a colocation does not tell such nodes apart.
+/// Nodes without `#uname` all compare equal in a colocation.
 #[test]
-fn colocations_do_not_tell_unseen_remote_nodes_apart() {
+fn colocations_treat_unseen_remote_nodes_as_equal() {
     let constraints = r#"<constraints><rsc_location id="l" rsc="q" node="r1" score="100"/>
         <rsc_location id="m" rsc="p" node="r2" score="50"/>
         <rsc_colocation id="c" rsc="p" with-rsc="q" score="INFINITY"/></constraints>"#;
@@ -178,7 +181,7 @@ fn colocations_do_not_tell_unseen_remote_nodes_apart() {
 
 /// In an asymmetric cluster a guest's connection has an entry for every node, banned or not.
 #[test]
-fn in_asymmetric_clusters_guest_connections_know_the_nodes_of_bundles() {
+fn asymmetric_guest_connections_have_scores_for_bundle_nodes() {
     let bundle = r#"<bundle id="b"><docker image="i" replicas="1"/>
         <network ip-range-start="10.0.0.1" control-port="9999"/>
         <primitive id="bi" class="ocf" provider="pacemaker" type="Dummy"/></bundle>"#;
@@ -190,7 +193,8 @@ fn in_asymmetric_clusters_guest_connections_know_the_nodes_of_bundles() {
     assert_eq!(scores(&cib, "b-0").first().map(|(name, _)| name.as_str()), Some("n1"));
 }
 
-/// Filling as few nodes as possible means to fill them in one order, wherever resources are.
+/// To use as few nodes as possible, the strategy fills them in a fixed order and ignores current
+/// locations.
 #[test]
 fn the_minimal_strategy_goes_by_names_alone() {
     let stopped: &[Record] = &[("p", "monitor", 7)];
@@ -205,8 +209,8 @@ fn the_minimal_strategy_goes_by_names_alone() {
     }
 }
 
-/// A guest whose connection was taken out of the configuration is like a remote node that has not
-/// been seen yet: unclean, unless its part of the status tells otherwise.
+/// A guest whose connection is no longer configured is treated like an unseen remote node: it is
+/// unclean unless it has a status entry.
 #[test]
 fn a_removed_guest_is_unclean_until_its_status_was_read() {
     let history: &[Record] = &[("vm", "start", 0), ("g", "start", 0)];
@@ -216,16 +220,18 @@ fn a_removed_guest_is_unclean_until_its_status_was_read() {
             r#"id="g" class="ocf" provider="pacemaker" type="remote" container="vm""#,
         )
         .replace(r#"name="stonith-enabled" value="false""#, r#"name="x" value="x""#);
-    let parsed = Arc::new(xml::parse(&cib).expect("a document"));
-    let sched = scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
-    let text = sched.status_block("Now", Style::default());
+    let parsed = Arc::new(xml::parse(&cib).expect("valid XML"));
+    let cluster_state =
+        scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
+    let text = cluster_state.status_block("Now", Style::default());
     assert!(text.contains("GuestNode g: UNCLEAN"), "{text}");
     let seen = cib.replace(
         "</status>",
         r#"<node_state id="g" uname="g" remote_node="true"><lrm id="g"/></node_state></status>"#,
     );
-    let parsed = Arc::new(xml::parse(&seen).expect("a document"));
-    let sched = scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
-    let text = sched.status_block("Now", Style::default());
+    let parsed = Arc::new(xml::parse(&seen).expect("valid XML"));
+    let cluster_state =
+        scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
+    let text = cluster_state.status_block("Now", Style::default());
     assert!(!text.contains("UNCLEAN"), "{text}");
 }

@@ -1,6 +1,5 @@
-//! Most histories say only that a probe did not find the resource, and are read the short way. That
-//! must come to the same as reading them like all others, which are those that look a bit different:
-//! an interval of `00` is no other interval than `0`.
+//! Histories with only a "not running" probe take a fast path, which must give the same plan as the
+//! general path. Writing the interval as `00` instead of `0` forces the general path.
 #![allow(clippy::unwrap_used, reason = "a test that cannot read its cases must stop")]
 
 use std::sync::Arc;
@@ -9,45 +8,45 @@ use scheduler::synthetic::{Dice, plausible, random};
 use scheduler::{Input, PlanOptions};
 use xml::Element;
 
-/// Rewrites the interval of what was done once; returns how many were.
-fn disguise(element: &mut Element) -> usize {
+/// Rewrites every interval `0` as `00` and returns the count.
+fn force_general_path(element: &mut Element) -> usize {
     if element.name() == "lrm_rsc_op" && element.get("interval") == Some("0") {
         element.set("interval", "00");
         return 1;
     }
-    element.children_mut().map(disguise).sum()
+    element.children_mut().map(force_general_path).sum()
 }
 
-/// How many operations were disguised.
+/// Compares the plans from both paths. Returns the number of rewritten operations.
 fn check(name: &str, cib: Element, now: i64) -> usize {
     let plan = |cib: &Element| {
         let input = Input { now, ..Input::default() };
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
         let plan = scheduler::schedule(&Arc::new(cib.clone()), options);
         let summary: Vec<String> = plan.summary.iter().map(|line| line.text.clone()).collect();
-        (plan.sched.graph_text(), summary)
+        (plan.graph_text(), summary)
     };
     let mut other = cib.clone();
-    let count = disguise(&mut other);
-    assert!(plan(&cib) == plan(&other), "{name}: another plan");
+    let count = force_general_path(&mut other);
+    assert!(plan(&cib) == plan(&other), "{name}: plans differ");
     count
 }
 
 #[test]
-fn the_short_way_leads_where_the_long_one_does() {
+fn fast_path_matches_on_conformance_inputs() {
     let Some(inputs) = crate::common::inputs() else { return };
-    let mut disguised = 0;
+    let mut rewritten = 0;
     for path in inputs {
         let text = std::fs::read_to_string(&path).unwrap();
-        // Some are there to be refused.
+        // Some inputs are deliberately malformed.
         let Ok(cib) = xml::parse(&text) else { continue };
-        disguised += check(&path.display().to_string(), cib, 1_700_000_000);
+        rewritten += check(&path.display().to_string(), cib, 1_700_000_000);
     }
-    assert!(disguised > 1000, "{disguised} operations in all conformance cases");
+    assert!(rewritten > 1000, "{rewritten} operations in all conformance cases");
 }
 
 #[test]
-fn so_it_does_for_made_up_clusters() {
+fn fast_path_matches_on_synthetic_clusters() {
     for seed in 1..=100 {
         for make in [random, plausible] {
             check(&format!("seed {seed}"), make(&mut Dice::new(seed)), 1_700_000_200);
