@@ -1,5 +1,4 @@
-//! As much of D-Bus as it takes to talk to systemd and to tell of events: messages of a few types,
-//! and a blocking connection to a bus.
+//! A minimal blocking D-Bus client, sufficient to control systemd and to emit signals.
 //!
 //! Source: the D-Bus specification (dbus.freedesktop.org), "Message Protocol" and "Authentication".
 
@@ -8,9 +7,9 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixStream};
 use std::time::Duration;
 
-/// The largest message read; replies of systemd's are a few hundred bytes.
+/// Size limit for received messages. systemd's replies are a few hundred bytes.
 const MESSAGE_MAX: usize = 1 << 20;
-/// The longest answer to a greeting; "OK" and the bus's id are 37 bytes.
+/// Size limit for the authentication reply. "OK" and the bus id take 37 bytes.
 const ANSWER_MAX: usize = 512;
 /// A value in a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,9 +18,9 @@ pub enum Value {
     Str(String),
     /// `o`.
     Path(String),
-    /// `u`, and what else is a number of at most 32 bits.
+    /// `u`, and all other numbers of at most 32 bits.
     U32(u32),
-    /// `x`, `t`, `d`: 64 bits, as they are.
+    /// `x`, `t`, `d`: the raw 64 bits.
     U64(u64),
     /// `g`.
     Signature(String),
@@ -34,7 +33,7 @@ pub enum Value {
 }
 
 impl Value {
-    /// The text of a string or path, also inside of a variant.
+    /// The text of a string or path, looking inside variants.
     pub fn text(&self) -> Option<&str> {
         match self {
             Value::Str(text) | Value::Path(text) | Value::Signature(text) => Some(text),
@@ -61,39 +60,30 @@ impl Value {
     }
 }
 
-/// What a message is.
+/// The message type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// A method is called.
     Call,
-    /// It returned.
     Return,
-    /// It failed.
     Error,
-    /// Something happened.
     Signal,
 }
 
-/// A message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// What it is.
     pub kind: Kind,
-    /// The sender's number of it.
+    /// Assigned by the sender.
     pub serial: u32,
-    /// The object.
+    /// The object path.
     pub path: String,
-    /// The interface.
     pub interface: String,
     /// The method or signal.
     pub member: String,
     /// The error's name.
     pub error: String,
-    /// What it answers.
+    /// The serial of the call that this message answers.
     pub reply_to: u32,
-    /// For whom it is.
     pub destination: String,
-    /// Whose it is.
     pub sender: String,
     /// Arguments.
     pub body: Vec<Value>,
@@ -116,7 +106,6 @@ impl Message {
         }
     }
 
-    /// The bytes of it.
     pub fn encode(&self) -> Vec<u8> {
         let mut body = Vec::new();
         for value in &self.body {
@@ -157,7 +146,7 @@ impl Message {
         bytes
     }
 
-    /// How many bytes the message has that begins with these 16; `None`: it is none.
+    /// The total length of a message, from its first 16 bytes; `None` if they are invalid.
     pub fn length(head: &[u8; 16]) -> Option<usize> {
         let big = match head[0] {
             b'l' => false,
@@ -406,7 +395,7 @@ fn skip_type(types: &mut Types<'_>, depth: usize) -> Option<()> {
 /// Reads the next message of a stream; `None` at its end.
 ///
 /// # Errors
-/// The stream's own; bytes that are no message.
+/// An I/O error, or an invalid message.
 pub fn read_message(stream: &mut impl Read) -> io::Result<Option<Message>> {
     let mut head = [0u8; 16];
     match stream.read_exact(&mut head) {
@@ -425,10 +414,10 @@ pub fn read_message(stream: &mut impl Read) -> io::Result<Option<Message>> {
 /// Why a call failed.
 #[derive(Debug, thiserror::Error)]
 pub enum CallError {
-    /// The bus went, or there is none.
+    /// The bus is unavailable or has disconnected.
     #[error("No DBus connection: {0}")]
     Io(#[from] io::Error),
-    /// The other side says no: the error's name, and its words.
+    /// The peer returned an error, with this name and message.
     #[error("{1} ({0})")]
     Refused(String, String),
 }
@@ -438,28 +427,27 @@ pub enum CallError {
 pub struct Bus {
     stream: UnixStream,
     serial: u32,
-    /// Signals that came while a reply was awaited.
+    /// Signals received while waiting for a reply.
     signals: Vec<Message>,
-    /// Who sent the last answer.
+    /// The sender of the last reply.
     answered_by: String,
 }
 
 impl Bus {
-    /// Connects to the system's bus.
+    /// Connects to the system bus.
     ///
     /// # Errors
-    /// There is none, or it does not let us in.
+    /// The bus is unavailable or rejects the authentication.
     pub fn system() -> Result<Bus, CallError> {
         let address = std::env::var("DBUS_SYSTEM_BUS_ADDRESS");
         let usual = || format!("unix:path={}", base::paths::SYSTEM_BUS);
         Bus::connect(&address.unwrap_or_else(|_| usual()))
     }
 
-    /// Connects to the first of some addresses that can be reached, as `DBUS_SYSTEM_BUS_ADDRESS` has
-    /// them.
+    /// Connects to the first reachable address of a list in `DBUS_SYSTEM_BUS_ADDRESS` format.
     ///
     /// # Errors
-    /// As [`system`](Self::system).
+    /// Same as [`system`](Self::system).
     pub fn connect(addresses: &str) -> Result<Bus, CallError> {
         let mut last = io::Error::new(io::ErrorKind::NotFound, "no address that can be used");
         for address in addresses.split(';') {
@@ -480,7 +468,7 @@ impl Bus {
     /// Calls a method and waits for its answer.
     ///
     /// # Errors
-    /// The bus went; the method failed.
+    /// The bus disconnected, or the method failed.
     pub fn call(
         &mut self,
         to: &str,
@@ -517,25 +505,25 @@ impl Bus {
         }
     }
 
-    /// The connection that sent the last answer. Its signals have this sender, which nobody can
-    /// forge; anybody can send signals that look like them otherwise.
+    /// The unique bus name that sent the last reply. Use it to verify signals: any client can emit
+    /// a lookalike signal, but cannot forge the sender.
     pub fn answered_by(&self) -> &str {
         &self.answered_by
     }
 
-    /// Nothing takes longer from now on.
+    /// Sets the read and write timeout.
     ///
     /// # Errors
-    /// A time of zero.
+    /// The timeout is zero.
     pub fn set_patience(&mut self, patience: Duration) -> io::Result<()> {
         self.stream.set_read_timeout(Some(patience))?;
         self.stream.set_write_timeout(Some(patience))
     }
 
-    /// Tells everybody who listens of something that happened.
+    /// Broadcasts a signal.
     ///
     /// # Errors
-    /// The bus went.
+    /// The bus disconnected.
     pub fn tell(
         &mut self,
         path: &str,
@@ -553,7 +541,7 @@ impl Bus {
             ..Message::new(Kind::Signal)
         };
         self.stream.write_all(&signal.encode())?;
-        // What the bus says is of no interest to who only tells, but must not pile up.
+        // Discard incoming messages so that they do not pile up.
         self.stream.set_nonblocking(true)?;
         let mut unread = [0; 4096];
         while matches!(self.stream.read(&mut unread), Ok(count) if count > 0) {}
@@ -563,7 +551,7 @@ impl Bus {
     /// Waits for the next signal.
     ///
     /// # Errors
-    /// The bus went.
+    /// The bus disconnected.
     pub fn signal(&mut self) -> io::Result<Message> {
         if !self.signals.is_empty() {
             return Ok(self.signals.remove(0));
@@ -582,16 +570,16 @@ impl Bus {
     }
 }
 
-/// Tells the bus daemon which user this is, and reads whether it lets him in.
+/// Authenticates to the bus as `uid`, with the EXTERNAL mechanism.
 ///
 /// # Errors
-/// The stream's; the daemon's "no", and what is no answer.
+/// An I/O error, a rejection, or an invalid reply.
 pub fn say_who(bus: &mut (impl Read + Write), uid: u32) -> io::Result<()> {
     let hex: String = uid.to_string().bytes().map(|byte| format!("{byte:02x}")).collect();
     bus.write_all(format!("\0AUTH EXTERNAL {hex}\r\n").as_bytes())?;
     let mut answer = Vec::new();
     let mut byte = [0];
-    // Byte by byte: what follows the line is not ours to take.
+    // Read byte by byte, so as not to consume the message that follows the line.
     while !answer.ends_with(b"\r\n") && answer.len() < ANSWER_MAX {
         bus.read_exact(&mut byte)?;
         answer.push(byte[0]);
@@ -670,7 +658,7 @@ mod tests {
         }
     }
 
-    /// A bus daemon that says this, whatever it hears.
+    /// A mock bus daemon with a fixed reply.
     struct Daemon<'a> {
         says: &'a [u8],
         heard: Vec<u8>,
