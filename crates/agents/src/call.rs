@@ -1,4 +1,4 @@
-//! From "run this action of this agent with these parameters" to processes to run.
+//! Translates an agent action and its parameters into the processes to run.
 //!
 //! Pure: a [`Plan`] is data. Most plans are one process; systemd's start writes a drop-in first.
 //!
@@ -15,31 +15,26 @@ use crate::find::Places;
 use crate::judge::{EXIT_REASON_PREFIX, Ended, ExecStatus, Outcome, Rules, judge, ocf};
 use crate::systemd;
 
-/// What is asked of an agent.
+/// A request to run one action of an agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
-    /// The agent.
     pub agent: AgentName,
     /// The resource's id (with `:N` for instances of globally unique clones).
     pub resource: String,
-    /// The action.
     pub action: String,
     /// Instance parameters, `CRM_meta_*` and `crm_feature_set` together.
     pub params: BTreeMap<String, String>,
-    /// How long it may take.
     pub timeout: Duration,
 }
 
 /// A process to run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
-    /// The program.
     pub program: PathBuf,
-    /// Its arguments.
     pub args: Vec<String>,
     /// Variables added to the environment.
     pub env: Vec<(String, String)>,
-    /// What it reads from standard input; nothing means `/dev/null`.
+    /// Data for standard input; `None` means `/dev/null`.
     pub stdin: Option<Vec<u8>>,
     /// User and group to run as; otherwise the caller's.
     pub run_as: Option<(u32, u32)>,
@@ -61,32 +56,27 @@ impl Command {
 /// One step of a plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Write a small file, with its directory.
-    Write {
-        /// The file.
-        path: PathBuf,
-        /// What it contains afterwards.
-        text: String,
-    },
-    /// Remove a file if it is there.
+    /// Write a small file, creating its directory.
+    Write { path: PathBuf, text: String },
+    /// Remove a file if it exists.
     Remove(PathBuf),
     /// Run a process whose failure does not matter.
     Prepare(Command),
-    /// Run the process whose end is the plan's.
+    /// Run the main process, which determines the plan's outcome.
     Run(Command),
 }
 
 /// What to do for a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Plan {
-    /// Steps in order; the one [`Step::Run`] is judged by these rules.
+    /// The steps in order, and the rules for interpreting the exit status of the [`Step::Run`].
     Steps(Vec<Step>, Rules),
     /// Nothing needs to run: this is the result.
     Done(Outcome),
 }
 
 impl Plan {
-    /// The verdict on the plan's main process.
+    /// Derives the outcome from how the main process ended.
     pub fn judge(&self, ended: &Ended, stderr: &str, timeout: Duration) -> Outcome {
         match self {
             Plan::Steps(_, rules) => judge(*rules, ended, stderr, timeout),
@@ -96,7 +86,7 @@ impl Plan {
 }
 
 impl Call {
-    /// Plans the call. `service` is resolved here.
+    /// Plans the call, resolving the class `service` to LSB or systemd.
     pub fn plan(&self, places: &Places) -> Plan {
         match self.agent.class {
             Class::Ocf => self.plan_ocf(places),
@@ -106,7 +96,7 @@ impl Call {
                 let agent = places.resolve(&self.agent);
                 Call { agent, ..self.clone() }.plan(places)
             }
-            // Only the fencer runs them: it knows the target and has the secrets.
+            // Only the fencer runs fence agents: it has the target and the secrets.
             Class::Stonith => Plan::Done(
                 Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::Error)
                     .because("Manual execution of the stonith standard is unsupported"),
@@ -130,7 +120,7 @@ impl Call {
     pub fn ocf_environment(&self, places: &Places) -> Vec<(String, String)> {
         let mut env: Vec<(String, String)> = Vec::with_capacity(self.params.len() + 8);
         for (name, value) in &self.params {
-            // execve cannot carry these; no agent could read them either.
+            // Skip variables that execve cannot pass.
             if name.is_empty() || name.contains(['\0', '=']) || value.contains('\0') {
                 continue;
             }

@@ -14,20 +14,20 @@ pub enum Class {
     Lsb,
     /// systemd units.
     Systemd,
-    /// Whichever of LSB and systemd has the name.
+    /// An init script or a systemd unit, whichever exists.
     Service,
     /// Fence agents.
     Stonith,
-    /// Upstart jobs: known by name, never runnable here.
+    /// Upstart jobs: recognized, but cannot be run.
     Upstart,
-    /// Nagios plugins: known by name, never runnable here.
+    /// Nagios plugins: recognized, but cannot be run.
     Nagios,
     /// Heartbeat 1 scripts: accepted by the schema, never runnable.
     Heartbeat,
 }
 
 impl Class {
-    /// The word in configurations.
+    /// The name used in configurations.
     pub const fn as_str(self) -> &'static str {
         match self {
             Class::Ocf => "ocf",
@@ -41,7 +41,7 @@ impl Class {
         }
     }
 
-    /// Reads the word, in any letter case.
+    /// Parses a class name, ignoring case.
     pub fn parse(word: &str) -> Option<Class> {
         [
             Class::Ocf,
@@ -82,7 +82,6 @@ impl fmt::Display for Class {
 /// An agent's full name: `class[:provider]:type`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct AgentName {
-    /// The standard it follows.
     pub class: Class,
     /// The vendor; only with OCF.
     pub provider: Option<String>,
@@ -90,13 +89,11 @@ pub struct AgentName {
     pub kind: String,
 }
 
-/// Why a text names no agent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AgentNameError {
-    /// The class is none we know.
     #[error("`{0}` is no class of agents (ocf, lsb, systemd, service, stonith)")]
     Class(String),
-    /// Something is missing.
+    /// A part of the name is missing.
     #[error("expected class:type or ocf:provider:type, found `{0}`")]
     Shape(String),
 }
@@ -116,7 +113,7 @@ impl FromStr for AgentName {
         let shape = || AgentNameError::Shape(text.to_owned());
         let (class, rest) = text.split_once(':').ok_or_else(shape)?;
         let class = Class::parse(class).ok_or_else(|| AgentNameError::Class(class.to_owned()))?;
-        // `ocf::heartbeat:X` is how status output writes it; it is accepted back.
+        // Also accept `ocf::heartbeat:X`, the form used in status output.
         let rest = rest.strip_prefix(':').unwrap_or(rest);
         let (provider, kind) = if class.has_provider() {
             let (provider, kind) = rest.split_once(':').ok_or_else(shape)?;

@@ -1,5 +1,5 @@
-//! Fence agents: what they are told on standard input, what their lists mean, and the small
-//! changes made to their metadata.
+//! Fence agents: builds their standard input, parses target lists and exit statuses, and adjusts
+//! their metadata.
 //!
 //! Source: `spec/agents.md` §5; `spec/pacemaker-cluster.md` §15.5.
 
@@ -18,11 +18,11 @@ use crate::meta::{Metadata, MetadataError, without_doctype};
 pub struct Abilities {
     /// It can list its targets.
     pub list: bool,
-    /// It can tell the state of a target.
+    /// It can report the power state of a target.
     pub status: bool,
-    /// It can reboot a target in one go.
+    /// It can reboot a target in a single action.
     pub reboot: bool,
-    /// It can switch a target on.
+    /// It can power a target on.
     pub on: bool,
     /// It has a parameter `plug`.
     pub plug: bool,
@@ -37,7 +37,6 @@ pub struct Abilities {
 }
 
 impl Abilities {
-    /// Reads them.
     pub fn of(meta: &Metadata) -> Abilities {
         let on = meta.action("on");
         Abilities {
@@ -78,20 +77,19 @@ pub struct FenceCall {
     pub target: Option<String>,
     /// Its cluster node id, if known.
     pub nodeid: Option<u32>,
-    /// What the target is called by the device (from `pcmk_host_map`), if otherwise.
+    /// The device's name for the target, if `pcmk_host_map` gives one.
     pub alias: Option<String>,
     /// The device's parameters.
     pub params: BTreeMap<String, String>,
-    /// What the agent can do.
     pub abilities: Abilities,
 }
 
 impl FenceCall {
-    /// The lines the agent reads.
+    /// The `name=value` lines for the agent's standard input.
     pub fn input(&self) -> String {
         let mut text = String::new();
         let mut line = |name: &str, value: &str| {
-            // A line break in a value would forge a parameter.
+            // A newline in a value would inject a parameter.
             if !value.contains('\n') {
                 text.push_str(&format!("{name}={value}\n"));
             }
@@ -150,8 +148,8 @@ pub fn metadata_command(program: &Path) -> Command {
     command
 }
 
-/// An agent's metadata as others are shown it: what the cluster fills in is not required, and
-/// `stop` and `start` exist.
+/// Adjusts an agent's metadata for clients: makes the parameters that the cluster supplies
+/// optional, and adds the actions `stop` and `start`.
 pub fn patched_metadata(text: &str) -> Result<String, MetadataError> {
     let mut root = xml::parse(&without_doctype(text))?;
     if root.name() != "resource-agent" {
@@ -198,7 +196,7 @@ pub fn targets(text: &str) -> Vec<String> {
     found
 }
 
-/// `pcmk_host_map`: node name → what the device calls it.
+/// Parses `pcmk_host_map`, which maps node names to the device's names for them.
 pub fn host_map(text: &str) -> BTreeMap<String, String> {
     let mut map = BTreeMap::new();
     let (mut name, mut value, mut in_value) = (String::new(), String::new(), false);
@@ -222,7 +220,7 @@ pub fn host_map(text: &str) -> BTreeMap<String, String> {
     map
 }
 
-/// The verdict on a fence agent's run: exit code, status and reason.
+/// Derives the outcome of a fence agent's run.
 pub fn judge(ended: &Ended, stderr: &str) -> Outcome {
     let said = stderr.to_ascii_lowercase();
     match ended {

@@ -1,4 +1,4 @@
-//! Where agents live, and what is there.
+//! Locates and lists the installed agents.
 //!
 //! Source: `spec/agents.md` §1, §2.1, §4, §10.
 
@@ -11,7 +11,7 @@ use base::paths;
 
 use crate::class::{AgentName, Class};
 
-/// The directories agents are looked for in.
+/// The directories to search for agents.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Places {
     /// `OCF_ROOT`.
@@ -22,16 +22,16 @@ pub struct Places {
     pub init: PathBuf,
     /// Directories of systemd units.
     pub units: Vec<PathBuf>,
-    /// Whether systemd runs here and can be asked for units that have no file.
+    /// Whether systemd is running and can be queried for units that have no file.
     pub has_systemd: bool,
     /// Directories of fence agents.
     pub fence: Vec<PathBuf>,
-    /// Directories of cluster-glue's stonith plugins: it has them where a distribution has libraries.
+    /// Directories of cluster-glue's stonith plugins, which vary by distribution.
     pub plugins: Vec<PathBuf>,
 }
 
 impl Places {
-    /// The host's, which `OCF_ROOT` and `OCF_RA_PATH` may change.
+    /// This host's directories. `OCF_ROOT` and `OCF_RA_PATH` override the defaults.
     pub fn system() -> Places {
         let root = std::env::var("OCF_ROOT").ok().filter(|root| root.starts_with('/'));
         let mut places = Places::under(paths::root());
@@ -53,8 +53,8 @@ impl Places {
         places
     }
 
-    /// Adds the machine's agents to those of a host with a root folder of its own. Services are
-    /// not shared: the machine's belong to the machine.
+    /// Makes the real machine's agents available to a simulated host with its own root directory.
+    /// Init scripts and units are not shared.
     fn share(&mut self, machine: Places) {
         if !self.ocf_root.is_dir() {
             self.ocf_root = machine.ocf_root;
@@ -64,7 +64,7 @@ impl Places {
         self.fence.extend(machine.fence);
     }
 
-    /// The usual places below another root.
+    /// The default directories below `root`.
     pub fn under(root: &Path) -> Places {
         let at = |path: &str| root.join(path);
         Places {
@@ -78,8 +78,8 @@ impl Places {
         }
     }
 
-    /// The file of an OCF agent: in the first directory that has it, or (to be named in an error)
-    /// where it would be.
+    /// The path of an OCF agent in the first directory that has it. For a missing agent, returns
+    /// the expected path for use in error messages.
     pub fn ocf_agent(&self, provider: &str, kind: &str) -> PathBuf {
         let candidates = self.ocf.iter().map(|dir| dir.join(provider).join(kind));
         let first = self.ocf.first().map(|dir| dir.join(provider).join(kind));
@@ -90,7 +90,7 @@ impl Places {
             .unwrap_or_else(|| self.ocf_root.join("resource.d").join(provider).join(kind))
     }
 
-    /// The file of an init script. An absolute name is a path already.
+    /// The path of an init script. An absolute name is used unchanged.
     pub fn init_script(&self, kind: &str) -> PathBuf {
         self.init.join(kind)
     }
@@ -104,7 +104,7 @@ impl Places {
         self.fence.iter().map(|dir| dir.join(kind)).find(|path| is_executable(path))
     }
 
-    /// The file of a systemd unit; of a template's (`x@.service`) for an instance (`x@1`).
+    /// The file of a systemd unit. For an instance (`x@1`), that of its template (`x@.service`).
     pub fn unit_file(&self, kind: &str) -> Option<PathBuf> {
         let unit = crate::systemd::unit_name(kind);
         let template = match (unit.find('@'), unit.rfind('.')) {
@@ -118,7 +118,7 @@ impl Places {
             .find(|path| path.is_file())
     }
 
-    /// Which class `service` means for a name: an init script goes before a unit.
+    /// Resolves the class `service` for a name. An init script takes precedence over a unit.
     pub fn resolve_service(&self, kind: &str) -> Class {
         if is_executable(&self.init_script(kind)) {
             Class::Lsb
@@ -129,7 +129,7 @@ impl Places {
         }
     }
 
-    /// Replaces `service` by what it means; other classes stay.
+    /// Resolves the class `service`; leaves other classes unchanged.
     pub fn resolve(&self, agent: &AgentName) -> AgentName {
         match agent.class {
             Class::Service => {
@@ -139,7 +139,7 @@ impl Places {
         }
     }
 
-    /// Whether the agent is there.
+    /// Whether the agent is installed.
     pub fn exists(&self, agent: &AgentName) -> bool {
         match agent.class {
             Class::Ocf => {
@@ -182,8 +182,8 @@ impl Places {
         self.providers().into_iter().filter(has).collect()
     }
 
-    /// The agents of a class (for OCF of one provider, or of all), sorted, each once. Plugins of
-    /// cluster-glue are in front of other fence agents.
+    /// The agents of a class, sorted and without duplicates. `provider` restricts OCF agents.
+    /// cluster-glue plugins are listed before other fence agents.
     pub fn agents(&self, class: Class, provider: Option<&str>) -> Vec<String> {
         let mut found = BTreeSet::new();
         match class {
@@ -227,8 +227,8 @@ impl Places {
     }
 }
 
-/// Where systemd looks for units, in its order (systemd.unit(5)): also those that an administrator, a
-/// program or a generator (of mounts in `/etc/fstab`, say) made for this boot.
+/// systemd's unit search path, in order (systemd.unit(5)). Includes the directories of runtime and
+/// generated units, such as mounts from `/etc/fstab`.
 const UNIT_DIRS: [&str; 13] = [
     "etc/systemd/system.control",
     "run/systemd/system.control",
@@ -245,12 +245,12 @@ const UNIT_DIRS: [&str; 13] = [
     "run/systemd/generator.late",
 ];
 
-/// As sd_booted(3) says.
+/// The same check as sd_booted(3).
 fn is_booted_with_systemd() -> bool {
     paths::SYSTEMD.path().is_dir()
 }
 
-/// Whether a path is a regular file that somebody may execute.
+/// Whether a path is a regular file with any execute bit set.
 pub(crate) fn is_executable(path: &Path) -> bool {
     fs::metadata(path).is_ok_and(|meta| meta.is_file() && meta.permissions().mode() & 0o111 != 0)
 }

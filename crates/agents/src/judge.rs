@@ -1,38 +1,37 @@
-//! From "the process ended thus" to an OCF exit code and an execution status.
+//! Maps the way an agent process ended to an OCF exit code and an execution status.
 //!
 //! Source: `spec/agents.md` §2.3, §3; `spec/pacemaker-cluster.md` §16.2–16.4.
 
 use std::time::Duration;
 
-/// How an execution went, apart from what the agent said (`enum pcmk_exec_status`).
+/// The status of the execution itself, as opposed to the agent's exit code (`pcmk_exec_status`).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[repr(i32)]
 pub enum ExecStatus {
-    /// Nothing is known.
     Unknown = -2,
     /// Still running.
     Pending = -1,
-    /// The agent ended by itself.
+    /// The agent exited normally.
     Done = 0,
     /// Cancelled before or while it ran.
     Cancelled = 1,
     /// Killed because it took too long.
     Timeout = 2,
-    /// The agent cannot do that.
+    /// The agent does not support the action.
     NotSupported = 3,
     /// It could not be executed or was killed.
     Error = 4,
-    /// An error that bars this node.
+    /// An error that bans the resource from this node.
     ErrorHard = 5,
-    /// An error that bars all nodes.
+    /// An error that bans the resource from all nodes.
     ErrorFatal = 6,
     /// The agent or what it needs is not installed.
     NotInstalled = 7,
     /// The executor could not be reached.
     NotConnected = 8,
-    /// The request made no sense or was not allowed.
+    /// The request was invalid or not allowed.
     Invalid = 9,
-    /// No fence device can do it.
+    /// No fence device can fence the target.
     NoFenceDevice = 10,
     /// Secrets could not be read.
     NoSecrets = 11,
@@ -61,12 +60,11 @@ impl ExecStatus {
         self as i32
     }
 
-    /// The status of a number.
     pub fn from_code(code: i32) -> Option<ExecStatus> {
         ExecStatus::ALL.into_iter().find(|status| status.code() == code)
     }
 
-    /// The words of status output.
+    /// The text shown in status output.
     pub const fn description(self) -> &'static str {
         match self {
             ExecStatus::Unknown => "UNKNOWN!",
@@ -101,7 +99,7 @@ pub mod ocf {
     pub const INSUFFICIENT_PRIV: i32 = 4;
     /// Needed software is missing.
     pub const NOT_INSTALLED: i32 = 5;
-    /// The configuration is invalid anywhere.
+    /// The configuration is invalid on every node.
     pub const NOT_CONFIGURED: i32 = 6;
     /// Cleanly inactive.
     pub const NOT_RUNNING: i32 = 7;
@@ -115,27 +113,26 @@ pub mod ocf {
     pub const DEGRADED_PROMOTED: i32 = 191;
 }
 
-/// How a process, or a plan of several, came to its end.
+/// How a process or a plan ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Ended {
     /// It exited with this status.
     Exited(i32),
     /// This signal ended it.
     Signaled(i32),
-    /// It was killed because its time was over.
+    /// It was killed after its timeout.
     TimedOut,
     /// It could not be started.
     Unstartable {
         /// The program or file.
         path: String,
-        /// The system's error number.
         errno: i32,
     },
-    /// It was not started, because a secret among its parameters cannot be had; the reason.
+    /// It was not started because a secret parameter could not be read. Carries the reason.
     NoSecrets(String),
 }
 
-/// The rules by which exit codes are read.
+/// How to interpret an exit code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Rules {
     /// OCF agents.
@@ -146,18 +143,17 @@ pub enum Rules {
     LsbStatus,
     /// The process that talks to systemd.
     Systemd,
-    /// 0 is good, everything else an error (fence agents).
+    /// 0 is success, anything else an error (fence agents).
     Plain,
 }
 
-/// The verdict on an action.
+/// The result of an action.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Outcome {
     /// OCF exit code.
     pub rc: i32,
-    /// Execution status.
     pub status: ExecStatus,
-    /// Why, in words for the administrator.
+    /// The exit reason shown to the administrator.
     pub reason: Option<String>,
 }
 
@@ -167,7 +163,7 @@ impl Outcome {
         Outcome { rc, status, reason: None }
     }
 
-    /// The same with a reason.
+    /// Sets the exit reason.
     #[must_use]
     pub fn because(mut self, reason: impl Into<String>) -> Outcome {
         self.reason = Some(reason.into());
@@ -175,7 +171,7 @@ impl Outcome {
     }
 }
 
-/// What upstream prefixes exit reasons with; agents get it in the environment.
+/// Marks an exit reason in an agent's stderr. Agents receive it in their environment.
 pub const EXIT_REASON_PREFIX: &str = "ocf-exit-reason:";
 
 /// Longest exit reason kept, in bytes.
@@ -192,7 +188,7 @@ pub fn exit_reason(stderr: &str) -> Option<String> {
     (end > 0).then(|| line[..end].to_owned())
 }
 
-/// A time span as upstream words it: `20s`, `1m30s`, `1h`, `0.500s`, `1d2h`.
+/// Formats a duration as upstream does: `20s`, `1m30s`, `1h`, `0.500s`, `1d2h`.
 pub fn readable(span: Duration) -> String {
     let ms = span.as_millis();
     let (days, hours, minutes) = (ms / 86_400_000, ms / 3_600_000 % 24, ms / 60_000 % 60);
@@ -211,7 +207,7 @@ pub fn readable(span: Duration) -> String {
     text
 }
 
-/// Gives the verdict. `timeout` is only worded.
+/// Derives the outcome of an action. `timeout` is used only in the exit reason.
 pub fn judge(rules: Rules, ended: &Ended, stderr: &str, timeout: Duration) -> Outcome {
     match ended {
         Ended::Exited(code) => exited(rules, *code, stderr),
@@ -257,7 +253,7 @@ fn exited(rules: Rules, code: i32, stderr: &str) -> Outcome {
     Outcome { rc, status: ExecStatus::Done, reason }
 }
 
-/// The verdict on what was not run for want of a secret.
+/// The outcome of an action that was not run because a secret is unavailable.
 pub(crate) fn no_secrets(why: &str) -> Outcome {
     Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::NoSecrets).because(why)
 }
@@ -276,7 +272,7 @@ fn unstartable(path: &str, errno: i32) -> Outcome {
     outcome.because(reason)
 }
 
-/// `strerror` without Rust's decoration.
+/// The `strerror` text, without Rust's "(os error N)" suffix.
 pub fn error_text(errno: i32) -> String {
     let text = std::io::Error::from_raw_os_error(errno).to_string();
     match text.rfind(" (os error") {
@@ -285,7 +281,7 @@ pub fn error_text(errno: i32) -> String {
     }
 }
 
-/// The name of a signal as `strsignal` words it.
+/// The `strsignal` text of a signal.
 pub fn signal_name(signal: i32) -> String {
     let name = match signal {
         1 => "Hangup",

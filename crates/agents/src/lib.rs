@@ -1,11 +1,10 @@
-//! Resource agents: how they are found, described, called and judged.
+//! Finds, describes and runs resource agents and fence agents.
 //!
-//! Agents come in classes ([`Class`]): OCF scripts, init scripts, systemd units, fence agents.
-//! [`Places`] knows where each class lives and lists what is there; [`meta`] gets and reads an
-//! agent's description; [`call`] turns "run this action with these parameters" into a plan of
-//! processes; [`judge`] turns how those ended into an OCF exit code; [`process`] runs one of them
-//! without blocking (for the executor's event loop), [`run`] a whole plan while the caller waits
-//! (for tools). systemd is spoken to by [`unit`], over `dbus`. Everything but [`process`] and [`run`] (and the reading of directories) is pure.
+//! Each agent has a [`Class`]: OCF script, init script, systemd unit or fence agent. [`AgentDirs`]
+//! locates and lists agents, and [`meta`] parses their metadata. [`call`] turns an action into a
+//! plan of processes, and [`exit_status`] maps their results to OCF exit codes. [`process`] runs
+//! one process without blocking, for daemons; [`run`] runs a whole plan synchronously, for tools.
+//! [`unit`] controls systemd units over D-Bus.
 //!
 //! Source: `spec/agents.md`.
 

@@ -2,8 +2,8 @@
 //!
 //! Source: `spec/agents.md` §3.
 
-/// What the header between `### BEGIN INIT INFO` and `### END INIT INFO` says. Values keep their
-/// leading blanks and end in a line break, as they appear in upstream's text.
+/// The fields between `### BEGIN INIT INFO` and `### END INIT INFO`. Values keep their leading
+/// spaces and trailing newline, to match upstream's output.
 #[derive(Default, Debug, PartialEq, Eq)]
 struct Header {
     provides: String,

@@ -1,34 +1,25 @@
-//! Agent metadata: the XML by which an agent describes itself, read into a table.
+//! Parses the XML metadata by which an agent describes itself.
 //!
 //! Source: `spec/agents.md` §2.6, §5.5.
 
 use xml::Element;
 
-/// What an agent says about itself.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Metadata {
-    /// The agent's name.
     pub name: String,
     /// The agent's own version.
     pub version: Option<String>,
     /// The OCF version it follows (`<version>`); absent means 1.0.
     pub api_version: Option<String>,
-    /// What it is for, at length.
     pub longdesc: String,
-    /// What it is for, in a line.
     pub shortdesc: String,
-    /// Its parameters in order.
     pub parameters: Vec<Parameter>,
-    /// Its actions in order.
     pub actions: Vec<Action>,
 }
 
-/// A parameter of an agent.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Parameter {
-    /// Its name.
     pub name: String,
-    /// Must be configured.
     pub required: bool,
     /// Must differ between instances (OCF 1.0), which also meant "needs a restart".
     pub unique: bool,
@@ -36,28 +27,24 @@ pub struct Parameter {
     pub unique_group: Option<String>,
     /// May be changed while the resource runs.
     pub reloadable: bool,
-    /// Is a secret.
+    /// The value is sensitive.
     pub private: bool,
-    /// Is no longer to be used.
     pub deprecated: bool,
     /// The older parameter it replaces.
     pub obsoletes: Option<String>,
-    /// Its meaning, at length.
     pub longdesc: String,
-    /// Its meaning, in a line.
     pub shortdesc: String,
     /// `string`, `boolean`, `integer`, `select`, ….
     pub content_type: String,
-    /// What holds when it is not configured.
+    /// The value used when the parameter is not set.
     pub default: Option<String>,
     /// The choices of a `select`.
     pub options: Vec<String>,
 }
 
-/// An action of an agent. Times are hints, as written.
+/// An action of an agent. Its times are unparsed recommendations.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Action {
-    /// Its name.
     pub name: String,
     /// Suggested timeout.
     pub timeout: Option<String>,
@@ -71,23 +58,21 @@ pub struct Action {
     pub role: Option<String>,
     /// Fence agents: must run on the target itself.
     pub on_target: bool,
-    /// Fence agents: is done automatically when a node joins (unfencing).
+    /// Fence agents: runs automatically when a node joins (unfencing).
     pub automatic: bool,
 }
 
-/// Why a text is no metadata.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MetadataError {
-    /// It is no XML.
     #[error("not well-formed: {0}")]
     Xml(#[from] xml::ParseError),
-    /// It is some other document.
+    /// The root element is not `<resource-agent>`.
     #[error("expected <resource-agent>, found <{0}>")]
     Root(String),
 }
 
 impl Metadata {
-    /// Reads what an agent printed.
+    /// Parses the output of an agent's metadata action.
     pub fn parse(text: &str) -> Result<Metadata, MetadataError> {
         let root = xml::parse(&without_doctype(text))?;
         Metadata::from_element(&root)
@@ -123,7 +108,6 @@ impl Metadata {
         })
     }
 
-    /// The parameter of that name.
     pub fn parameter(&self, name: &str) -> Option<&Parameter> {
         self.parameters.iter().find(|parameter| parameter.name == name)
     }
@@ -154,8 +138,8 @@ impl Metadata {
         self.actions.iter().find(|action| action.name == name)
     }
 
-    /// Whether the agent follows OCF 1.1 or later: `reload-agent` and `reloadable` count then,
-    /// before that `reload` and `unique`.
+    /// Whether the agent follows OCF 1.1 or later, where `reload-agent` and `reloadable` replace
+    /// `reload` and `unique`.
     pub fn is_ocf_1_1(&self) -> bool {
         let version = self.api_version.as_deref().unwrap_or("1.0");
         let mut parts = version.split('.').map(|part| part.trim().parse::<u32>().unwrap_or(0));
@@ -163,8 +147,7 @@ impl Metadata {
     }
 }
 
-/// A text with its DOCTYPE line blanked: our XML reader refuses document types, agents of old
-/// have them.
+/// Removes the DOCTYPE declaration, which older agents print and our XML parser rejects.
 pub fn without_doctype(text: &str) -> String {
     let Some(start) = text.find("<!DOCTYPE") else { return text.trim_start().to_owned() };
     // An internal subset is in brackets and may contain `>`.
@@ -181,7 +164,7 @@ pub fn without_doctype(text: &str) -> String {
     }
 }
 
-/// The text of a description child. English, or the first there is.
+/// The text of a description element: the English one, or else the first.
 fn description(parent: &Element, name: &str) -> String {
     let english = parent
         .children_named(name)

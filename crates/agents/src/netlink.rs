@@ -1,5 +1,5 @@
-//! Requests to the kernel's routing socket: links, addresses, routes. Whoever makes them knows
-//! their fixed parts and attributes; here is how they are written, sent and answered.
+//! Builds and sends requests on the kernel's routing socket, and parses the replies. Callers supply
+//! the fixed headers and attributes for links, addresses and routes.
 //!
 //! Source: netlink(7), rtnetlink(7).
 
@@ -11,36 +11,36 @@ use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType};
 const NLMSG_ERROR: u16 = 2;
 const NLMSG_DONE: u16 = 3;
 const NLM_F_REQUEST: u16 = 1;
-/// An acknowledgement is wanted.
+/// Request an acknowledgement.
 const NLM_F_ACK: u16 = 4;
-/// All there are.
+/// Return all entries.
 const NLM_F_DUMP: u16 = 0x300;
 const NLM_F_EXCL: u16 = 0x200;
 const NLM_F_CREATE: u16 = 0x400;
 /// `struct nlmsghdr`: length, kind, flags, sequence, port.
 const HEADER: usize = 16;
 
-/// What is to be done with what a message describes.
+/// What to do with the object that a message describes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Deed {
-    /// List all of the kind.
+    /// List all objects of this kind.
     List,
-    /// Change or remove the one that is there.
+    /// Change or remove an existing object.
     Change,
-    /// Make it; it may be there.
+    /// Create the object, which may already exist.
     Make,
-    /// Make it; it must not be there.
+    /// Create the object, and fail if it exists.
     MakeNew,
 }
 
-/// A message under construction. Attributes nest by remembering where their length goes.
+/// A message under construction.
 #[derive(Debug)]
 pub struct Message {
     bytes: Vec<u8>,
 }
 
 impl Message {
-    /// A message of a kind (`RTM_…`) with its fixed part.
+    /// Starts a message of type `kind` (`RTM_…`) with its fixed header.
     pub fn new(kind: u16, deed: Deed, fixed: &[u8]) -> Message {
         let flags = match deed {
             Deed::List => NLM_F_DUMP,
@@ -55,29 +55,28 @@ impl Message {
         Message { bytes }
     }
 
-    /// Adds an attribute.
     pub fn attribute(&mut self, kind: u16, value: &[u8]) {
         self.nest(kind, |inner| inner.bytes.extend(value));
     }
 
-    /// Adds an attribute that is a text.
+    /// Adds a NUL-terminated string attribute.
     pub fn text(&mut self, kind: u16, value: &str) {
         self.attribute(kind, &[value.as_bytes(), &[0]].concat());
     }
 
-    /// Adds an attribute that `fill` fills with others, behind a fixed part if they have one.
+    /// Adds a nested attribute whose content `fill` writes.
     pub fn nest(&mut self, kind: u16, fill: impl FnOnce(&mut Message)) {
         let start = self.bytes.len();
         self.bytes.extend([0, 0]);
         self.bytes.extend(kind.to_ne_bytes());
         fill(self);
-        // The kernel refuses a message of this size long before the length does not fit.
+        // The kernel rejects oversized messages long before this length overflows.
         let length = u16::try_from(self.bytes.len() - start).unwrap_or(u16::MAX);
         self.bytes[start..start + 2].copy_from_slice(&length.to_ne_bytes());
         self.bytes.resize(self.bytes.len().next_multiple_of(4), 0);
     }
 
-    /// Adds a fixed part inside of [`Message::nest`].
+    /// Adds a fixed header inside [`Message::nest`].
     pub fn fixed(&mut self, bytes: &[u8]) {
         self.bytes.extend(bytes);
     }
@@ -90,8 +89,8 @@ impl Message {
     }
 }
 
-/// A routing socket. It belongs to the network namespace it was opened in, for good: open it there,
-/// use it from anywhere.
+/// A routing socket. It stays bound to the network namespace in which it was opened, even when used
+/// from another.
 #[derive(Debug)]
 pub struct Netlink {
     socket: OwnedFd,
@@ -102,23 +101,22 @@ impl Netlink {
     /// Opens a socket in the network namespace of the calling thread.
     ///
     /// # Errors
-    /// The kernel's.
+    /// The socket cannot be created.
     pub fn open() -> io::Result<Netlink> {
         let socket = rustix::net::socket_with(
             AddressFamily::NETLINK,
             SocketType::RAW,
             SocketFlags::CLOEXEC,
-            // Protocol 0 of netlink is routing.
+            // Protocol 0 is `NETLINK_ROUTE`.
             None,
         )?;
         Ok(Netlink { socket, sequence: 0 })
     }
 
-    /// Sends a request and collects its answers, kind and body, until the kernel says that it is
-    /// done.
+    /// Sends a request and returns the type and body of each reply.
     ///
     /// # Errors
-    /// What the kernel answers.
+    /// The kernel rejected the request.
     pub fn request(&mut self, message: Message) -> io::Result<Vec<(u16, Vec<u8>)>> {
         self.sequence = self.sequence.wrapping_add(1);
         let message = message.numbered(self.sequence);
@@ -151,13 +149,13 @@ impl Netlink {
     /// The index of an interface of this socket's namespace.
     ///
     /// # Errors
-    /// There is none of that name.
+    /// No interface has that name.
     pub fn index(&self, name: &str) -> io::Result<u32> {
         rustix::net::netdevice::name_to_index(&self.socket, name).map_err(io::Error::from)
     }
 }
 
-/// The number at a place.
+/// Reads a native-endian `u32` at an offset.
 pub fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
     bytes.get(at..at.checked_add(4)?)?.try_into().ok().map(u32::from_ne_bytes)
 }
@@ -174,7 +172,7 @@ fn next_message(bytes: &[u8]) -> Option<(u16, u32, &[u8], &[u8])> {
     Some((u16_at(bytes, 4)?, u32_at(bytes, 8)?, body, after))
 }
 
-/// The attributes behind a message's fixed part.
+/// Parses the attributes that follow a message's fixed header.
 pub fn attributes(mut bytes: &[u8]) -> Vec<(u16, &[u8])> {
     let mut found = Vec::new();
     while let (Some(length), Some(kind)) = (u16_at(bytes, 0), u16_at(bytes, 2)) {

@@ -1,6 +1,6 @@
-//! cluster-glue's stonith plugins: fence agents of another kind, named `external/ipmi`, `meatware`,
-//! `null`. Some are scripts, some shared libraries; its `stonith` command knows them all, and
-//! `fence_legacy` makes that command look like a fence agent.
+//! Supports cluster-glue's stonith plugins, such as `external/ipmi`, `meatware` and `null`. They
+//! are scripts or shared libraries run by the `stonith` command. `fence_legacy` wraps that command
+//! as a fence agent.
 //!
 //! Source: `spec/agents.md` §5.1, §5.4; stonith(8) and the command's own help.
 
@@ -12,17 +12,17 @@ use crate::fence::{FenceCall, metadata_command};
 use crate::find::{Places, is_executable};
 use crate::judge::Ended;
 
-/// How long the `stonith` command may take to look into its plugins.
+/// How long the `stonith` command may take to list its plugins.
 const LISTING_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// What runs behind the name of a fence agent.
+/// The program that implements a fence agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FenceProgram {
     /// The agent itself.
     Agent(PathBuf),
     /// A plugin, through `fence_legacy`.
     Plugin {
-        /// That program.
+        /// The path of `fence_legacy`.
         legacy: PathBuf,
         /// The plugin's name.
         kind: String,
@@ -35,7 +35,7 @@ impl FenceProgram {
         match self {
             FenceProgram::Agent(program) => call.command(program),
             FenceProgram::Plugin { legacy, kind } => {
-                // The plugin is told its target by name: that is the command's own argument.
+                // Plugins get the target's node name, as an argument of the `stonith` command.
                 let mut call = call.clone();
                 call.params.insert("plugin".into(), kind.clone());
                 call.params.insert("pcmk_host_argument".into(), "none".into());
@@ -44,7 +44,7 @@ impl FenceProgram {
         }
     }
 
-    /// The process that tells what it can do. All plugins can do what `fence_legacy` can.
+    /// The command that prints the capabilities. All plugins have those of `fence_legacy`.
     pub fn lesson(&self) -> Command {
         match self {
             FenceProgram::Agent(program) | FenceProgram::Plugin { legacy: program, .. } => {
@@ -55,7 +55,7 @@ impl FenceProgram {
 }
 
 impl Places {
-    /// What runs a fence agent of that name; `None` if it is not installed.
+    /// Finds the program for a fence agent; `None` if it is not installed.
     pub fn fence_program(&self, kind: &str) -> Option<FenceProgram> {
         if let Some(agent) = self.fence_agent(kind) {
             return Some(FenceProgram::Agent(agent));
@@ -65,7 +65,7 @@ impl Places {
         Some(FenceProgram::Plugin { legacy, kind: kind.to_owned() })
     }
 
-    /// cluster-glue's command, where it is installed.
+    /// The path of cluster-glue's `stonith` command, if installed.
     fn stonith_command(&self) -> Option<PathBuf> {
         self.fence.iter().map(|dir| dir.join("stonith")).find(|path| is_executable(path))
     }
@@ -76,7 +76,8 @@ impl Places {
         if parts.len() > 2 || !parts.iter().all(plain) {
             return false;
         }
-        // A shared library, or one that runs scripts: `external` those of the directory of its name.
+        // Every plugin has a shared library. Some, like `external`, run scripts from a directory of
+        // the same name.
         self.plugins.iter().any(|folder| {
             let library = folder.join("stonith2").join(format!("{}.so", parts[0]));
             let is_script = |name: &&str| is_executable(&folder.join("external").join(name));
@@ -106,7 +107,7 @@ impl Places {
     }
 }
 
-/// A plugin's metadata in the shape in which Pacemaker shows it. `None` if the text is none.
+/// Converts a plugin's metadata to Pacemaker's format; `None` if the text is invalid.
 pub(crate) fn metadata(kind: &str, text: &str) -> Option<String> {
     let (_, rest) = text.split_once("<longdesc lang=\"en\">\n")?;
     let (long, rest) = rest.split_once("\n</longdesc>")?;
@@ -138,8 +139,7 @@ pub(crate) fn metadata(kind: &str, text: &str) -> Option<String> {
     ))
 }
 
-/// Lays out a cluster-glue with two plugins whose `stonith` command is this script, with libraries in
-/// this folder.
+/// Creates a mock cluster-glue with two plugins in `libraries`, and `script` as `stonith`.
 #[cfg(test)]
 fn install(root: &std::path::Path, libraries: &str, script: &str) {
     use std::os::unix::fs::PermissionsExt as _;

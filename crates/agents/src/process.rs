@@ -1,8 +1,7 @@
-//! One agent process: started in a process group of its own, its output collected without ever
-//! blocking the caller, killed with its whole group.
+//! Runs one agent in its own process group and collects its output without blocking.
 //!
-//! The owner watches [`Process::wakers`] for readability and calls [`Process::advance`] when one
-//! is ready; `advance` says when the process has ended.
+//! The owner watches [`Process::wakers`] and calls [`Process::advance`] when one is readable.
+//! `advance` returns the result once the process has exited.
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.3.
 
@@ -24,7 +23,7 @@ use crate::spawn::{self, Started};
 #[derive(Debug)]
 pub struct Process {
     pid: Pid,
-    /// Readable when it has ended.
+    /// A pidfd, readable once the process has exited.
     end: OwnedFd,
     stdin: Option<(File, Vec<u8>)>,
     stdout: Option<File>,
@@ -34,19 +33,17 @@ pub struct Process {
     killed: bool,
 }
 
-/// How a process ended and what it said.
+/// The exit status and output of a process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finished {
-    /// How it ended.
     pub ended: Ended,
-    /// Its standard output; bytes that are no UTF-8 as octal numbers.
+    /// Bytes that are not valid UTF-8 are escaped in octal.
     pub stdout: String,
-    /// Its error output.
     pub stderr: String,
 }
 
 impl Process {
-    /// Starts a command. The error is a verdict already: it says which file could not be run.
+    /// Starts a command. The error names the file that could not be run.
     pub fn start(command: &Command) -> Result<Process, Ended> {
         let failed = |error: std::io::Error| Ended::Unstartable {
             path: command.program.to_string_lossy().into_owned(),
@@ -55,7 +52,7 @@ impl Process {
         let started = spawn::start(command).map_err(failed)?;
         let pid = Pid::from_raw(started.pid).ok_or_else(|| failed(Errno::SRCH.into()))?;
         let end = prepare(pid, &started).map_err(|error| {
-            // Without its handles it cannot be watched: end it rather than lose it.
+            // The process cannot be watched, so kill it rather than leak it.
             let _ = kill_process(pid, Signal::KILL);
             let _ = waitid(WaitId::Pid(pid), WaitIdOptions::EXITED);
             failed(error)
@@ -72,7 +69,6 @@ impl Process {
         })
     }
 
-    /// Its process id.
     pub fn pid(&self) -> u32 {
         self.pid.as_raw_nonzero().get().unsigned_abs()
     }
@@ -100,10 +96,10 @@ impl Process {
         self.stderr.as_ref().map(|fd| fd.as_fd())
     }
 
-    /// Collects output; returns the end once the process has exited.
+    /// Collects output. Returns the result once the process has exited.
     pub fn advance(&mut self) -> Option<Finished> {
         self.feed();
-        // Ask first, read after: what it wrote before it ended is then complete.
+        // Check for exit before reading, so that no final output is missed.
         let ended = waitid(WaitId::Pid(self.pid), WaitIdOptions::EXITED | WaitIdOptions::NOHANG);
         drain(&mut self.stdout, &mut self.out);
         drain(&mut self.stderr, &mut self.err);
@@ -115,7 +111,7 @@ impl Process {
                 (None, Some(signal)) => Ended::Signaled(signal),
                 (None, None) => Ended::Exited(1),
             },
-            // Somebody else has reaped it: there is no status to be had.
+            // The process was reaped elsewhere, so its status is unavailable.
             Err(_) => Ended::Exited(1),
         };
         let text = |bytes: &mut Vec<u8>| {
@@ -125,15 +121,14 @@ impl Process {
         Some(Finished { ended, stdout: text(&mut self.out), stderr: text(&mut self.err) })
     }
 
-    /// Kills the process, no questions asked, with its whole group if so wanted; the end will
-    /// read as a timeout.
+    /// Sends SIGKILL to the process or its whole group. The result is reported as a timeout.
     pub fn kill(&mut self, group: bool) {
         self.killed = true;
-        // What is gone already needs no killing: errors do not matter here.
+        // An error means that the process has already exited.
         let _ = if group {
             kill_process_group(self.pid, Signal::KILL)
         } else {
-            // Its number is its own until it is reaped, here.
+            // The pid cannot be reused until we reap the process.
             kill_process(self.pid, Signal::KILL)
         };
     }
@@ -150,7 +145,7 @@ impl Process {
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
-                // It does not want to read: its own business.
+                // The agent closed its standard input, which is allowed.
                 Err(_) => break,
             }
         }
@@ -158,7 +153,7 @@ impl Process {
     }
 }
 
-/// A handle on the process, and pipes that never make us wait.
+/// Opens a pidfd and makes the pipes non-blocking.
 fn prepare(pid: Pid, started: &Started) -> std::io::Result<OwnedFd> {
     for pipe in [Some(&started.stdout), Some(&started.stderr), started.stdin.as_ref()] {
         pipe.map_or(Ok(()), |pipe| rustix::io::ioctl_fionbio(pipe, true))?;

@@ -1,5 +1,4 @@
-//! Runs a whole plan while the caller waits. For tools; daemons use [`crate::process`] from their
-//! event loop.
+//! Runs a whole plan synchronously, for tools. Daemons use [`crate::process`] instead.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -18,20 +17,18 @@ use crate::process::{Finished, Process};
 /// The result of a plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ran {
-    /// The verdict.
     pub outcome: Outcome,
-    /// Standard output of the judged process.
+    /// Output of the main process.
     pub stdout: String,
-    /// Its error output.
     pub stderr: String,
 }
 
-/// Runs a call to its end or until its timeout.
+/// Runs a call until it completes or times out.
 pub fn call(call: &Call, places: &Places) -> Ran {
     call_with(call, places, &[])
 }
 
-/// As [`call`], with more variables in the agent's environment.
+/// Like [`call`], with additional variables in the agent's environment.
 pub fn call_with(call: &Call, places: &Places, env: &[(&str, &str)]) -> Ran {
     let plan = call.plan(places);
     let steps = match &plan {
@@ -64,7 +61,7 @@ pub fn call_with(call: &Call, places: &Places, env: &[(&str, &str)]) -> Ran {
     Ran { outcome, stdout: last.stdout, stderr: last.stderr }
 }
 
-/// Does a step that only touches a file. Steps that run something are no business of it.
+/// Performs a step that writes or removes a file. Ignores other steps.
 pub fn file_step(step: &Step) -> Result<(), Outcome> {
     let (path, result) = match step {
         Step::Write { path, text } => {
@@ -92,7 +89,7 @@ pub fn file_step(step: &Step) -> Result<(), Outcome> {
     })
 }
 
-/// Runs one command to its end or for that long.
+/// Runs a command until it exits or times out.
 pub fn command(command: &Command, timeout: Duration) -> Finished {
     command_until(command, Instant::now() + timeout)
 }
@@ -110,7 +107,7 @@ fn command_until(command: &Command, deadline: Instant) -> Finished {
         if left.is_zero() {
             process.kill(true);
         }
-        // After a kill the end comes at once; a short wait covers a process stuck in the kernel.
+        // A killed process normally exits at once. Keep polling in case it is stuck in the kernel.
         let wait = if left.is_zero() { Duration::from_millis(50) } else { left };
         let wait = Timespec::try_from(wait.min(Duration::from_secs(3600))).ok();
         let mut fds: Vec<PollFd<'_>> = process
@@ -118,37 +115,29 @@ fn command_until(command: &Command, deadline: Instant) -> Finished {
             .into_iter()
             .map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN))
             .collect();
-        // An interrupted or failed wait only means looking again.
+        // If the poll fails or is interrupted, the loop retries.
         let _ = poll(&mut fds, wait.as_ref());
     }
 }
 
-/// Why an agent's metadata could not be had.
+/// Why an agent's metadata could not be fetched.
 #[derive(Debug, thiserror::Error)]
 pub enum FetchError {
-    /// There is no such agent.
     #[error("agent {0} not found")]
     NotFound(AgentName),
     /// It could not be run, or failed.
     #[error("agent {agent} failed to give its metadata: {why}")]
-    Failed {
-        /// The agent.
-        agent: AgentName,
-        /// What went wrong.
-        why: String,
-    },
-    /// It printed more than is kept of an agent's output.
+    Failed { agent: AgentName, why: String },
+    /// The output exceeded the size limit.
     #[error(
         "metadata of {0} is too long: an agent may print {max}, Debian's print a few KB",
         max = megabytes(AGENT_OUTPUT_MAX)
     )]
     TooLong(AgentName),
-    /// It printed something else.
+    /// The output is not valid metadata.
     #[error("metadata of {agent} cannot be read: {source}")]
     Unreadable {
-        /// The agent.
         agent: AgentName,
-        /// Why.
         #[source]
         source: MetadataError,
     },
@@ -157,7 +146,7 @@ pub enum FetchError {
 /// How long an agent may take to print its metadata.
 pub const METADATA_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Whether an agent printed more than is kept.
+/// Whether the output reached the size limit.
 fn is_cut(output: &str) -> bool {
     output.len() >= AGENT_OUTPUT_MAX
 }
@@ -231,7 +220,7 @@ pub fn metadata_text(agent: &AgentName, places: &Places) -> Result<String, Fetch
     }
 }
 
-/// The metadata of an agent, read.
+/// Fetches and parses an agent's metadata.
 pub fn metadata(agent: &AgentName, places: &Places) -> Result<Metadata, FetchError> {
     let text = metadata_text(agent, places)?;
     Metadata::parse(&text).map_err(|source| FetchError::Unreadable { agent: agent.clone(), source })

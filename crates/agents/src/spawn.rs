@@ -1,5 +1,5 @@
-//! Starting an agent's process. A daemon starts hundreds a minute, so its memory map is not copied
-//! for each, as `fork` does: `posix_spawn` borrows it until the program runs.
+//! Starts agent processes. A daemon starts hundreds per minute, so this prefers `posix_spawn` to
+//! `fork`, which would copy the daemon's memory map each time.
 
 use std::collections::BTreeMap;
 use std::ffi::{CString, OsString};
@@ -20,7 +20,7 @@ use crate::call::Command;
 /// A process that was started, and our ends of its pipes.
 pub(crate) struct Started {
     pub(crate) pid: i32,
-    /// If the command has something to read.
+    /// Set if the command has input.
     pub(crate) stdin: Option<File>,
     pub(crate) stdout: File,
     pub(crate) stderr: File,
@@ -30,7 +30,7 @@ pub(crate) struct Started {
 pub(crate) fn start(command: &Command) -> io::Result<Started> {
     if command.run_as.is_none() {
         match borrowing(command) {
-            // A script that does not say what runs it: the other way asks the shell to.
+            // A script without a `#!` line: the fallback runs it with the shell.
             Err(error) if error.raw_os_error() == Some(Errno::ENOEXEC as i32) => {}
             other => return other,
         }
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn a_process_starts_in_a_group_of_its_own_with_no_signal_blocked() {
-        // In a thread of its own: the mask is the thread's.
+        // Use a separate thread, because the signal mask is per thread.
         let said = std::thread::spawn(|| {
             SigSet::all().thread_block().unwrap();
             let script = "grep -h -e SigBlk -e SigIgn /proc/self/status; ps -o pgid= $$; echo $$";
@@ -129,9 +129,9 @@ mod tests {
         let lines: Vec<&str> = said.lines().map(str::trim).collect();
         let [blocked, ignored, group, own] = lines[..] else { panic!("{said}") };
         assert_eq!(blocked, "SigBlk:\t0000000000000000");
-        // The C library has two signals of its own, which it ignores until it needs them. What who
-        // started this test ignores (as a script does for what it runs in the background) stays so,
-        // but for the one that this process ignores itself.
+        // The C library ignores two internal signals until it needs them. Signals ignored by the
+        // test's parent, such as a shell running it in the background, stay ignored. SIGPIPE, which
+        // this process ignores itself, must be reset.
         let mask = |line: &str| u64::from_str_radix(line.split_once('\t').unwrap().1, 16).unwrap();
         let own_status = std::fs::read_to_string("/proc/self/status").unwrap();
         let ours = mask(own_status.lines().find(|line| line.starts_with("SigIgn")).unwrap());

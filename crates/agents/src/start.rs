@@ -1,13 +1,13 @@
-//! A clean start for child processes: daemons block the signals they read as data, and a blocked
-//! signal stays blocked in whatever they run. An agent or daemon that starts with SIGTERM blocked
-//! cannot be stopped.
+//! Sets up the signals, session and user of child processes. Daemons block the signals that they
+//! read from a signalfd, and children inherit that mask. A child with SIGTERM blocked could not be
+//! stopped.
 #![allow(unsafe_code)]
 
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
-/// Has a command start with no signal blocked and with SIGPIPE's default effect.
+/// Makes the command start with no signal blocked and the default action for SIGPIPE.
 pub fn with_default_signals(command: &mut Command) {
     // SAFETY: between fork and exec only sigemptyset, sigprocmask and signal are called, all of
     // them async-signal-safe; the set is a local, initialised by sigemptyset.
@@ -24,7 +24,7 @@ pub fn with_default_signals(command: &mut Command) {
     }
 }
 
-/// Has a command start in a session of its own.
+/// Makes the command start in a new session.
 pub fn in_own_session(command: &mut Command) {
     // SAFETY: between fork and exec only setsid is called, which is async-signal-safe.
     unsafe {
@@ -32,7 +32,7 @@ pub fn in_own_session(command: &mut Command) {
     }
 }
 
-/// Has a command start as a user, with all groups that the user is in.
+/// Makes the command run as `user`, with that user's supplementary groups.
 ///
 /// # Errors
 /// The groups cannot be looked up.
@@ -60,7 +60,7 @@ mod tests {
 
     #[test]
     fn blocked_signals_are_not_inherited() {
-        // In a thread of its own: the mask is the thread's.
+        // Use a separate thread, because the signal mask is per thread.
         let blocked = std::thread::spawn(|| {
             // SAFETY: as above; this thread ends with the test.
             unsafe {

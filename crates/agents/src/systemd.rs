@@ -1,5 +1,5 @@
-//! systemd units: their names, drop-ins and metadata, and what the end of the process means that
-//! talks to systemd for us ([`crate::unit`]).
+//! systemd resources: unit names, drop-in files, metadata, and the exit statuses of the helper
+//! process ([`crate::unit`]).
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.4, `spec/agents.md` §4.
 
@@ -10,7 +10,7 @@ use crate::unit;
 
 const SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
 
-/// The unit of an agent name: as it stands with a known suffix, else a service.
+/// The unit for an agent name. Appends `.service` unless the name has a known suffix.
 pub fn unit_name(kind: &str) -> String {
     if SUFFIXES.iter().any(|suffix| kind.ends_with(suffix)) {
         kind.to_owned()
@@ -19,14 +19,13 @@ pub fn unit_name(kind: &str) -> String {
     }
 }
 
-/// The agent name of a unit file: [`unit_name`] gives the unit again. Of other kinds of units there
-/// is none.
+/// The inverse of [`unit_name`]; `None` for unsupported unit types.
 pub fn agent_name(unit: &str) -> Option<String> {
     let is_known = SUFFIXES.iter().any(|suffix| unit.ends_with(suffix));
     is_known.then(|| unit.strip_suffix(".service").unwrap_or(unit).to_owned())
 }
 
-/// The drop-in that tells systemd that the cluster is in charge.
+/// The path and content of the drop-in that marks a unit as cluster-controlled.
 pub fn override_file(unit: &str) -> (PathBuf, String) {
     let path = PathBuf::from(format!("{}/{unit}.d/50-pacemaker.conf", base::paths::SYSTEMD));
     let mut text = format!(
@@ -39,24 +38,24 @@ pub fn override_file(unit: &str) -> (PathBuf, String) {
     (path, text)
 }
 
-/// The program that talks to systemd: this one, by the name it was started from.
+/// The path of the systemd helper, which is this executable.
 pub fn helper() -> PathBuf {
     let own = std::env::current_exe().unwrap_or_default();
-    // Replaced by an update, the kernel says; the new one is as good.
+    // The kernel appends " (deleted)" after an upgrade. The new executable works just as well.
     match own.to_string_lossy().strip_suffix(" (deleted)") {
         Some(path) => path.into(),
         None => own,
     }
 }
 
-/// What an exit status of [`crate::unit`] means.
+/// Interprets an exit status of [`crate::unit`].
 pub fn judge(code: i32, reason: Option<String>) -> Outcome {
     let (rc, status) = match code {
         ocf::OK | ocf::UNKNOWN_ERROR | ocf::UNIMPLEMENTED | ocf::NOT_RUNNING => {
             (code, ExecStatus::Done)
         }
         ocf::NOT_INSTALLED => (code, ExecStatus::NotInstalled),
-        // Not yet in a state that can be judged; the executor asks again.
+        // The unit is starting or stopping; the executor polls again.
         unit::PENDING => (ocf::UNKNOWN_ERROR, ExecStatus::Pending),
         unit::LATE => (ocf::UNKNOWN_ERROR, ExecStatus::Timeout),
         _ => (ocf::UNKNOWN_ERROR, ExecStatus::Error),
@@ -64,7 +63,7 @@ pub fn judge(code: i32, reason: Option<String>) -> Outcome {
     Outcome { rc, status, reason }
 }
 
-/// The metadata made up for a unit.
+/// Generates the metadata of a unit.
 pub fn metadata(kind: &str, description: &str) -> String {
     let (mut name, mut text) = (String::new(), String::new());
     xml::escape_attr(kind, &mut name);

@@ -1,17 +1,15 @@
-//! One action on a systemd unit over the system bus: the process that the executor runs for
-//! resources of class systemd, `quorate systemd-unit ACTION UNIT`.
+//! `quorate systemd-unit ACTION UNIT`: performs one action on a unit over the system bus. The
+//! executor runs it for resources of class systemd.
 //!
-//! It is a process of its own so that the executor's limits, kills and cancellations work as for
-//! every other agent. What it found out is its exit status: those of OCF, [`PENDING`] for a unit
-//! between two states, [`NO_BUS`] when systemd could not be asked; the reason goes to standard
-//! error in the words of OCF agents.
+//! It is a separate process so that timeouts and cancellation work as for any other agent. It exits
+//! with an OCF code, [`PENDING`] or [`NO_BUS`], and prints an OCF exit reason to stderr.
 //!
-//! Jobs are followed to their end by systemd's own signal, as Pacemaker 3 does; 2.1 looks again
-//! every few seconds.
+//! Like Pacemaker 3, it waits for systemd's signal that a job has ended. Pacemaker 2.1 polls
+//! instead.
 //!
-//! Updates of systemd and of the C library have systemd execute itself anew. For a second or so it is
-//! not on the bus, and signals of that time are lost. So what it does not answer is asked again, and
-//! what should have ended long ago is looked at.
+//! systemd re-executes itself when it or the C library is upgraded. It then leaves the bus for
+//! about a second, and signals are lost. Unanswered calls are therefore retried, and overdue jobs
+//! are polled.
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.4.
 
@@ -25,7 +23,7 @@ use dbus::{Bus, CallError, Value};
 pub const PENDING: i32 = 193;
 /// The exit status when there is no bus, or systemd does not answer on it.
 pub const NO_BUS: i32 = 189;
-/// The exit status when systemd itself gave the unit up for lateness.
+/// The exit status when the job timed out in systemd.
 pub const LATE: i32 = 124;
 
 const SYSTEMD: &str = "org.freedesktop.systemd1";
@@ -34,19 +32,17 @@ const MANAGER: &str = "org.freedesktop.systemd1.Manager";
 const UNIT: &str = "org.freedesktop.systemd1.Unit";
 const BUS: &str = "org.freedesktop.DBus";
 
-/// How it ended: exit status and reason.
+/// Exit status and exit reason.
 type End = (i32, String);
 
-/// How often systemd is asked for a start or a stop before it counts as gone …
+/// How many times to try a start or stop while systemd is unavailable.
 const TRIES: u32 = 120;
-/// … and the time in between.
 const PAUSE: Duration = Duration::from_millis(250);
-/// How long a job's end may go unheard before it is looked for.
+/// How long to wait for a job's completion signal before polling.
 const LOOK_AGAIN: Duration = Duration::from_secs(10);
-/// How long an answer may take.
 const ANSWER: Duration = Duration::from_secs(60);
 
-/// Connects to the bus, each time anew.
+/// Opens a new connection to the bus.
 type Connect<'a> = &'a mut dyn FnMut() -> Result<Bus, CallError>;
 
 /// Runs the command: `systemd-unit ACTION [UNIT]`.
@@ -60,7 +56,7 @@ pub fn main(args: &[String]) -> i32 {
     code
 }
 
-/// Whether systemd knows a unit: some have no file, or one that was made for this boot.
+/// Asks systemd whether a unit exists. Transient and generated units have no permanent file.
 pub(crate) fn is_known(unit: &str) -> bool {
     let ask = || -> Result<bool, CallError> {
         let mut bus = Bus::system()?;
@@ -75,7 +71,7 @@ pub(crate) fn is_known(unit: &str) -> bool {
     ask().unwrap_or(false)
 }
 
-/// Does an action, and does not mind a systemd that is away for a moment.
+/// Performs an action, retrying while systemd is temporarily unavailable.
 fn attend(connect: Connect<'_>, action: &str, unit: &str) -> End {
     let mut tries = TRIES;
     loop {
@@ -89,18 +85,18 @@ fn attend(connect: Connect<'_>, action: &str, unit: &str) -> End {
         match done {
             Ok(end) => return end,
             Err(error) if !is_away(&error) => return failure(&error),
-            // The executor asks again until the operation's time is over.
+            // The executor retries until the operation times out.
             Err(error) if matches!(action, "monitor" | "status") => {
                 return (PENDING, format!("systemd does not answer now: {error}"));
             }
             Err(error) if tries == 0 => return failure(&error),
-            // To start what has been started, or to stop what stops, changes nothing.
+            // Start and stop are idempotent, so retrying is safe.
             Err(_) => std::thread::sleep(PAUSE),
         }
     }
 }
 
-/// Errors of a bus on which systemd is not now, or that goes with it.
+/// Whether the error means that systemd or the bus is temporarily unavailable.
 fn is_away(error: &CallError) -> bool {
     match error {
         CallError::Io(error) => matches!(
@@ -142,7 +138,7 @@ fn failure(error: &CallError) -> End {
     }
 }
 
-/// Errors that say that there is no such unit.
+/// Whether the error means that the unit does not exist.
 fn is_absent(name: &str) -> bool {
     ["NoSuchUnit", "LoadFailed"]
         .iter()
@@ -154,7 +150,7 @@ fn is_absent(name: &str) -> bool {
 struct Systemd<'a> {
     bus: Bus,
     connect: Connect<'a>,
-    /// Its connection, the sender of its signals.
+    /// systemd's unique bus name, which is the sender of its signals.
     peer: String,
 }
 
@@ -182,7 +178,7 @@ impl Systemd<'_> {
             return self.manager("Reload", &[]).map(|_| done());
         }
         let path = match self.load(unit) {
-            // What does not exist is stopped.
+            // A unit that does not exist counts as stopped.
             Err(CallError::Refused(name, _)) if action == "stop" && is_absent(&name) => {
                 return Ok(done());
             }
@@ -200,14 +196,14 @@ impl Systemd<'_> {
     fn state(&mut self, path: &str) -> Result<End, CallError> {
         let state = self.property(path, "ActiveState")?.text().unwrap_or_default().to_owned();
         Ok(match state.as_str() {
-            // It runs on while its configuration or its mounts are read anew.
+            // A unit keeps running while it reloads its configuration or mounts.
             "active" | "reloading" | "refreshing" => done(),
             "activating" | "deactivating" => (PENDING, state),
             _ => (ocf::NOT_RUNNING, state),
         })
     }
 
-    /// Has systemd tell of jobs that have ended.
+    /// Subscribes to the signals for finished jobs.
     fn follow(&mut self) -> Result<(), CallError> {
         let told = "type='signal',sender='org.freedesktop.systemd1',\
                     interface='org.freedesktop.systemd1.Manager',member='JobRemoved'";
@@ -218,7 +214,7 @@ impl Systemd<'_> {
         Ok(())
     }
 
-    /// Has a job done and waits for its end.
+    /// Starts a job and waits for it to finish.
     fn job(&mut self, method: &str, unit: &str, path: &str) -> Result<End, CallError> {
         let is_stop = method == "StopUnit";
         self.follow()?;
@@ -244,14 +240,14 @@ impl Systemd<'_> {
         let (code, state) = self.state(path)?;
         Ok(match (is_stop, code) {
             (true, ocf::NOT_RUNNING) | (false, ocf::OK) => done(),
-            // Done, says systemd, and it is not: the unit's own business, as for upstream.
+            // The stop job ended but the unit has not stopped. This is a failure, as upstream.
             (true, _) => (ocf::UNKNOWN_ERROR, format!("{unit} is {state} ({result})")),
             (false, PENDING) if result == "done" => done(),
             (false, _) => (ocf::UNKNOWN_ERROR, format!("{unit} is {state} ({result})")),
         })
     }
 
-    /// How a job has ended; `None` when nothing was heard of it for a while, or the bus went.
+    /// Waits for a job's result; `None` after `POLL_INTERVAL` or if the bus disconnects.
     fn end_of(&mut self, job: &str) -> Option<String> {
         let until = Instant::now() + LOOK_AGAIN;
         self.bus.set_patience(LOOK_AGAIN).ok()?;
@@ -292,18 +288,17 @@ mod tests {
 
     use super::*;
 
-    /// What a bus does with a call, on its first connection, its second …
+    /// Scripts a mock bus: maps the connection's index and the method to a reaction.
     type Play = fn(usize, &str) -> Answer;
 
     enum Answer {
-        /// It answers.
         Says(Value),
-        /// The same, after signals: sender and result of the job.
+        /// Sends job signals (sender and result), then replies.
         After(Value, Vec<(&'static str, &'static str)>),
         Fails(&'static str),
-        /// The same, and then the connection breaks.
+        /// Replies, then closes the connection.
         Last(Value),
-        /// The connection breaks.
+        /// Closes the connection without a reply.
         Leaves,
     }
 
@@ -370,7 +365,7 @@ mod tests {
         Ok(())
     }
 
-    /// An action on a bus that plays its part.
+    /// Runs an action against a mock bus.
     fn ask(action: &str, play: Play) -> End {
         let name = format!("quorate-unit-{}-{:p}", std::process::id(), play);
         let socket = std::env::temp_dir().join(name);
@@ -432,7 +427,7 @@ mod tests {
 
     #[test]
     fn a_stop_survives_a_systemd_that_executes_itself_anew() {
-        // The request is lost, then the end of the job.
+        // First the request is lost, then the job's completion signal.
         let end = ask("stop", |connection, method| match (connection, method) {
             (0, "StopUnit") => Answer::Fails("org.freedesktop.DBus.Error.NoReply"),
             (_, "LoadUnit") => Answer::Says(path("/unit/a")),

@@ -1,5 +1,5 @@
-//! Gratuitous ARP: tells the neighbours at once where an address lives now, so that they need not
-//! find out by waiting for an answer that never comes.
+//! Gratuitous ARP: updates the neighbours' ARP caches as soon as an address moves, so that they do
+//! not have to wait for a timeout.
 #![allow(unsafe_code)]
 
 use std::io;
@@ -11,7 +11,7 @@ use rustix::net::{AddressFamily, Protocol, SocketFlags, SocketType};
 const BROADCAST: [u8; 6] = [0xff; 6];
 const ETHERTYPE_ARP: u16 = 0x0806;
 
-/// An Ethernet frame that announces an address; `operation` 1 asks for it, 2 answers.
+/// An Ethernet frame that announces an address. `operation` is 1 for a request, 2 for a reply.
 fn frame(address: Ipv4Addr, mac: [u8; 6], operation: u16) -> Vec<u8> {
     let mut frame = Vec::with_capacity(42);
     frame.extend_from_slice(&BROADCAST);
@@ -27,7 +27,7 @@ fn frame(address: Ipv4Addr, mac: [u8; 6], operation: u16) -> Vec<u8> {
     frame
 }
 
-/// Announces an address on an interface, in both forms that neighbours listen to.
+/// Announces an address as both a request and a reply, since neighbours may accept only one.
 pub(super) fn announce(interface: u32, mac: [u8; 6], address: Ipv4Addr) -> io::Result<()> {
     let flags = SocketFlags::CLOEXEC;
     // Protocol 0: this socket only sends.

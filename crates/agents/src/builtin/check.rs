@@ -1,5 +1,5 @@
-//! `ocf:quorate:Check`: runs a command regularly and keeps its answer in a node attribute, so that
-//! rules can keep resources away from nodes where it fails.
+//! `ocf:quorate:Check`: runs a command periodically and stores the result in a node attribute, so
+//! that rules can keep resources away from nodes where it fails.
 
 use std::fs;
 use std::os::unix::process::CommandExt;
@@ -67,7 +67,7 @@ Runs a command at the interval of the monitor operation, and keeps the answer in
 </resource-agent>
 "#;
 
-/// Time that the agent needs besides the command's.
+/// The part of the operation's timeout that is reserved for the agent itself.
 const MARGIN: Duration = Duration::from_secs(2);
 
 struct Settings {
@@ -109,7 +109,7 @@ fn settings() -> Result<Settings, String> {
     })
 }
 
-/// What is remembered between two runs: the attribute, and how many answers in a row say otherwise.
+/// Kept between runs: the attribute's value, and the number of consecutive results that differ.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct State {
     is_good: bool,
@@ -126,7 +126,7 @@ impl State {
         format!("{} {}\n", u8::from(self.is_good), self.others)
     }
 
-    /// The state after one more answer.
+    /// The state after one more result.
     fn after(self, is_good: bool, fall: u32, rise: u32) -> State {
         if is_good == self.is_good {
             return State { others: 0, ..self };
@@ -137,7 +137,6 @@ impl State {
     }
 }
 
-/// The agent.
 pub(super) fn main(args: &[String]) -> i32 {
     let action = args.get(1).map(String::as_str);
     match action {
@@ -151,7 +150,7 @@ pub(super) fn main(args: &[String]) -> i32 {
     let file = paths::RUN.path().join(format!("quorate-Check-{}", instance()));
     let settings = match settings() {
         Ok(settings) => settings,
-        // What was started with other settings can still be stopped.
+        // A stop must succeed even if the parameters have become invalid.
         Err(_) if action == Some("stop") => {
             let _ = fs::remove_file(&file);
             return ocf::OK;
@@ -197,21 +196,21 @@ fn monitor(settings: &Settings, file: &Path) -> i32 {
     }
     let state =
         State::parse(&text).unwrap_or(State { is_good: !settings.is_bad_at_first, others: 0 });
-    // The answer must be there before the operation itself counts as failed.
+    // The command must finish before the monitor operation times out.
     let most = meta("timeout").map_or(interval, |time| time.saturating_sub(MARGIN).max(time / 2));
     let timeout = settings.timeout.unwrap_or(interval).min(most);
     let answer =
         shell::run(&settings.command, settings.user.as_deref(), Some(timeout), Stdio::null);
     let is_good = matches!(answer, Ok(Answer::Ended(0)));
     let after = state.after(is_good, settings.fall, settings.rise);
-    // Without a place for it every answer counts by itself.
+    // If the state cannot be saved, consecutive results are not accumulated.
     let _ = fs::write(file, after.text());
-    // Also when nothing changed: the attribute is gone after the node was out of the cluster.
+    // Update even without a change: the attribute is lost when the node leaves the cluster.
     tell(&["-n", &settings.attribute, "-U", value(after)]);
     ocf::OK
 }
 
-/// Calls `attrd_updater`. When no cluster runs, there is no attribute, which is no failure.
+/// Runs `attrd_updater`. Errors are ignored, because the cluster may not be running.
 fn tell(args: &[&str]) {
     let exe = std::env::current_exe().ok().filter(|path| path.exists());
     let mut command = Command::new(exe.unwrap_or_else(|| PathBuf::from("/proc/self/exe")));

@@ -11,7 +11,7 @@ use super::rtnetlink::{Address, Interface, Rtnetlink};
 use super::{arp, failed, param, usage};
 use crate::judge::ocf;
 
-/// How often the neighbours are told after a start.
+/// The number of ARP announcements after a start.
 const ANNOUNCEMENTS: u32 = 3;
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
@@ -55,7 +55,6 @@ A node that shares its machine with others (QUORATE_ROOT) may have a loopback ad
 </resource-agent>
 "#;
 
-/// What is configured.
 struct Wanted {
     address: IpAddr,
     nic: Option<String>,
@@ -63,7 +62,6 @@ struct Wanted {
     label: Option<String>,
 }
 
-/// The agent.
 pub(super) fn main(args: &[String]) -> i32 {
     let action = args.get(1).map(String::as_str);
     match action {
@@ -97,7 +95,7 @@ pub(super) fn main(args: &[String]) -> i32 {
     })
 }
 
-/// The file that says that a loopback address is active here, on a node that shares its machine.
+/// The file that marks a loopback address as active, for nodes that share one machine.
 fn note(address: IpAddr) -> Option<PathBuf> {
     let is_shared = paths::is_moved() && address.is_loopback();
     is_shared.then(|| paths::RUN.path().join(format!("quorate-IPaddr-{address}")))
@@ -136,7 +134,7 @@ fn monitor(wanted: &Wanted) -> io::Result<i32> {
     Ok(if there { ocf::OK } else { ocf::NOT_RUNNING })
 }
 
-/// The interface for the address and the length of its prefix there.
+/// Chooses the interface and prefix length for the address.
 fn place(
     wanted: &Wanted,
     interfaces: &[Interface],
@@ -175,7 +173,7 @@ fn start(wanted: &Wanted) -> io::Result<i32> {
         let address = Address { interface: interface.index, address: wanted.address, prefix };
         let label = wanted.label.as_ref().map(|label| format!("{}:{label}", interface.name));
         match socket.add(&address, label.as_deref()) {
-            // Somebody else was faster: it is there, which is what was asked for.
+            // Another process added the address first, which is fine.
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
             other => other?,
         }
@@ -188,7 +186,7 @@ fn start(wanted: &Wanted) -> io::Result<i32> {
         .and_then(|interface| interface.mac);
     if let (IpAddr::V4(v4), Some(mac)) = (wanted.address, mac.filter(|mac| *mac != [0; 6])) {
         for _ in 0..ANNOUNCEMENTS {
-            // The address works without; neighbours only learn it later.
+            // Not fatal: neighbours just take longer to notice the move.
             if let Err(error) = arp::announce(address.interface, mac, v4) {
                 eprintln!("cannot announce {v4}: {error}");
                 break;

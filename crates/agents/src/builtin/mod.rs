@@ -1,6 +1,6 @@
-//! Agents built into the executable, provider `quorate`. A floating address and a web server need
-//! no package at all: they are what the demo runs, and a short example of an agent in Rust. Two
-//! more run users' commands: as a check of the node, and as a resource.
+//! OCF agents built into the executable, under the provider `quorate`. `IPaddr` and `Web` let the
+//! demo run without extra packages, and are short examples of agents in Rust. `Check` and `Script`
+//! run user commands, as a node health check and as a resource.
 //!
 //! An agent is an applet: `argv[1]` is the action, parameters are in the environment, the exit
 //! status is the result. Source: `spec/agents.md` §2.
@@ -20,10 +20,10 @@ use base::Applet;
 
 use crate::judge::{EXIT_REASON_PREFIX, ocf};
 
-/// Where links to these agents belong.
+/// Where the links to these agents are installed.
 const DIR: &str = "lib/ocf/resource.d/quorate";
 
-/// The agents as commands, and the helper that talks to systemd for them.
+/// The applets for the agents and for the systemd helper.
 pub fn applets() -> Vec<Applet> {
     vec![
         Applet { name: "IPaddr", dir: DIR, run: ipaddr::main },
@@ -34,11 +34,10 @@ pub fn applets() -> Vec<Applet> {
     ]
 }
 
-/// What each agent says about itself.
 pub const METADATA: [&str; 4] =
     [ipaddr::METADATA, web::METADATA, check::METADATA, script::METADATA];
 
-/// A time that the cluster gives an operation, in milliseconds.
+/// Reads an operation meta-attribute that is a duration in milliseconds.
 fn meta(name: &str) -> Option<Duration> {
     let text = env::var(format!("OCF_RESKEY_CRM_meta_{name}")).ok()?;
     text.parse().ok().map(Duration::from_millis)
@@ -58,19 +57,19 @@ fn param(name: &str) -> Option<String> {
     env::var(format!("OCF_RESKEY_{name}")).ok().filter(|value| !value.is_empty())
 }
 
-/// The resource's id, fit for a file name.
+/// The resource id, sanitized for use in a file name.
 fn instance() -> String {
     let id = env::var("OCF_RESOURCE_INSTANCE").unwrap_or_else(|_| "default".to_owned());
     id.chars().map(|c| if c == '/' || c == '\0' { '_' } else { c }).collect()
 }
 
-/// Ends an action with a reason that status output shows.
+/// Prints an exit reason for the cluster status, and returns `code`.
 fn failed(code: i32, reason: &str) -> i32 {
     eprintln!("{EXIT_REASON_PREFIX}{reason}");
     code
 }
 
-/// What to do for an unknown action or none.
+/// Handles a missing or unknown action.
 fn usage(name: &str, action: Option<&str>) -> i32 {
     let help = matches!(action, Some("usage" | "help" | "--help" | "-h"));
     println!("usage: {name} {{start|stop|monitor|validate-all|meta-data}}");

@@ -1,4 +1,4 @@
-//! The little of rtnetlink an address needs: list, add, remove.
+//! Lists, adds and removes IP addresses through rtnetlink.
 //!
 //! Source: rtnetlink(7), `linux/rtnetlink.h`, `linux/if_addr.h`.
 
@@ -20,10 +20,9 @@ const IFLA_ADDRESS: u16 = 1;
 const IFLA_IFNAME: u16 = 3;
 const AF_INET: u8 = 2;
 const AF_INET6: u8 = 10;
-/// `IFA_F_NODAD`: an address that moves must be usable at once.
+/// Skips duplicate address detection, so that a moved address is usable at once.
 const IFA_F_NODAD: u8 = 2;
 
-/// A network interface.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Interface {
     pub(super) index: u32,
@@ -57,7 +56,6 @@ impl Address {
     }
 }
 
-/// The kernel, asked about addresses.
 pub(super) struct Rtnetlink(Netlink);
 
 impl Rtnetlink {

@@ -1,4 +1,4 @@
-//! `ocf:quorate:Script`: a resource out of commands.
+//! `ocf:quorate:Script`: a resource defined by start, stop and status commands.
 
 use std::fs;
 use std::path::Path;
@@ -54,7 +54,7 @@ A resource out of commands: one to start it, one to stop it, and perhaps one tha
 </resource-agent>
 "#;
 
-/// How a status command answers.
+/// How the status command reports its result (the parameter `says`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Says {
     Exit,
@@ -88,7 +88,6 @@ fn settings() -> Result<Settings, String> {
     })
 }
 
-/// The agent.
 pub(super) fn main(args: &[String]) -> i32 {
     let action = args.get(1).map(String::as_str);
     match action {
@@ -137,7 +136,7 @@ fn start(settings: &Settings, mark: &Path) -> i32 {
     if is_active(settings, mark) {
         return ocf::OK;
     }
-    // First the mark: a start that fails half-way has to be stopped.
+    // Write the marker first: a start that fails halfway still needs a stop.
     if let Err(error) = fs::write(mark, "") {
         return failed(ocf::UNKNOWN_ERROR, &format!("cannot write {}: {error}", mark.display()));
     }
@@ -197,7 +196,7 @@ mod tests {
         assert!(is_active(&settings, &mark));
         assert_eq!(stop(&settings, &mark), ocf::OK);
         assert!(!is_active(&settings, &mark));
-        // A start that fails is stopped all the same.
+        // The stop command also runs after a failed start.
         settings.start = "exit 3".to_owned();
         assert_eq!(start(&settings, &mark), ocf::UNKNOWN_ERROR);
         assert_eq!(stop(&settings, &mark), ocf::OK);

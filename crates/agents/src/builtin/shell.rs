@@ -1,4 +1,4 @@
-//! Users' commands: run by `sh -c`, as a user, for a time.
+//! Runs user commands with `sh -c`, optionally as another user and with a timeout.
 
 use std::process::{Child, Command, Stdio};
 use std::thread;
@@ -10,16 +10,14 @@ use rustix::process::{Pid, Signal, kill_process_group};
 /// How a command ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Answer {
-    /// By itself, with this status; a signal counts from 128 on, as in a shell.
+    /// The exit status. Death by a signal gives 128 plus the signal number, as in a shell.
     Ended(i32),
-    /// It took too long, and was ended with all that it had started.
+    /// The command and its children were killed.
     TooSlow,
 }
 
-/// Steps in which the end of a command is waited for.
 const STEP: Duration = Duration::from_millis(10);
 
-/// Looks a user up.
 pub(super) fn find_user(name: &str) -> Result<User, String> {
     match User::from_name(name) {
         Ok(Some(user)) => Ok(user),
@@ -35,7 +33,7 @@ fn shell(command: &str, user: Option<&str>) -> Result<Command, String> {
     crate::start::in_own_session(&mut shell);
     if let Some(user) = user {
         let user = find_user(user)?;
-        // Only root can become another user, and an agent that is one already need not.
+        // Switching users requires root, so skip it if we already run as that user.
         if user.uid != nix::unistd::getuid() {
             crate::start::as_user(&mut shell, &user)
                 .map_err(|error| format!("cannot run as {}: {error}", user.name))?;
@@ -44,7 +42,7 @@ fn shell(command: &str, user: Option<&str>) -> Result<Command, String> {
     Ok(shell)
 }
 
-/// Runs a command, its output going where `output` says.
+/// Runs a command with its output redirected to `output`.
 pub(super) fn run(
     command: &str,
     user: Option<&str>,
@@ -72,7 +70,7 @@ pub(super) fn run(
     }
 }
 
-/// Runs a command, and gives what it prints.
+/// Runs a command and returns its output.
 pub(super) fn output(command: &str, user: Option<&str>) -> Result<String, String> {
     let output = shell(command, user)?
         .output()
@@ -85,7 +83,7 @@ fn status(ended: std::process::ExitStatus) -> i32 {
     ended.code().unwrap_or_else(|| 128 + ended.signal().unwrap_or(0))
 }
 
-/// Ends a command and what it started: it is in a session of its own.
+/// Kills the command's process group.
 fn end(child: &mut Child) {
     if let Some(group) = i32::try_from(child.id()).ok().and_then(Pid::from_raw) {
         let _ = kill_process_group(group, Signal::KILL);

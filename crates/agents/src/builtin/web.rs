@@ -1,4 +1,4 @@
-//! `ocf:quorate:Web`: a very small web server that says which node it runs on.
+//! `ocf:quorate:Web`: a minimal web server whose page shows which node it runs on.
 
 use std::fs;
 use std::io::{self, Read, Write};
@@ -21,9 +21,9 @@ const PORT: u16 = 80;
 const CONTENT: &str = "This page is served by %h.";
 /// Connections served at once; more wait in the kernel's queue.
 const CLIENTS_MAX: usize = 64;
-/// How long a client may take to say what it wants.
+/// How long a client may take to send its request.
 const CLIENT_PATIENCE: Duration = Duration::from_secs(2);
-/// How long the server may take to open its socket, or to go after SIGTERM.
+/// How long the server may take to open its socket, or to exit after SIGTERM.
 const PATIENCE: Duration = Duration::from_secs(5);
 const STEP: Duration = Duration::from_millis(10);
 
@@ -61,7 +61,6 @@ A web server in a few lines that answers every request with one page, which by d
 </resource-agent>
 "#;
 
-/// The agent.
 pub(super) fn main(args: &[String]) -> i32 {
     let action = args.get(1).map(String::as_str);
     match action {
@@ -97,7 +96,7 @@ pub(super) fn main(args: &[String]) -> i32 {
 /// The server's process, if it runs.
 fn running(pidfile: &Path) -> Option<Pid> {
     let pid: i32 = fs::read_to_string(pidfile).ok()?.trim().parse().ok()?;
-    // A number may belong to somebody else by now.
+    // The pid may have been reused.
     let words = fs::read(format!("/proc/{pid}/cmdline")).ok()?;
     words
         .split(|byte| *byte == 0)
@@ -120,7 +119,7 @@ fn monitor(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> i32 {
         {
             failed(ocf::UNKNOWN_ERROR, &format!("the server does not answer: {error}"))
         }
-        // Without a loopback interface the process is all there is to look at.
+        // Without a loopback interface, only the process can be checked.
         _ => ocf::OK,
     }
 }
@@ -131,7 +130,8 @@ fn start(args: &[String], port: u16, pidfile: &Path) -> i32 {
     }
     let _ = fs::remove_file(pidfile);
     let name = args.first().map_or("Web", String::as_str);
-    // By its path, so that process lists show a name; the link works even after an upgrade.
+    // Prefer the real path, which names the process in `ps`. `/proc/self/exe` still works after an
+    // upgrade has replaced the file.
     let exe = std::env::current_exe().ok().filter(|path| path.exists());
     let mut server = Command::new(exe.unwrap_or_else(|| PathBuf::from("/proc/self/exe")));
     server.arg0(name).arg("serve").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -141,7 +141,7 @@ fn start(args: &[String], port: u16, pidfile: &Path) -> i32 {
         Ok(child) => child,
         Err(error) => return failed(ocf::UNKNOWN_ERROR, &format!("cannot start: {error}")),
     };
-    // It writes its process id once it listens.
+    // The server writes its pid file once it is listening.
     let begun = Instant::now();
     while begun.elapsed() < PATIENCE {
         if running(pidfile).is_some() {
@@ -159,7 +159,7 @@ fn start(args: &[String], port: u16, pidfile: &Path) -> i32 {
 fn stop(pidfile: &Path) -> i32 {
     for signal in [Signal::TERM, Signal::KILL] {
         let Some(pid) = running(pidfile) else { break };
-        // An error means that it is gone already, which the loop finds out.
+        // An error means that the process has already exited, which the loop detects.
         let _ = kill_process(pid, signal);
         let begun = Instant::now();
         while running(pidfile).is_some() && begun.elapsed() < PATIENCE {
@@ -192,7 +192,7 @@ fn serve(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> io::Result<()> {
     loop {
         let stream = match listener.accept() {
             Ok((stream, _)) => stream,
-            // Out of descriptors or the client gave up: the next one may have more luck.
+            // Out of descriptors, or the client aborted: retry after a delay.
             Err(_) => {
                 thread::sleep(STEP);
                 continue;
@@ -204,7 +204,7 @@ fn serve(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> io::Result<()> {
         clients.fetch_add(1, Ordering::Relaxed);
         let (answer, counter) = (answer.clone(), clients.clone());
         let spawned = thread::Builder::new().spawn(move || {
-            // A client that goes away in the middle harms only itself.
+            // An error affects only this client.
             let _ = answer_client(stream, answer.as_bytes());
             counter.fetch_sub(1, Ordering::Relaxed);
         });
@@ -218,7 +218,7 @@ fn answer_client(mut stream: TcpStream, answer: &[u8]) -> io::Result<()> {
     stream.set_read_timeout(Some(CLIENT_PATIENCE))?;
     stream.set_write_timeout(Some(CLIENT_PATIENCE))?;
     let (mut head, mut chunk) = (Vec::new(), [0; 1024]);
-    // The request ends in an empty line; what it says does not matter.
+    // Read up to the empty line that ends the request, ignoring its content.
     while head.len() < 8192 && !head.windows(4).any(|end| end == b"\r\n\r\n") {
         let read = stream.read(&mut chunk)?;
         if read == 0 {
