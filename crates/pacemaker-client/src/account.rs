@@ -1,8 +1,7 @@
-//! Users and groups of this host, as far as the resource manager cares: who is privileged, and
-//! what a user id is called.
+//! Looks up users and groups, and decides which users are privileged.
 //!
-//! The C library is asked, so that accounts may also come from LDAP or SSSD. (Who may connect is
-//! decided in `qb::access`, by the groups that the kernel knows a process to have.)
+//! Lookups go through the C library, so accounts may come from LDAP or SSSD. Permission to connect
+//! is checked in `qb::access` instead, using the process's groups as reported by the kernel.
 //!
 //! Source: `spec/pacemaker-ipc.md` §3.1, §3.3.
 
@@ -19,14 +18,14 @@ pub const DAEMON_USER: &str = "hacluster";
 /// The group that may use the daemons' sockets.
 pub const DAEMON_GROUP: &str = "haclient";
 
-/// One line of the user database.
+/// An entry of the user database.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct User {
     /// Login name.
     pub name: String,
-    /// Its number.
+    /// User id.
     pub uid: u32,
-    /// Its primary group.
+    /// Primary group id.
     pub gid: u32,
 }
 
@@ -36,13 +35,13 @@ impl From<Entry> for User {
     }
 }
 
-/// Who runs this host, when it is a folder of the machine: the cluster's user then, whatever the name.
+/// On a simulated host with its own root directory, the current user acts as the cluster user.
 fn only_user() -> Option<User> {
     let id = || (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
     paths::is_moved().then(id).map(|(uid, gid)| User { name: DAEMON_USER.to_owned(), uid, gid })
 }
 
-/// The user of that name.
+/// Looks up a user by name.
 pub fn user(name: &str) -> Option<User> {
     if name == DAEMON_USER
         && let Some(user) = only_user()
@@ -65,7 +64,7 @@ pub fn home(uid: u32) -> Option<PathBuf> {
     Entry::from_uid(Uid::from_raw(uid)).ok().flatten().map(|entry| entry.dir)
 }
 
-/// The number of a group.
+/// Looks up a group's id by name.
 pub fn group_id(name: &str) -> Option<u32> {
     if name == DAEMON_GROUP
         && let Some(user) = only_user()
@@ -97,13 +96,13 @@ pub fn is_privileged(name: &str) -> bool {
     name == "root" || name == DAEMON_USER
 }
 
-/// Whether a server with these ids may be believed to be one of the cluster's daemons.
+/// Whether a server with these ids can be trusted to be a cluster daemon.
 pub fn is_trusted_server(uid: u32, gid: u32) -> bool {
     uid == 0 || daemon_ids().is_some_and(|(user, group)| uid == user || gid == group)
 }
 
-/// The cluster's user and group as `qb::access` wants them. On a host without them (a test, a
-/// build machine) those are ours.
+/// The ids of the cluster user and group, for `qb::access`. Falls back to the ids of this process
+/// on hosts without them, such as build machines.
 pub fn cluster_ids() -> ClusterIds {
     let own = || (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
     let (uid, gid) = daemon_ids().unwrap_or_else(own);

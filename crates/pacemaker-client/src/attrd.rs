@@ -21,10 +21,10 @@ pub enum Which<'a> {
     Regex(&'a str),
 }
 
-/// What is to be done, besides to which attribute.
+/// The value and options of an update.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Update<'a> {
-    /// The new value; `None` deletes. `value++` and `value+=N` count.
+    /// The new value; `None` deletes. `value++` and `value+=N` increment.
     pub value: Option<&'a str>,
     /// Delay before the CIB is written, as interval (`5s`).
     pub dampening: Option<&'a str>,
@@ -36,9 +36,9 @@ pub struct Update<'a> {
     pub is_private: bool,
     /// The node is a Pacemaker Remote node.
     pub is_remote: bool,
-    /// It is utilization.
+    /// The attribute is a utilization attribute.
     pub is_utilization: bool,
-    /// Until when the answer is to wait: `local` or `cluster`.
+    /// Delay the reply until the update has reached this sync point: `local` or `cluster`.
     pub sync_point: Option<&'a str>,
     /// Whose permissions apply in the CIB.
     pub user: Option<&'a str>,
@@ -55,15 +55,15 @@ impl Attrd {
     /// Connects.
     ///
     /// # Errors
-    /// The attribute manager does not run.
+    /// The attribute manager is not running.
     pub fn connect(program: &str) -> Result<Attrd, ClientError> {
         Ok(Attrd { client: Client::connect("attrd")?, program: program.to_owned() })
     }
 
-    /// As [`connect`](Self::connect), with patience for a manager that only starts.
+    /// Like [`connect`](Self::connect), but retries while the attribute manager is starting.
     ///
     /// # Errors
-    /// The attribute manager does not run.
+    /// The attribute manager is not running.
     pub fn connect_patiently(program: &str, patience: Duration) -> Result<Attrd, ClientError> {
         let client = Client::connect_patiently("attrd", 0, patience)?;
         Ok(Attrd { client, program: program.to_owned() })
@@ -107,7 +107,7 @@ impl Attrd {
         }
         op.set("attr_is_remote", if update.is_remote { "1" } else { "0" });
         op.set("attr_is_private", if update.is_private { "1" } else { "0" });
-        // Waiting for other nodes takes its time.
+        // A sync point may have to wait for other nodes.
         let timeout = if update.sync_point.is_some() { SYNC_TIMEOUT } else { DEFAULT_TIMEOUT };
         let answer = self.client.call(&op, timeout)?;
         match envelope::ack_status(&answer) {
@@ -116,10 +116,10 @@ impl Attrd {
         }
     }
 
-    /// Sets or deletes an attribute. The answer only says that the request was taken.
+    /// Sets or deletes an attribute. The reply only confirms that the request was received.
     ///
     /// # Errors
-    /// The attribute manager went or does not answer.
+    /// The attribute manager disconnected or did not answer.
     pub fn update(&mut self, which: Which<'_>, update: &Update<'_>) -> Result<(), ClientError> {
         self.updated("update", which, update)
     }
@@ -127,7 +127,7 @@ impl Attrd {
     /// Sets value and dampening together.
     ///
     /// # Errors
-    /// As [`update`](Self::update).
+    /// Same as [`update`](Self::update).
     pub fn update_both(
         &mut self,
         which: Which<'_>,
@@ -139,7 +139,7 @@ impl Attrd {
     /// Changes only the dampening of a known attribute.
     ///
     /// # Errors
-    /// As [`update`](Self::update).
+    /// Same as [`update`](Self::update).
     pub fn update_delay(
         &mut self,
         which: Which<'_>,
@@ -148,11 +148,11 @@ impl Attrd {
         self.updated("update-delay", which, update)
     }
 
-    /// `(node, value)` of an attribute: of one node (`localhost` is the local one) or of all.
-    /// `None` if there is no such attribute.
+    /// Returns an attribute's `(node, value)` pairs for one node (`localhost` is the local one) or
+    /// for all nodes. `None` if the attribute does not exist.
     ///
     /// # Errors
-    /// As [`update`](Self::update).
+    /// Same as [`update`](Self::update).
     pub fn query(
         &mut self,
         name: &str,
@@ -173,10 +173,10 @@ impl Attrd {
         Ok(Some(values.collect()))
     }
 
-    /// Forgets failures: of a resource or all, of an operation or all, on a node or all.
+    /// Clears failures, optionally only those of one resource, operation or node.
     ///
     /// # Errors
-    /// As [`update`](Self::update).
+    /// Same as [`update`](Self::update).
     pub fn clear_failures(
         &mut self,
         node: Option<&str>,
@@ -208,16 +208,16 @@ impl Attrd {
     /// Writes all attributes to the CIB now.
     ///
     /// # Errors
-    /// As [`update`](Self::update).
+    /// Same as [`update`](Self::update).
     pub fn refresh(&mut self) -> Result<(), ClientError> {
         let op = self.op().with("task", "refresh");
         self.call(&op).map(|_| ())
     }
 
-    /// Forgets all attributes of a node, everywhere.
+    /// Removes all attributes of a node, cluster-wide.
     ///
     /// # Errors
-    /// The attribute manager went.
+    /// The attribute manager disconnected.
     pub fn remove_node(&mut self, name: Option<&str>, id: Option<u32>) -> Result<(), ClientError> {
         let mut op = self.op().with("task", "peer-remove");
         if let Some(id) = id {
@@ -230,7 +230,7 @@ impl Attrd {
         self.client.send(&op, 0).map(|_| ())
     }
 
-    /// Waits until all requests sent so far were taken, by asking something small.
+    /// Waits until all earlier requests have been processed, by sending a small query after them.
     ///
     /// # Errors
     /// No answer in time.

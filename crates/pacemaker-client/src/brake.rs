@@ -1,30 +1,30 @@
-//! What the controller tells of a transition that it repeats more slowly: the value of a private
-//! attribute of the DC, so that it reaches every node without being written into the CIB.
+//! The DC's notice that it is delaying retries of a repeated action. The notice is stored in a
+//! private node attribute, so it reaches every node without being written to the CIB.
 
 use std::fmt;
 
 /// The attribute's name.
 pub const ATTRIBUTE: &str = "#transition-brake";
 
-/// How long after the end of a wait a notice may still stand there. An action may take its time;
-/// a notice that is older was left behind by a controller that ended.
+/// How long a notice stays valid after its delay ends. This allows for slow actions; an older
+/// notice was left behind by a controller that exited.
 const STALE_AFTER_S: i64 = 600;
 
-/// An action that is repeated without anything being gained, and how long the next try waits.
+/// An action that keeps being repeated without progress, and its retry delay.
 ///
-/// As text: the fields in this order, with a blank between them. The key is the last one, since
-/// ids of resources may hold anything.
+/// The text form has the fields in this order, separated by spaces. The key comes last, because
+/// resource ids may contain any character.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Notice {
-    /// When the wait ends, in seconds since 1970.
+    /// When the delay ends, in Unix time.
     pub until: i64,
-    /// How long it is, in seconds.
+    /// The delay in seconds.
     pub wait: u64,
-    /// How often the action was done.
+    /// How many times the action has run.
     pub times: u32,
-    /// Whether it fails; if not, it succeeds each time and is wanted again.
+    /// Whether the action fails. Otherwise it succeeds but keeps being scheduled again.
     pub fails: bool,
-    /// Where.
+    /// The node that it runs on.
     pub node: String,
     /// Its operation key, such as `db_start_0`.
     pub key: String,
@@ -38,7 +38,7 @@ impl fmt::Display for Notice {
 }
 
 impl Notice {
-    /// Reads an attribute's value. `None` if it is none of ours.
+    /// Parses the attribute's value; `None` if it is not a valid notice.
     pub fn parse(text: &str) -> Option<Notice> {
         let mut parts = text.splitn(6, ' ');
         Some(Notice {
@@ -55,12 +55,12 @@ impl Notice {
         })
     }
 
-    /// Whether it still says something at a time (seconds since 1970).
+    /// Whether the notice is still valid at `now` (Unix time).
     pub fn is_current(&self, now: i64) -> bool {
         now.saturating_sub(self.until) < STALE_AFTER_S
     }
 
-    /// What is going on, as part of a sentence: for logs and status displays alike.
+    /// Describes the repetition, as a sentence fragment for logs and status output.
     pub fn story(&self) -> String {
         let Notice { times, node, key, .. } = self;
         let how = if self.fails { "fails again and again" } else { "is wanted again and again" };

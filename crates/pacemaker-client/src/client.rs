@@ -1,4 +1,4 @@
-//! The connection that all typed clients stand on: framed XML requests, responses and events.
+//! The IPC connection underlying all daemon clients: framed XML requests, responses and events.
 //!
 //! Requests are answered on the response channel if they ask for it ([`Client::call`]); everything
 //! else arrives as events, to be read when [`Client::fd`] is readable ([`Client::try_event`]) or
@@ -18,23 +18,23 @@ use crate::account;
 use crate::frame::{self, Frame, FrameError, Inbox, Letter, flags};
 use crate::release;
 
-/// How long a request waits for room and a response for its arrival, unless the caller says.
+/// The default timeout for sending a request and for receiving its response.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How soon a request that found no room is sent again, at first and after many times.
+/// The initial and maximum retry delay when the request buffer is full.
 const PAUSE_MIN: Duration = Duration::from_micros(100);
 const PAUSE_MAX: Duration = Duration::from_millis(10);
 
-/// Ids are counted over all connections of the process, from 1.
+/// Request ids start at 1 and are shared by all connections of the process.
 static NEXT_ID: AtomicI32 = AtomicI32::new(1);
 
 /// Why a connection or a message failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
-    /// The daemon is not there, went away, or did not answer in time.
+    /// The daemon is not running, disconnected, or did not answer in time.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// Who listens is not one of the cluster's daemons.
+    /// The server is not a cluster daemon.
     #[error("the server behind `{service}` runs as user {uid}, which is not trusted")]
     Untrusted {
         /// The service connected to.
@@ -42,13 +42,13 @@ pub enum ClientError {
         /// The user it runs as.
         uid: u32,
     },
-    /// A message is no message.
+    /// A message has invalid framing.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// A message's text is no XML.
+    /// A message is not valid XML.
     #[error("unreadable message: {0}")]
     Xml(#[from] xml::ParseError),
-    /// A message is not what the protocol says.
+    /// A message violates the protocol.
     #[error("unexpected answer: {0}")]
     Protocol(String),
     /// The daemon answered with an error.
@@ -57,7 +57,7 @@ pub enum ClientError {
 }
 
 impl ClientError {
-    /// As result code of the wire, which maps to an exit code.
+    /// The equivalent Pacemaker result code, which maps to an exit code.
     pub fn rc(&self) -> Rc {
         match self {
             ClientError::Io(error) if error.kind() == io::ErrorKind::NotFound => Rc::ENOTCONN,
@@ -70,14 +70,14 @@ impl ClientError {
         }
     }
 
-    /// True if the connection is gone for good.
+    /// Whether the connection is permanently lost.
     pub fn is_disconnect(&self) -> bool {
         matches!(self.rc(), Rc::ENOTCONN | Rc::ECONNRESET | Rc::ECONNREFUSED | Rc::ECONNABORTED)
             || self.rc() == Rc::EPIPE
     }
 }
 
-/// Whether a service that cannot be connected to will be there soon.
+/// Whether a connection error means that the daemon is still starting.
 fn is_coming(service: &str, error: io::ErrorKind) -> bool {
     const PARENT: &str = "pacemakerd";
     match error {
@@ -103,7 +103,7 @@ impl Client {
     /// Connects with the default buffer.
     ///
     /// # Errors
-    /// Nobody listens, or somebody who is not to be trusted.
+    /// No server is listening, or the server is not trusted.
     pub fn connect(service: &str) -> Result<Client, ClientError> {
         Client::connect_with(service, 0)
     }
@@ -111,7 +111,7 @@ impl Client {
     /// Connects with a buffer of at least that size.
     ///
     /// # Errors
-    /// As [`connect`](Self::connect).
+    /// Same as [`connect`](Self::connect).
     pub fn connect_with(service: &str, buffer: usize) -> Result<Client, ClientError> {
         let size = u32::try_from(buffer.max(default_buffer())).unwrap_or(u32::MAX);
         let ipc = qb::ipc::Client::connect(service, size)?;
@@ -129,10 +129,10 @@ impl Client {
         })
     }
 
-    /// As [`connect`](Self::connect), trying again until the deadline while nobody listens.
+    /// Like [`connect`](Self::connect), but retries until the timeout while no server is listening.
     ///
     /// # Errors
-    /// Those of the last try.
+    /// The error of the last attempt.
     pub fn connect_within(service: &str, patience: Duration) -> Result<Client, ClientError> {
         let deadline = Instant::now() + patience;
         loop {
@@ -145,11 +145,12 @@ impl Client {
         }
     }
 
-    /// As [`connect_with`](Self::connect_with), trying again while the daemon starts, for the first
-    /// time or after a crash: an agent's stop that fails for that would have its node fenced.
+    /// Like [`connect_with`](Self::connect_with), but retries while the daemon is starting or being
+    /// respawned. Otherwise an agent's stop action could fail during a respawn and get the node
+    /// fenced.
     ///
     /// # Errors
-    /// Those of the last try.
+    /// The error of the last attempt.
     pub fn connect_patiently(
         service: &str,
         buffer: usize,
@@ -168,7 +169,7 @@ impl Client {
         }
     }
 
-    /// Readable when an event came or the daemon went.
+    /// Readable when an event is pending or the daemon has disconnected.
     pub fn fd(&self) -> BorrowedFd<'_> {
         self.ipc.fd()
     }
@@ -183,7 +184,7 @@ impl Client {
         self.ipc.server().pid
     }
 
-    /// Whether the daemon is still there.
+    /// Whether the daemon is still connected.
     pub fn is_connected(&self) -> bool {
         self.ipc.is_connected()
     }
@@ -191,7 +192,7 @@ impl Client {
     /// Sends a request with these flags ([`flags`]) and returns its id.
     ///
     /// # Errors
-    /// The daemon went or takes nothing for five seconds; the request is too large.
+    /// The daemon disconnected, sending blocked for five seconds, or the request is too large.
     pub fn send(&mut self, request: &Element, flags: u32) -> Result<i32, ClientError> {
         self.send_text(&request.to_text(), flags, DEFAULT_TIMEOUT)
     }
@@ -223,7 +224,7 @@ impl Client {
     /// Sends a request and waits for its response.
     ///
     /// # Errors
-    /// As [`send`](Self::send); no response in time; a response that is no message.
+    /// Those of [`send`](Self::send), a timeout, or an invalid response.
     pub fn call(&mut self, request: &Element, timeout: Duration) -> Result<Element, ClientError> {
         let id = self.send_text(&request.to_text(), flags::CLIENT_RESPONSE, timeout)?;
         let deadline = Instant::now() + timeout;
@@ -234,7 +235,7 @@ impl Client {
             let decoded = received.map(|()| self.responses.take(&buffer));
             self.buffer = buffer;
             let Some(Frame { id: answered, text, .. }) = decoded?? else { continue };
-            // An answer to an earlier request that was given up.
+            // A late response to an earlier request that timed out.
             if answered < id {
                 continue;
             }
@@ -242,18 +243,18 @@ impl Client {
         }
     }
 
-    /// The next event, if one is there.
+    /// The next event, without blocking.
     ///
     /// # Errors
-    /// The daemon went; an event that is no message.
+    /// The daemon disconnected or sent an invalid message.
     pub fn try_event(&mut self) -> Result<Option<Element>, ClientError> {
         Ok(self.try_message()?.map(|(_, event)| event))
     }
 
-    /// The next event with its flags, if one is there.
+    /// The next event and its flags, without blocking.
     ///
     /// # Errors
-    /// As [`try_event`](Self::try_event).
+    /// Same as [`try_event`](Self::try_event).
     pub fn try_message(&mut self) -> Result<Option<(u32, Element)>, ClientError> {
         self.event_within(Duration::ZERO)
     }
@@ -261,7 +262,7 @@ impl Client {
     /// Waits for the next event; `None` if there was none in time.
     ///
     /// # Errors
-    /// As [`try_event`](Self::try_event).
+    /// Same as [`try_event`](Self::try_event).
     pub fn event(&mut self, timeout: Duration) -> Result<Option<Element>, ClientError> {
         Ok(self.event_within(timeout)?.map(|(_, event)| event))
     }
@@ -282,7 +283,7 @@ impl Client {
     }
 }
 
-/// The buffer of connections that ask for nothing else: `PCMK_ipc_buffer`, or 128 KiB.
+/// The default buffer size: `PCMK_ipc_buffer`, or 128 KiB.
 pub fn default_buffer() -> usize {
     let wish = std::env::var("PCMK_ipc_buffer").ok().and_then(|text| text.parse().ok());
     match wish {
@@ -291,7 +292,7 @@ pub fn default_buffer() -> usize {
     }
 }
 
-/// The name tools and daemons show to servers: that of the program.
+/// The name of this program, which is sent to servers as the client name.
 pub fn program_name() -> String {
     let name = std::env::args().next().unwrap_or_default();
     name.rsplit('/').next().unwrap_or("").to_owned()

@@ -1,4 +1,4 @@
-//! Client of the controller: who is DC, which nodes there are, failing and forgetting operations.
+//! Client of the controller: find the DC, list nodes, and fail or clean up resources.
 //!
 //! Source: `spec/pacemaker-ipc.md` §7.
 
@@ -10,7 +10,7 @@ use xml::Element;
 use crate::client::{Client, ClientError};
 use crate::envelope;
 
-/// A resource as requests name it.
+/// Identifies a resource in requests.
 #[derive(Debug, Clone, Default)]
 pub struct ResourceName<'a> {
     /// Id in the executor (with instance number for clones).
@@ -25,20 +25,20 @@ pub struct ResourceName<'a> {
     pub agent: &'a str,
 }
 
-/// What a controller says about itself.
+/// A controller's reply to a ping.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ping {
     /// Node that answered.
     pub node: String,
     /// `crmd` or `dc`.
     pub subsystem: String,
-    /// State of its machine: `S_IDLE`, ….
+    /// The controller's state, such as `S_IDLE`.
     pub state: String,
     /// `ok`.
     pub result: String,
 }
 
-/// What the controller knows of a node.
+/// The controller's information about a node.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct NodeInfo {
     /// Cluster id, if the node is known.
@@ -61,18 +61,18 @@ pub struct Controld {
 }
 
 impl Controld {
-    /// Connects and says hello.
+    /// Connects and sends the `hello` message.
     ///
     /// # Errors
-    /// The controller is not there.
+    /// The controller is not running.
     pub fn connect(program: &str) -> Result<Controld, ClientError> {
         Controld::hello(Client::connect("crmd")?, program)
     }
 
-    /// As [`connect`](Self::connect), with patience for a controller that only starts.
+    /// Like [`connect`](Self::connect), but retries while the controller is starting.
     ///
     /// # Errors
-    /// The controller is not there.
+    /// The controller is not running.
     pub fn connect_patiently(program: &str, patience: Duration) -> Result<Controld, ClientError> {
         Controld::hello(Client::connect_patiently("crmd", 0, patience)?, program)
     }
@@ -90,7 +90,7 @@ impl Controld {
         Ok(controld)
     }
 
-    /// Readable when a reply came or the controller went.
+    /// Readable when a reply is pending or the controller has disconnected.
     pub fn fd(&self) -> BorrowedFd<'_> {
         self.client.fd()
     }
@@ -98,7 +98,7 @@ impl Controld {
     /// Sends a request and returns its reference, which the reply carries.
     ///
     /// # Errors
-    /// The controller went.
+    /// The controller disconnected.
     pub fn send(
         &mut self,
         task: &str,
@@ -111,10 +111,10 @@ impl Controld {
         Ok(request.get("reference").unwrap_or("").to_owned())
     }
 
-    /// The next reply that is there.
+    /// The next pending reply.
     ///
     /// # Errors
-    /// The controller went.
+    /// The controller disconnected.
     pub fn try_reply(&mut self) -> Result<Option<Element>, ClientError> {
         self.client.try_event()
     }
@@ -122,7 +122,7 @@ impl Controld {
     /// Waits for the next reply; `None` if there was none in time.
     ///
     /// # Errors
-    /// The controller went.
+    /// The controller disconnected.
     pub fn next_reply(&mut self, timeout: Duration) -> Result<Option<Element>, ClientError> {
         self.client.event(timeout)
     }
@@ -130,7 +130,7 @@ impl Controld {
     /// Waits for the reply with that reference; others are dropped.
     ///
     /// # Errors
-    /// The controller went, or no reply in time (`ETIMEDOUT`).
+    /// The controller disconnected, or no reply in time (`ETIMEDOUT`).
     pub fn reply(&mut self, reference: &str, timeout: Duration) -> Result<Element, ClientError> {
         let deadline = Instant::now() + timeout;
         loop {
@@ -173,7 +173,7 @@ impl Controld {
         })
     }
 
-    /// What the controller knows of a node, given by id or name; of its own with neither.
+    /// Looks up a node by id or name. With neither, describes the local node.
     ///
     /// # Errors
     /// No answer in time.
@@ -223,11 +223,11 @@ impl Controld {
             .collect())
     }
 
-    /// Tells the executor part of a node to forget a resource's history (`lrm_delete`). With
-    /// `offline` the history is only erased from the CIB. Returns the reference of the reply.
+    /// Clears a resource's history on a node (`lrm_delete`). With `offline`, the history is erased
+    /// only from the CIB. Returns the reference that the reply will carry.
     ///
     /// # Errors
-    /// The controller went.
+    /// The controller disconnected.
     pub fn refresh(
         &mut self,
         target: &str,
@@ -238,10 +238,10 @@ impl Controld {
         self.resource_task("lrm_delete", target, router, offline, resource)
     }
 
-    /// Pretends that a resource failed on a node (`lrm_fail`).
+    /// Injects a failure of a resource on a node (`lrm_fail`).
     ///
     /// # Errors
-    /// The controller went.
+    /// The controller disconnected.
     pub fn fail(
         &mut self,
         target: &str,
@@ -285,10 +285,10 @@ impl Controld {
         self.send(task, "lrmd", Some(router), Some(data))
     }
 
-    /// Has all resources of a node (of all nodes with `None`) probed again.
+    /// Probes all resources again on one node, or on all nodes with `None`.
     ///
     /// # Errors
-    /// The controller went.
+    /// The controller disconnected.
     pub fn reprobe(
         &mut self,
         target: Option<&str>,
@@ -304,10 +304,10 @@ impl Controld {
         self.send("probe_again", "crmd", router.or(target), Some(data))
     }
 
-    /// Has all controllers forget a node. There is no reply.
+    /// Removes a node from the caches of all controllers. There is no reply.
     ///
     /// # Errors
-    /// The controller went.
+    /// The controller disconnected.
     pub fn forget_node(&mut self, id: Option<u32>, name: Option<&str>) -> Result<(), ClientError> {
         let mut request =
             envelope::request("rm_node_cache", Some("crmd"), &self.sender, None, None);

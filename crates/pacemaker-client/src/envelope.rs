@@ -8,7 +8,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use ::cib::FEATURE_SET;
 use xml::Element;
 
-/// References end in a number that no other request of the process has.
+/// The suffix that makes each reference unique within the process.
 static NEXT_REFERENCE: AtomicU32 = AtomicU32::new(0);
 
 /// Builds a request. `sys_from` is `PID_PROGRAM` for library clients.

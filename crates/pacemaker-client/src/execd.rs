@@ -1,4 +1,4 @@
-//! Client of the executor: register resources, run and cancel operations, hear of results.
+//! Client of the executor: register resources, run and cancel operations, receive results.
 //!
 //! Source: `spec/pacemaker-ipc.md` §8.
 
@@ -11,10 +11,10 @@ use xml::Element;
 
 use crate::client::{Client, ClientError};
 
-/// Protocol spoken by 2.1.5.
+/// The protocol version of Pacemaker 2.1.5.
 pub const PROTOCOL: &str = "1.1";
 
-/// Tell only the client that asked for the operation about its result.
+/// Report the result only to the client that requested the operation.
 pub const NOTIFY_ORIGINATOR_ONLY: u32 = 0x2;
 /// Stop this resource's recurring operations when we disconnect.
 pub const DROP_RECURRING: u32 = 0x3;
@@ -28,13 +28,13 @@ pub struct Operation<'a> {
     pub resource: &'a str,
     /// `start`, `monitor`, ….
     pub action: &'a str,
-    /// Comes back with the result.
+    /// Opaque data, returned with the result.
     pub user_data: Option<&'a str>,
     /// Milliseconds between repetitions; 0 runs once.
     pub interval_ms: u32,
-    /// Milliseconds it may take.
+    /// The timeout in milliseconds.
     pub timeout_ms: u32,
-    /// Milliseconds to wait before.
+    /// The delay before the first run, in milliseconds.
     pub start_delay_ms: u32,
     /// Parameters, `CRM_meta_…` included.
     pub params: BTreeMap<String, String>,
@@ -58,22 +58,22 @@ pub enum Event {
     },
 }
 
-/// The end of an operation.
+/// The result of an operation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Executed {
     /// The resource.
     pub resource: String,
     /// The action.
     pub action: String,
-    /// What the request gave along.
+    /// The user data from the request.
     pub user_data: String,
-    /// Number of the call, as the request's answer had it.
+    /// The call id that [`Execd::exec`] returned.
     pub call_id: i32,
     /// Milliseconds between repetitions.
     pub interval_ms: u32,
-    /// Milliseconds it was allowed.
+    /// The timeout in milliseconds.
     pub timeout_ms: u32,
-    /// Milliseconds it waited before.
+    /// The delay before the first run, in milliseconds.
     pub start_delay_ms: u32,
     /// The agent's exit code.
     pub rc: i32,
@@ -85,13 +85,13 @@ pub struct Executed {
     pub run_time: u64,
     /// When its result changed last, seconds since 1970.
     pub rc_change_time: u64,
-    /// Milliseconds it took.
+    /// The execution time in milliseconds.
     pub exec_ms: u32,
-    /// Milliseconds it queued.
+    /// The time spent in the queue, in milliseconds.
     pub queue_ms: u32,
-    /// The agent's own word on why.
+    /// The exit reason reported by the agent.
     pub exit_reason: Option<String>,
-    /// What it printed.
+    /// The agent's output.
     pub output: Option<String>,
     /// Its parameters.
     pub params: BTreeMap<String, String>,
@@ -108,7 +108,7 @@ impl Execd {
     /// Connects and registers under a name.
     ///
     /// # Errors
-    /// The executor does not run or refuses the protocol.
+    /// The executor is not running or refuses the protocol.
     pub fn connect(name: &str) -> Result<Execd, ClientError> {
         let mut client = Client::connect("lrmd")?;
         let hello = Element::new("lrmd_command")
@@ -125,7 +125,7 @@ impl Execd {
         Ok(Execd { client, token })
     }
 
-    /// Readable when an event came or the executor went.
+    /// Readable when an event is pending or the executor has disconnected.
     pub fn fd(&self) -> BorrowedFd<'_> {
         self.client.fd()
     }
@@ -133,7 +133,7 @@ impl Execd {
     /// Sends a command and returns its reply.
     ///
     /// # Errors
-    /// The executor went or does not answer.
+    /// The executor disconnected or did not answer.
     pub fn command(
         &mut self,
         op: &str,
@@ -153,10 +153,10 @@ impl Execd {
         self.client.call(&command, Duration::from_secs(60))
     }
 
-    /// Makes a resource known.
+    /// Registers a resource.
     ///
     /// # Errors
-    /// As [`command`](Self::command), or the executor's own.
+    /// Same as [`command`](Self::command), or an error from the executor.
     pub fn register(
         &mut self,
         id: &str,
@@ -173,10 +173,10 @@ impl Execd {
         rc_of(&self.command("lrmd_rsc_register", Some(rsc), 0, options)?).map(|_| ())
     }
 
-    /// Forgets a resource. `EINPROGRESS`: it will be gone when its operation ends.
+    /// Unregisters a resource. `EINPROGRESS` means that this completes when its operation ends.
     ///
     /// # Errors
-    /// As [`command`](Self::command), or the executor's own.
+    /// Same as [`command`](Self::command), or an error from the executor.
     pub fn unregister(&mut self, id: &str) -> Result<(), ClientError> {
         rc_of(&self.command("lrmd_rsc_unregister", Some(resource(id)), 0, 0)?).map(|_| ())
     }
@@ -184,7 +184,7 @@ impl Execd {
     /// Class, provider and type of a registered resource; `None` if it is unknown.
     ///
     /// # Errors
-    /// As [`command`](Self::command).
+    /// Same as [`command`](Self::command).
     pub fn info(
         &mut self,
         id: &str,
@@ -203,7 +203,7 @@ impl Execd {
     /// Runs an operation; returns the number its result will carry.
     ///
     /// # Errors
-    /// As [`command`](Self::command), or the executor's own (`ENODEV`: not registered).
+    /// Same as [`command`](Self::command), or an error from the executor (`ENODEV`: not registered).
     pub fn exec(&mut self, operation: &Operation<'_>) -> Result<i32, ClientError> {
         let mut rsc = resource(operation.resource).with("lrmd_rsc_action", operation.action);
         if let Some(user_data) = operation.user_data {
@@ -217,10 +217,10 @@ impl Execd {
         rc_of(&self.command("lrmd_rsc_exec", Some(rsc), timeout, operation.options)?)
     }
 
-    /// Stops a recurring operation (or one that waits). `EOPNOTSUPP`: there is none.
+    /// Cancels a recurring or queued operation. `EOPNOTSUPP` means that it was not found.
     ///
     /// # Errors
-    /// As [`command`](Self::command), or the executor's own.
+    /// Same as [`command`](Self::command), or an error from the executor.
     pub fn cancel(&mut self, id: &str, action: &str, interval_ms: u32) -> Result<(), ClientError> {
         let rsc = resource(id)
             .with("lrmd_rsc_action", action)
@@ -228,10 +228,10 @@ impl Execd {
         rc_of(&self.command("lrmd_rsc_cancel", Some(rsc), 0, 0)?).map(|_| ())
     }
 
-    /// Asks for a sign of life, answered to all clients.
+    /// Checks that the executor responds. All clients are notified.
     ///
     /// # Errors
-    /// As [`command`](Self::command).
+    /// Same as [`command`](Self::command).
     pub fn poke(&mut self) -> Result<(), ClientError> {
         rc_of(&self.command("lrmd_rsc_poke", None, 0, 0)?).map(|_| ())
     }
@@ -239,7 +239,7 @@ impl Execd {
     /// Runs an alert agent.
     ///
     /// # Errors
-    /// As [`command`](Self::command), or the executor's own.
+    /// Same as [`command`](Self::command), or an error from the executor.
     pub fn alert(
         &mut self,
         id: &str,
@@ -257,10 +257,10 @@ impl Execd {
         rc_of(&self.command("lrmd_alert_exec", Some(data), timeout_ms, options)?).map(|_| ())
     }
 
-    /// The next event that is there.
+    /// The next pending event.
     ///
     /// # Errors
-    /// The executor went.
+    /// The executor disconnected.
     pub fn try_event(&mut self) -> Result<Option<Event>, ClientError> {
         Ok(self.client.try_event()?.map(|event| read_event(&event)))
     }
@@ -279,7 +279,7 @@ fn rc_of(reply: &Element) -> Result<i32, ClientError> {
     }
 }
 
-/// Parameters as `<attributes>`; names that are no XML names go into `<param>` children.
+/// Encodes parameters as `<attributes>`. Names that are not valid in XML use `<param>` children.
 pub fn attributes(params: &BTreeMap<String, String>) -> Element {
     let mut element = Element::new("attributes");
     for (name, value) in params {

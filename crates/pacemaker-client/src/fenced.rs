@@ -25,9 +25,9 @@ pub mod options {
     pub const MANUAL_ACK: u32 = 0x8;
     /// The target is a node id.
     pub const TARGET_IS_ID: u32 = 0x200;
-    /// The answer is the response of the request.
+    /// Send the result on the response channel instead of as an event.
     pub const SYNC: u32 = 0x1000;
-    /// Tell how long the operation takes in all, as soon as that is known.
+    /// Send the operation's total timeout as soon as it is known.
     pub const TIMEOUT_UPDATES: u32 = 0x2000;
     /// Delete history instead of reading it.
     pub const CLEANUP: u32 = 0x8_0000;
@@ -42,7 +42,7 @@ pub struct Outcome {
     pub status: i32,
     /// Exit status of the agent or of the daemon's decision.
     pub rc: i32,
-    /// Why.
+    /// The exit reason.
     pub reason: Option<String>,
     /// What the agent printed.
     pub output: Option<String>,
@@ -68,7 +68,7 @@ impl Outcome {
         }
     }
 
-    /// Done, and with success.
+    /// Whether the operation completed successfully.
     pub fn is_ok(&self) -> bool {
         self.status == 0 && self.rc == 0
     }
@@ -81,11 +81,11 @@ pub struct Fence<'a> {
     pub target: &'a str,
     /// `off`, `reboot` or `on`.
     pub action: &'a str,
-    /// Seconds it may take.
+    /// The timeout in seconds.
     pub timeout: u32,
-    /// Seconds back in which the same fencing by anyone counts as this one.
+    /// Succeed without fencing if the same action succeeded within this many seconds.
     pub tolerance: u32,
-    /// Seconds to wait before; -1 disables all delays.
+    /// The delay before fencing, in seconds; -1 disables all delays.
     pub delay: i32,
     /// More bits of [`options`].
     pub options: u32,
@@ -104,7 +104,7 @@ impl Fenced {
     /// Connects and registers under a name.
     ///
     /// # Errors
-    /// The fencer does not run.
+    /// The fencer is not running.
     pub fn connect(name: &str) -> Result<Fenced, ClientError> {
         let mut client = Client::connect("stonith-ng")?;
         let hello = Element::new("stonith_command")
@@ -119,7 +119,7 @@ impl Fenced {
         Ok(Fenced { client, token, next_call: 2, patience: Patience::default() })
     }
 
-    /// Readable when an event came or the fencer went.
+    /// Readable when an event is pending or the fencer has disconnected.
     pub fn fd(&self) -> BorrowedFd<'_> {
         self.client.fd()
     }
@@ -154,7 +154,7 @@ impl Fenced {
     /// Sends a command and waits for its reply. `timeout` is in seconds; a minute is added.
     ///
     /// # Errors
-    /// The fencer went or does not answer.
+    /// The fencer disconnected or did not answer.
     pub fn command(
         &mut self,
         op: &str,
@@ -167,11 +167,11 @@ impl Fenced {
         Ok(Outcome::of(&reply))
     }
 
-    /// Sends a command whose reply comes as an event with the returned call number, or not at all
-    /// ([`given_up`](Self::given_up)).
+    /// Sends a command asynchronously. The reply arrives as an event with the returned call number,
+    /// unless the call times out ([`given_up`](Self::given_up)).
     ///
     /// # Errors
-    /// The fencer went.
+    /// The fencer disconnected.
     pub fn send(
         &mut self,
         op: &str,
@@ -187,13 +187,13 @@ impl Fenced {
         Ok(call)
     }
 
-    /// Calls whose answer will not come any more: a minute has passed after the time that they
-    /// asked for, or that the fencer told last.
+    /// Removes and returns the calls that are a minute past their timeout, including any extension
+    /// by the fencer.
     pub fn given_up(&mut self) -> Vec<u32> {
         self.patience.given_up(now())
     }
 
-    /// When [`given_up`](Self::given_up) has something new.
+    /// When to call [`given_up`](Self::given_up) next.
     pub fn next_deadline(&self) -> Option<Time> {
         self.patience.next_deadline()
     }
@@ -214,12 +214,12 @@ impl Fenced {
             .with("st_delay", fence.delay.to_string())
     }
 
-    /// Fences a node and waits for the end.
+    /// Fences a node and waits for the result.
     ///
     /// # Errors
-    /// The fencer went or does not answer.
+    /// The fencer disconnected or did not answer.
     pub fn fence(&mut self, fence: &Fence<'_>) -> Result<Outcome, ClientError> {
-        // Not a call that waits for its response: only the fencer knows how long this takes.
+        // Use an asynchronous call, so that the fencer can extend the timeout.
         let wanted = Fence { options: fence.options | options::TIMEOUT_UPDATES, ..*fence };
         let call = self.start_fence(&wanted)?.to_string();
         while let Some(until) = self.next_deadline() {
@@ -237,16 +237,16 @@ impl Fenced {
     /// Fences a node; the result comes as an event with the returned call number.
     ///
     /// # Errors
-    /// The fencer went.
+    /// The fencer disconnected.
     pub fn start_fence(&mut self, fence: &Fence<'_>) -> Result<u32, ClientError> {
         let data = Fenced::fence_data(fence);
         self.send("st_fence", Some(data), fence.options, fence.timeout, Some(fence.delay))
     }
 
-    /// Ids of the devices that can do something to a node (of all devices without one).
+    /// The ids of the devices that can fence a node, or of all devices if no node is given.
     ///
     /// # Errors
-    /// The fencer went or does not answer.
+    /// The fencer disconnected or did not answer.
     pub fn devices(
         &mut self,
         target: Option<&str>,
@@ -265,10 +265,10 @@ impl Fenced {
             .collect())
     }
 
-    /// Registers a device (beside those of the CIB).
+    /// Registers a device in addition to those in the CIB.
     ///
     /// # Errors
-    /// The fencer went or does not answer.
+    /// The fencer disconnected or did not answer.
     pub fn register_device(
         &mut self,
         id: &str,
@@ -290,7 +290,7 @@ impl Fenced {
     /// Removes a device registered by [`register_device`](Self::register_device).
     ///
     /// # Errors
-    /// The fencer went or does not answer.
+    /// The fencer disconnected or did not answer.
     pub fn remove_device(&mut self, id: &str) -> Result<Outcome, ClientError> {
         let data = Element::new("st_device_id")
             .with("st_origin", "stonith_api_remove_device")
@@ -301,7 +301,7 @@ impl Fenced {
     /// The fencing history, of a node or of all, as `st_execute` elements.
     ///
     /// # Errors
-    /// The fencer went or does not answer.
+    /// The fencer disconnected or did not answer.
     pub fn history(
         &mut self,
         target: Option<&str>,
@@ -319,7 +319,7 @@ impl Fenced {
     /// Deletes history, of a node or all.
     ///
     /// # Errors
-    /// The fencer went or does not answer.
+    /// The fencer disconnected or did not answer.
     pub fn clean_history(&mut self, target: Option<&str>) -> Result<Outcome, ClientError> {
         let mut data = Element::new("st_fence_history").with("st_origin", "stonith_api_history");
         if let Some(target) = target {
@@ -331,17 +331,17 @@ impl Fenced {
     /// Subscribes to a kind of notification (`st_notify_fence`, `st_notify_history`, …).
     ///
     /// # Errors
-    /// The fencer went or does not answer.
+    /// The fencer disconnected or did not answer.
     pub fn subscribe(&mut self, kind: &str) -> Result<(), ClientError> {
         let (_, mut command) = self.command_element("st_notify", None, options::SYNC, 60, None);
         command.set("st_notify_activate", kind);
         self.client.call(&command, Duration::from_secs(60)).map(|_| ())
     }
 
-    /// The next event that is there: `<notify subt="KIND">` or `<st-reply st_callid="N">`.
+    /// The next pending event: `<notify subt="KIND">` or `<st-reply st_callid="N">`.
     ///
     /// # Errors
-    /// The fencer went.
+    /// The fencer disconnected.
     pub fn try_event(&mut self) -> Result<Option<Element>, ClientError> {
         let event = self.client.try_event()?;
         Ok(self.heard(event))
@@ -350,16 +350,17 @@ impl Fenced {
     /// Waits for an event.
     ///
     /// # Errors
-    /// The fencer went.
+    /// The fencer disconnected.
     pub fn event(&mut self, timeout: Duration) -> Result<Option<Element>, ClientError> {
         let event = self.client.event(timeout)?;
         Ok(self.heard(event))
     }
 
-    /// Has all fencers forget a node (a crm envelope, without answer).
+    /// Removes a node from the caches of all fencers. `request` is a crm envelope and gets no
+    /// reply.
     ///
     /// # Errors
-    /// The fencer went.
+    /// The fencer disconnected.
     pub fn forget_node(&mut self, request: &Element) -> Result<(), ClientError> {
         self.client.send(request, 0).map(|_| ())
     }

@@ -15,7 +15,7 @@ mod inbox;
 
 pub use inbox::Inbox;
 
-/// Bytes in front of the text.
+/// The header size in bytes.
 pub const HEADER_LEN: usize = 40;
 
 /// The default buffer of servers and clients (`PCMK_ipc_buffer`).
@@ -24,14 +24,14 @@ pub const DEFAULT_BUFFER: usize = 131_072;
 /// The smallest buffer that `PCMK_ipc_buffer` may ask for: libqb's own handshake must fit.
 pub const MIN_BUFFER: usize = 12_336;
 
-/// The largest text a peer may announce behind its compressed form. Upstream has no limit; without
-/// one a few bytes of a hostile client make a server allocate gigabytes.
+/// The maximum size of a text after decompression. Upstream has no limit, which lets a hostile
+/// client make a server allocate gigabytes with a few bytes.
 pub const MAX_TEXT: usize = base::limits::TEXT_MAX;
 
 /// Protocol version in the header; receivers refuse higher ones.
 pub const VERSION: u8 = 1;
 
-/// What a part of a long message holds: a part and its header fill the buffer exactly.
+/// Text bytes per part of a long message. A part and its header fill the buffer exactly.
 const PART_TEXT: usize = DEFAULT_BUFFER - HEADER_LEN - 1;
 
 /// How the messages of a connection are laid out.
@@ -45,7 +45,7 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// The layout of a connection, by its first message; `None` if it is neither.
+    /// Detects a connection's layout from its first message; `None` if it is not recognized.
     pub fn of(first: &[u8]) -> Option<Layout> {
         match (first.get(36)?, first.get(32)?) {
             (&VERSION, _) => Some(Layout::Whole),
@@ -54,7 +54,7 @@ impl Layout {
         }
     }
 
-    /// Where a header has its flags.
+    /// The offset of the flags in the header.
     fn flags_at(self) -> usize {
         match self {
             Layout::Whole => 32,
@@ -80,15 +80,15 @@ pub mod flags {
     pub const SERVER_EVENT: u32 = 0x0001_0000;
     /// Upstream's internal ownership flag, which leaks onto the wire.
     pub const SERVER_FREE: u32 = 0x0002_0000;
-    /// An event that stands in for a response, for proxied clients.
+    /// An event that carries a response, for proxied clients.
     pub const PROXIED_RELAY_RESPONSE: u32 = 0x0004_0000;
     /// A part of a long message ([`Layout::Parts`](super::Layout::Parts)).
     pub const PART: u32 = 0x0008_0000;
-    /// The last part, beside [`PART`].
+    /// The last part. Set in addition to [`PART`].
     pub const LAST_PART: u32 = 0x0010_0000;
 }
 
-/// One message, out of its frame.
+/// A decoded message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Frame {
     /// libqb's message id: a response carries the request's.
@@ -99,27 +99,27 @@ pub struct Frame {
     pub text: String,
 }
 
-/// Why bytes are no message, or a message does not fit.
+/// An error in encoding or decoding a frame.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// Fewer bytes than the header announces or needs.
     #[error("message of {got} bytes is shorter than the {wanted} its header needs")]
     Short {
-        /// Bytes there are.
+        /// Bytes received.
         got: usize,
-        /// Bytes there should be.
+        /// Bytes required.
         wanted: usize,
     },
-    /// A protocol version from the future.
+    /// The protocol version is too new.
     #[error("protocol version {0} is not supported")]
     Version(u8),
     /// The announced length of the text is zero or beyond [`MAX_TEXT`].
     #[error("announced text length {0} is not acceptable")]
     Length(usize),
-    /// The compressed body is broken or has another length than announced.
+    /// The compressed body is corrupt, or its length differs from the header's.
     #[error("compressed body is broken")]
     Compressed,
-    /// The text does not end in NUL or is no UTF-8.
+    /// The text is not NUL-terminated or not valid UTF-8.
     #[error("body is no NUL-terminated UTF-8 text")]
     Text,
     /// A part does not follow the one before it.
@@ -130,7 +130,7 @@ pub enum FrameError {
     TooBig {
         /// Bytes after compression.
         len: usize,
-        /// What the connection carries.
+        /// The connection's maximum message size.
         max: usize,
     },
 }
@@ -146,8 +146,8 @@ pub fn encode(id: i32, flags: u32, text: &str, max_send: usize) -> Result<Vec<u8
     Ok(letter.packed.or(letter.plain).unwrap_or_default())
 }
 
-/// A text for several connections. Each form of it is prepared once, when the first connection needs
-/// it: as it is, compressed, or in parts.
+/// An outgoing message for several connections. Each encoding (plain, compressed, multipart) is
+/// built on first use and cached.
 #[derive(Debug)]
 pub struct Letter<'a> {
     id: i32,
@@ -159,13 +159,13 @@ pub struct Letter<'a> {
 }
 
 impl<'a> Letter<'a> {
-    /// Prepares nothing yet.
+    /// Wraps a text without encoding it yet.
     pub fn new(id: i32, flags: u32, text: &'a str) -> Letter<'a> {
         Letter { id, flags, text, plain: None, packed: None, parts: Vec::new() }
     }
 
-    /// The text for a connection with this layout, whose messages may have `max_send` bytes: what is
-    /// to be sent one after the other, with nothing else on the same channel in between.
+    /// Encodes the text for a connection with this layout and maximum message size. The frames must
+    /// be sent in order, with nothing else on the channel between them.
     ///
     /// # Errors
     /// [`FrameError::TooBig`] if it does not fit in any form.
@@ -240,7 +240,7 @@ fn parts(id: i32, flags: u32, text: &str) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// The fields that both layouts share, with room for all that follows.
+/// The header fields common to both layouts, with capacity reserved for the rest of the frame.
 fn qb_header(id: i32, body: usize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(HEADER_LEN + body);
     bytes.extend_from_slice(&id.to_ne_bytes());
@@ -259,10 +259,10 @@ fn header(id: i32, flags: u32, plain: usize, packed: usize, body: usize) -> Vec<
     bytes
 }
 
-/// Takes a message of [`Layout::Whole`] out of its frame. Bytes behind the announced body are ignored.
+/// Decodes a frame of [`Layout::Whole`]. Bytes after the announced body are ignored.
 ///
 /// # Errors
-/// Whatever is wrong with the bytes; none of it can make this panic.
+/// The frame is invalid. No input causes a panic.
 pub fn decode(bytes: &[u8]) -> Result<Frame, FrameError> {
     let short = |wanted| FrameError::Short { got: bytes.len(), wanted };
     let Some((head, body)) = bytes.split_at_checked(HEADER_LEN) else {
@@ -294,7 +294,7 @@ pub(crate) fn text_of(mut bytes: Vec<u8>) -> Result<String, FrameError> {
     if bytes.pop() != Some(0) {
         return Err(FrameError::Text);
     }
-    // An embedded NUL ends the text for every C receiver; it must for us too.
+    // Truncate at an embedded NUL, as receivers written in C do.
     if let Some(end) = bytes.iter().position(|byte| *byte == 0) {
         bytes.truncate(end);
     }
@@ -387,7 +387,7 @@ mod tests {
         assert_eq!(with(24, 0), Err(FrameError::Length(0)));
         assert_eq!(with(44, b'x'), Err(FrameError::Text));
         assert_eq!(with(28, 3), Err(FrameError::Compressed));
-        // A bomb: announces less than it holds.
+        // A decompression bomb: the body is larger than announced.
         let mut bomb = encode(1, 0, &"<a/>".repeat(100_000), DEFAULT_BUFFER).unwrap();
         bomb[24..28].copy_from_slice(&10_u32.to_ne_bytes());
         assert_eq!(decode(&bomb), Err(FrameError::Compressed));

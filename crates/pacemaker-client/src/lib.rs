@@ -1,9 +1,8 @@
 //! Rust clients of pacemaker's daemons, and the framing that daemons and clients share.
 //!
-//! A message is one XML element. On the local socket it travels behind a 40-byte header
-//! ([`frame`]); [`client::Client`] sends and receives such messages; what the elements mean is
-//! each daemon's own language, a module each. All clients talk to upstream's daemons as well as
-//! to ours.
+//! A message is one XML element. On the local socket it follows a 40-byte header ([`frame`]).
+//! [`client::Client`] sends and receives such messages, and each daemon's protocol has its own
+//! module. All clients work with upstream's daemons as well as ours.
 //!
 //! Source: `spec/pacemaker-ipc.md`.
 

@@ -1,4 +1,4 @@
-//! Client of pacemakerd: is it up, and please stop.
+//! Client of pacemakerd: query its state and request shutdown.
 //!
 //! Source: `spec/pacemaker-ipc.md` §6.
 
@@ -14,14 +14,14 @@ use crate::envelope;
 pub struct Ping {
     /// `running`, `starting_daemons`, ….
     pub state: String,
-    /// When all children were last seen well, seconds since 1970.
+    /// When the daemons last passed a health check, in Unix time.
     pub last_good: Option<u64>,
     /// The subsystem that answered.
     pub sys_from: String,
 }
 
 impl Ping {
-    /// The state as people are told.
+    /// A human-readable description of the state.
     pub fn friendly(&self) -> &'static str {
         match self.state.as_str() {
             "init" => "Initializing pacemaker",
@@ -47,7 +47,7 @@ impl Pacemakerd {
     /// Connects.
     ///
     /// # Errors
-    /// pacemakerd does not run; on a remote node `EREMOTEIO`.
+    /// pacemakerd is not running; on a remote node `EREMOTEIO`.
     pub fn connect(program: &str) -> Result<Pacemakerd, ClientError> {
         Ok(Pacemakerd { client: Client::connect("pacemakerd")?, sender: envelope::sender(program) })
     }
@@ -71,7 +71,7 @@ impl Pacemakerd {
         }
     }
 
-    /// Asks how it is.
+    /// Queries pacemakerd's state.
     ///
     /// # Errors
     /// No answer in time.
@@ -86,7 +86,7 @@ impl Pacemakerd {
         })
     }
 
-    /// Asks it to stop everything.
+    /// Requests shutdown of Pacemaker on this node.
     ///
     /// # Errors
     /// No answer in time, or no permission (`EACCES`).

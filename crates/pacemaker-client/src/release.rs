@@ -1,4 +1,4 @@
-//! Which layout a daemon's messages have, which depends on its release of Pacemaker.
+//! Detects a daemon's message layout, which depends on its Pacemaker release.
 //!
 //! Source: `spec/pacemaker-ipc.md` §1.8.
 
@@ -14,15 +14,15 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// ignore the other, so the layout must be known before the first message.
 pub(crate) fn layout(server: &qb::ipc::Client, program: &str) -> Layout {
     if server.is_own_server() {
-        // This one needs no parts.
+        // Prefer the layout that needs no reassembly.
         return Layout::Whole;
     }
     ask_launcher(program).unwrap_or_default()
 }
 
-/// All daemons of a host are of one release, and `pacemakerd` answers a ping that wants no response on
-/// the response channel: such a message reads the same in both layouts. `None`: it does not run, or this
-/// is a remote node.
+/// Detects the layout by pinging `pacemakerd`; all daemons on a host are of the same release. A
+/// ping without the response flag is valid in both layouts. Returns `None` if `pacemakerd` is not
+/// running or this is a remote node.
 fn ask_launcher(program: &str) -> Option<Layout> {
     let mut launcher = qb::ipc::Client::connect("pacemakerd", DEFAULT_BUFFER as u32).ok()?;
     if launcher.is_own_server() {

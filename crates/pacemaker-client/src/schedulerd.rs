@@ -1,4 +1,4 @@
-//! Client of the scheduler daemon: a document in, a transition graph out.
+//! Client of the scheduler: send a CIB and receive a transition graph.
 //!
 //! Source: `spec/pacemaker-ipc.md` §7.4.
 
@@ -9,7 +9,7 @@ use xml::Element;
 use crate::client::{Client, ClientError};
 use crate::envelope;
 
-/// The buffer asked for: whole documents travel.
+/// The requested buffer size, large enough for whole documents.
 const BUFFER: usize = 5 * 1024 * 1024;
 
 /// An answer of the scheduler.
@@ -33,16 +33,16 @@ pub struct Schedulerd {
 }
 
 impl Schedulerd {
-    /// Connects; `system` is who asks (`crmd`).
+    /// Connects. `system` is the sender's name, such as `crmd`.
     ///
     /// # Errors
-    /// The scheduler does not run.
+    /// The scheduler is not running.
     pub fn connect(system: &str) -> Result<Schedulerd, ClientError> {
         let client = Client::connect_with("pengine", BUFFER)?;
         Ok(Schedulerd { client, sender: system.to_owned() })
     }
 
-    /// Readable when an answer came or the scheduler went.
+    /// Readable when an answer is pending or the scheduler has disconnected.
     pub fn fd(&self) -> BorrowedFd<'_> {
         self.client.fd()
     }
@@ -50,17 +50,17 @@ impl Schedulerd {
     /// Sends a document to be scheduled and returns the reference its answer will carry.
     ///
     /// # Errors
-    /// The scheduler went.
+    /// The scheduler disconnected.
     pub fn calculate(&mut self, cib: Element) -> Result<String, ClientError> {
         let request = envelope::request("pe_calc", Some("pengine"), &self.sender, None, Some(cib));
         self.client.send(&request, 0)?;
         Ok(request.get("reference").unwrap_or("").to_owned())
     }
 
-    /// The next answer that is there.
+    /// The next pending answer.
     ///
     /// # Errors
-    /// The scheduler went.
+    /// The scheduler disconnected.
     pub fn try_answer(&mut self) -> Result<Option<Calculated>, ClientError> {
         while let Some(reply) = self.client.try_event()? {
             let is_answer =

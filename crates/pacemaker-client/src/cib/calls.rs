@@ -1,5 +1,5 @@
-//! What a client and the manager say to each other, without a connection: requests as elements,
-//! elements as events. Pure, so that the simulator speaks as the daemons do.
+//! Builds requests to the CIB manager and parses its events. Does no I/O, so the simulator can use
+//! it too.
 //!
 //! Source: `spec/pacemaker-ipc.md` §4.
 
@@ -8,32 +8,32 @@ use xml::Element;
 
 use super::{Op, Request, call};
 
-/// What the manager tells without being asked right now.
+/// An asynchronous message from the CIB manager.
 #[derive(Debug, Clone)]
 pub enum Event {
     /// An asynchronous request ended.
     Reply {
         /// Its call number.
         call: u32,
-        /// How.
+        /// The result code.
         rc: Rc,
-        /// With what.
+        /// The reply's data.
         output: Option<Element>,
     },
-    /// The document changed (or an attempt to change it failed, by `rc`).
+    /// The document changed, or an attempt to change it failed (see `rc`).
     Diff {
         /// How the operation ended.
         rc: Rc,
-        /// Which operation.
+        /// The operation's name.
         op: String,
-        /// The patch, to be applied to the copy one holds.
+        /// The patch to apply to a local copy.
         patch: Option<Element>,
         /// The whole notification.
         notify: Element,
     },
     /// The document was replaced and sections changed (bits: 1 nodes, 2 alerts, 4 status).
     Refresh {
-        /// The bits.
+        /// Bit mask of the changed sections.
         sections: u32,
     },
     /// Anything else.
@@ -49,7 +49,7 @@ pub fn registration(name: &str) -> Element {
         .with("cib_callopt", call::SYNC.to_string())
 }
 
-/// The request for notifications of a kind, or for their end.
+/// The request that turns a kind of notification on or off.
 pub fn subscription(kind: &str, on: bool) -> Element {
     Element::new("cib-callback")
         .with("cib_op", "cib_notify")
@@ -57,7 +57,7 @@ pub fn subscription(kind: &str, on: bool) -> Element {
         .with("cib_notify_activate", if on { "1" } else { "0" })
 }
 
-/// The calls of one registered client: each gets a number.
+/// Builds and numbers the requests of one registered client.
 #[derive(Debug, Clone)]
 pub struct Calls {
     token: String,
@@ -66,7 +66,7 @@ pub struct Calls {
 }
 
 impl Calls {
-    /// From the manager's answer to a [`registration`]; `None` if it is no answer to one.
+    /// Parses the reply to a [`registration`]; `None` for any other message.
     pub fn registered(reply: &Element) -> Option<Calls> {
         match (reply.get("cib_op"), reply.get("cib_clientid")) {
             (Some("register"), Some(token)) => {
@@ -76,7 +76,7 @@ impl Calls {
         }
     }
 
-    /// Says in every request what the client is called, because no registration did.
+    /// Adds the client's name to every request, for connections that did not register one.
     #[must_use]
     pub fn named(mut self, name: &str) -> Calls {
         self.name = Some(name.to_owned());
@@ -113,7 +113,7 @@ impl Calls {
     }
 }
 
-/// Result code and data of a reply. A patch that arrived too late is no error for clients.
+/// Result code and data of a reply. A patch that arrived too late is not an error for clients.
 pub(super) fn read_reply(reply: &Element) -> (Rc, Option<Element>) {
     let rc = reply.get("cib_rc").and_then(|rc| rc.parse().ok()).map_or(Rc::EPROTO, Rc::from_wire);
     let rc = if rc == Rc::DIFF_RESYNC { Rc::OK } else { rc };
@@ -121,7 +121,7 @@ pub(super) fn read_reply(reply: &Element) -> (Rc, Option<Element>) {
     (rc, output.cloned())
 }
 
-/// What an element from the manager says.
+/// Parses an asynchronous message from the CIB manager.
 pub fn read_event(event: Element) -> Event {
     let number = |name: &str| event.get(name).and_then(|text| text.parse::<i64>().ok());
     match (event.get("t"), event.get("subt")) {

@@ -1,39 +1,39 @@
-//! A copy of the document that the notifications of changes keep up to date, so that who asks for
-//! the document after each change gets the change and not the document.
+//! A local copy of the CIB, kept current by change notifications. It saves clients from fetching
+//! the whole document after each change.
 //!
-//! The manager's word is asked for all the same: a query for the root alone, whose answer comes
-//! behind the notifications of all changes before it. If the copy has that version, it is the
-//! answer to a query for everything.
+//! Each full query is still checked with the manager, by querying only the root element. That reply
+//! arrives after the notifications of all earlier changes. If the versions match, the copy answers
+//! the full query.
 
 use std::sync::Arc;
 
 use ::cib::{CibVersion, Rc, patch};
 use xml::Element;
 
-/// The copy; empty until the document was fetched, and again after something was missed.
+/// Empty until the document is first fetched, and again after a missed change.
 #[derive(Debug, Default)]
 pub struct Copy {
     document: Option<Arc<Element>>,
 }
 
 impl Copy {
-    /// The document as far as it is known.
+    /// The cached document, if any.
     pub fn document(&self) -> Option<&Arc<Element>> {
         self.document.as_ref()
     }
 
-    /// Takes over a document that was fetched.
+    /// Replaces the copy with a fetched document.
     pub fn set(&mut self, document: Arc<Element>) {
         self.document = Some(document);
     }
 
-    /// A change happened; without a patch nobody knows which.
+    /// Applies a change. A change without a patch invalidates the copy.
     pub fn follow(&mut self, change: Option<&Element>) {
         let (Some(document), Some(change)) = (self.document.take(), change) else { return };
         self.document = match patch::apply(&document, change) {
             Ok(new) => Some(Arc::new(new)),
-            // Fetched when this change had happened already. A change that leads to the very version
-            // we have may be a repair of the content, though.
+            // The fetched copy already includes this change. This does not apply to a patch that
+            // targets our exact version: it may repair the content.
             Err(Rc::OLD_DATA) if leads_to(change) < Some(CibVersion::of(&document)) => {
                 Some(document)
             }
@@ -41,8 +41,8 @@ impl Copy {
         };
     }
 
-    /// The document, if its root is now as given. (Who changed it last and when stands only there,
-    /// not in patches.)
+    /// Returns the document if its version matches `root`. Copies the root's attributes, because
+    /// patches omit the author and time of the last change.
     pub fn at(&mut self, root: &Element) -> Option<Arc<Element>> {
         let document = self.document.as_mut()?;
         if root.name() != document.name() || CibVersion::of(root) != CibVersion::of(document) {
@@ -110,7 +110,7 @@ mod tests {
             old.extend(outcome.diff);
             assert_eq!(copy.at(&root_of(&document)).as_ref(), Some(&document), "{at}");
         }
-        // Heard of late: included already.
+        // A late notification for a change that is already included.
         copy.follow(old.get(7));
         assert_eq!(copy.document(), Some(&document));
     }
@@ -129,7 +129,7 @@ mod tests {
         copy.set(Arc::clone(&first));
         copy.follow(None);
         assert_eq!(copy.document(), None);
-        // A change that leads from a version to itself.
+        // A patch whose source and target versions are equal.
         copy.set(Arc::clone(&second));
         let mut odd = third.diff.unwrap();
         let version = CibVersion::of(&second);

@@ -1,8 +1,8 @@
-//! What a node kept of its past, for the other nodes: the scheduler's inputs and its logs.
+//! Fetches saved scheduler inputs and logs from other nodes, for `crm history`.
 //!
-//! The CIB managers already pass requests on to each other, and know who asks. So `crm history` asks
-//! its own manager, which asks that of another node ([`Op::Kept`](super::Op::Kept)): first for the
-//! list of files, then for their parts. Each answer is small, so that it holds up nothing else.
+//! The CIB managers already authenticate clients and relay requests, so the transfer goes through
+//! them ([`Op::Kept`](super::Op::Kept)). The client lists the files first and then reads them in
+//! parts. Each reply is small, so it does not delay other traffic.
 
 use std::fs;
 use std::io::{self, Read, Seek};
@@ -13,25 +13,25 @@ use bzip2::Compression;
 use bzip2::read::{BzDecoder, BzEncoder};
 use xml::Element;
 
-/// The most bytes of a file that travel at once.
+/// The maximum number of file bytes in one reply.
 pub const PART: u64 = 128 << 10;
-/// Where a host has the scheduler's inputs.
+/// The directory of saved scheduler inputs.
 const INPUTS: &str = "var/lib/pacemaker/pengine";
-/// Where logs usually are; the first of a name counts.
+/// The usual log files. If two have the same file name, the first is used.
 const LOGS: [&str; 3] = [
     "var/log/pacemaker/pacemaker.log",
     "var/log/corosync/corosync.log",
     "var/log/cluster/corosync.log",
 ];
 
-/// A file that a node kept.
+/// A history file on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct File {
-    /// Its name, without a folder.
+    /// The file name, without a directory.
     pub name: String,
-    /// How long it is.
+    /// The size in bytes.
     pub size: u64,
-    /// When it was written to, in seconds since 1970.
+    /// The modification time, in Unix time.
     pub written: i64,
 }
 
@@ -42,22 +42,22 @@ pub struct Part {
     pub bytes: Vec<u8>,
 }
 
-/// A question.
+/// A request for history files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Question {
-    /// Which files are there?
+    /// List the available files.
     List,
-    /// What is in that file from that byte on?
+    /// Read part of a file.
     Part {
         /// The file.
         name: String,
-        /// The first byte.
+        /// The offset of the first byte.
         from: u64,
     },
 }
 
 impl Question {
-    /// As it travels.
+    /// Encodes the request.
     pub fn to_xml(&self) -> Element {
         match self {
             Question::List => Element::new("kept"),
@@ -67,7 +67,7 @@ impl Question {
         }
     }
 
-    /// Reads one; `None` if it is not a question.
+    /// Parses a request; `None` if it is invalid.
     pub fn read(xml: &Element) -> Option<Question> {
         if xml.name() != "kept" {
             return None;
@@ -77,10 +77,10 @@ impl Question {
         Some(Question::Part { name: name.to_owned(), from })
     }
 
-    /// Answers it for the host whose files are below `root`. `log` is where the daemons log to.
+    /// Answers the request from the files below `root`. `log` is the daemons' log file.
     ///
     /// # Errors
-    /// The file cannot be read, or is not one that others may read.
+    /// The file cannot be read, or is not one of the shared files.
     pub fn answer(&self, root: &Path, log: Option<&Path>) -> io::Result<Element> {
         let files = files(root, log);
         match self {
@@ -115,7 +115,7 @@ impl Question {
 pub fn read_list(xml: &Element) -> Vec<File> {
     let file = |file: &Element| {
         let name = file.get("name")?;
-        // It becomes the name of a file here.
+        // The name is used for a local file, so guard against path traversal.
         let is_plain = !name.is_empty() && !name.starts_with('.') && !name.contains(['/', '\0']);
         Some(File {
             name: is_plain.then(|| name.to_owned())?,
@@ -129,7 +129,7 @@ pub fn read_list(xml: &Element) -> Vec<File> {
 /// Reads the answer to [`Question::Part`].
 ///
 /// # Errors
-/// It is damaged.
+/// The data is corrupt.
 pub fn read_part(xml: &Element) -> io::Result<Part> {
     let packed = from_base64(&xml.text()).ok_or(io::ErrorKind::InvalidData)?;
     let mut bytes = Vec::new();
@@ -137,12 +137,12 @@ pub fn read_part(xml: &Element) -> io::Result<Part> {
     Ok(Part { bytes })
 }
 
-/// The files that others may read: inputs of the scheduler, the logs and what they were rotated into.
+/// The files shared with other nodes: scheduler inputs, logs and rotated logs.
 fn files(root: &Path, log: Option<&Path>) -> Vec<(File, PathBuf)> {
     let mut found: Vec<(File, PathBuf)> = Vec::new();
     let mut add = |path: PathBuf| {
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        // What this daemon cannot read is not there for others.
+        // Omit files that this daemon cannot read.
         let Ok(meta) = fs::File::open(&path).and_then(|file| file.metadata()) else { return };
         if meta.is_file() && !found.iter().any(|(file, _)| file.name == name) {
             found.push((File { name, size: meta.len(), written: meta.mtime() }, path));

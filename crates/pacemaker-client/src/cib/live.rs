@@ -15,10 +15,10 @@ use super::{CALL_TIMEOUT, Failure, Op, Request, call};
 use crate::client::{self, Client, ClientError};
 use crate::envelope;
 
-/// The buffer asked for: documents travel here.
+/// The requested buffer size, large enough for whole documents.
 const BUFFER: usize = 512 * 1024;
 
-/// How long a remote manager may take nothing of a request.
+/// How long sending to a remote manager may block.
 const SEND_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -35,16 +35,16 @@ pub struct Live {
     link: Link,
     calls: Calls,
     copy: Option<Copy>,
-    /// Queries for the whole document that the copy has a part in, by call number.
+    /// Pending full queries that use the cached copy, by call number.
     whole: BTreeMap<u32, Whole>,
 }
 
-/// How far a query for the whole document is.
+/// The stage of a query for the whole document.
 #[derive(Debug)]
 enum Whole {
-    /// The root was asked for: if the copy is at its version, the copy is the answer.
+    /// Waiting for the root element. If its version matches, the copy answers the query.
     Root,
-    /// The document itself was, for the call of that number.
+    /// Waiting for the whole document, on behalf of the call with this number.
     Document(u32),
 }
 
@@ -52,15 +52,15 @@ impl Live {
     /// Connects to a service and registers under a name.
     ///
     /// # Errors
-    /// The manager does not run.
+    /// The manager is not running.
     pub fn connect(service: &str, name: &str) -> Result<Live, ClientError> {
         Live::register(Client::connect_with(service, BUFFER)?, name)
     }
 
-    /// As [`connect`](Self::connect), with patience for a manager that only starts.
+    /// Like [`connect`](Self::connect), but retries while the manager is starting.
     ///
     /// # Errors
-    /// The manager does not run.
+    /// The manager is not running.
     pub fn connect_patiently(
         service: &str,
         name: &str,
@@ -72,7 +72,7 @@ impl Live {
     /// Connects to a manager on another host.
     ///
     /// # Errors
-    /// Nobody answers; TLS fails; the login is refused.
+    /// The host is unreachable, TLS fails, or the login is rejected.
     pub fn connect_to(target: &Target, name: &str) -> Result<Live, ClientError> {
         let (remote, calls) = Remote::connect(target, name)?;
         Ok(Live { link: Link::Remote(Box::new(remote)), calls, copy: None, whole: BTreeMap::new() })
@@ -85,7 +85,7 @@ impl Live {
         Ok(Live { link: Link::Local(Box::new(client)), calls, copy: None, whole: BTreeMap::new() })
     }
 
-    /// Readable when an event came or the manager went.
+    /// Readable when an event is pending or the manager has disconnected.
     pub fn fd(&self) -> BorrowedFd<'_> {
         match &self.link {
             Link::Local(client) => client.fd(),
@@ -93,7 +93,7 @@ impl Live {
         }
     }
 
-    /// Whether the manager is still there.
+    /// Whether the manager is still connected.
     pub fn is_connected(&self) -> bool {
         match &self.link {
             Link::Local(client) => client.is_connected(),
@@ -101,10 +101,10 @@ impl Live {
         }
     }
 
-    /// Performs an operation and waits for its end.
+    /// Performs an operation and waits for its result.
     ///
     /// # Errors
-    /// Whatever the operation ends with; connection problems as their errno.
+    /// The operation's error, or the errno of a connection failure.
     pub fn call(
         &mut self,
         op: Op,
@@ -112,7 +112,7 @@ impl Live {
         timeout: Duration,
     ) -> Result<Option<Element>, Failure> {
         match (self.call_once(op, request, timeout), &self.link) {
-            // The document has grown beyond what there was room for when we connected.
+            // The document has outgrown this connection's buffer.
             (Err(failure), Link::Local(client))
                 if op == Op::Query && failure.rc == Rc::EMSGSIZE =>
             {
@@ -154,11 +154,11 @@ impl Live {
         }
     }
 
-    /// Sends an operation; its end comes as [`Event::Reply`] with the returned call number
-    /// (unless [`call::DISCARD_REPLY`] is set).
+    /// Sends an operation. The result arrives as an [`Event::Reply`] with the returned call number,
+    /// unless [`call::DISCARD_REPLY`] is set.
     ///
     /// # Errors
-    /// The manager went, or takes nothing for five seconds.
+    /// The manager disconnected, or sending blocked for five seconds.
     pub fn send(&mut self, op: Op, request: &Request<'_>) -> Result<u32, ClientError> {
         let is_whole = op == Op::Query
             && request.section.is_none_or(str::is_empty)
@@ -192,12 +192,12 @@ impl Live {
     /// Turns a kind of notification on or off: `cib_diff_notify`, `cib_refresh_notify`.
     ///
     /// # Errors
-    /// The manager went, or does not know the kind.
+    /// The manager disconnected, or does not know the kind.
     pub fn notify(&mut self, kind: &str, on: bool) -> Result<(), ClientError> {
         let mut request = calls::subscription(kind, on);
         let ack = match &mut self.link {
             Link::Local(client) => client.call(&request, Duration::from_secs(60))?,
-            // Over TCP this has another name and is not answered.
+            // Over TCP this request has a different element name and gets no reply.
             Link::Remote(remote) => {
                 request.rename("cib_command");
                 return remote.send(&request, Instant::now() + SEND_TIMEOUT);
@@ -212,26 +212,26 @@ impl Live {
     /// Subscribes to changes of the document.
     ///
     /// # Errors
-    /// As [`notify`](Self::notify).
+    /// Same as [`notify`](Self::notify).
     pub fn subscribe(&mut self) -> Result<(), ClientError> {
         self.notify("cib_diff_notify", true)
     }
 
-    /// Subscribes to changes of the document and keeps a copy by them. From now on queries for the
-    /// whole document that are [sent](Self::send) cost what changed since the last one.
+    /// Subscribes to changes and maintains a local copy of the document. Full queries made with
+    /// [`send`](Self::send) are then answered from that copy when it is current.
     ///
     /// # Errors
-    /// As [`notify`](Self::notify).
+    /// Same as [`notify`](Self::notify).
     pub fn keep_copy(&mut self) -> Result<(), ClientError> {
         self.subscribe()?;
         self.copy = Some(Copy::default());
         Ok(())
     }
 
-    /// The document as the changes leave it that were read so far. (Of later ones an event tells.)
+    /// The document, including all changes read so far. Later changes arrive as events.
     ///
     /// # Errors
-    /// It has to be fetched, and the manager does not answer.
+    /// The document had to be fetched, and the manager did not answer.
     pub fn document(&mut self) -> Result<Arc<Element>, Failure> {
         if let Some(document) = self.copy.as_ref().and_then(Copy::document) {
             return Ok(Arc::clone(document));
@@ -243,8 +243,8 @@ impl Live {
         Ok(document)
     }
 
-    /// Fetches the whole document over a connection of its own: the manager gives it as much room as
-    /// the document takes now, which may have grown beyond what there was when this one was made.
+    /// Fetches the whole document over a new connection. The manager sizes the new buffer for the
+    /// current document, which may have outgrown the buffer of this connection.
     fn fetch(&mut self) -> Result<Element, Failure> {
         let mut own;
         let live = match &self.link {
@@ -259,7 +259,7 @@ impl Live {
         document.ok_or_else(|| Failure::from(Rc::EPROTO))
     }
 
-    /// Has the copy follow an event; `None` if the event is no news to the daemon.
+    /// Applies an event to the copy. Returns `None` if the event was consumed internally.
     fn take_in(&mut self, event: Event) -> Result<Option<Event>, ClientError> {
         let Some(copy) = &mut self.copy else { return Ok(Some(event)) };
         match event {
@@ -284,7 +284,7 @@ impl Live {
                 if let Some(document) = output.as_ref().and_then(|root| copy.at(root)) {
                     return reply(call, rc, Some(Element::clone(&document)));
                 }
-                // Something was missed.
+                // The copy is out of date.
                 let number = self.send_as_it_is(Op::Query, &Request::default())?;
                 self.whole.insert(number, Whole::Document(call));
                 Ok(None)
@@ -307,10 +307,10 @@ impl Live {
         }
     }
 
-    /// The next event that is there.
+    /// The next pending event.
     ///
     /// # Errors
-    /// The manager went.
+    /// The manager disconnected.
     pub fn try_event(&mut self) -> Result<Option<Event>, ClientError> {
         loop {
             let event = match &mut self.link {
@@ -327,7 +327,7 @@ impl Live {
     /// Waits for an event.
     ///
     /// # Errors
-    /// The manager went.
+    /// The manager disconnected.
     pub fn event(&mut self, timeout: Duration) -> Result<Option<Event>, ClientError> {
         let deadline = Instant::now() + timeout;
         loop {

@@ -1,9 +1,9 @@
 //! Client of the CIB manager: query and change the document, follow its changes.
 //!
-//! [`Live`] performs operations synchronously ([`Live::call`]) or not ([`Live::send`], whose end
-//! comes as an [`Event`]); the manager may be one on another host ([`remote`]). Who needs the whole
-//! document after each change keeps a copy ([`Live::keep_copy`]). Working on a file
-//! instead is the business of the tools.
+//! [`Live`] performs operations synchronously ([`Live::call`]) or asynchronously ([`Live::send`],
+//! whose result arrives as an [`Event`]). The manager may be on another host ([`remote`]). Clients
+//! that need the whole document after each change should use [`Live::keep_copy`]. CIB files are
+//! handled by the tools, not here.
 //!
 //! Source: `spec/pacemaker-ipc.md` §4.
 
@@ -22,15 +22,15 @@ use std::time::Duration;
 use ::cib::Rc;
 use xml::Element;
 
-/// How long a synchronous call may wait; the library's own default.
+/// The timeout of a synchronous call; the same default as in upstream's library.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A failed operation, with what the manager sent along (the refused document, the objects that
-/// exist).
+/// A failed operation, with any data from the reply, such as the rejected document or the
+/// conflicting objects.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 #[error("{rc}")]
 pub struct Failure {
-    /// Why.
+    /// The result code.
     pub rc: Rc,
     /// The answer's data.
     pub output: Option<Element>,
@@ -42,7 +42,7 @@ impl From<Rc> for Failure {
     }
 }
 
-/// One operation, to be filled as needed.
+/// The arguments of an operation.
 #[derive(Debug, Clone, Default)]
 pub struct Request<'a> {
     /// Section name, or XPath with [`call::XPATH`].
@@ -51,8 +51,8 @@ pub struct Request<'a> {
     pub data: Option<Element>,
     /// Bits of [`call`].
     pub options: u32,
-    /// Whose permissions apply (only root and hacluster may ask for others).
+    /// The user whose permissions apply. Only root and hacluster may name another user.
     pub user: Option<&'a str>,
-    /// Node that is to do it.
+    /// The node that performs the operation.
     pub host: Option<&'a str>,
 }

@@ -1,8 +1,8 @@
 //! The connection to a CIB manager on another host, over `remote-tls-port` or
 //! `remote-clear-port`.
 //!
-//! Upstream's library logs in twice and keeps one connection for requests that wait for their
-//! answer and one for all others. The server does not care, so there is only one here.
+//! Upstream's library opens two connections, one for synchronous requests and one for the rest. The
+//! server does not require that, so this client uses one.
 //!
 //! Source: `spec/pacemaker-ipc.md` §4.8, `spec/cli-pacemaker.md` §4 (variables).
 
@@ -26,20 +26,20 @@ use crate::remote::frame::{Decoder, HEADER_LEN, encode};
 use crate::remote::gnutls::{Credentials, Files, Session, Side};
 use crate::remote::key::Key;
 
-/// How long one address of the server may take to answer at all.
+/// Applies to each of the server's addresses.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long the server may take to agree on TLS and to look at the password (which systems delay
-/// on purpose when it is wrong).
+/// Covers the TLS handshake and the password check, which is deliberately slow for a wrong
+/// password.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Bytes read at a time.
 const CHUNK: usize = 64 * 1024;
 
-/// A password, which no log and no error message ever shows.
+/// A password that is hidden from logs and error messages.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Password(String);
 
 impl Password {
-    /// Keeps a password.
+    /// Wraps a password.
     pub fn new(text: impl Into<String>) -> Password {
         Password(text.into())
     }
@@ -56,31 +56,31 @@ impl fmt::Debug for Password {
     }
 }
 
-/// Which manager to speak to, and as whom.
+/// The address of a remote CIB manager, and the credentials for it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
     /// The host's name or address.
     pub host: String,
-    /// The port; `None` if what was given is none.
+    /// The port; `None` if the configured value is invalid.
     pub port: Option<u16>,
     /// The user to log in as.
     pub user: String,
-    /// Its password; to be asked for if nobody gave it.
+    /// The password; if `None`, the caller should prompt for it.
     pub password: Option<Password>,
-    /// Whether the port is one for TLS.
+    /// Whether to use TLS.
     pub encrypted: bool,
-    /// What the connection is protected with.
+    /// How a TLS connection is authenticated.
     pub security: Security,
 }
 
-/// What an encrypted connection is protected with.
+/// How a TLS connection is authenticated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Security {
     /// Certificates on both sides.
     Certificates(Files),
     /// The cluster's key, in this file.
     Key(String),
-    /// Nothing but encryption.
+    /// Encryption without authentication.
     Anonymous,
 }
 
@@ -112,8 +112,7 @@ impl Security {
 }
 
 impl Target {
-    /// What the variables `CIB_port`, `CIB_server`, … say: `None` without `CIB_port`, which alone
-    /// turns this on.
+    /// Reads `CIB_port`, `CIB_server` and related variables. `None` if `CIB_port` is not set.
     pub fn from_environment(get: impl Fn(&str) -> Option<String>) -> Option<Target> {
         let port = get("CIB_port")?;
         let filled = |name: &str| get(name).filter(|value| !value.is_empty());
@@ -139,21 +138,21 @@ pub struct Remote {
     inbox: VecDeque<Element>,
     sent: u64,
     connected: bool,
-    /// Readable when the socket is or the bell rings.
+    /// Readable when the socket or `wakeup` is.
     watch: Loop,
-    /// Rings while messages wait that came while an answer was waited for.
+    /// An eventfd that is readable while the inbox holds messages.
     bell: OwnedFd,
 }
 
 impl Remote {
-    /// Connects and logs in. `name` is what the server is told that the client is called.
+    /// Connects and logs in. `name` is the client name sent to the server.
     ///
     /// # Errors
-    /// `ENOTCONN` if nobody answers, `EPERM` if TLS fails, a protocol error if the login is
-    /// refused, as upstream has it.
+    /// As upstream: `ENOTCONN` if the server is unreachable, `EPERM` if TLS fails, and a protocol
+    /// error if the login is rejected.
     pub fn connect(target: &Target, name: &str) -> Result<(Remote, Calls), ClientError> {
         let stream = dial(target).map_err(|_| ClientError::Rc(cib::Rc::ENOTCONN))?;
-        // Answers of one line should not wait for more.
+        // Send short messages without delay.
         stream.set_nodelay(true)?;
         let channel = if target.encrypted {
             Channel::Tls(Session::new(Side::Client, stream, &target.security.credentials()?)?)
@@ -209,27 +208,27 @@ impl Remote {
         let answer = match self.receive(deadline) {
             Ok(Some(answer)) => answer,
             Ok(None) => return Err(ClientError::Rc(cib::Rc::ETIME)),
-            // Upstream's server says no by hanging up.
+            // Upstream's server rejects a login by closing the connection.
             Err(ClientError::Io(_)) => return Err(refused()),
             Err(error) => return Err(error),
         };
         Calls::registered(&answer).ok_or_else(refused)
     }
 
-    /// Readable when a message waits or the server went.
+    /// Readable when a message is pending or the server has disconnected.
     pub fn fd(&self) -> BorrowedFd<'_> {
         self.watch.as_fd()
     }
 
-    /// Whether the server is still there, as far as is known.
+    /// Whether the server is still connected, as far as is known.
     pub fn is_connected(&self) -> bool {
         self.connected
     }
 
-    /// Sends a message. What comes meanwhile is taken in, so that neither waits for the other.
+    /// Sends a message. Keeps reading meanwhile, so that the two sides cannot deadlock.
     ///
     /// # Errors
-    /// The server went, or takes nothing until the deadline.
+    /// The server disconnected, or sending blocked until the deadline.
     pub fn send(&mut self, message: &Element, deadline: Instant) -> Result<(), ClientError> {
         self.sent += 1;
         let bytes = encode(self.sent, &message.to_text());
@@ -256,7 +255,7 @@ impl Remote {
     /// Waits for a call's reply; other messages are kept for [`try_next`](Self::try_next).
     ///
     /// # Errors
-    /// The server went; nothing came in time; what came is no message.
+    /// The server disconnected, did not reply in time, or sent an invalid message.
     pub fn wait_for_reply(&mut self, call: u32, deadline: Instant) -> Result<Element, ClientError> {
         let call = call.to_string();
         let is_it = |message: &Element| {
@@ -277,10 +276,10 @@ impl Remote {
         }
     }
 
-    /// The next message that is there.
+    /// The next pending message.
     ///
     /// # Errors
-    /// The server went; what came is no message.
+    /// The server disconnected or sent an invalid message.
     pub fn try_next(&mut self) -> Result<Option<Element>, ClientError> {
         if self.inbox.is_empty() {
             self.take_in()?;
@@ -293,7 +292,7 @@ impl Remote {
     /// Waits for the next message; `None` if there is none in time.
     ///
     /// # Errors
-    /// As [`try_next`](Self::try_next).
+    /// Same as [`try_next`](Self::try_next).
     pub fn receive(&mut self, deadline: Instant) -> Result<Option<Element>, ClientError> {
         loop {
             if let Some(next) = self.try_next()? {
@@ -308,8 +307,7 @@ impl Remote {
         }
     }
 
-    /// Reads what is there. The end of the connection is an error only when nothing is left to
-    /// be handed out.
+    /// Reads all available messages. A closed connection is an error only once the inbox is empty.
     fn take_in(&mut self) -> Result<(), ClientError> {
         let mut buffer = vec![0; CHUNK];
         let end = loop {
@@ -344,9 +342,9 @@ impl Remote {
         ClientError::Io(error)
     }
 
-    /// Has the bell ring exactly while messages wait.
+    /// Makes `wakeup` readable if and only if the inbox holds messages.
     fn ring(&self) {
-        // Both fail only by having nothing to change.
+        // These calls fail only if the eventfd is already in the right state.
         if self.inbox.is_empty() {
             let _ = rustix::io::read(&self.bell, &mut [0; 8]);
         } else {
@@ -381,7 +379,7 @@ fn gone() -> ClientError {
     ClientError::Io(Errno::CONNRESET.into())
 }
 
-/// The first of the host's addresses that answers.
+/// Connects to the first reachable address of the host.
 fn dial(target: &Target) -> io::Result<TcpStream> {
     let port = target.port.ok_or(io::ErrorKind::InvalidInput)?;
     let mut last = io::Error::from(io::ErrorKind::NotFound);

@@ -1,8 +1,8 @@
-//! How long the answer to a command may take.
+//! Tracks the timeouts of asynchronous calls to the fencer.
 //!
-//! The fencer answers every command, but it may end before it does. Nobody but the fencer knows how
-//! long the devices of a target take, and it tells that as soon as it knows; so the wait goes by
-//! what was told last, not by what was asked for.
+//! The fencer answers every command, but may exit before it does. Only the fencer can compute how
+//! long a target's devices need, and it sends that as a timeout update. Such an update extends the
+//! timeout that the client requested.
 //!
 //! Source: `spec/remote-and-fencing.md` §10.5, `spec/pacemaker-ipc.md` §9.5.
 
@@ -12,22 +12,22 @@ use std::time::Duration;
 use base::Time;
 use xml::Element;
 
-/// What is added to every time: the answer has to come here.
+/// Added to every timeout to allow for delivery of the reply.
 const GRACE: Duration = Duration::from_secs(60);
 
-/// The calls that wait for an answer, and until when.
+/// The deadlines of outstanding calls.
 #[derive(Debug, Default)]
 pub struct Patience {
     calls: BTreeMap<u32, Time>,
 }
 
 impl Patience {
-    /// A command was sent that may take so many seconds.
+    /// Records a call with a timeout of `seconds`.
     pub fn sent(&mut self, now: Time, call: u32, seconds: u32) {
         self.calls.insert(call, now + Duration::from_secs(seconds.into()) + GRACE);
     }
 
-    /// Something came from the fencer: an answer, or the time that an operation takes in all.
+    /// Handles a reply or a timeout update from the fencer.
     pub fn heard(&mut self, now: Time, event: &Element) {
         let number = |name: &str| event.get(name).and_then(|text| text.parse::<u32>().ok());
         let Some(call) = number("st_callid") else { return };
@@ -42,7 +42,7 @@ impl Patience {
         }
     }
 
-    /// Takes out the calls whose answer will not come any more.
+    /// Removes and returns the calls that have timed out.
     pub fn given_up(&mut self, now: Time) -> Vec<u32> {
         let over = self.calls.iter().filter(|(_, until)| **until <= now).map(|(call, _)| *call);
         let over: Vec<u32> = over.collect();
@@ -52,7 +52,7 @@ impl Patience {
         over
     }
 
-    /// When the next one is given up.
+    /// When the next call times out.
     pub fn next_deadline(&self) -> Option<Time> {
         self.calls.values().copied().min()
     }

@@ -1,9 +1,9 @@
-//! What arrives on one channel of a connection, message by message.
+//! Reassembles the messages received on one channel of a connection.
 
 use super::{FrameError, HEADER_LEN, Layout, MAX_TEXT, VERSION, decode, flags, text_of, word};
 use crate::frame::Frame;
 
-/// Takes the messages of one channel out of their frames, and joins those that come in parts.
+/// Decodes frames and joins multipart messages.
 #[derive(Debug, Default)]
 pub struct Inbox {
     layout: Layout,
@@ -12,11 +12,11 @@ pub struct Inbox {
     rejected: Option<i32>,
 }
 
-/// A message of which not all parts are there.
+/// An incomplete multipart message.
 #[derive(Debug)]
 struct Begun {
     id: i32,
-    /// Those of the first part.
+    /// The flags of the first part.
     flags: u32,
     next: u16,
     text: Vec<u8>,
@@ -32,7 +32,7 @@ struct Part<'a> {
 }
 
 impl Inbox {
-    /// For a channel with this layout.
+    /// Creates an inbox for a channel with this layout.
     pub fn new(layout: Layout) -> Inbox {
         Inbox { layout, ..Inbox::default() }
     }
@@ -42,10 +42,10 @@ impl Inbox {
         self.layout
     }
 
-    /// Takes the next bytes of the channel. `None`: more parts have to come.
+    /// Decodes the next frame. Returns `None` if the message has more parts.
     ///
     /// # Errors
-    /// Whatever is wrong with the bytes. A message in parts is then rejected as a whole, once.
+    /// The frame is invalid. A multipart message is then dropped entirely, with a single error.
     pub fn take(&mut self, bytes: &[u8]) -> Result<Option<Frame>, FrameError> {
         if self.layout == Layout::Whole {
             return decode(bytes).map(Some);
@@ -200,7 +200,7 @@ mod tests {
         assert_eq!(inbox.take(&lost[0]), Ok(None));
         assert_eq!(inbox.take(&lost[2]), Err(FrameError::Order(2)));
         assert_eq!(inbox.take(&lost[3]), Ok(None));
-        // The next message is read again, also after one that was never finished.
+        // Decoding resumes with the next message, even after an unfinished one.
         assert_eq!(inbox.take(&lost[0]), Ok(None));
         assert_eq!(inbox.take(&next[1]), Err(FrameError::Order(1)));
         let got: Vec<_> = next.iter().filter_map(|part| inbox.take(part).unwrap()).collect();

@@ -1,4 +1,4 @@
-//! A TCP connection that does not wait, plain or in TLS.
+//! A non-blocking TCP connection, with or without TLS.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -6,11 +6,11 @@ use std::os::fd::{AsFd, BorrowedFd};
 
 use super::gnutls::Session;
 
-/// One connection. What cannot go on gives [`io::ErrorKind::WouldBlock`]. With TLS bytes may be
-/// there although the descriptor is not readable: read until it blocks.
+/// A connection whose calls return [`io::ErrorKind::WouldBlock`] instead of waiting. TLS may hold
+/// buffered data while the descriptor is not readable, so always read until `WouldBlock`.
 #[derive(Debug)]
 pub enum Channel {
-    /// Everybody on the way can read along.
+    /// Unencrypted.
     Clear(TcpStream),
     /// Encrypted.
     Tls(Session),
@@ -20,13 +20,13 @@ impl Channel {
     /// A plain connection.
     ///
     /// # Errors
-    /// The descriptor is no good.
+    /// The socket cannot be made non-blocking.
     pub fn clear(stream: TcpStream) -> io::Result<Channel> {
         stream.set_nonblocking(true)?;
         Ok(Channel::Clear(stream))
     }
 
-    /// The connection below.
+    /// The underlying TCP stream.
     pub fn stream(&self) -> &TcpStream {
         match self {
             Channel::Clear(stream) => stream,
@@ -34,10 +34,10 @@ impl Channel {
         }
     }
 
-    /// Goes on with the handshake; without TLS there is none.
+    /// Continues the TLS handshake. Does nothing on a plain connection.
     ///
     /// # Errors
-    /// `WouldBlock` until it is done; the connection failed.
+    /// `WouldBlock` until the handshake is complete, or a connection error.
     pub fn handshake(&mut self) -> io::Result<()> {
         match self {
             Channel::Clear(_) => Ok(()),
@@ -45,7 +45,7 @@ impl Channel {
         }
     }
 
-    /// After `WouldBlock` of the handshake: whether it waits for room to write.
+    /// Whether a blocked handshake is waiting for the socket to become writable.
     pub fn wants_write(&self) -> bool {
         match self {
             Channel::Clear(_) => false,
@@ -53,10 +53,10 @@ impl Channel {
         }
     }
 
-    /// Reads what came; 0 is the end.
+    /// Reads available data. Returns 0 at the end of the stream.
     ///
     /// # Errors
-    /// `WouldBlock` if there is nothing now; the connection broke.
+    /// `WouldBlock` if no data is available, or a connection error.
     pub fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         match self {
             Channel::Clear(stream) => retrying(|| stream.read(buffer)),
@@ -64,11 +64,11 @@ impl Channel {
         }
     }
 
-    /// Writes some of the bytes and says how many. After `WouldBlock` the next call must offer
+    /// Writes some of the bytes and returns how many. After `WouldBlock` the next call must offer
     /// the same bytes (more may follow them).
     ///
     /// # Errors
-    /// `WouldBlock` if there is no room now; the connection broke.
+    /// `WouldBlock` if the socket is full, or a connection error.
     pub fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match self {
             Channel::Clear(stream) => retrying(|| stream.write(bytes)),
@@ -76,7 +76,7 @@ impl Channel {
         }
     }
 
-    /// Ends the conversation politely, if that needs no waiting.
+    /// Sends a TLS close_notify alert, if that does not block.
     pub fn bye(&mut self) {
         if let Channel::Tls(session) = self {
             session.bye();

@@ -1,4 +1,4 @@
-//! Connecting to a host without waiting: for its address, or for its answer.
+//! Resolves a host name and connects to it without blocking.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
@@ -10,13 +10,13 @@ use qb::mainloop::Interest;
 use rustix::event::{EventfdFlags, eventfd};
 use socket2::{Domain, Protocol, SockAddr, Socket, TcpKeepalive, Type};
 
-/// A silent host is asked for a sign of life after this much time, then as often as that again.
+/// The idle time before a TCP keepalive probe, and the interval between probes.
 const SILENCE: Duration = Duration::from_secs(10);
 
-/// Why there is no connection.
+/// Why connecting failed.
 #[derive(Debug, thiserror::Error)]
 pub enum DialError {
-    /// The name has no address.
+    /// The host name cannot be resolved.
     #[error("the host's address is not known: {0}")]
     Lookup(io::Error),
     /// No address answers.
@@ -26,19 +26,19 @@ pub enum DialError {
 
 #[derive(Debug)]
 enum State {
-    /// A thread asks for the addresses, and rings when it has them: the C library knows no other way.
+    /// A thread runs the C library's blocking resolver and signals `wakeup` when it is done.
     Looking { found: Receiver<io::Result<Vec<SocketAddr>>>, bell: OwnedFd },
-    /// The first address is being tried, these are left.
+    /// Connecting to one address; `left` holds the remaining ones.
     Trying { stream: Socket, left: Vec<SocketAddr> },
 }
 
-/// An attempt to connect. Watch its descriptor for [`interest`](Self::interest), and call
-/// [`advance`](Self::advance) when it is ready; both may be others after each call.
+/// A connection attempt. Watch its descriptor for [`interest`](Self::interest), and call
+/// [`advance`](Self::advance) when it is ready. Descriptor and interest may change with each call.
 #[derive(Debug)]
 pub struct Dial(State);
 
 impl Dial {
-    /// Begins.
+    /// Starts connecting.
     ///
     /// # Errors
     /// An address cannot be reached at all, or the host is short of threads or descriptors.
@@ -53,7 +53,7 @@ impl Dial {
             let host = host.to_owned();
             std::thread::Builder::new().name("lookup".to_owned()).spawn(move || {
                 let addresses = (host.as_str(), port).to_socket_addrs().map(Iterator::collect);
-                // Who gave up meanwhile does not want to know.
+                // Fails only if the caller has abandoned the attempt.
                 let _ = tell.send(addresses);
                 let _ = rustix::io::write(&rope, &1_u64.to_ne_bytes());
             })?;
@@ -62,7 +62,7 @@ impl Dial {
         begin().map_err(DialError::Connect)
     }
 
-    /// Tries one address after the other until one does not refuse at once.
+    /// Starts connecting to the first address that does not fail immediately.
     fn first(addresses: Vec<SocketAddr>) -> Result<Dial, DialError> {
         let mut left = addresses.into_iter();
         let mut why = io::Error::from(io::ErrorKind::AddrNotAvailable);
@@ -75,7 +75,7 @@ impl Dial {
         Err(DialError::Connect(why))
     }
 
-    /// What to wait for.
+    /// The readiness to poll the descriptor for.
     pub fn interest(&self) -> Interest {
         match self.0 {
             State::Looking { .. } => Interest::READ,
@@ -83,10 +83,10 @@ impl Dial {
         }
     }
 
-    /// Goes on. Gives the connection when it is there, else itself.
+    /// Continues the attempt. Returns the stream once connected, and otherwise `self`.
     ///
     /// # Errors
-    /// The name has no address, or none of them answers.
+    /// The host name cannot be resolved, or none of its addresses is reachable.
     pub fn advance(self) -> Result<Result<TcpStream, Dial>, DialError> {
         match self.0 {
             State::Looking { found, bell } => match found.try_recv() {
@@ -172,7 +172,7 @@ mod tests {
         drop(listener);
         let refused = Dial::begin("127.0.0.1", port).and_then(finish);
         assert!(matches!(refused, Err(DialError::Connect(_))), "{refused:?}");
-        // No name at all: nobody is asked.
+        // An empty name fails without a DNS query.
         let unknown = Dial::begin("", port).and_then(finish);
         assert!(matches!(unknown, Err(DialError::Lookup(_))), "{unknown:?}");
     }

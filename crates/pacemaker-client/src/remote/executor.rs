@@ -1,7 +1,7 @@
 //! The connection of a controller to the executor of a remote node.
 //!
-//! Nothing here waits: [`RemoteExecutor::begin`] only begins. When [`RemoteExecutor::fd`] is readable
-//! or [`RemoteExecutor::next_deadline`] is there, [`RemoteExecutor::next`] tells what happened.
+//! Nothing here blocks. [`RemoteExecutor::begin`] starts connecting. Call [`RemoteExecutor::next`]
+//! whenever [`RemoteExecutor::fd`] is readable or [`RemoteExecutor::next_deadline`] has passed.
 //!
 //! Source: `spec/pacemaker-cluster.md` §17, `spec/remote-and-fencing.md` §2.2.
 
@@ -31,55 +31,55 @@ const PROTOCOL: &str = "1.2";
 /// nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Report {
-    /// For how long its daemon has been running.
+    /// How long its daemon has been running.
     pub uptime: Option<Duration>,
     /// Its `PCMK_node_start_state`.
     pub start_state: Option<String>,
 }
 
-/// What came from the remote node.
+/// A message from the remote node.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
-    /// It took us as its controller: commands may be sent from now on.
+    /// The remote node accepted this controller. Commands can now be sent.
     Registered(Report),
     /// The answer to a command.
     Reply {
-        /// What [`RemoteExecutor::send`] gave for it.
+        /// The number that [`RemoteExecutor::send`] returned.
         command: u32,
-        /// The answer, as a local executor has it.
+        /// The reply, in the same format as a local executor's.
         reply: Element,
     },
-    /// A result, or any other news of the executor.
+    /// An action result or another notification from the executor.
     Notify(Element),
-    /// A tool on the remote node wants something of the cluster.
+    /// An IPC proxy message from the remote node.
     Proxy(ToCluster),
 }
 
-/// Why there is no connection, or none any more.
+/// Why the connection failed or was lost.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
     /// This host has no key. Trying again does not help.
     #[error(transparent)]
     Key(#[from] KeyError),
-    /// The remote node has another key or an unknown certificate, or speaks another protocol. Trying
-    /// again does not help.
+    /// The remote node has a different key, an untrusted certificate or a different protocol.
+    /// Retrying does not help.
     #[error("{error} ({requirement})")]
     Tls {
         /// What TLS reports.
         error: io::Error,
-        /// What has to be right on both hosts.
+        /// The configuration that both hosts need.
         requirement: &'static str,
     },
-    /// The host's name has no address.
+    /// The host name cannot be resolved.
     #[error("the host's address is not known: {0}")]
     Lookup(io::Error),
-    /// Nobody answers. It may be worth while to try again.
+    /// The host is unreachable. Retrying may help.
     #[error(transparent)]
     Connect(io::Error),
-    /// The remote node does not take us as its controller: what it said.
+    /// The remote node rejected the registration with this result code.
     #[error("the remote node refuses this controller (result {0})")]
     Refused(i32),
-    /// The connection was there and is lost.
+    /// An established connection was lost.
     #[error("the connection is lost: {0}")]
     Lost(LinkError),
 }
@@ -93,24 +93,24 @@ enum State {
     Over,
 }
 
-/// A connection to a remote node's executor. Dropping it ends it.
+/// A connection to a remote node's executor. Closed on drop.
 #[derive(Debug)]
 pub struct RemoteExecutor {
     state: State,
     name: String,
     identity: Identity,
-    /// Readable when the descriptor of the moment is ready for what is waited for.
+    /// Wraps the underlying descriptor, which changes while connecting.
     watch: Loop,
     waiting_for: Option<Interest>,
-    /// Until when the step of the moment must be done; none once registered.
+    /// The deadline for connecting and registering; `None` once registered.
     deadline: Option<Time>,
     commands: u32,
     token: String,
 }
 
 impl RemoteExecutor {
-    /// Begins to connect; registering has to be done by `deadline`. `get` gives variables, such as
-    /// `PCMK_authkey_location`.
+    /// Starts connecting. Registration must complete by `deadline`. `get` looks up environment
+    /// variables such as `PCMK_authkey_location`.
     ///
     /// # Errors
     /// There is no key, or the address cannot be reached at all.
@@ -123,10 +123,10 @@ impl RemoteExecutor {
         RemoteExecutor::begin_as(Identity::find(get)?, host, port, deadline)
     }
 
-    /// As [`begin`](Self::begin), with this key or certificate.
+    /// Same as [`begin`](Self::begin), with this key or certificate.
     ///
     /// # Errors
-    /// As there.
+    /// Same as [`begin`](Self::begin).
     pub fn begin_as(
         identity: Identity,
         host: &str,
@@ -152,7 +152,7 @@ impl RemoteExecutor {
         self.watch.as_fd()
     }
 
-    /// When [`next`](Self::next) is to be called although nothing happened.
+    /// When to call [`next`](Self::next) even if the descriptor is not readable.
     pub fn next_deadline(&self) -> Option<Time> {
         self.deadline
     }
@@ -162,31 +162,30 @@ impl RemoteExecutor {
         matches!(self.state, State::Registered(_))
     }
 
-    /// Sends a command (`<lrmd_command …>`) and gives the number that its reply will carry. What
-    /// is sent before the registration or after the end is lost.
+    /// Sends a command (`<lrmd_command …>`) and returns the number that its reply will carry.
+    /// Commands sent before registration or after a failure are dropped.
     ///
-    /// What there is no room for waits here. That the connection broke is told by
-    /// [`next`](Self::next).
+    /// Data is queued if the socket is full. [`next`](Self::next) reports a broken connection.
     pub fn send(&mut self, command: Element) -> u32 {
         let (number, command) = self.numbered(command);
         if let State::Registered(link) = &mut self.state {
             link.send(&command);
-            // Reading tells the end of the connection, too.
+            // The next read will report any error.
             let _ = link.advance();
             let _ = self.follow();
         }
         number
     }
 
-    /// Tells a tool on the remote node something. The reply to this says nothing.
+    /// Sends a proxy message to a tool on the remote node. The reply can be ignored.
     pub fn forward(&mut self, message: &ToRemote) -> u32 {
         self.send(message.to_xml().with("lrmd_op", FORWARD))
     }
 
-    /// The next thing that happened; `None` when there is nothing more for now.
+    /// The next event; `None` if nothing is pending.
     ///
     /// # Errors
-    /// The connection is over, or did not come about. It is told once.
+    /// The connection failed or was lost. This is reported only once.
     pub fn next(&mut self, now: Time) -> Result<Option<Event>, Failure> {
         let result = self.go_on(now).and_then(|event| {
             self.follow().map_err(|error| Failure::Lost(error.into()))?;
@@ -204,7 +203,7 @@ impl RemoteExecutor {
             match std::mem::replace(&mut self.state, State::Over) {
                 State::Over => return Ok(None),
                 State::Dialing(dial) => {
-                    // What comes next may have another descriptor.
+                    // The next state may use a different descriptor.
                     self.waiting_for = None;
                     self.watch.remove(&dial).map_err(Failure::Connect)?;
                     match dial.advance()? {
@@ -298,7 +297,7 @@ impl RemoteExecutor {
     }
 
     fn numbered(&mut self, mut command: Element) -> (u32, Element) {
-        // 0 stands at what is no answer.
+        // 0 is reserved for notifications.
         self.commands = self.commands.checked_add(1).unwrap_or(1);
         if command.name() != TAG && command.get("lrmd_async_id").is_none() && !self.token.is_empty()
         {
@@ -309,7 +308,7 @@ impl RemoteExecutor {
         (self.commands, command)
     }
 
-    /// Waits for the right thing on the right descriptor.
+    /// Updates the epoll registration for the current state.
     fn follow(&mut self) -> io::Result<()> {
         let (fd, wish) = match &self.state {
             State::Dialing(dial) => (dial.as_fd(), dial.interest()),
@@ -337,7 +336,7 @@ impl From<DialError> for Failure {
     }
 }
 
-/// What a message is; `None` if nobody can want it.
+/// Parses a message; `None` if it should be ignored.
 fn read(message: Element) -> Option<Event> {
     if message.name() == TAG {
         return ToCluster::parse(&message).map(Event::Proxy);

@@ -1,13 +1,14 @@
-//! The frame of messages over TCP: 40 bytes, then XML and a NUL, possibly packed with bzip2.
+//! Message framing over TCP: a 40-byte header, then NUL-terminated XML, optionally
+//! bzip2-compressed.
 //!
-//! A pure codec. The other end may be anybody, so a [`Decoder`] believes nothing: it refuses a
-//! message as soon as its header announces more than the limit, and holds no more bytes than came.
+//! A pure codec. The peer is untrusted, so a [`Decoder`] rejects a message as soon as its header
+//! announces more than the limit, and buffers only bytes that have actually arrived.
 //!
 //! Source: `spec/pacemaker-cluster.md` §17.2.
 
 use crate::frame::{MAX_TEXT, decompress, text_of};
 
-/// Bytes in front of a message.
+/// The header size in bytes.
 pub const HEADER_LEN: usize = 40;
 
 /// The first four bytes, in the sender's byte order.
@@ -16,10 +17,10 @@ const ENDIAN: u32 = 0xBADA_DBBD;
 /// The version of the frame that we send.
 const VERSION: u32 = 1;
 
-/// Why bytes are no message. After any of these the stream cannot be followed any more.
+/// An invalid frame. The stream cannot be decoded any further.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RemoteFrameError {
-    /// The stream does not begin a message where one should be.
+    /// The frame does not start with the magic number.
     #[error("this is not Pacemaker's remote protocol")]
     Magic,
     /// The lengths in the header contradict each other.
@@ -33,15 +34,15 @@ pub enum RemoteFrameError {
         /// What is allowed.
         limit: usize,
     },
-    /// The packed body is broken.
+    /// The compressed body is corrupt.
     #[error("a packed message is broken")]
     Packed,
-    /// The body is no text.
+    /// The body is not NUL-terminated UTF-8.
     #[error("a message is no NUL-terminated UTF-8 text")]
     Text,
 }
 
-/// Puts a text into its frame. `id` counts the messages of a connection.
+/// Frames a text. `id` is the message's sequence number on its connection.
 ///
 /// In TLS the first [`HEADER_LEN`] bytes must be a record of their own: upstream's 2.1.5 loses the
 /// rest of a record that does not end with the header (found by experiment).
@@ -62,7 +63,6 @@ pub fn encode(id: u64, text: &str) -> Vec<u8> {
     bytes
 }
 
-/// What a header says.
 struct Header {
     total: usize,
     offset: usize,
@@ -70,7 +70,7 @@ struct Header {
     plain: usize,
 }
 
-/// Cuts a stream of bytes into messages.
+/// Splits a byte stream into messages.
 #[derive(Debug)]
 pub struct Decoder {
     bytes: Vec<u8>,
@@ -81,27 +81,27 @@ pub struct Decoder {
 }
 
 impl Decoder {
-    /// For messages of at most `limit` bytes, header included, and none that is packed: what a
-    /// stranger may send.
+    /// A decoder for unauthenticated peers. It accepts only uncompressed messages of at most
+    /// `limit` bytes, including the header.
     pub fn strict(limit: usize) -> Decoder {
         Decoder { bytes: Vec::new(), start: 0, limit, packed_allowed: false }
     }
 
-    /// For messages as large as this implementation takes them anywhere.
+    /// A decoder for authenticated peers, with the global size limit.
     pub fn trusting() -> Decoder {
         let mut decoder = Decoder::strict(0);
         decoder.trust();
         decoder
     }
 
-    /// From now on large and packed messages are taken: the peer has shown who it is.
+    /// Allows large and compressed messages. Call once the peer is authenticated.
     pub fn trust(&mut self) {
         self.limit = MAX_TEXT;
         self.packed_allowed = true;
     }
 
-    /// Adds bytes that came. Then call [`next`](Self::next) until it gives `None`, so that no
-    /// more than one message's worth is ever held.
+    /// Adds received bytes. Then call [`next`](Self::next) until it returns `None`, so that at most
+    /// one message stays buffered.
     pub fn push(&mut self, bytes: &[u8]) {
         if self.start > 0 {
             self.bytes.drain(..self.start);
@@ -110,20 +110,20 @@ impl Decoder {
         self.bytes.extend_from_slice(bytes);
     }
 
-    /// Bytes that are held.
+    /// The number of buffered bytes.
     pub fn held(&self) -> usize {
         self.bytes.len() - self.start
     }
 
-    /// The next message that is there wholly.
+    /// The next complete message.
     ///
     /// # Errors
-    /// The bytes are no message or one that is too large; nothing can be read after that.
+    /// The frame is invalid or too large. Nothing can be read after that.
     #[allow(clippy::should_implement_trait)]
     pub fn next(&mut self) -> Result<Option<String>, RemoteFrameError> {
         let waiting = self.bytes.get(self.start..).unwrap_or(&[]);
-        // What is no message is noticed before its fortieth byte: who speaks another protocol
-        // may be waiting for an answer.
+        // Check the magic number before the header is complete: a peer that uses another protocol
+        // may already be waiting for a reply.
         if let Some(magic) = word(waiting, 0, false)
             && magic != ENDIAN
             && magic.swap_bytes() != ENDIAN
@@ -151,7 +151,7 @@ impl Decoder {
         if self.start == self.bytes.len() {
             self.bytes.clear();
             self.start = 0;
-            // A connection that once sent a whole document does not keep room for one.
+            // Release the memory of a large message.
             self.bytes.shrink_to(64 * 1024);
         }
         Ok(Some(text))
@@ -275,7 +275,7 @@ mod tests {
         let mut decoder = Decoder::strict(limit);
         decoder.push(&big[..HEADER_LEN]);
         assert!(matches!(decoder.next(), Err(RemoteFrameError::TooBig { .. })));
-        // A browser, a port scanner.
+        // For example, a browser or a port scanner.
         let mut decoder = Decoder::strict(limit);
         decoder.push(b"GET / HTTP/1.0\r\n");
         assert_eq!(decoder.next(), Err(RemoteFrameError::Magic));

@@ -1,11 +1,10 @@
-//! TLS by the host's GnuTLS: a session over a non-blocking TCP connection.
+//! TLS sessions over non-blocking TCP, using the host's GnuTLS.
 //!
-//! Only what the protocols need: anonymous Diffie-Hellman (upstream's daemons of release 2 speak it
-//! on `remote-tls-port`, over finite fields: TLS 1.2, `DH_ANON_AES_256_GCM_SHA384`, found by
-//! experiment; ours prefer elliptic curves), certificates (release 3), and a key that both sides have
-//! (Pacemaker Remote). The library is loaded at the first use; a host without it gets
-//! [`available`]'s message. Anonymous TLS hides what is said from who listens, but not from who
-//! sits in between: certificates do.
+//! Three modes are supported: certificates (Pacemaker 3), a pre-shared key (Pacemaker Remote), and
+//! anonymous Diffie-Hellman. Pacemaker 2 uses the last on `remote-tls-port` (observed: TLS 1.2,
+//! `DH_ANON_AES_256_GCM_SHA384`); our daemons prefer elliptic curves. Unlike certificates,
+//! anonymous TLS protects only against eavesdropping, not against a man in the middle. The library
+//! is loaded on first use; [`available`] reports if it is missing.
 //!
 //! Source: `gnutls/gnutls.h` of GnuTLS 3.7 (types, constants), its manual.
 #![allow(unsafe_code)]
@@ -37,13 +36,13 @@ const E_WARNING_ALERT: c_int = -16;
 const E_INTERRUPTED: c_int = -52;
 const E_PREMATURE_TERMINATION: c_int = -110;
 
-/// Records of nothing but warnings that are skipped in one go.
+/// The maximum number of consecutive warning alerts to skip.
 const WARNINGS_MAX: usize = 16;
 
-/// Whether TLS can be had on this host.
+/// Checks that TLS is available on this host.
 ///
 /// # Errors
-/// GnuTLS is not installed; the text says how to mend that.
+/// GnuTLS is not installed. The message names the package.
 pub fn available() -> Result<(), LoadError> {
     functions().map(|_| ())
 }
@@ -51,18 +50,18 @@ pub fn available() -> Result<(), LoadError> {
 /// Which side of a connection we are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Side {
-    /// We were connected to.
+    /// The side that accepted the connection.
     Server,
-    /// We connected.
+    /// The side that opened the connection.
     Client,
 }
 
-/// A TLS session over a TCP connection, which it owns. Nothing here waits: what cannot go on
-/// gives [`io::ErrorKind::WouldBlock`].
+/// A TLS session that owns its TCP connection. Calls return [`io::ErrorKind::WouldBlock`] instead
+/// of waiting.
 pub struct Session {
     f: &'static Functions,
     handle: *mut c_void,
-    /// A record was handed over and not yet taken by the kernel wholly: its bytes of payload.
+    /// GnuTLS holds a record that it has not fully written to the socket.
     unsent: bool,
     stream: TcpStream,
     /// Kept because the library points to it.
@@ -79,7 +78,7 @@ impl Session {
     /// Prepares a session; [`handshake`](Self::handshake) comes next.
     ///
     /// # Errors
-    /// The priorities are nonsense, or memory is short.
+    /// The priority string is invalid, or memory is exhausted.
     pub fn new(
         side: Side,
         stream: TcpStream,
@@ -101,47 +100,47 @@ impl Session {
             Session { f, handle, unsent: false, stream, _credentials: Rc::clone(credentials) };
         let priorities = credentials.priorities()?;
         let fd = session.stream.as_raw_fd();
-        // SAFETY: the session's handle lives; the text is NUL-terminated and only read during the
-        // call; a null error position is allowed; the credentials fit their type and live as long
-        // as the session, which holds a share; so does the descriptor, which the session owns.
+        // SAFETY: the handle is valid. The priority string is NUL-terminated and only read during
+        // the call, and a null error position is allowed. The credentials match their type. The
+        // session keeps both the credentials and the descriptor alive.
         unsafe {
             check(f, (f.priority)(handle, priorities.as_ptr(), ptr::null_mut()))?;
             for each in [Some(credentials), credentials.other.as_ref()].into_iter().flatten() {
                 check(f, (f.credentials_set)(handle, each.type_number(), each.handle))?;
             }
             (f.transport)(handle, fd, fd);
-            // For the function that tells a server its key.
+            // Read by the server's PSK callback.
             (f.session_set_ptr)(handle, Rc::as_ptr(credentials).cast_mut().cast());
             if credentials.is_certificate() {
                 if side == Side::Server {
                     (f.request_cert)(handle, CERT_REQUIRE);
                 }
-                // The other one must be signed by our authority. No host name is compared: a
-                // cluster's certificates are its own, and nodes are reached by many names.
+                // The peer's certificate must be signed by our CA. The host name is not checked:
+                // the certificates are private to the cluster, and nodes have many names.
                 (f.verify_cert)(handle, ptr::null(), 0);
             }
         }
         Ok(session)
     }
 
-    /// The connection below.
+    /// The underlying TCP stream.
     pub fn stream(&self) -> &TcpStream {
         &self.stream
     }
 
-    /// Goes on with the handshake.
+    /// Continues the handshake.
     ///
     /// # Errors
     /// `WouldBlock` until it is done (for which direction: [`wants_write`](Self::wants_write));
     /// anything else ends the connection.
     pub fn handshake(&mut self) -> io::Result<()> {
         for _ in 0..WARNINGS_MAX {
-            // SAFETY: the handle lives, its descriptor is open.
+            // SAFETY: the handle is valid, its descriptor is open.
             match unsafe { (self.f.handshake)(self.handle) } {
                 E_SUCCESS => return Ok(()),
                 E_AGAIN => return Err(io::ErrorKind::WouldBlock.into()),
                 E_INTERRUPTED => {}
-                // SAFETY: looks the number up in a table.
+                // SAFETY: the function only looks the code up in a table.
                 code if unsafe { (self.f.is_fatal)(code) } == 0 => {}
                 code => return Err(failure(self.f, code)),
             }
@@ -149,19 +148,19 @@ impl Session {
         Err(io::Error::other("TLS: the peer sends nothing but warnings"))
     }
 
-    /// After `WouldBlock`: whether it waits for room to write rather than for something to read.
+    /// After `WouldBlock`: whether the session is waiting to write rather than to read.
     pub fn wants_write(&self) -> bool {
-        // SAFETY: the handle lives.
+        // SAFETY: the handle is valid.
         unsafe { (self.f.direction)(self.handle) == 1 }
     }
 
-    /// Reads what came; 0 is the end.
+    /// Reads available data. Returns 0 at the end of the stream.
     ///
     /// # Errors
-    /// `WouldBlock` if there is nothing now; the connection broke.
+    /// `WouldBlock` if no data is available, or a connection error.
     pub fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         for _ in 0..WARNINGS_MAX {
-            // SAFETY: the handle lives; the library writes at most `len` bytes into the buffer.
+            // SAFETY: the handle is valid; the library writes at most `len` bytes into the buffer.
             let got =
                 unsafe { (self.f.recv)(self.handle, buffer.as_mut_ptr().cast(), buffer.len()) };
             if let Ok(len) = usize::try_from(got) {
@@ -170,7 +169,7 @@ impl Session {
             match c_int::try_from(got).unwrap_or(c_int::MIN) {
                 E_AGAIN => return Err(io::ErrorKind::WouldBlock.into()),
                 E_INTERRUPTED | E_WARNING_ALERT => {}
-                // Many end a connection without saying goodbye; messages have their own lengths.
+                // Many peers close without close_notify. The framing detects truncated messages.
                 E_PREMATURE_TERMINATION => return Ok(0),
                 code => return Err(failure(self.f, code)),
             }
@@ -178,21 +177,21 @@ impl Session {
         Err(io::Error::other("TLS: the peer sends nothing but warnings"))
     }
 
-    /// Writes some of the bytes and says how many. After `WouldBlock` the next call must offer
+    /// Writes some of the bytes and returns how many. After `WouldBlock` the next call must offer
     /// the same bytes (more may follow them).
     ///
     /// # Errors
-    /// `WouldBlock` if there is no room now; the connection broke.
+    /// `WouldBlock` if the socket is full, or a connection error.
     pub fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if bytes.is_empty() {
             return Ok(0);
         }
         loop {
-            // A record that was handed over is finished by a call with nothing.
+            // An interrupted record is resumed by a call without data.
             let (from, len) =
                 if self.unsent { (ptr::null(), 0) } else { (bytes.as_ptr().cast(), bytes.len()) };
-            // SAFETY: the handle lives; the library reads `len` bytes of the live slice, or
-            // finishes the record it copied before, for which it wants a null pointer.
+            // SAFETY: the handle is valid. The library either reads `len` bytes of the slice or,
+            // given a null pointer, resumes the record that it copied earlier.
             let sent = unsafe { (self.f.send)(self.handle, from, len) };
             if let Ok(len) = usize::try_from(sent) {
                 self.unsent = false;
@@ -209,11 +208,11 @@ impl Session {
         }
     }
 
-    /// Says goodbye, if there is room for that.
+    /// Sends a TLS close_notify alert, if that does not block.
     pub fn bye(&mut self) {
         if !self.unsent {
-            // SAFETY: the handle lives, its descriptor is open and does not block. That the peer
-            // does not hear it is no loss.
+            // SAFETY: the handle is valid, and its descriptor is open and non-blocking. A lost
+            // alert is harmless.
             unsafe { (self.f.bye)(self.handle, SHUT_WR) };
         }
     }

@@ -1,6 +1,6 @@
-//! What a controller and a remote node prove themselves with: certificates, or the cluster's key.
+//! How controllers and remote nodes authenticate: with certificates or with the cluster's key.
 //!
-//! It is one or the other, so both hosts must be set up alike.
+//! The methods are mutually exclusive, so both hosts must use the same one.
 //!
 //! Source: `spec/versions.md` §9.
 
@@ -10,18 +10,18 @@ use std::rc::Rc;
 use super::gnutls::{Credentials, Files, Side};
 use super::key::{Key, KeyError};
 
-/// What this host proves itself with.
+/// This host's means of authentication.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Identity {
     /// A certificate, signed by an authority that both hosts trust.
     Certificate(Files),
-    /// The key that both hosts have.
+    /// The pre-shared key.
     Key(Key),
 }
 
 impl Identity {
     /// Certificates if `PCMK_ca_file`, `PCMK_cert_file` and `PCMK_key_file` are set, else the key.
-    /// `get` gives variables.
+    /// `get` looks up environment variables.
     ///
     /// # Errors
     /// There are neither certificates nor a key.
@@ -32,8 +32,8 @@ impl Identity {
         }
     }
 
-    /// What a TLS session is set up with. Certificates are read from their files each time, so that new
-    /// ones need no restart. For `min_bits` see [`Credentials::anonymous_server`].
+    /// Creates the TLS credentials. Certificates are read on each call, so replacing them needs no
+    /// restart. For `min_bits` see [`Credentials::anonymous_server`].
     ///
     /// # Errors
     /// The library is missing, or a file is not readable or not valid.
@@ -45,7 +45,7 @@ impl Identity {
         }
     }
 
-    /// What has to be right on both hosts, for messages about a failed handshake.
+    /// The configuration that both hosts need, for messages about a failed handshake.
     pub fn requirement(&self) -> &'static str {
         match self {
             Identity::Certificate(_) => {
@@ -74,7 +74,7 @@ mod tests {
         let find = |files: &[&str]| {
             Identity::find(|name| match name {
                 "PCMK_authkey_location" => Some(key.display().to_string()),
-                // An empty value is as good as none.
+                // An empty value counts as unset.
                 _ => Some(if files.contains(&name) { format!("/{name}") } else { String::new() }),
             })
         };

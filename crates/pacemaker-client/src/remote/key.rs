@@ -1,4 +1,4 @@
-//! The key that a cluster's nodes and its remote nodes have in common.
+//! The pre-shared key of a cluster and its remote nodes.
 //!
 //! Source: `spec/pacemaker-cluster.md` §17.1.
 
@@ -10,11 +10,11 @@ use base::paths::COROSYNC_KEY;
 /// Where the key is, unless `PCMK_authkey_location` names another file.
 pub use base::paths::REMOTE_KEY as FILE;
 
-/// More than this is no key: TLS cannot say how long it is.
+/// TLS encodes the key length in 16 bits.
 const LEN_MAX: usize = 65_535;
 
-/// The key, which no log and no error message ever shows. All bytes of its file count, a line's end
-/// too.
+/// The key, hidden from logs and error messages. It consists of every byte of its file, including a
+/// trailing newline.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Key(Vec<u8>);
 
@@ -24,16 +24,16 @@ impl fmt::Debug for Key {
     }
 }
 
-/// There is no key to be had. The text names each file and what is wrong with it.
+/// No usable key was found. The message lists each file and its error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("no key for Pacemaker Remote: {0}. Copy {FILE} from a node of the cluster")]
 pub struct KeyError(String);
 
 impl Key {
-    /// A key as it is.
+    /// Wraps the bytes of a key.
     ///
     /// # Errors
-    /// It is empty, or longer than TLS can tell.
+    /// The key is empty or too long for TLS.
     pub fn new(bytes: Vec<u8>) -> io::Result<Key> {
         match bytes.len() {
             0 => Err(io::Error::other("the file is empty")),
@@ -42,7 +42,7 @@ impl Key {
         }
     }
 
-    /// The bytes themselves.
+    /// The raw key.
     pub fn bytes(&self) -> &[u8] {
         &self.0
     }
@@ -50,21 +50,21 @@ impl Key {
     /// Reads a file that holds a key.
     ///
     /// # Errors
-    /// It cannot be read, or holds none.
+    /// The file cannot be read or does not hold a valid key.
     pub fn read(path: &str) -> io::Result<Key> {
         let mut bytes = Vec::new();
         File::open(path)?.take(LEN_MAX as u64 + 1).read_to_end(&mut bytes)?;
         Key::new(bytes)
     }
 
-    /// Reads the key from where this host has it: the file that `PCMK_authkey_location` names, else
-    /// the usual ones. `get` gives variables.
+    /// Reads the key from `PCMK_authkey_location` or else from the default files. `get` looks up
+    /// environment variables.
     ///
     /// # Errors
     /// None of them holds a key.
     pub fn find(get: impl Fn(&str) -> Option<String>) -> Result<Key, KeyError> {
         let own = get("PCMK_authkey_location").filter(|path| !path.is_empty());
-        // Clusters may use the ring's.
+        // Fall back to Corosync's key.
         let paths = own.as_deref().into_iter().chain([&*FILE, &*COROSYNC_KEY]);
         Key::first(paths)
     }

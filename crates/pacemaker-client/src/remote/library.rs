@@ -1,13 +1,13 @@
-//! Shared libraries of the host, loaded while the program runs.
+//! Loads shared libraries at run time.
 //!
-//! The executable is linked with the C library only, so that it starts everywhere; what few need
-//! (GnuTLS, PAM) is looked for when it is needed, and missed with a message that says so.
+//! The executable links only the C library, so that it starts on any host. Optional libraries
+//! (GnuTLS, PAM) are loaded on demand, with a clear error if they are missing.
 #![allow(unsafe_code)]
 
 use std::ffi::{CStr, c_void};
 use std::ptr::NonNull;
 
-/// A library is missing, or is another one than expected.
+/// A library is missing or incompatible.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct LoadError(pub String);
@@ -20,10 +20,10 @@ pub struct Library {
 }
 
 impl Library {
-    /// Loads a library by the name that the dynamic linker knows it by.
+    /// Loads a library by its soname.
     ///
     /// # Safety
-    /// The library's initialisers run: it must be one whose name stands for what is expected.
+    /// Loading runs the library's initialisers, so `name` must refer to the intended library.
     ///
     /// # Errors
     /// It is not installed, or cannot be loaded.
@@ -44,7 +44,7 @@ impl Library {
     /// # Errors
     /// There is no such symbol: the library is too old.
     pub unsafe fn function<F: Copy>(&self, name: &CStr) -> Result<F, LoadError> {
-        // A pointer's size is checked, so that nothing but a pointer can be made of the address.
+        // The transmute below requires `F` to be pointer-sized.
         if size_of::<F>() != size_of::<*mut c_void>() {
             return Err(LoadError(format!(
                 "{}: not a function pointer type",

@@ -1,4 +1,4 @@
-//! Messages both ways over one connection, without waiting for anything.
+//! Sends and receives framed XML messages on a non-blocking connection.
 
 use std::collections::VecDeque;
 use std::io;
@@ -12,33 +12,33 @@ use super::frame::{Decoder, HEADER_LEN, RemoteFrameError, encode};
 
 /// Bytes read at a time.
 const CHUNK: usize = 64 * 1024;
-/// What may wait to be sent. Who lets this much pile up has stopped reading.
+/// Limit on queued bytes. A peer that exceeds it is assumed to have stopped reading.
 const QUEUE_MAX: usize = 4 * crate::frame::MAX_TEXT;
 
-/// Why a connection is over.
+/// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
 pub enum LinkError {
     /// The other end closed it.
     #[error("the connection was closed")]
     Closed,
-    /// It broke.
+    /// A socket or TLS error.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// What came is no message.
+    /// The peer sent an invalid frame.
     #[error(transparent)]
     Frame(#[from] RemoteFrameError),
-    /// What came is no XML.
+    /// The peer sent invalid XML.
     #[error("unreadable message: {0}")]
     Xml(#[from] xml::ParseError),
-    /// The other end does not read.
+    /// The peer has stopped reading.
     #[error("the other end does not read what it is sent")]
     Stuck,
 }
 
-/// A connection, encrypted or not, to somebody who is trusted once the handshake is done.
+/// A plain or encrypted connection. The peer is trusted once the handshake is complete.
 ///
 /// Watch its descriptor for [`interest`](Self::interest). When it is ready, call
-/// [`advance`](Self::advance), then [`next`](Self::next) until it gives `None`.
+/// [`advance`](Self::advance), then [`next`](Self::next) until it returns `None`.
 #[derive(Debug)]
 pub struct Link {
     channel: Channel,
@@ -47,7 +47,7 @@ pub struct Link {
     buffer: Vec<u8>,
     /// Records to be sent: a header, its body, the next header, ….
     queue: VecDeque<Vec<u8>>,
-    /// Bytes of the first one that are sent.
+    /// How many bytes of the first record have been sent.
     done: usize,
     queued: usize,
     sent: u64,
@@ -68,12 +68,12 @@ impl Link {
         }
     }
 
-    /// Whether the handshake is done, so that the other end is who it should be.
+    /// Whether the handshake has succeeded.
     pub fn is_open(&self) -> bool {
         !self.shaking
     }
 
-    /// What to wait for.
+    /// The readiness to poll the descriptor for.
     pub fn interest(&self) -> Interest {
         if self.shaking {
             let write = self.channel.wants_write();
@@ -88,15 +88,15 @@ impl Link {
         self.sent += 1;
         let mut header = encode(self.sent, &message.to_text());
         self.queued += header.len();
-        // A record of its own, see `encode`.
+        // The header needs its own TLS record, see `encode`.
         let body = header.split_off(HEADER_LEN.min(header.len()));
         self.queue.extend([header, body]);
     }
 
-    /// Goes on with the handshake, and sends as much as there is room for.
+    /// Continues the handshake and sends as much queued data as possible.
     ///
     /// # Errors
-    /// The connection is over. While [`is_open`](Self::is_open) is false: the handshake failed.
+    /// The connection ended or, if [`is_open`](Self::is_open) is false, the handshake failed.
     pub fn advance(&mut self) -> Result<(), LinkError> {
         if self.shaking {
             match self.channel.handshake() {
@@ -124,11 +124,11 @@ impl Link {
         if self.queued > QUEUE_MAX { Err(LinkError::Stuck) } else { Ok(()) }
     }
 
-    /// The next message; `None` when there is no more for now. (Asking until then is necessary:
-    /// what TLS read ahead does not make the descriptor readable.)
+    /// The next message, if any. Call until it returns `None`, because data buffered by TLS does
+    /// not make the descriptor readable.
     ///
     /// # Errors
-    /// The connection is over.
+    /// The connection ended.
     #[allow(clippy::should_implement_trait)]
     pub fn next(&mut self) -> Result<Option<Element>, LinkError> {
         if self.shaking {
@@ -143,7 +143,7 @@ impl Link {
                 Ok(0) => return Err(LinkError::Closed),
                 Ok(n) => self.decoder.push(self.buffer.get(..n).unwrap_or(&[])),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    // Many connections are silent most of the time.
+                    // Free the buffer: most connections are idle most of the time.
                     self.buffer = Vec::new();
                     return Ok(None);
                 }
@@ -152,7 +152,7 @@ impl Link {
         }
     }
 
-    /// Ends the conversation politely, if that needs no waiting.
+    /// Sends a TLS close_notify alert, if that does not block.
     pub fn bye(&mut self) {
         if !self.shaking {
             self.channel.bye();

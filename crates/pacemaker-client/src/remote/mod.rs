@@ -1,13 +1,13 @@
-//! Pacemaker's protocol over TCP: messages of XML behind a 40-byte header ([`frame`]), on a plain
-//! connection or in TLS ([`channel`]); [`link`] has both together.
+//! Pacemaker's TCP protocol: XML messages with a 40-byte header ([`frame`]) over a plain or TLS
+//! connection ([`channel`]). [`link`] combines the two.
 //!
-//! Who administers a cluster from outside of it speaks it ([`crate::cib::remote`]), and so do
-//! controllers and remote nodes: [`executor`] is a controller's end, [`identity`] what both ends prove
-//! themselves with (certificates, or the [`key`]), [`proxy`] the language in which tools on the remote node reach the cluster.
+//! It is used for remote CIB administration ([`crate::cib::remote`]) and between controllers and
+//! remote nodes. [`executor`] is the controller's end, [`identity`] and [`key`] authenticate both
+//! ends, and [`proxy`] encodes the IPC of tools that run on a remote node.
 //!
-//! TLS is GnuTLS's, loaded when somebody asks for it ([`gnutls`]), because upstream's cipher
-//! suites (anonymous Diffie-Hellman here, pre-shared keys for Pacemaker Remote) are those that no
-//! TLS library in Rust has, and every host that runs Pacemaker has GnuTLS.
+//! TLS comes from GnuTLS, loaded on demand ([`gnutls`]). No Rust TLS library supports upstream's
+//! cipher suites (anonymous Diffie-Hellman and pre-shared keys), and every Pacemaker host has
+//! GnuTLS.
 //!
 //! Source: `spec/pacemaker-cluster.md` §17.1, §17.2, `spec/pacemaker-ipc.md` §4.8.
 

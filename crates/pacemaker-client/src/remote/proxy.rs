@@ -1,5 +1,5 @@
-//! What travels between a remote node and the cluster for tools that run there: a connection to a
-//! daemon is a *session*, which the cluster node at the other end of the line really has.
+//! Messages of the IPC proxy, through which tools on a remote node reach the cluster's daemons.
+//! Each tool connection is a *session*. A cluster node holds the real connection to the daemon.
 //!
 //! A pure codec for both ends. Source: `spec/pacemaker-ipc.md` §10, `spec/remote-and-fencing.md` §5.
 
@@ -7,73 +7,73 @@ use xml::Element;
 
 use crate::frame::flags;
 
-/// The element of all these messages.
+/// The element name of all proxy messages.
 pub const TAG: &str = "lrmd_ipc_proxy";
 
-/// The name under which the cluster's messages are sent.
+/// The executor operation that carries messages from the cluster.
 pub const FORWARD: &str = "ipc_fwd";
 
-/// What the remote node says.
+/// A message from the remote node to the cluster.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ToCluster {
     /// A tool connected.
     New {
-        /// The connection from now on.
+        /// The id of the new session.
         session: String,
         /// What it connected to: `cib_rw`, `crmd`, ….
         service: String,
     },
-    /// A tool asks something.
+    /// A tool sent a request.
     Request {
-        /// Its connection.
+        /// The session id.
         session: String,
-        /// What it is called in logs.
+        /// The tool's name in logs.
         client: String,
-        /// Its user on the remote node, who has no rights by that name in the cluster.
+        /// The tool's user on the remote node. The name grants no rights in the cluster.
         user: String,
-        /// To be repeated in the response.
+        /// Echoed in the response.
         id: i32,
-        /// How the tool sent it.
+        /// The request's IPC flags.
         flags: u32,
         /// The request.
         message: Element,
     },
-    /// A tool went, or never was.
+    /// The tool disconnected, or the session is unknown.
     Destroy {
-        /// Its connection.
+        /// The session id.
         session: String,
     },
     /// The remote node wants to shut down: its resources have to be stopped first.
     ShutdownRequest,
 }
 
-/// What the cluster says.
+/// A message from the cluster to the remote node.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ToRemote {
     /// The answer to a request.
     Response {
-        /// Whose.
+        /// The session id.
         session: String,
-        /// Which request's.
+        /// The id of the request.
         id: i32,
         /// The answer.
         message: Element,
     },
-    /// Anything else that a daemon tells a tool.
+    /// An event from a daemon to a tool.
     Event {
-        /// Whom.
+        /// The session id.
         session: String,
-        /// What.
+        /// The event.
         message: Element,
     },
     /// The daemon ended the connection.
     Destroy {
-        /// Which.
+        /// The session id.
         session: String,
     },
-    /// The remote node's resources are going to be stopped, then the connection.
+    /// The cluster will stop the remote node's resources and then disconnect.
     ShutdownAck,
-    /// They are not: the remote node has to see for itself.
+    /// The cluster will not stop the resources; the remote node shuts down without waiting.
     ShutdownNack,
 }
 
@@ -99,7 +99,7 @@ fn number<T: std::str::FromStr>(element: &Element, name: &str) -> Option<T> {
 }
 
 impl ToCluster {
-    /// As XML.
+    /// Encodes the message.
     pub fn to_xml(&self) -> Element {
         match self {
             ToCluster::New { session, service } => proxy("new")
@@ -118,7 +118,7 @@ impl ToCluster {
         }
     }
 
-    /// Reads a message; `None` if it is none of these.
+    /// Parses a message; `None` if it is invalid or unknown.
     pub fn parse(element: &Element) -> Option<ToCluster> {
         let text = |name: &str| element.get(name).map(str::to_owned);
         if element.name() != TAG {
@@ -143,7 +143,7 @@ impl ToCluster {
 }
 
 impl ToRemote {
-    /// As XML.
+    /// Encodes the message.
     pub fn to_xml(&self) -> Element {
         match self {
             ToRemote::Response { session, id, message } => about("response", session)
@@ -158,7 +158,7 @@ impl ToRemote {
         }
     }
 
-    /// Reads a message; `None` if it is none of these.
+    /// Parses a message; `None` if it is invalid or unknown.
     pub fn parse(element: &Element) -> Option<ToRemote> {
         if element.name() != TAG {
             return None;

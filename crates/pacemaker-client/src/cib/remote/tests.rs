@@ -1,4 +1,4 @@
-//! Against a small server on loopback.
+//! Tests of the remote CIB client against a mock server on loopback.
 
 use super::*;
 use crate::cib::{Event, Live, Op, Request, call};
@@ -44,7 +44,8 @@ fn a_key_file_alone_is_the_cluster_s_key() {
     assert_eq!(security(&["CIB_cert_file", "CIB_key_file"]), Security::Anonymous);
 }
 
-/// Plays a server's part: for each message that comes, what to send back. Returns what came.
+/// Starts a mock server. `script` has the replies to each message. The thread returns the messages
+/// that it received.
 fn server(script: Vec<Vec<&'static str>>) -> (Target, JoinHandle<Vec<Element>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -106,14 +107,14 @@ fn answers_are_found_among_notifications_and_none_of_those_is_lost() {
         |live: &mut Live| live.call(Op::Query, &Request::default(), Duration::from_secs(60));
     assert_eq!(query(&mut live).unwrap_err().rc, cib::Rc::ENXIO);
     assert_eq!(query(&mut live).unwrap().unwrap().name(), "a");
-    // What waits inside is shown by the descriptor.
+    // Buffered events make the descriptor readable.
     let mut fds = [PollFd::from_borrowed_fd(live.fd(), PollFlags::IN)];
     assert_eq!(poll(&mut fds, Some(&Timespec { tv_sec: 60, tv_nsec: 0 })), Ok(1));
     let mut n_diffs = 0;
     loop {
         match live.event(Duration::from_secs(60)) {
             Ok(Some(Event::Diff { .. })) => n_diffs += 1,
-            // An answer that nobody waited for.
+            // An unsolicited reply.
             Ok(Some(Event::Reply { call: 1, .. })) => {}
             Err(error) if n_diffs == 2 => break assert!(error.is_disconnect(), "{error}"),
             other => panic!("{other:?}"),
@@ -137,7 +138,7 @@ fn a_refused_login_and_a_closed_port_are_told_apart() {
     assert_eq!(refused.rc(), cib::Rc::EPROTO);
     assert!(!refused.to_string().contains("geheim"));
     server.join().unwrap();
-    // A port that somebody has and does not listen on.
+    // A port that is bound but not listening.
     use rustix::net::{AddressFamily, SocketAddrV4, SocketType, bind, getsockname, socket};
     let taken = socket(AddressFamily::INET, SocketType::STREAM, None).unwrap();
     bind(&taken, &SocketAddrV4::new([127, 0, 0, 1].into(), 0)).unwrap();

@@ -1,4 +1,4 @@
-//! A controller's end beside a remote node's, over loopback.
+//! Tests of the controller's connection against a mock remote node on loopback.
 
 use super::*;
 use crate::remote::key::Key;
@@ -6,7 +6,7 @@ use qb::mainloop::now;
 use std::net::TcpListener;
 use std::time::Duration;
 
-/// A remote node's end: accepts one controller and answers as the test says.
+/// A mock remote node that accepts one controller.
 struct Node {
     listener: TcpListener,
     identity: Identity,
@@ -25,7 +25,7 @@ impl Node {
         (Node { listener, identity: key(text), link: None }, port)
     }
 
-    /// Takes what is there, and hangs up on who is wrong here.
+    /// Reads the available messages. Drops the connection on an error.
     fn turn(&mut self) -> Vec<Element> {
         self.read().unwrap_or_else(|_| {
             self.link = None;
@@ -65,7 +65,7 @@ fn reply(to: &Element) -> Element {
         .with("lrmd_remote_msg_type", "reply")
 }
 
-/// Both go on until the controller's end has something to tell.
+/// Drives both ends until the controller has an event or an error.
 fn next(
     controller: &mut RemoteExecutor,
     node: &mut Node,
@@ -95,7 +95,7 @@ fn registered(text: &str) -> (RemoteExecutor, Node) {
     let event = next(&mut controller, &mut node, |node, hello| {
         assert_eq!(hello.get("lrmd_op"), Some("register"));
         assert_eq!(hello.get("lrmd_is_ipc_provider"), Some("true"));
-        // What comes before the answer is not mistaken for it.
+        // A notification that precedes the reply is not mistaken for it.
         node.say(Element::new("lrmd_notify").with("lrmd_op", "lrmd_rsc_new_client"));
         let answer = reply(&hello).with("lrmd_clientid", "token");
         node.say(answer.with("uptime", "61").with("node_start_state", "standby"));

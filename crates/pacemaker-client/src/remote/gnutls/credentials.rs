@@ -1,5 +1,4 @@
-//! What a TLS session shows of itself, and what it wants to see: nothing, a certificate, or the key
-//! that both sides have.
+//! TLS credentials: anonymous, certificates, or a pre-shared key.
 #![allow(unsafe_code)]
 
 use std::ffi::{CStr, CString, c_char, c_int, c_uint, c_void};
@@ -19,26 +18,26 @@ const SEC_PARAM_HIGH: c_int = 40;
 const X509_PEM: c_int = 1;
 const PSK_RAW: c_int = 0;
 
-/// Who everybody is that has the key.
+/// The PSK identity that all clients use.
 const IDENTITY: &CStr = c"lrmd";
 
-/// The files of release 3's certificates (`PCMK_ca_file`, …, `CIB_ca_file`, …).
+/// Certificate files, as configured in Pacemaker 3 (`PCMK_ca_file`, …, `CIB_ca_file`, …).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Files {
-    /// Whom to believe.
+    /// The trusted certificate authorities.
     pub ca: String,
     /// Our own certificate.
     pub cert: String,
-    /// Its key.
+    /// The certificate's private key.
     pub key: String,
-    /// What was revoked.
+    /// The certificate revocation list.
     pub crl: Option<String>,
 }
 
 impl Files {
-    /// The files that variables with this prefix (`PCMK`, `CIB`) name; `None` unless the three
-    /// that are needed are given. If only some of them are, that is logged: the connection is not
-    /// protected by certificates then.
+    /// Reads the paths from variables with this prefix (`PCMK`, `CIB`). Returns `None` unless CA,
+    /// certificate and key are all set. Logs a warning if only some are, because certificates are
+    /// then not used.
     pub fn from_environment(prefix: &str, get: impl Fn(&str) -> Option<String>) -> Option<Files> {
         let variable = |name: &str| format!("{prefix}_{name}_file");
         let file = |name: &str| get(&variable(name)).filter(|path| !path.is_empty());
@@ -66,14 +65,14 @@ enum Kind {
     KeyServer,
 }
 
-/// What sessions are set up with. Shared by them, because the library only points to it.
+/// Credentials for TLS sessions. Sessions share ownership, because GnuTLS keeps only a pointer.
 pub struct Credentials {
     pub(super) f: &'static Functions,
     pub(super) handle: *mut c_void,
     kind: Kind,
-    /// What a server compares with.
+    /// The pre-shared key of a server.
     key: Option<Key>,
-    /// What a client without the key may use instead.
+    /// Fallback credentials for clients without the key.
     pub(super) other: Option<Rc<Credentials>>,
 }
 
@@ -102,7 +101,7 @@ impl Credentials {
         Ok(Credentials { f, handle, kind, key: None, other: None })
     }
 
-    /// A client without a name, for a server without one.
+    /// Credentials for an anonymous client.
     ///
     /// # Errors
     /// The library is missing or out of memory.
@@ -110,22 +109,22 @@ impl Credentials {
         Credentials::new(Kind::AnonClient).map(Rc::new)
     }
 
-    /// A server without a name. Its Diffie-Hellman group has 2048 bits, or 3072 if at least
-    /// `min_bits` are more (`PCMK_dh_min_bits`).
+    /// Credentials for an anonymous server. The Diffie-Hellman group has 2048 bits, or 3072 if
+    /// `min_bits` (`PCMK_dh_min_bits`) is above 2048.
     ///
     /// # Errors
     /// The library is missing or out of memory.
     pub fn anonymous_server(min_bits: u32) -> io::Result<Rc<Credentials>> {
         let new = Credentials::new(Kind::AnonServer)?;
-        // SAFETY: the handle is of the kind that this function takes, and lives.
+        // SAFETY: the handle is valid and of the kind that this function takes.
         check(new.f, unsafe { (new.f.anon_server_dh)(new.handle, level(min_bits)) })?;
         Ok(Rc::new(new))
     }
 
-    /// A party with a certificate, which believes the others that its authority signed.
+    /// Certificate credentials for either side. Peers signed by the configured CA are trusted.
     ///
     /// # Errors
-    /// The library is missing, or a file cannot be read or is none of its kind.
+    /// The library is missing, or a file is unreadable or invalid.
     pub fn certificate(files: &Files) -> io::Result<Rc<Credentials>> {
         let new = Credentials::new(Kind::Certificate)?;
         let text = |path: &str| CString::new(path).map_err(io::Error::other);
@@ -153,7 +152,7 @@ impl Credentials {
         Ok(Rc::new(new))
     }
 
-    /// A client that has the key.
+    /// Credentials for a client with a pre-shared key.
     ///
     /// # Errors
     /// The library is missing or out of memory.
@@ -169,7 +168,7 @@ impl Credentials {
         Ok(Rc::new(new))
     }
 
-    /// A server that lets in who has the key. For `min_bits` see
+    /// Credentials for a server that requires the pre-shared key. For `min_bits` see
     /// [`anonymous_server`](Self::anonymous_server).
     ///
     /// # Errors
@@ -178,7 +177,7 @@ impl Credentials {
         Credentials::new_key_server(key, min_bits).map(Rc::new)
     }
 
-    /// As [`key_server`](Self::key_server), but clients may choose to stay anonymous.
+    /// Same as [`key_server`](Self::key_server), but clients may choose to stay anonymous.
     ///
     /// # Errors
     /// The library is missing or out of memory.
@@ -192,8 +191,8 @@ impl Credentials {
         let mut new = Credentials::new(Kind::KeyServer)?;
         size_of_key(key.bytes())?;
         new.key = Some(key.clone());
-        // SAFETY: a live handle of that kind; the function has the type that is wanted, and finds
-        // what it needs in every session that uses these credentials (`Session::new`).
+        // SAFETY: the handle is valid and of this kind. The callback has the required type, and
+        // `Session::new` sets the pointer that it reads in every session with these credentials.
         unsafe {
             check(new.f, (new.f.psk_server_dh)(new.handle, level(min_bits)))?;
             (new.f.psk_server_ask)(new.handle, tell_key);
@@ -201,7 +200,7 @@ impl Credentials {
         Ok(new)
     }
 
-    /// The library's number for this kind of credentials.
+    /// The GnuTLS constant for this kind of credentials.
     pub(super) fn type_number(&self) -> c_int {
         match self.kind {
             Kind::Certificate => CRD_CERTIFICATE,
@@ -215,7 +214,8 @@ impl Credentials {
         self.kind == Kind::Certificate
     }
 
-    /// What is offered: `PCMK_tls_priorities` or `NORMAL`, and what these credentials are for.
+    /// The priority string: `PCMK_tls_priorities` or `NORMAL`, plus the key exchanges for this
+    /// kind.
     pub(super) fn priorities(&self) -> io::Result<CString> {
         let base = std::env::var("PCMK_tls_priorities").ok().filter(|text| !text.is_empty());
         let base = base.as_deref().unwrap_or("NORMAL");
@@ -226,8 +226,8 @@ impl Credentials {
     fn key_exchange(&self) -> &'static str {
         match self.kind {
             Kind::Certificate => "",
-            // Upstream offers the second alone. Hosts whose policy forbids finite fields
-            // (/etc/gnutls/config) still have the first.
+            // Upstream offers only ANON-DH. ANON-ECDH also works on hosts whose policy
+            // (/etc/gnutls/config) forbids finite-field groups.
             Kind::AnonClient | Kind::AnonServer => ":+ANON-ECDH:+ANON-DH",
             Kind::KeyClient | Kind::KeyServer => ":+DHE-PSK:+PSK",
         }
@@ -243,8 +243,8 @@ impl Drop for Credentials {
             Kind::KeyClient => self.f.psk_client_free,
             Kind::KeyServer => self.f.psk_server_free,
         };
-        // SAFETY: the handle is of this kind, is ours alone, and every session that points to it
-        // held a share of this value, so none lives any more.
+        // SAFETY: we own the handle, and it is of this kind. Every session that points to it holds
+        // an `Rc` to this value, so none is left.
         unsafe { free(self.handle) };
     }
 }
@@ -258,27 +258,28 @@ fn size_of_key(key: &[u8]) -> io::Result<c_uint> {
     c_uint::try_from(key.len()).map_err(io::Error::other)
 }
 
-/// The library asks for the key of who wants to come in.
+/// The callback by which GnuTLS looks up the pre-shared key for a client.
 ///
 /// # Safety
 /// The session belongs to a `Session` with credentials of the kind `KeyServer`; the name, if there
 /// is one, ends with a NUL; `out` can be written to.
 unsafe extern "C" fn tell_key(session: *mut c_void, name: *const c_char, out: *mut Datum) -> c_int {
     let Ok(f) = functions() else { return -1 };
-    // SAFETY: `Session::new` has set the pointer to its credentials, of which it holds a share.
+    // SAFETY: `Session::new` set the pointer to its credentials, which its `Rc` keeps alive.
     let credentials = unsafe { (f.session_ptr)(session).cast::<Credentials>().as_ref() };
     let Some(credentials) = credentials else { return -1 };
     let Some(key) = &credentials.key else { return -1 };
-    // Where clients may also be anonymous, a password says who they are, and the name does not matter.
-    // SAFETY: the caller's promise.
+    // If anonymous clients are allowed, a password identifies the user, so any PSK identity is
+    // fine.
+    // SAFETY: the caller guarantees that a non-null `name` is NUL-terminated.
     let is_known = || credentials.other.is_some() || unsafe { CStr::from_ptr(name) } == IDENTITY;
     if name.is_null() || !is_known() {
         return -1;
     }
     let bytes = key.bytes();
     let Ok(size) = size_of_key(bytes) else { return -1 };
-    // SAFETY: the library frees what it gets here with the counterpart of this function. As many
-    // bytes are copied as were asked for; nobody else knows of them yet.
+    // SAFETY: the buffer comes from the library's allocator, so the library can free it. The copy
+    // has exactly the allocated length, and no other pointer to the buffer exists yet.
     unsafe {
         let data = (f.malloc)(bytes.len()).cast::<u8>();
         if data.is_null() {

@@ -9,19 +9,19 @@ use crate::remote::library::{Library, LoadError};
 
 pub(super) const E_SUCCESS: c_int = 0;
 
-/// `gnutls_datum_t`: bytes that the library looks at, or takes over.
+/// `gnutls_datum_t`: bytes that the library borrows or takes ownership of.
 #[repr(C)]
 pub(super) struct Datum {
     pub data: *mut u8,
     pub size: c_uint,
 }
 
-/// Who asks for the key of an identity: session, its name, where to put the key.
+/// The PSK lookup callback. Its arguments are the session, the identity and the output key.
 pub(super) type KeyOf = unsafe extern "C" fn(*mut c_void, *const c_char, *mut Datum) -> c_int;
 
 type Malloc = unsafe extern "C" fn(usize) -> *mut c_void;
 
-/// The functions used, with the types of gnutls.h; handles are pointers to what nobody looks at.
+/// The functions that we use, with the types from gnutls.h. Handles are opaque pointers.
 pub(super) struct Functions {
     pub init: unsafe extern "C" fn(*mut *mut c_void, c_uint) -> c_int,
     pub deinit: unsafe extern "C" fn(*mut c_void),
@@ -55,7 +55,7 @@ pub(super) struct Functions {
     pub psk_server_ask: unsafe extern "C" fn(*mut c_void, KeyOf),
     pub session_set_ptr: unsafe extern "C" fn(*mut c_void, *mut c_void),
     pub session_ptr: unsafe extern "C" fn(*mut c_void) -> *mut c_void,
-    /// What the library frees with its own `free`.
+    /// Allocates memory that the library will free.
     pub malloc: Malloc,
     pub request_cert: unsafe extern "C" fn(*mut c_void, c_int),
     pub verify_cert: unsafe extern "C" fn(*mut c_void, *const c_char, c_uint),
@@ -107,7 +107,7 @@ fn load() -> Result<Functions, LoadError> {
             psk_server_ask: library.function(c"gnutls_psk_set_server_credentials_function")?,
             session_set_ptr: library.function(c"gnutls_session_set_ptr")?,
             session_ptr: library.function(c"gnutls_session_get_ptr")?,
-            // A variable that holds a function; nobody in this process ever sets it.
+            // This symbol is a variable holding a function pointer. It never changes after loading.
             malloc: *library.function::<*const Malloc>(c"gnutls_malloc")?,
             request_cert: library.function(c"gnutls_certificate_server_set_request")?,
             verify_cert: library.function(c"gnutls_session_set_verify_cert")?,
@@ -115,7 +115,7 @@ fn load() -> Result<Functions, LoadError> {
     }
 }
 
-/// A failed call of the library.
+/// Converts a GnuTLS error code.
 pub(super) fn failure(f: &Functions, code: c_int) -> io::Error {
     // SAFETY: gnutls_strerror returns a static NUL-terminated text for every number.
     let text = unsafe {

@@ -1,4 +1,4 @@
-//! Both ends in one process, over loopback. Those that need GnuTLS are skipped without it.
+//! TLS tests with both ends in one process. Tests that need GnuTLS are skipped without it.
 
 use super::*;
 use crate::remote::key::Key;
@@ -12,7 +12,7 @@ fn pair() -> (TcpStream, TcpStream) {
     (client, listener.accept().unwrap().0)
 }
 
-/// Lets both go on until both are done or one fails.
+/// Drives both handshakes until they complete or one fails.
 fn shake(a: &mut Session, b: &mut Session) -> io::Result<()> {
     let end = Instant::now() + Duration::from_secs(60);
     let (mut a_done, mut b_done) = (false, false);
@@ -48,7 +48,7 @@ fn what_is_written_is_read_whatever_the_kernel_takes_at_a_time() {
     }
     let (mut client, mut server) = anonymous();
     shake(&mut client, &mut server).unwrap();
-    // Little room, so that writing certainly has to wait.
+    // Small socket buffers force writes to block.
     rustix::net::sockopt::set_socket_send_buffer_size(client.stream(), 16 * 1024).unwrap();
     rustix::net::sockopt::set_socket_recv_buffer_size(server.stream(), 16 * 1024).unwrap();
     let sent: Vec<u8> = (0..3_000_000_u32).map(|n| (n % 251) as u8).collect();
@@ -103,7 +103,7 @@ fn who_does_not_speak_tls_is_an_error() {
     }
 }
 
-/// A certificate and its key, signed by themselves.
+/// Creates a self-signed certificate and its key.
 fn own_authority(directory: &std::path::Path, name: &str) -> Files {
     let path = |kind: &str| directory.join(format!("{name}.{kind}")).display().to_string();
     let (cert, key) = (path("pem"), path("key"));
@@ -134,7 +134,7 @@ fn certificates_let_in_whom_the_authority_signed_and_nobody_else() {
         let mut client = session(Side::Client, client, other);
         assert_eq!(shake(&mut client, &mut server).is_ok(), fits);
     }
-    // Nor is a client without a certificate let in.
+    // A client without a certificate is rejected too.
     let (client, server) = pair();
     let mut server = session(Side::Server, server, &ours);
     let mut client =
@@ -173,7 +173,7 @@ fn who_has_the_key_is_let_in_and_nobody_else() {
     if !needs::check(available().is_ok(), "GnuTLS") {
         return;
     }
-    // As short as somebody may type it, and as long as the documentation makes it.
+    // The shortest key, the size that the documentation uses, and the longest key.
     for key in [&b"k"[..], &[0; 4096], &[0xa5; 65_535]] {
         let (mut client, mut server) = keyed(key, key);
         shake(&mut client, &mut server).unwrap();
@@ -188,7 +188,7 @@ fn who_has_the_key_is_let_in_and_nobody_else() {
             assert!(Instant::now() < end);
         }
     }
-    // Where the key is a choice, nobody needs it, but a wrong one is refused.
+    // If the key is optional, a client may omit it, but a wrong key is rejected.
     for (client_key, fits) in [(Some("key"), true), (Some("no key"), false), (None, true)] {
         let (client, server) = pair();
         let key = |text: &str| Key::new(text.as_bytes().to_vec()).unwrap();
@@ -203,7 +203,7 @@ fn who_has_the_key_is_let_in_and_nobody_else() {
     }
     let (mut client, mut server) = keyed(b"one key", b"another key");
     assert!(shake(&mut client, &mut server).is_err());
-    // Nor who has no name at all.
+    // A server that requires the key rejects anonymous clients.
     let (client, server) = pair();
     let mut client =
         Session::new(Side::Client, client, &Credentials::anonymous_client().unwrap()).unwrap();
