@@ -1,11 +1,10 @@
-//! Alerts: programs of the administrator's that are told of events.
+//! Alerts: programs that the administrator configures to run on cluster events.
 //!
-//! The `alerts` section of the CIB says which program hears of what, with which variables, and on
-//! whose behalf ("recipients"). The controller sees changes of nodes, fencing and results of its
-//! node's actions; the attribute manager's writer sees attributes. Both make [`Call`]s of an
-//! [`Event`] here and have the executor of their node run them.
+//! The CIB's `alerts` section lists the programs with their event filters, variables and
+//! recipients. The controller raises node, fencing and resource events; the writing attribute
+//! manager raises attribute events. Both turn an [`Event`] into [`Call`]s for the local executor.
 //!
-//! Pure: the time of an event is put in by [`Call::request`].
+//! This module reads no clock: the caller passes the time to [`Call::request`].
 //!
 //! Source: `spec/pacemaker-cluster.md` §12, `spec/agents.md` §6.
 
@@ -18,7 +17,6 @@ use xml::Element;
 
 use crate::daemon;
 
-/// How long an alert may take unless its configuration says.
 const DEFAULT_TIMEOUT_MS: u32 = 30_000;
 const DEFAULT_FORMAT: &str = "%H:%M:%S.%06N";
 
@@ -44,7 +42,7 @@ struct Alert {
     timeout_ms: u32,
     format: String,
     kinds: Kinds,
-    /// Names of attributes it wants; none is all.
+    /// The selected attribute names; empty selects all.
     attributes: Vec<String>,
     variables: BTreeMap<String, String>,
 }
@@ -53,59 +51,48 @@ struct Alert {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Alerts(Vec<Alert>);
 
-/// Something to tell.
+/// An event that can trigger alerts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event<'a> {
-    /// A node came or went.
+    /// A node joined or left.
     Node {
-        /// Its name.
         name: &'a str,
-        /// Its id.
         id: u32,
         /// `member` or `lost`.
         state: &'a str,
     },
     /// A node was fenced, or could not be.
     Fencing {
-        /// The node.
         target: &'a str,
         /// The notification's name.
         task: &'a str,
-        /// The whole story.
+        /// A human-readable description of the result.
         text: &'a str,
-        /// The result.
         rc: i32,
     },
     /// An action ended.
     Resource {
-        /// The node it ran on.
         node: &'a str,
-        /// The resource.
         rsc: &'a str,
-        /// The action.
         task: &'a str,
-        /// Milliseconds between repetitions.
         interval_ms: u32,
         /// The result that was expected.
         target_rc: i32,
-        /// How the execution went.
+        /// The execution status.
         status: i32,
-        /// The agent's result.
+        /// The agent's exit code.
         rc: i32,
-        /// Milliseconds it took.
+        /// In milliseconds.
         exec_time: u32,
-        /// The result in words.
+        /// A human-readable description of the result.
         text: &'a str,
     },
     /// A node attribute was written.
     Attribute {
-        /// The node's name.
         node: &'a str,
-        /// Its id.
         id: &'a str,
-        /// The attribute.
         name: &'a str,
-        /// Its value; empty when it is gone.
+        /// Empty if the attribute was deleted.
         value: &'a str,
     },
 }
@@ -117,9 +104,9 @@ pub struct Call {
     path: String,
     timeout_ms: u32,
     format: String,
-    /// Told as `CRM_alert_NAME` and, as 2.1 does, as `CRM_notify_NAME`.
+    /// Exported as `CRM_alert_NAME` and, as in Pacemaker 2.1, as `CRM_notify_NAME`.
     facts: Vec<(&'static str, String)>,
-    /// Told as they are.
+    /// Exported under their own names.
     variables: BTreeMap<String, String>,
 }
 
@@ -161,12 +148,11 @@ impl Alerts {
         Alerts(alerts)
     }
 
-    /// Whether nobody wants to hear of anything.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Whom an event is told, and what.
+    /// The alert calls that an event triggers.
     pub fn calls(&self, event: &Event<'_>) -> Vec<Call> {
         self.0
             .iter()
@@ -205,7 +191,7 @@ impl Alert {
             .collect();
     }
 
-    /// Takes in what an `<alert>` or a `<recipient>` sets. `false`: it is switched off.
+    /// Applies the settings of an `<alert>` or `<recipient>`. Returns false if it is disabled.
     fn configure(&mut self, element: &Element, input: &RuleInput<'_>) -> bool {
         let variables = element.child("instance_attributes").into_iter();
         for pair in variables.flat_map(|set| set.children_named("nvpair")) {
@@ -295,7 +281,7 @@ impl Call {
         &self.id
     }
 
-    /// The executor's request, for an event at this time since 1970.
+    /// Builds the executor request. `wall` is the event's time since the Unix epoch.
     pub fn request(&self, wall: Duration) -> Element {
         let mut facts = self.facts.clone();
         facts.push(("timestamp", formatted(&self.format, wall)));
@@ -324,7 +310,7 @@ impl Call {
     }
 }
 
-/// A whole request to the executor around the data of one.
+/// Wraps the data of an alert request in an `lrmd_command`.
 pub fn executor_command(data: Element) -> Element {
     Element::new("lrmd_command")
         .with("__name__", "lrmd_command")
@@ -335,7 +321,8 @@ pub fn executor_command(data: Element) -> Element {
         .with_child(Element::new("lrmd_calldata").with_child(data))
 }
 
-/// Local time in the words of strftime(3); `%N` is nanoseconds, `%3N` their first three digits.
+/// Formats local time like strftime(3), plus `%N` for nanoseconds and `%3N` for their first three
+/// digits.
 fn formatted(format: &str, wall: Duration) -> String {
     let nanos = format!("{:09}", wall.subsec_nanos());
     let mut plain = String::with_capacity(format.len());
@@ -349,7 +336,7 @@ fn formatted(format: &str, wall: Duration) -> String {
             plain.push_str(nanos.get(..wanted).unwrap_or(&nanos));
             rest = &tail[n_digits + 1..];
         } else {
-            // Whatever it is, it is strftime's; `%%` must not be looked at twice.
+            // Leave other specifiers to strftime. Consume them whole, so `%%` is not rescanned.
             let taken = n_digits + tail[n_digits..].chars().next().map_or(0, char::len_utf8);
             plain.push_str(if taken == 0 { "%%" } else { "%" });
             plain.push_str(&tail[..taken]);
@@ -360,7 +347,7 @@ fn formatted(format: &str, wall: Duration) -> String {
     let seconds = i64::try_from(wall.as_secs()).unwrap_or(i64::MAX);
     let Ok(time) = jiff::Timestamp::from_second(seconds) else { return plain };
     let zoned = time.to_zoned(jiff::tz::TimeZone::system());
-    // A format that makes no sense is shown as it stands rather than losing the alert.
+    // Use an invalid format literally rather than lose the alert.
     jiff::fmt::strtime::format(&plain, &zoned).unwrap_or(plain)
 }
 

@@ -1,4 +1,4 @@
-//! What every daemon does first: options, logging, working directory.
+//! Startup code shared by all daemons: options, logging and the working directory.
 //!
 //! Source: `spec/pacemaker-cluster.md` §20, `spec/cli-pacemaker.md` §5, §10.3.
 
@@ -8,23 +8,23 @@ use rustix::fs::Mode;
 
 /// The release whose interfaces we speak; tools and shells compare it.
 pub const VERSION: &str = "2.1.5";
-/// Its build, as `crm` prints it.
+/// The build name shown after the version.
 pub const BUILD: &str = "quorate";
-/// The feature set of that release.
+/// The feature set of the Pacemaker release that we are compatible with.
 pub const FEATURE_SET: &str = "3.16.1";
 
-/// What was asked for on the command line.
+/// The command line options common to all daemons.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Options {
-    /// `-V`, as often as it was given.
+    /// The number of `-V` options.
     pub verbose: u8,
     /// `-l`: log to this file.
     pub logfile: Option<String>,
-    /// Any other word, for the daemon itself.
+    /// Positional arguments.
     pub words: Vec<String>,
 }
 
-/// An option, and what it does.
+/// An option or variable and its description, for help pages.
 pub type Told = (&'static str, &'static str);
 
 /// The options that all daemons have.
@@ -35,7 +35,7 @@ pub const OPTIONS: [Told; 4] = [
     ("-l, --logfile=value", "Send logs to the additional named logfile"),
 ];
 
-/// Reads a daemon's options; an `Err` is the exit status to end with at once.
+/// Parses a daemon's options. `Err` is the status to exit with immediately.
 pub fn parse_options(name: &str, args: &[String]) -> Result<Options, i32> {
     parse_options_with(name, args, &[])
 }
@@ -83,7 +83,7 @@ pub fn parse_options_with(name: &str, args: &[String], own: &[Told]) -> Result<O
     Ok(options)
 }
 
-/// What a daemon prints when asked for its `metadata`: the cluster options it obeys.
+/// The output of a daemon's `metadata` command: the cluster options that it uses.
 pub fn metadata(daemon: Daemon) -> String {
     let (name, title, description) = match daemon {
         Daemon::Based => (
@@ -118,18 +118,18 @@ pub fn fencer_metadata() -> String {
     )
 }
 
-/// What is made from now on, by this daemon or by agents that it runs, is not for everybody, whoever
-/// started us: files 0640, directories 0751.
+/// Sets the umask of this daemon and its agents, regardless of the inherited one: files are created
+/// with mode 0640, directories with 0751.
 pub(crate) fn restrict_files() {
     rustix::process::umask(Mode::from_raw_mode(0o026));
 }
 
-/// Reads the options, opens the log, goes to the working directory.
+/// Parses the options, opens the log and changes to the working directory.
 pub fn start(name: &str, args: &[String]) -> Result<Options, i32> {
     let options = parse_options(name, args)?;
     restrict_files();
     if let Some(word) = options.words.first() {
-        // Running as a daemon is not what somebody wanted who asks for something.
+        // Probably a mistyped command, so do not start the daemon.
         eprintln!("{name}: unexpected argument '{word}'");
         return Err(CrmExit::Usage.code());
     }

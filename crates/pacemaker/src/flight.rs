@@ -1,10 +1,11 @@
-//! The flight recorder of each daemon, worked by signals: USR1 turns it on, USR2 off, TRAP has it
-//! written (and turns it on, if it was off, so that the next file says more).
+//! Controls a daemon's flight recorder (blackbox) by signals. SIGUSR1 enables it and SIGUSR2
+//! disables it. SIGTRAP dumps it to a file, and also enables it so that the next dump has more
+//! data.
 //!
-//! A thread of its own waits for them: no daemon's loop has to know, and one that hangs can still
-//! be asked what it did last.
+//! A dedicated thread handles the signals. The daemon's event loop is not involved, so a hung
+//! daemon can still be dumped.
 //!
-//! Source: `spec/remote-and-fencing.md` §11; what is logged, as Debian's daemons were seen to.
+//! Source: `spec/remote-and-fencing.md` §11. The log messages were observed from Debian's daemons.
 
 use std::io;
 
@@ -12,7 +13,7 @@ use base::paths::BLACKBOX;
 use qb::log::Logger;
 use qb::mainloop::{Interest, Loop, Signals, Token, without_signals};
 
-/// Takes the signals from now on; records from now on, if this is wanted.
+/// Starts handling the signals, and starts recording if enabled.
 pub(crate) fn start(daemon: &str, logger: &Logger, is_wanted: bool) {
     let stem = BLACKBOX.path().join(format!("{daemon}-{}", std::process::id()));
     logger.set_dump_stem(stem.clone());
@@ -31,8 +32,8 @@ struct Recorder {
 }
 
 impl Recorder {
-    /// Blocks the signals in this thread and all that it starts later: they are deadly to a process
-    /// in which any thread takes them.
+    /// Blocks the signals in this thread and in threads started later. Delivery to any thread would
+    /// kill the process.
     fn listen(self) -> io::Result<()> {
         let signals = Signals::new(&[libc::SIGUSR1, libc::SIGUSR2, libc::SIGTRAP])?;
         let lp = Loop::new()?;

@@ -1,12 +1,12 @@
-//! The daemons' log: where it goes is told by the environment (`spec/cli-pacemaker.md` §5).
+//! Sets up a daemon's logging from the environment (`spec/cli-pacemaker.md` §5).
 
 use pacemaker_client::account;
 use qb::log::{Config, Logger};
 
 use crate::daemon::Options;
 
-/// Opens the log of this process, and has the flight recorder obey signals. `env` looks up
-/// variables. To be called before anything starts a thread.
+/// Opens the log and starts the flight recorder's signal thread. `env` looks up variables. Call
+/// before any other thread is started.
 pub(crate) fn open(
     daemon: &str,
     options: &Options,

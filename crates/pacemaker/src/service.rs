@@ -1,6 +1,6 @@
-//! A daemon's IPC endpoint as Pacemaker's clients know it: framing, who the client is, what it
-//! may do ([`qb::access`]), acknowledgements, and the eviction of clients that do not read. Clients of
-//! every release of Pacemaker are served: each connection keeps the [`Layout`] of its first message.
+//! The server side of Pacemaker's IPC: framing, client identity, access control ([`qb::access`]),
+//! acknowledgements, and eviction of clients that do not read. Clients of every Pacemaker release
+//! are supported: each connection keeps the [`Layout`] of its first message.
 //!
 //! A [`Service`] is one descriptor in the daemon's loop. When it is readable, call
 //! [`Service::next`] until it gives `None`; answer with [`respond`](Service::respond) (on the
@@ -25,40 +25,37 @@ use xml::Element;
 /// Events a client may leave unread before it is watched for eviction.
 const BACKLOG_MAX: usize = 500;
 
-/// How long requests are taken before the daemon looks at its other descriptors, and at who knocks.
+/// How long to process requests before yielding to other descriptors and new connections.
 const PASS_MAX: Duration = Duration::from_millis(20);
 
-/// Who asks for this much room expects documents, see [`Service::expect_documents`].
+/// A client that requests this buffer size expects whole CIBs, see [`Service::expect_documents`].
 const DOCUMENT_BUFFER: usize = 512 * 1024;
 
-/// What all clients together may have in shared memory for documents as they are. With more of them
-/// there is room for compressed ones only.
+/// Shared memory budget for uncompressed documents, across all clients. Beyond it, new buffers are
+/// sized for compressed documents.
 const DOCUMENT_ROOM_MAX: usize = 1 << 30;
 
-/// Who is at the other end of a connection.
+/// The identity of a connected client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Client {
-    /// The id others know it by (`st_clientid`, `lrmd_clientid`, …).
+    /// The id used in messages (`st_clientid`, `lrmd_clientid`, …).
     pub uuid: String,
     /// Login name of its user; `#unprivileged` if the user is unknown.
     pub user: String,
-    /// Its process.
     pub pid: u32,
-    /// Its user id.
     pub uid: u32,
     /// Root or the cluster user: may do everything.
     pub privileged: bool,
 }
 
-/// A client's connection.
 #[derive(Debug)]
 struct Connection {
     client: Client,
-    /// Its requests; `None` before the first, which tells their layout.
+    /// `None` until the first request, which determines the layout.
     inbox: Option<Inbox>,
-    /// How many events it had not read when it was warned; 0 if it reads.
+    /// The number of unread events at the last warning; 0 if the client is keeping up.
     backlog: usize,
-    /// How many it may leave unread.
+    /// How many events the client may leave unread.
     limit: usize,
 }
 
@@ -67,7 +64,7 @@ impl Connection {
         self.inbox.as_ref().map(Inbox::layout).unwrap_or_default()
     }
 
-    /// Takes in what came; `None` if the rest of the request has yet to come.
+    /// Decodes received bytes; `None` if the request is still incomplete.
     fn take(&mut self, bytes: &[u8]) -> Result<Option<Frame>, FrameError> {
         if self.inbox.is_none() {
             self.inbox = Layout::of(bytes).map(Inbox::new);
@@ -80,21 +77,20 @@ impl Connection {
 }
 
 impl Client {
-    /// Whose permissions apply to a request: the user it names for the daemon that forwards it
-    /// (`field`), as far as this client may speak for others.
+    /// The user whose permissions apply to a request. A privileged client may name another user in
+    /// the attribute `field`.
     pub fn acting_user(&self, message: &Element, field: &str) -> String {
         account::acting_user(&self.user, message.get(field).or(message.get("acl_target")))
     }
 }
 
-/// A request out of its frame.
+/// A decoded request.
 #[derive(Debug)]
 pub struct Request {
-    /// To be repeated in the response.
+    /// Echoed in the response.
     pub id: i32,
-    /// The flags it came with.
     pub flags: u32,
-    /// The message; `None` if it was no XML (answer with status 76 where wanted).
+    /// `None` if the body was not valid XML. Acknowledge such a request with status 76.
     pub xml: Option<Element>,
 }
 
@@ -105,18 +101,14 @@ impl Request {
     }
 }
 
-/// What happened at the endpoint.
 #[derive(Debug)]
 pub enum Event {
-    /// A client connected.
     Connected(u64),
-    /// A client sent a request.
     Request(u64, Request),
-    /// A client is gone.
     Disconnected(u64),
 }
 
-/// An IPC endpoint and its clients, which are known by number.
+/// An IPC endpoint and its clients.
 #[derive(Debug)]
 pub struct Service {
     server: Server,
@@ -124,11 +116,11 @@ pub struct Service {
     buffer: Vec<u8>,
     last_event: i32,
     cluster: ClusterIds,
-    /// Why nobody is let in, as errno.
+    /// If set, new connections are rejected with this errno.
     refusing: Option<i32>,
-    /// When the pass began that is being served.
+    /// When the current batch of requests began, see `PASS_MAX`.
     pass: Option<Time>,
-    /// How long the documents are that are sent here.
+    /// The expected document size in bytes.
     document: usize,
 }
 
@@ -158,7 +150,6 @@ pub fn uuid() -> String {
 }
 
 impl Service {
-    /// Listens at a door of the resource manager.
     pub fn bind(door: Door) -> io::Result<Service> {
         Service::listen(door.service())
     }
@@ -181,9 +172,8 @@ impl Service {
         })
     }
 
-    /// Documents of that many bytes are sent to those who ask: clients that come from now on get
-    /// room for them, whatever `PCMK_ipc_buffer` says. Compressing takes many times as long as
-    /// everything else about an answer.
+    /// Sizes the buffers of future clients for documents of `length` bytes, regardless of
+    /// `PCMK_ipc_buffer`. This avoids compression, which would dominate the time of a reply.
     pub fn expect_documents(&mut self, length: usize) {
         self.document = length;
     }
@@ -193,22 +183,20 @@ impl Service {
         self.server.fd()
     }
 
-    /// From now on nobody is let in any more (shutting down).
+    /// Rejects all new connections, for shutdown.
     pub fn refuse_new_clients(&mut self) {
         self.refusing = Some(libc::EPERM);
     }
 
-    /// Nobody is let in while there is a reason not to, which clients are told as errno.
+    /// Rejects new connections with `errno`, or accepts them again if it is `None`.
     pub fn refuse_because(&mut self, errno: Option<i32>) {
         self.refusing = errno;
     }
 
-    /// A client's particulars.
     pub fn client(&self, client: u64) -> Option<&Client> {
         self.connections.get(&client).map(|connection| &connection.client)
     }
 
-    /// All clients.
     pub fn clients(&self) -> impl Iterator<Item = (u64, &Client)> {
         self.connections.iter().map(|(number, connection)| (*number, &connection.client))
     }
@@ -220,8 +208,8 @@ impl Service {
         }
     }
 
-    /// The next thing that happened; `None` when there is nothing more for now, or when others have
-    /// waited long enough: the descriptor is readable then.
+    /// The next event. Returns `None` if nothing is pending or the time slice is used up. In the
+    /// latter case the descriptor stays readable.
     #[allow(clippy::should_implement_trait)]
     pub fn next(&mut self) -> Option<Event> {
         qb::progress::step();
@@ -267,11 +255,11 @@ impl Service {
         }
     }
 
-    /// Lets somebody in, or sends him away.
+    /// Accepts or rejects a new connection.
     fn admit(&mut self, conn: ConnId, credentials: Credentials) -> bool {
         if let Some(errno) = self.refusing {
             if errno == libc::EREMOTEIO {
-                // Nothing is wrong: tools learn from it where they are.
+                // Not an error: this is how tools detect a remote node.
                 base::debug!("Process {} cannot reach {} now", credentials.pid, self.server.name());
                 self.server.turn_away(conn, errno);
             } else {
@@ -302,10 +290,10 @@ impl Service {
         let new = Connection { client, inbox: None, backlog: 0, limit: BACKLOG_MAX };
         self.connections.insert(conn.0, new);
         if self.document > 0 {
-            // Requests, responses and events have as much room each.
+            // Each connection has three buffers: requests, responses and events.
             let together = (self.document * 3).saturating_mul(self.connections.len());
             let packed = together > DOCUMENT_ROOM_MAX;
-            // A quarter more, as it will grow, and what stands around it.
+            // Add a quarter for growth, plus space for the enclosing message.
             let room = self.document / if packed { 6 } else { 1 } * 5 / 4 + DOCUMENT_BUFFER / 8;
             self.server.widen(conn, DOCUMENT_BUFFER, room);
         }
@@ -326,7 +314,7 @@ impl Service {
     pub fn respond(&mut self, client: u64, id: i32, request_flags: u32, message: &Element) -> bool {
         let Some((layout, room)) = self.form_for(client) else { return true };
         if request_flags & flags::PROXIED != 0 {
-            // Who asks for a tool on a remote node waits for nothing: it hears events.
+            // A proxy for a remote tool does not block, so it receives responses as events.
             return self.send_event(&[client], flags::PROXIED_RELAY_RESPONSE, message).is_empty();
         }
         let flags = (request_flags & !flags::COMPRESSED) | flags::SERVER_FREE;
@@ -364,13 +352,12 @@ impl Service {
         }
     }
 
-    /// Sends an event.
     pub fn event(&mut self, client: u64, message: &Element) {
         self.event_to(&[client], message);
     }
 
-    /// Sends an event to several clients; each form of it is prepared once. Returns those for whom it
-    /// is too long, even compressed: they did not get it.
+    /// Sends an event to several clients, encoding it once per format. Returns the clients that did
+    /// not get it because it exceeds their buffer even when compressed.
     pub fn event_to(&mut self, clients: &[u64], message: &Element) -> Vec<u64> {
         self.send_event(clients, 0, message)
     }
@@ -399,12 +386,11 @@ impl Service {
         left_out
     }
 
-    /// Ends a connection.
     pub fn disconnect(&mut self, client: u64) {
         self.server.disconnect(ConnId(client));
     }
 
-    /// Evicts a client whose backlog is beyond its limit and has not shrunk since the last look.
+    /// Evicts a client whose backlog exceeds its limit and has not shrunk since the last check.
     fn judge_backlog(&mut self, number: u64) {
         let queued = self.server.queued(ConnId(number));
         let Some(connection) = self.connections.get_mut(&number) else { return };
@@ -417,7 +403,7 @@ impl Service {
         } else if connection.backlog >= connection.limit
             && queued >= connection.backlog.saturating_mul(2)
         {
-            // Looked at each time the backlog has grown by another limit's worth.
+            // Checked each time the backlog has grown by another `limit` events.
             base::warning!(
                 "Evicting client {uuid} (process {pid}) due to backlog of {queued} messages"
             );
@@ -480,8 +466,8 @@ mod tests {
         }
     }
 
-    /// Answers each request with its own message, and sends that and a short event to all clients.
-    /// Ends with the last client.
+    /// Echoes each request, and broadcasts it and a short event. Returns when the last client
+    /// leaves.
     fn echo(mut service: Service) {
         let lp = qb::mainloop::Loop::new().unwrap();
         lp.add(service.fd(), qb::mainloop::Token(1), qb::mainloop::Interest::READ).unwrap();
@@ -517,7 +503,7 @@ mod tests {
         let server = std::thread::spawn(move || echo(service));
         let mut callers = [Layout::Whole, Layout::Parts].map(|layout| {
             let mut caller = Caller::connect(&name, layout);
-            // No server speaks before its client does.
+            // The server learns the layout from the client's first message.
             caller.call(1, &Element::new("hello"));
             caller
         });

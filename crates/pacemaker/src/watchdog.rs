@@ -1,4 +1,4 @@
-//! The watchdog daemon sbd: whether it runs, and whether a configured watchdog timeout fits it.
+//! Detects the watchdog daemon sbd and validates `stonith-watchdog-timeout` against it.
 //!
 //! Source: `spec/pacemaker-cluster.md` §19.
 
@@ -7,15 +7,13 @@ use std::fs;
 use base::paths;
 use cib::settings::{Timeout, Value};
 
-/// sbd's own timeout, as its configuration file has it.
+/// The watchdog timeout from sbd's configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub enum SbdTimeout {
-    /// Nothing is said.
     #[default]
     Unset,
-    /// Milliseconds.
     Ms(i64),
-    /// What is said is not a time.
+    /// The value is not a valid duration.
     Unreadable(String),
 }
 
@@ -31,7 +29,7 @@ impl SbdTimeout {
         }
     }
 
-    /// As the environment has it, which sbd's configuration file fills.
+    /// Reads the timeout from the environment, which is loaded from sbd's configuration file.
     pub fn of_environment() -> SbdTimeout {
         SbdTimeout::read(std::env::var("SBD_WATCHDOG_TIMEOUT").ok().as_deref())
     }
@@ -47,7 +45,7 @@ pub fn sbd_pid() -> Option<u32> {
         return Some(pid);
     }
     if paths::is_moved() {
-        // Any other one guards the machine, not this host.
+        // Any other sbd belongs to the real machine, not to this simulated host.
         return None;
     }
     fs::read_dir("/proc").ok()?.flatten().find_map(|entry| {
@@ -57,13 +55,13 @@ pub fn sbd_pid() -> Option<u32> {
     })
 }
 
-/// Why a watchdog timeout cannot be relied on. The daemon that finds this must not go on.
+/// Why a watchdog timeout cannot be relied on. A daemon that detects this must exit.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TimeoutError {
     /// Nothing would reset this node.
     #[error("stonith-watchdog-timeout is configured but sbd is not running")]
     NoSbd,
-    /// When the watchdog would fire is not known.
+    /// sbd's timeout cannot be parsed.
     #[error(
         "SBD_WATCHDOG_TIMEOUT is '{0}', which is not a time, so stonith-watchdog-timeout cannot be \
          compared with it. Write seconds or a time with its unit (30s) into sbd's configuration file"
@@ -73,12 +71,7 @@ pub enum TimeoutError {
     #[error(
         "stonith-watchdog-timeout {wanted_ms} ms is shorter than sbd's watchdog timeout {sbd_ms} ms"
     )]
-    TooShort {
-        /// What is configured.
-        wanted_ms: i64,
-        /// What sbd needs.
-        sbd_ms: i64,
-    },
+    TooShort { wanted_ms: i64, sbd_ms: i64 },
 }
 
 /// The watchdog timeout in effect: 0 when there is none; a negative value means twice sbd's own.
@@ -103,14 +96,14 @@ pub fn effective_timeout_ms(
     }
 }
 
-/// Why a daemon must not go on with what is configured: with nothing that resets this node in
-/// time, others would take over resources that still run here.
+/// Returns an error message if the configured timeout is unsafe. Unless the watchdog resets this
+/// node in time, other nodes would take over resources that are still running here.
 pub fn refusal(configured: &str, sbd: &SbdTimeout, sbd_runs: bool) -> Option<String> {
-    // What makes no sense is the default: no such timeout.
+    // An invalid value falls back to the default, which disables the timeout.
     let Timeout(configured_ms) = Timeout::read(configured).unwrap_or_default();
     match effective_timeout_ms(configured_ms, sbd, sbd_runs) {
         Ok(_) => None,
-        // In upstream's words, which people search for.
+        // Upstream's wording, which users search for.
         Err(TimeoutError::NoSbd) => Some(format!(
             "Shutting down: stonith-watchdog-timeout configured ({}) but SBD not active",
             configured.trim()

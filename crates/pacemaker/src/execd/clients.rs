@@ -1,4 +1,4 @@
-//! Who is connected to an executor, and what each may be to it.
+//! The executor's connected clients, their privileges and their registration.
 //!
 //! Source: `spec/pacemaker-ipc.md` §8.1.
 
@@ -12,10 +12,9 @@ use super::wire::{self, EACCES, EPROTO, EPROTONOSUPPORT};
 /// What kind of host the executor serves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum Place {
-    /// A member of the cluster.
     #[default]
     ClusterNode,
-    /// A host that cluster nodes reach over the network.
+    /// A Pacemaker Remote node.
     RemoteNode,
 }
 
@@ -24,28 +23,28 @@ pub(super) enum Place {
 pub(super) enum Line {
     /// From this host.
     Local {
-        /// By root or the cluster's user.
+        /// The client runs as root or as the cluster user.
         privileged: bool,
     },
-    /// Over the network, with the cluster's key.
+    /// Over the network, authenticated by TLS.
     Network,
 }
 
 #[derive(Debug)]
 struct Client {
     uuid: String,
-    /// What it calls itself. Without a name it has not registered and hears nothing.
+    /// `None` until the client registers. Unregistered clients get no notifications.
     name: Option<String>,
     line: Line,
 }
 
-/// All clients, by the numbers that the shell gave them.
+/// All clients, keyed by the id that the shell assigned.
 #[derive(Debug, Default)]
 pub(super) struct Clients {
     place: Place,
     /// When the executor of a remote node was started.
     started: Time,
-    /// The state in which the cluster takes the remote node up.
+    /// The state in which the remote node joins the cluster (`PCMK_node_start_state`).
     start_state: Option<String>,
     all: BTreeMap<u64, Client>,
 }
@@ -78,7 +77,7 @@ impl Clients {
         })
     }
 
-    /// Who is told what happens.
+    /// The clients that receive notifications.
     pub(super) fn listeners(&self) -> Vec<u64> {
         self.all
             .iter()
@@ -87,7 +86,7 @@ impl Clients {
             .collect()
     }
 
-    /// Answers a registration, and says whether this client now connects tools with the cluster.
+    /// Returns the reply to a registration, and whether the client is now an IPC proxy provider.
     pub(super) fn register(
         &mut self,
         now: Time,

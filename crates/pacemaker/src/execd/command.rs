@@ -10,52 +10,48 @@ use xml::Element;
 
 use super::wire;
 
-/// Names a running action between core and shell. Never used twice.
+/// Identifies a running action between core and shell. Never reused.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct JobId(pub u64);
 
-/// An action somebody asked for. A recurring one lives on after each run.
+/// A requested action. A recurring one is kept between runs.
 #[derive(Clone, Debug)]
 pub struct Cmd {
-    /// Id given to the requester.
+    /// The id returned to the client.
     pub call_id: u32,
-    /// The requesting client's number in the shell.
     pub client: u64,
-    /// Options of the request.
     pub options: u32,
-    /// The resource.
     pub rsc: String,
-    /// The action.
     pub action: String,
     /// 0 for one-shot actions.
     pub interval_ms: u32,
-    /// How long it may take; 0 means without limit.
+    /// 0 means no limit.
     pub timeout_ms: u32,
     /// How long to wait before the first run.
     pub start_delay_ms: u32,
-    /// The requester's own text (the transition key), returned as it is.
+    /// Opaque client data (the transition key), echoed in notifications.
     pub userdata: String,
-    /// Parameters, returned as they are.
+    /// Echoed in notifications.
     pub params: BTreeMap<String, String>,
 
-    /// When it may run, as long as it waits for a start delay, or (recurring) for the next time.
+    /// When the start delay or the interval ends, while the action is waiting for either.
     pub not_before: Option<Time>,
-    /// Since when it waits for its turn.
+    /// When the action was queued.
     pub queued_at: Time,
     /// When its current or last run began.
     pub started_at: Option<Time>,
-    /// When the current run is to be ended by force.
+    /// When the current run times out and is killed.
     pub deadline: Option<Time>,
-    /// The running process's name.
+    /// Set while the action is running.
     pub job: Option<JobId>,
-    /// It was cancelled while it ran.
+    /// The action was cancelled while running.
     pub cancelled: bool,
 
     /// Result of the last run.
     pub outcome: Outcome,
     /// What the last run printed.
     pub output: String,
-    /// Wall time of the last run's begin.
+    /// Wall-clock time at which the last run started.
     pub run_epoch: i64,
     /// Wall time of the last change of the exit code; 0 before the first result.
     pub change_epoch: i64,
@@ -63,9 +59,9 @@ pub struct Cmd {
     pub last_rc: Option<i32>,
     /// Duration of the last run.
     pub exec_time: Duration,
-    /// How long it waited for the last run.
+    /// Time that the last run spent in the queue.
     pub queue_time: Duration,
-    /// What was last told to clients.
+    /// The result last reported to clients.
     pub told: Option<(i32, ExecStatus)>,
 }
 
@@ -109,10 +105,9 @@ impl Cmd {
         }
     }
 
-    /// The timeout as a span.
     pub fn timeout(&self) -> Duration {
         match self.timeout_ms {
-            // Upstream has no limit then either; a week keeps the arithmetic finite.
+            // 0 means no limit, as upstream. A week avoids overflow in deadline arithmetic.
             0 => Duration::from_secs(7 * 24 * 3600),
             ms => Duration::from_millis(ms.into()),
         }
@@ -123,7 +118,7 @@ impl Cmd {
         self.interval_ms == interval_ms && self.action.eq_ignore_ascii_case(action)
     }
 
-    /// Marks the begin of a run.
+    /// Records the start of a run.
     pub fn begin(&mut self, now: Now, job: JobId) {
         self.not_before = None;
         self.queue_time = now.mono.since(self.queued_at);
@@ -134,7 +129,7 @@ impl Cmd {
         self.cancelled = false;
     }
 
-    /// Takes in a result.
+    /// Records the result of a run.
     pub fn end(&mut self, now: Now, outcome: Outcome, output: String) {
         self.exec_time = self.started_at.map_or(Duration::ZERO, |start| now.mono.since(start));
         if self.last_rc != Some(outcome.rc) {

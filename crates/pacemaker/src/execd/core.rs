@@ -1,9 +1,9 @@
 //! The executor's state machine: resources, their queues, recurring actions, notifications.
 //!
-//! Rules: one action runs per resource, the others wait in order; a waiting action whose start
-//! delay has not passed holds up those behind it; different resources do not wait for each other.
-//! A recurring action stays with its resource between runs and runs again an interval after each
-//! completion. Source: `spec/pacemaker-cluster.md` §16.1.
+//! Each resource runs one action at a time and queues the others in order. An action that is
+//! waiting for its start delay blocks those behind it. Resources are independent of each other. A
+//! recurring action runs again one interval after each completion. Source:
+//! `spec/pacemaker-cluster.md` §16.1.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -21,152 +21,121 @@ use super::queue::expire;
 use super::resources::{Resource, Resources};
 use super::wire::{self, EACCES, EINPROGRESS, EINVAL, ENODEV, EOPNOTSUPP};
 
-/// What can happen to the executor.
 #[derive(Debug)]
 pub enum Input<'a> {
-    /// A client connected.
+    /// A local client connected.
     Connected {
-        /// Its number, chosen by the shell.
+        /// Assigned by the shell.
         client: u64,
-        /// Its unique id, told to it when it registers.
+        /// Returned to the client when it registers.
         uuid: String,
         /// Root or the cluster user.
         privileged: bool,
     },
-    /// A controller connected over the network. It has shown that it has the cluster's key.
+    /// A controller connected over the network and passed TLS authentication.
     ControllerConnected {
-        /// Its number, chosen by the shell.
+        /// Assigned by the shell.
         client: u64,
-        /// Its unique id, told to it when it registers.
+        /// Returned to the client when it registers.
         uuid: String,
     },
-    /// The last of all who were connected to a remote node left, tools that speak with the cluster
-    /// included.
+    /// The last connection to a remote node closed, counting those of proxied tools.
     Deserted,
-    /// A client went away.
     Disconnected {
-        /// Its number.
         client: u64,
     },
-    /// A client sent a message.
     Request {
-        /// Its number.
         client: u64,
-        /// The message.
         request: &'a Element,
     },
     /// A job ended.
     Ended {
-        /// Which.
         job: JobId,
-        /// The verdict.
         outcome: Outcome,
-        /// What the agent printed: errors if any, else output.
+        /// The agent's stderr, or its stdout if stderr is empty.
         output: String,
     },
-    /// The connection to the fencer was lost: what it was told to watch is unknown.
+    /// The connection to the fencer was lost, so the state of its devices is unknown.
     FencerLost,
 }
 
-/// What the executor wants done.
 #[derive(Debug, PartialEq)]
 pub enum Output {
-    /// Answer the request that is being handled.
+    /// Respond to the request that is being handled.
     Reply {
-        /// To whom.
         client: u64,
-        /// The answer.
         reply: Element,
     },
-    /// Tell a client.
     Event {
-        /// Whom.
         client: u64,
-        /// What.
         event: Element,
     },
-    /// Run an agent; end with [`Input::Ended`].
+    /// Run an agent, then report the result with [`Input::Ended`].
     Start {
-        /// Its name from now on.
         job: JobId,
-        /// What to run.
         call: Call,
     },
-    /// Ask the fencer; end with [`Input::Ended`].
+    /// Pass the action to the fencer, then report the result with [`Input::Ended`].
     Fence {
-        /// Its name from now on.
         job: JobId,
-        /// What to ask.
         call: Call,
     },
-    /// End a job by force; it still ends with [`Input::Ended`].
+    /// Kill a job. [`Input::Ended`] must still follow.
     Kill {
-        /// Which.
         job: JobId,
-        /// Its whole process group.
+        /// Kill the whole process group.
         group: bool,
     },
-    /// Run an alert agent; nobody waits for it.
+    /// Run an alert agent. The result is not reported back.
     Alert {
-        /// The alert's id.
         id: String,
-        /// The program.
         path: String,
-        /// Its environment.
         env: BTreeMap<String, String>,
-        /// How long it may take.
         timeout: Duration,
     },
-    /// This client connects tools of this host with the cluster from now on.
+    /// This controller now proxies IPC between local tools and the cluster.
     Provides {
-        /// Which.
         client: u64,
-        /// Its cluster gives schemas to remote nodes.
+        /// The cluster serves schemas to remote nodes.
         has_schemas: bool,
     },
-    /// The cluster says something to a tool of this host (`<lrmd_ipc_proxy …>`).
+    /// A proxied message from the cluster to a local tool (`<lrmd_ipc_proxy …>`).
     Forward {
-        /// Who says it.
         client: u64,
-        /// What.
         message: Element,
     },
     /// Check the watchdog timeout against the local sbd.
     CheckWatchdog {
-        /// The cluster option's value.
+        /// The value of `stonith-watchdog-timeout`.
         value: String,
     },
 }
 
-/// The executor.
 #[derive(Debug, Default)]
 pub struct Core {
     clients: Clients,
     pub(super) resources: Resources,
-    /// Whose action a job is.
+    /// The resource that each job belongs to.
     pub(super) running: BTreeMap<JobId, String>,
-    /// Actions still running of resources that were unregistered.
+    /// Running actions whose resource has been unregistered.
     pub(super) orphans: Vec<Cmd>,
     last_call_id: u32,
-    /// How many alerts this executor was asked for.
+    /// Sequence number of the last alert.
     last_alert: u32,
     pub(super) last_job: u64,
     pub(super) outputs: VecDeque<Output>,
 }
 
 impl Core {
-    /// An executor that knows no resource.
     pub fn new() -> Core {
         Core::default()
     }
 
-    /// The executor of a host that is not a member of the cluster, started at that time. The state is
-    /// that in which the cluster takes the node up (`PCMK_node_start_state`).
+    /// Creates the executor of a remote node. `start_state` is `PCMK_node_start_state`.
     pub fn of_remote_node(started: Time, start_state: Option<String>) -> Core {
         Core { clients: Clients::of_remote_node(started, start_state), ..Core::default() }
     }
 
-    /// Takes in one event.
     pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
         match input {
             Input::Connected { client, uuid, privileged } => {
@@ -174,7 +143,7 @@ impl Core {
             }
             Input::ControllerConnected { client, uuid } => {
                 self.clients.came(client, Line::Network, uuid);
-                // Who has the connection now learns that somebody else took over.
+                // Lets the previous controller detect that another one has taken over.
                 self.broadcast(&wire::new_client());
             }
             Input::Deserted => self.drop_recurring(now, None),
@@ -185,7 +154,7 @@ impl Core {
         }
     }
 
-    /// Lets time pass. Early, late and repeated calls are harmless.
+    /// Safe to call early, late or repeatedly.
     pub fn handle_timeout(&mut self, now: Now) {
         for id in self.resources.due(now.mono) {
             let Some(rsc) = self.resources.get_mut(&id) else { continue };
@@ -210,18 +179,16 @@ impl Core {
         }
     }
 
-    /// The next thing to do; `None` once all consequences are out.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted next.
     pub fn next_deadline(&self) -> Option<Time> {
         let orphans = self.orphans.iter().filter_map(|cmd| cmd.deadline);
         orphans.chain(self.resources.next_time()).min()
     }
 
-    /// Whether any action runs or waits for its turn.
+    /// Whether any action is running or queued.
     pub fn is_busy(&self) -> bool {
         !self.orphans.is_empty()
             || self.resources.iter().any(|(_, rsc)| rsc.active.is_some() || !rsc.pending.is_empty())
@@ -234,10 +201,11 @@ impl Core {
         if self.clients.place() == Place::ClusterNode {
             self.drop_recurring(now, Some(client));
         }
-        // On a remote node they go on: another controller may be taking over.
+        // On a remote node, recurring actions continue: another controller may be taking over.
     }
 
-    /// Cancels recurring actions of resources that want it so: a client's, or everybody's.
+    /// Cancels the recurring actions of one client, or of all clients, on resources that were
+    /// registered with `OPT_DROP_RECURRING`.
     fn drop_recurring(&mut self, now: Now, client: Option<u64>) {
         let ids: Vec<String> = self
             .resources
@@ -270,7 +238,7 @@ impl Core {
         }
     }
 
-    /// Tells of a completion whoever wants to know.
+    /// Notifies clients of a completed action, according to the options of its request.
     pub(super) fn tell(&mut self, cmd: &mut Cmd, deleted: bool) {
         let result = (cmd.outcome.rc, cmd.outcome.status);
         if cmd.told == Some(result) && cmd.options & wire::OPT_NOTIFY_CHANGES != 0 {
@@ -290,7 +258,7 @@ impl Core {
     // --- requests ---------------------------------------------------------------------------
 
     fn on_request(&mut self, now: Now, client: u64, request: &Element) {
-        // Counted for every message, as upstream does: ids of actions have gaps.
+        // Incremented for every message, as upstream does, so the call ids of actions have gaps.
         self.last_call_id = self.last_call_id.wrapping_add(1).max(1) & 0x7fff_ffff;
         let call_id = self.last_call_id;
         let op = request.get("lrmd_op").unwrap_or_default();

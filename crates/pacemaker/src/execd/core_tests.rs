@@ -1,4 +1,4 @@
-//! Time travel through the executor.
+//! Tests of the executor's core with a simulated clock.
 
 use agents::Outcome;
 use agents::judge::ExecStatus;
@@ -150,7 +150,7 @@ fn recurring_actions_repeat_and_tell_changes_only() {
     let out = lab.end(20_700, 3, 7);
     assert_eq!(attr(&out[0], "lrmd_exec_rc"), "7");
     assert_eq!(attr(&out[0], "lrmd_rcchange_time"), "1700000020");
-    // The same again: merged, run at once, told although unchanged.
+    // A duplicate request is merged, runs at once, and is reported even with an unchanged result.
     let out = lab.exec(21_000, "monitor", more, 4);
     assert_eq!(out[1], "start 4 monitor");
     assert_eq!(lab.end(21_100, 4, 7).len(), 2);
@@ -191,7 +191,7 @@ fn cancelling_in_every_state() {
     };
     let out = cancel(&mut lab, 0);
     assert_eq!(attr(&out[0], "lrmd_rc"), "-95", "nothing there");
-    // Waiting for its next time.
+    // Waiting for its next run.
     lab.exec(0, "monitor", monitor, 4);
     lab.end(100, 1, 0);
     let out = cancel(&mut lab, 200);
@@ -268,7 +268,7 @@ fn fence_devices_are_the_fencers_and_probes_come_from_memory() {
     assert_eq!(attr(&exec(&mut lab, "monitor")[1], "lrmd_exec_op_status"), "8");
 }
 
-/// Its node would be fenced for a stop that failed.
+/// A failed stop would get the node fenced.
 #[test]
 fn a_fence_device_stops_with_its_fencer() {
     let mut lab = Lab::new();
@@ -317,8 +317,8 @@ fn nonsense_is_answered() {
     }
 }
 
-/// Random requests in random order: never a panic, never two actions of a resource at once, and
-/// every accepted one-shot action is told exactly once.
+/// Invariants under random requests: no panic, at most one running action per resource, and exactly
+/// one notification for each accepted one-shot action.
 #[test]
 fn random_histories_keep_the_rules() {
     for seed in 0..300u64 {
@@ -386,7 +386,7 @@ fn random_histories_keep_the_rules() {
     }
 }
 
-/// Requests made of random pieces of the language: answered or ignored, never a panic.
+/// Requests built from random protocol fragments are answered or ignored, without a panic.
 #[test]
 fn random_requests_are_survived() {
     const NAMES: [&str; 14] = [
@@ -470,7 +470,7 @@ fn each_of_many_resources_has_its_turn_when_its_time_has_come() {
         let data = "lrmd_rsc_action='monitor' lrmd_rsc_interval='1000' lrmd_timeout='700'";
         let out = lab.request(0, 1, &rsc_command("lrmd_rsc_exec", &rsc, data, ""));
         assert_eq!(out[1], format!("start {} monitor", at + 1));
-        // The later it was asked for, the sooner it has ended.
+        // The actions complete in reverse order of their requests.
         lab.end(100 - at, at + 1, 0);
     }
     lab.request(200, 1, &rsc_command("lrmd_rsc_unregister", "r10", "", ""));
@@ -480,7 +480,7 @@ fn each_of_many_resources_has_its_turn_when_its_time_has_come() {
         assert_eq!(lab.time(due - 1), Vec::<String>::new(), "r{at}");
         assert_eq!(lab.time(due).len(), 1, "r{at}");
     }
-    // All run now: what is next is the first to be late.
+    // All are running now, so the next deadline is the earliest timeout.
     assert_eq!(lab.deadline(), Some(1081 + 700));
 }
 
@@ -506,7 +506,7 @@ fn only_controllers_connect_tools_with_the_cluster() {
     let out = lab.request(0, 2, proxy);
     assert!(out[0].starts_with("forward 2 <lrmd_ipc_proxy"), "{out:?}");
     assert!(out[1].contains("lrmd_rc=\"0\""), "{out:?}");
-    // A cluster node's executor does neither.
+    // The executor of a cluster node rejects proxy providers and proxied messages.
     let mut lab = Lab::new();
     assert!(lab.request(0, 1, PROVIDER)[0].contains("lrmd_rc=\"-93\""));
     assert!(lab.request(0, 1, proxy)[0].contains("lrmd_rc=\"-95\""));
@@ -521,7 +521,7 @@ fn a_remote_node_s_monitors_outlive_their_controller_but_not_the_last_visitor() 
     let monitor = "lrmd_rsc_action='monitor' lrmd_rsc_interval='1000'";
     lab.request(0, 2, &rsc_command("lrmd_rsc_exec", "R", monitor, ""));
     lab.end(10, 1, 0);
-    // The next controller is announced to who is there.
+    // Connected clients are notified of the new controller.
     let out = lab.input(20, Input::ControllerConnected { client: 3, uuid: "next".into() });
     assert_eq!(out.len(), 1);
     assert!(out[0].starts_with("event 2") && out[0].contains("lrmd_rsc_new_client"), "{out:?}");

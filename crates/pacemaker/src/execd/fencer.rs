@@ -1,7 +1,7 @@
-//! How actions on fence devices are passed on: `start` registers the device with the fencer and
-//! has it monitored once, `stop` unregisters it, `monitor` asks the fencer to run the agent.
+//! Passes actions on fence devices to the fencer. `start` registers the device and monitors it
+//! once, `stop` unregisters it, and `monitor` makes the fencer run the agent.
 //!
-//! Requests are asynchronous: answers come as events and carry the request's number.
+//! Requests are asynchronous: replies arrive as events that carry the request's call id.
 //!
 //! Source: `spec/pacemaker-ipc.md` §9, `spec/pacemaker-cluster.md` §16.5.
 
@@ -19,29 +19,27 @@ use xml::Element;
 use super::command::JobId;
 use super::wire;
 
-/// How long the fencer may take to let us register.
 const REGISTER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What an answer is waited for.
+/// A request that is waiting for its reply.
 #[derive(Debug)]
 enum Awaited {
     /// The device's registration; monitor it next.
     Registration(JobId, Call),
-    /// The end of the job.
+    /// The job's final request.
     Last(JobId, String),
 }
 
-/// What follows from an answer.
+/// What to do after a reply.
 #[derive(Debug)]
 pub enum Next {
     /// A job has ended.
     Ended(JobId, Outcome),
-    /// The next request of a job.
+    /// Send the job's next request.
     Ask(Element),
 }
 
-/// What the fencer was asked and has not answered yet; without a connection, so that the simulator
-/// asks as the daemon does.
+/// Outstanding requests to the fencer. Does no I/O, so the simulator can use it too.
 #[derive(Debug)]
 pub struct Requests {
     last_call: u32,
@@ -55,7 +53,7 @@ impl Default for Requests {
 }
 
 impl Requests {
-    /// The request that introduces the executor.
+    /// The request that registers the executor as a client.
     pub fn registration() -> Element {
         Element::new("stonith_command")
             .with("t", "stonith-ng")
@@ -66,7 +64,7 @@ impl Requests {
     /// The first request of a job.
     ///
     /// # Errors
-    /// The verdict, when there is nothing to ask.
+    /// The job's outcome, if the action needs no request.
     pub fn start(&mut self, job: JobId, call: Call) -> Result<Element, Outcome> {
         match call.action.as_str() {
             "start" => {
@@ -91,7 +89,7 @@ impl Requests {
         }
     }
 
-    /// Takes an answer; `None` if nobody waits for it.
+    /// Handles a reply. Returns `None` if it matches no outstanding request.
     pub fn answered(&mut self, reply: &Element) -> Option<Next> {
         match self.awaited.remove(&wire::number(reply, "st_callid"))? {
             Awaited::Last(job, action) => Some(Next::Ended(job, verdict(reply, &action))),
@@ -106,12 +104,12 @@ impl Requests {
         }
     }
 
-    /// Forgets a request that could not be sent, and names its job.
+    /// Drops a request that could not be sent, and returns its job.
     fn unsent(&mut self, request: &Element) -> Option<JobId> {
         self.awaited.remove(&wire::number(request, "st_callid")).map(Awaited::job)
     }
 
-    /// The jobs whose answers will not come any more.
+    /// The jobs that were still waiting for a reply.
     pub fn abandoned(self) -> Vec<JobId> {
         self.awaited.into_values().map(Awaited::job).collect()
     }
@@ -148,7 +146,7 @@ impl Awaited {
     }
 }
 
-/// A connection to the fencer and what was asked over it.
+/// A connection to the fencer, with its outstanding requests.
 #[derive(Debug)]
 pub struct Fencer {
     client: ipc::Client,
@@ -157,7 +155,7 @@ pub struct Fencer {
 }
 
 impl Fencer {
-    /// Connects and introduces itself.
+    /// Connects and registers.
     pub fn connect() -> io::Result<Fencer> {
         let size = u32::try_from(frame::DEFAULT_BUFFER).unwrap_or(u32::MAX);
         let mut client = ipc::Client::connect("stonith-ng", size)?;
@@ -178,7 +176,7 @@ impl Fencer {
         self.client.fd()
     }
 
-    /// Passes a job on. An immediate verdict is returned when there is nothing to ask.
+    /// Sends a job to the fencer. Returns the outcome if the job ends immediately.
     pub fn start(&mut self, job: JobId, call: Call) -> Option<Outcome> {
         match self.requests.start(job, call) {
             Err(outcome) => Some(outcome),
@@ -186,7 +184,7 @@ impl Fencer {
         }
     }
 
-    /// Takes what has come in: jobs that ended. An error means that the connection is lost.
+    /// Reads replies and returns the jobs that ended. An error means that the connection is lost.
     pub fn advance(&mut self) -> io::Result<Vec<(JobId, Outcome)>> {
         let mut ended = Vec::new();
         let mut bytes = Vec::new();
@@ -207,12 +205,12 @@ impl Fencer {
         Ok(ended)
     }
 
-    /// The jobs whose answers will not come any more.
+    /// The jobs that were still waiting for a reply.
     pub fn abandoned(self) -> Vec<JobId> {
         self.requests.abandoned()
     }
 
-    /// Sends a request; gives its job and the verdict when that cannot be done.
+    /// Sends a request. On failure, returns its job and the job's outcome.
     fn send(&mut self, request: &Element) -> Option<(JobId, Outcome)> {
         self.last_id = self.last_id.wrapping_add(1).max(1);
         let sent = encode(self.last_id, 0, request).and_then(|bytes| self.client.send(&[&bytes]));
@@ -225,13 +223,13 @@ fn encode(id: i32, flags: u32, message: &Element) -> io::Result<Vec<u8>> {
     frame::encode(id, flags, &message.to_text(), frame::DEFAULT_BUFFER).map_err(io::Error::other)
 }
 
-/// The verdict when the fencer cannot be reached.
+/// The outcome of an action when the fencer cannot be reached.
 pub fn not_connected(error: &io::Error) -> Outcome {
     Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected)
         .because(format!("Could not reach the fencer: {error}"))
 }
 
-/// What a reply of the fencer means for an action of the executor.
+/// Converts a fencer reply into the outcome of an action.
 fn verdict(reply: &Element, action: &str) -> Outcome {
     let legacy = reply.get("st_rc").and_then(|rc| rc.parse::<i32>().ok());
     let exit = reply.get("rc-code").and_then(|rc| rc.parse::<i32>().ok());

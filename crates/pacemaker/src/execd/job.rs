@@ -1,4 +1,4 @@
-//! A plan being carried out: its steps one after the other, one process at a time.
+//! Executes the steps of an agent's [`Plan`] in order, one process at a time.
 
 use std::collections::VecDeque;
 use std::os::fd::BorrowedFd;
@@ -13,21 +13,19 @@ use agents::{Call, Places, Plan};
 /// How a job ended.
 #[derive(Debug)]
 pub struct JobEnd {
-    /// The verdict.
     pub outcome: Outcome,
-    /// Standard output of the judged process.
+    /// Output of the main process.
     pub stdout: String,
-    /// Its error output.
     pub stderr: String,
 }
 
-/// An action on its way.
+/// An action in progress.
 #[derive(Debug)]
 pub struct Job {
     plan: Plan,
     timeout: Duration,
     steps: VecDeque<Step>,
-    /// The running process, and whether it is the one that is judged.
+    /// The running process, and whether it is the main one, which determines the outcome.
     process: Option<(Process, bool)>,
     judged: Option<Finished>,
     failed: Option<Outcome>,
@@ -40,7 +38,6 @@ impl Job {
         Job::of_plan(call.plan(places), call.timeout)
     }
 
-    /// Carries out a plan that was made elsewhere.
     pub fn of_plan(plan: Plan, timeout: Duration) -> Job {
         let (steps, failed) = match &plan {
             Plan::Steps(steps, _) => (steps.iter().cloned().collect(), None),
@@ -49,7 +46,7 @@ impl Job {
         Job { plan, timeout, steps, process: None, judged: None, failed, killed: false }
     }
 
-    /// The process id of what runs now.
+    /// The id of the running process.
     pub fn pid(&self) -> Option<u32> {
         self.process.as_ref().map(|(process, _)| process.pid())
     }
@@ -60,7 +57,6 @@ impl Job {
         self.process.as_ref().map(|(process, _)| process.wakers()).unwrap_or_default()
     }
 
-    /// Ends it by force.
     pub fn kill(&mut self, group: bool) {
         self.killed = true;
         if let Some((process, _)) = &mut self.process {
@@ -68,7 +64,7 @@ impl Job {
         }
     }
 
-    /// Goes on as far as possible. Returns the end, once.
+    /// Makes as much progress as possible without blocking. Returns the result once, at the end.
     pub fn advance(&mut self) -> Option<JobEnd> {
         loop {
             if let Some((process, judged)) = &mut self.process {
@@ -86,7 +82,7 @@ impl Job {
                     Ok(process) => self.process = Some((process, true)),
                     Err(ended) => self.judged = Some(silent(ended)),
                 },
-                // A preparation that cannot even start shows in the step it prepares for.
+                // A preparation that cannot start is ignored. If it mattered, the main step fails.
                 Some(Step::Prepare(command)) => {
                     self.process = Process::start(&command).ok().map(|process| (process, false));
                 }

@@ -1,13 +1,12 @@
 //! The executor: runs resource agents on this node, for the controller.
 //!
-//! Clients register resources and ask for actions; one action runs per resource at a time, others
-//! wait; recurring actions repeat until cancelled; completions are told to all clients.
+//! Clients register resources and request actions. Each resource runs one action at a time.
+//! Recurring actions repeat until cancelled. Clients are notified of each completion.
 //!
-//! The [`core`] is the state machine of that (no process, socket or clock in it): its queues are in
-//! [`queue`], who wants attention when in [`resources`], who is connected in [`clients`]. [`wire`] is
-//! its language. The [`runner`] runs the agents that it wants; [`fencer`] passes on actions on fence
-//! devices, [`secrets`] reads parameters that are kept out of the CIB. Around it is the daemon:
-//! [`shell`] on cluster nodes, [`crate::remoted`] on remote ones.
+//! [`core`] is the pure state machine, with [`queue`], [`resources`] and [`clients`] as its parts.
+//! [`wire`] builds and parses its messages. [`runner`] runs the agents, [`fencer`] passes actions
+//! on fence devices to the fencer, and [`secrets`] reads parameters that are stored outside the
+//! CIB. The event loop is [`shell`] on cluster nodes and [`crate::remoted`] on remote nodes.
 //!
 //! Source: `spec/pacemaker-ipc.md` §8, `spec/pacemaker-cluster.md` §16.
 

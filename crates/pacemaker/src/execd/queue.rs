@@ -1,4 +1,4 @@
-//! The executor's queues: whose turn it is, what repeats when, and cancelling.
+//! Queues, starts, repeats and cancels the actions of each resource.
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.1.
 
@@ -18,7 +18,7 @@ impl Core {
     pub(super) fn schedule(&mut self, now: Now, cmd: Cmd) {
         let id = cmd.rsc.clone();
         if cmd.action == "stop" {
-            // Nothing may be watched any more once it is being stopped.
+            // A stop cancels all recurring actions of the resource.
             let repeated: Vec<(String, u32)> =
                 self.resources.get(&id).map_or_else(Vec::new, |rsc| {
                     let waiting = rsc.pending.iter().chain(&rsc.recurring).chain(&rsc.active);
@@ -91,13 +91,15 @@ impl Core {
         let mut outcome = outcome;
         if rsc.agent.class == Class::Stonith {
             if cmd.action == "stop" && outcome.status == ExecStatus::NotConnected {
-                // The registration went with the fencer. A stop that fails has the node fenced.
+                // The device's registration ended with the fencer. Report success, because a failed
+                // stop would get the node fenced.
                 outcome = Outcome::new(ocf::OK, ExecStatus::Done);
             }
             rsc.device = device_after(rsc.device, &cmd, &outcome);
         }
         if outcome.status == ExecStatus::Pending && !cmd.cancelled && is_monitor(&cmd.action) {
-            // In between two states (systemd): asked again until it is in one, or time is over.
+            // A systemd unit is starting or stopping: poll until it settles or the action times
+            // out.
             if let Some(again) = ask_again_at(now, &cmd) {
                 cmd.not_before = Some(again);
                 cmd.job = None;
@@ -128,7 +130,7 @@ impl Core {
 
     // --- cancelling -------------------------------------------------------------------------
 
-    /// Cancels an action that waits, or a recurring one in any state. `false`: no such action.
+    /// Cancels a queued action, or a recurring one in any state. Returns whether it was found.
     pub(super) fn cancel(&mut self, now: Now, id: &str, action: &str, interval_ms: u32) -> bool {
         let Some(rsc) = self.resources.get_mut(id) else { return false };
         let waiting = rsc.pending.iter().position(|cmd| cmd.same_recurring(action, interval_ms));
@@ -184,19 +186,19 @@ fn is_monitor(action: &str) -> bool {
     matches!(action, "monitor" | "status")
 }
 
-/// Ends an action by force when its time is over.
+/// Kills an action that has timed out.
 pub(super) fn expire(now: Now, cmd: &mut Cmd, outputs: &mut VecDeque<Output>) {
     if let (Some(job), Some(deadline)) = (cmd.job, cmd.deadline)
         && deadline <= now.mono
     {
         cmd.deadline = None;
-        // An administrator who wants a failure to block wants to look at what is left of it.
+        // With `on-fail=block`, leave the agent's children for the administrator to inspect.
         let group = cmd.params.get("CRM_meta_on_fail").is_none_or(|value| value != "block");
         outputs.push_back(Output::Kill { job, group });
     }
 }
 
-/// Folds a recurring action into the one that is there already. It then runs at once.
+/// Merges a recurring action into an existing duplicate, which then runs at once.
 fn merge_recurring(rsc: &mut Resource, cmd: &Cmd) -> bool {
     if cmd.interval_ms == 0 {
         return false;
@@ -218,7 +220,7 @@ fn merge_recurring(rsc: &mut Resource, cmd: &Cmd) -> bool {
     true
 }
 
-/// What a probe of a fence device says, from memory: devices are registrations, not processes.
+/// Answers a probe of a fence device from its recorded state. A device has no process to check.
 fn probed(device: DeviceState) -> Outcome {
     match device {
         DeviceState::Inactive => Outcome::new(ocf::NOT_RUNNING, ExecStatus::Done),
@@ -239,7 +241,7 @@ fn device_after(before: DeviceState, cmd: &Cmd, outcome: &Outcome) -> DeviceStat
     }
 }
 
-/// When to ask an undecided service again; `None` if that would be after its timeout.
+/// When to poll a pending service again; `None` if the action would time out first.
 fn ask_again_at(now: Now, cmd: &Cmd) -> Option<Time> {
     let timeout = cmd.timeout();
     let delay = Duration::from_secs(2).min(timeout / 10).max(Duration::from_millis(10));

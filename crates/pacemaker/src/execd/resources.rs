@@ -1,7 +1,7 @@
-//! The resources an executor knows, and which of them wants attention when.
+//! The executor's registered resources, indexed by deadline.
 //!
-//! With thousands of them nobody can look through all for the one whose time has come: whoever
-//! changes a resource has its next time noted anew.
+//! Scanning thousands of resources for the next deadline would be too slow. Instead, mutable access
+//! marks a resource as dirty, and only dirty resources are re-indexed.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -18,7 +18,7 @@ pub(super) enum DeviceState {
     Inactive,
     /// Started here.
     Active,
-    /// The fencer that had it is gone.
+    /// The connection to the fencer was lost after the device was started.
     Unknown,
 }
 
@@ -29,10 +29,10 @@ pub(super) struct Resource {
     pub(super) drop_recurring: bool,
     pub(super) active: Option<Cmd>,
     pub(super) pending: VecDeque<Cmd>,
-    /// Recurring actions that wait for their next time.
+    /// Recurring actions that are waiting for their next run.
     pub(super) recurring: Vec<Cmd>,
     pub(super) device: DeviceState,
-    /// Where it stands in the agenda.
+    /// The resource's current key in the deadline index.
     noted: Option<Time>,
 }
 
@@ -49,7 +49,7 @@ impl Resource {
         }
     }
 
-    /// When something is to be done: an action that runs is late, or the next one may run.
+    /// When the running action times out or the next action may start.
     fn due(&self) -> Option<Time> {
         let waiting = self.recurring.iter().map(|cmd| cmd.not_before.unwrap_or_default());
         let (late, first) = match &self.active {
@@ -66,7 +66,7 @@ impl Resource {
 pub(super) struct Resources {
     all: BTreeMap<String, Resource>,
     agenda: BTreeSet<(Time, String)>,
-    /// Those that may have changed since they were noted.
+    /// Resources that may have changed since they were indexed.
     touched: BTreeSet<String>,
 }
 
@@ -104,21 +104,20 @@ impl Resources {
         Some(resource)
     }
 
-    /// What a device was known to be is unknown where `is_so`.
+    /// Sets the device state of the matching resources to unknown.
     pub(super) fn doubt_devices(&mut self, is_so: impl Fn(&Resource) -> bool) {
         for resource in self.all.values_mut().filter(|resource| is_so(resource)) {
             resource.device = DeviceState::Unknown;
         }
     }
 
-    /// When the first of them wants attention.
     pub(super) fn next_time(&self) -> Option<Time> {
         let touched = self.touched.iter().filter_map(|id| self.all.get(id)?.due());
         let noted = self.agenda.iter().find(|(_, id)| !self.touched.contains(id));
         touched.chain(noted.map(|(time, _)| *time)).min()
     }
 
-    /// Those that want attention now.
+    /// The resources whose deadline has passed.
     pub(super) fn due(&mut self, now: Time) -> Vec<String> {
         for id in std::mem::take(&mut self.touched) {
             let Some(resource) = self.all.get_mut(&id) else { continue };

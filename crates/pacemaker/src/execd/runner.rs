@@ -1,7 +1,7 @@
-//! An executor with the agents that it runs: the core, and the processes that it wants.
+//! Drives the executor's core and runs the agent processes that it requests.
 //!
-//! Descriptors in its loop: the fencer's connection, and for each running agent its pidfd and its
-//! outputs. The daemon around it watches the loop as one descriptor.
+//! The runner has its own epoll loop for the fencer connection and for the pidfd and pipes of each
+//! running agent. The daemon watches that loop as a single descriptor.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -25,45 +25,36 @@ use super::secrets;
 use crate::watchdog;
 
 const FENCER: Token = Token(1);
-/// Tokens of jobs and alerts: from here on, one for each.
+/// The first token for jobs and alerts, which get one each.
 const JOBS: u64 = 1000;
 /// Alerts share the tokens with jobs; their numbers start here.
 const ALERTS: u64 = 1 << 48;
 
-/// What an executor has to say to its clients.
+/// The outputs of the core that concern clients. The daemon delivers them.
 #[derive(Debug, PartialEq)]
 pub enum Told {
-    /// The answer to the request that was handed in last.
+    /// The response to the most recent request.
     Reply {
-        /// To whom.
         client: u64,
-        /// The answer.
         reply: Element,
     },
-    /// Something happened.
     Event {
-        /// Whom to tell.
         client: u64,
-        /// What.
         event: Element,
     },
-    /// A controller connects tools of this host with the cluster from now on.
+    /// This controller now proxies IPC between local tools and the cluster.
     Provides {
-        /// Which.
         client: u64,
-        /// Its cluster gives schemas to remote nodes.
+        /// The cluster serves schemas to remote nodes.
         has_schemas: bool,
     },
-    /// The cluster says something to a tool of this host.
+    /// A proxied message from the cluster to a local tool.
     Forward {
-        /// Who says it.
         client: u64,
-        /// What.
         message: Element,
     },
 }
 
-/// An executor that runs its agents.
 pub struct Runner {
     lp: Loop,
     core: Core,
@@ -73,7 +64,7 @@ pub struct Runner {
     labels: BTreeMap<u64, String>,
     alert_deadlines: BTreeMap<u64, Time>,
     last_alert: u64,
-    /// Whether this host has a fencer at all.
+    /// False on remote nodes, which have no fencer.
     may_fence: bool,
     fencer: Option<Fencer>,
     told: VecDeque<Told>,
@@ -83,7 +74,7 @@ impl Runner {
     /// The executor of a cluster node.
     ///
     /// # Errors
-    /// There are no descriptors left.
+    /// Out of file descriptors.
     pub fn of_cluster_node() -> io::Result<Runner> {
         Runner::new(Core::new(), true)
     }
@@ -91,7 +82,7 @@ impl Runner {
     /// The executor of a remote node.
     ///
     /// # Errors
-    /// There are no descriptors left.
+    /// Out of file descriptors.
     pub fn of_remote_node(start_state: Option<String>) -> io::Result<Runner> {
         Runner::new(Core::of_remote_node(qb::mainloop::now(), start_state), false)
     }
@@ -112,28 +103,27 @@ impl Runner {
         })
     }
 
-    /// When [`advance`](Self::advance) is to be called although nothing happened.
+    /// When to call [`handle_ready`](Self::handle_ready) even if the descriptor is not readable.
     pub fn next_deadline(&self) -> Option<Time> {
         let alerts = self.alert_deadlines.values().min().copied();
         self.core.next_deadline().into_iter().chain(alerts).min()
     }
 
-    /// Takes in what clients do. Then look at [`next`](Self::next).
+    /// Handles a client event. Drain [`poll_output`](Self::poll_output) afterwards.
     pub fn input(&mut self, input: Input<'_>) {
         self.core.handle_input(now(), input);
         self.drain();
     }
 
-    /// The next thing to tell somebody.
     #[allow(clippy::should_implement_trait)]
     pub fn next(&mut self) -> Option<Told> {
         self.told.pop_front()
     }
 
-    /// Goes on with what runs. To be called when the descriptor is readable or the deadline there.
+    /// Services the running jobs. Call when the descriptor is readable or the deadline has passed.
     ///
     /// # Errors
-    /// The loop is broken.
+    /// Polling failed.
     pub fn advance(&mut self) -> io::Result<()> {
         let mut events = Vec::new();
         self.lp.wait(Some(Time::ZERO), &mut events)?;
@@ -188,7 +178,7 @@ impl Runner {
         base::log!(priority, "executing - rsc:{} action:{}", call.resource, call.action);
         let dir = secrets::SECRETS_DIR.path();
         if let Err(error) = secrets::substitute(dir, &call.resource, &mut call.params) {
-            // A stop must be tried whatever is missing.
+            // A stop is attempted even without its secrets.
             if call.action != "stop" {
                 base::error!("{label}: {error}");
                 let outcome = Outcome::new(ocf::INVALID_PARAM, ExecStatus::Done)
@@ -202,7 +192,7 @@ impl Runner {
         self.on_job(job.0);
     }
 
-    /// Something happened to a job, or it is new.
+    /// Advances a job that is new or has a readable descriptor.
     fn on_job(&mut self, number: u64) {
         let Some(job) = self.jobs.get_mut(&number) else { return };
         let before = job.pid();
@@ -252,7 +242,7 @@ impl Runner {
 
     fn alert(&mut self, id: &str, path: String, env: BTreeMap<String, String>, timeout: Duration) {
         let mut command = Command::new(path, &[]);
-        // What execve cannot carry, no program can read.
+        // Skip variables that execve cannot pass.
         let can_be_told = |(name, value): &(String, String)| {
             !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0')
         };
@@ -267,10 +257,10 @@ impl Runner {
         self.on_job(number);
     }
 
-    /// What is being told is told to its end; each alert has its own limit.
+    /// Waits until every running alert has finished or timed out.
     ///
     /// # Errors
-    /// The loop is broken.
+    /// Polling failed.
     pub fn finish_alerts(&mut self) -> io::Result<()> {
         if let Some(fencer) = self.fencer.take() {
             self.lp.remove(fencer.fd())?;
@@ -365,18 +355,18 @@ fn make_agents_directory() {
     }
 }
 
-/// Monitors run all the time: they are of interest only to who looks for something.
+/// Monitors are frequent, so they are logged only at debug priority.
 fn priority_of(action: &str) -> Priority {
     if matches!(action, "monitor" | "status") { Priority::Debug } else { Priority::Info }
 }
 
-/// The time on both clocks.
+/// The current monotonic and wall-clock time.
 fn now() -> Now {
     let epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_secs();
     Now { mono: qb::mainloop::now(), epoch: i64::try_from(epoch).unwrap_or(i64::MAX) }
 }
 
-/// Ends the executor if the watchdog cannot be relied on (`spec/pacemaker-cluster.md` §19).
+/// Exits if the watchdog cannot be relied on (`spec/pacemaker-cluster.md` §19).
 fn check_watchdog(value: &str) {
     let configured = match value.trim().strip_prefix('-') {
         Some(_) => -1,

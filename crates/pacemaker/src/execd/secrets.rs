@@ -10,16 +10,15 @@ use std::path::{Path, PathBuf};
 use agents::judge::error_text;
 use md5::{Digest, Md5};
 
-/// Where the files are: one directory per resource, one file per parameter, and its MD5 beside it.
+/// Has one directory per resource, with a value file and an MD5 file for each parameter.
 pub use base::paths::SECRETS as SECRETS_DIR;
 
-/// The value that stands for a secret.
 const PLACEHOLDER: &str = "lrm://";
 
 /// Longest secret, in bytes.
 const SECRET_MAX: usize = 255;
 
-/// Why a secret cannot be used, and what to do. Its value is never part of it.
+/// Why a secret cannot be used, and how to fix it. Never contains the secret's value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "secret '{name}' of {resource}: {}: {why}; set it with `crm resource secret {resource} set \
@@ -29,12 +28,11 @@ const SECRET_MAX: usize = 255;
 pub struct SecretError {
     resource: String,
     name: String,
-    /// Where it was looked for.
     pub file: PathBuf,
     why: String,
 }
 
-/// Replaces placeholders by what they stand for.
+/// Replaces each placeholder with its secret.
 pub fn substitute(
     dir: &Path,
     resource: &str,
@@ -51,7 +49,7 @@ pub fn substitute(
 }
 
 fn read(file: &Path, resource: &str, name: &str) -> Result<String, String> {
-    // Ids come from the configuration: they must not lead out of the directory.
+    // Ids come from the configuration, so guard against path traversal.
     let leads_out = |part: &&str| part.contains('/') || matches!(*part, "" | "." | "..");
     if [resource, name].iter().any(leads_out) {
         return Err("no file may have this name".into());

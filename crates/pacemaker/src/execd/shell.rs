@@ -1,5 +1,4 @@
-//! The executor's daemon on a cluster node: one loop around the [`runner`](super::runner), the IPC
-//! endpoint and signals.
+//! `pacemaker-execd`: the event loop for the [`runner`](super::runner), IPC and signals.
 
 use std::io;
 
@@ -12,8 +11,8 @@ use super::runner::{Runner, Told};
 use crate::daemon;
 use crate::service::{Event, Request, Service};
 
-/// Events that the controller may leave unread. A clean-up of everything makes it send a command for
-/// each resource before it reads what the first ones came to.
+/// How many events the controller may leave unread. During a full cleanup it sends a command for
+/// every resource before it reads any result.
 pub(crate) const BACKLOG: usize = 50_000;
 
 const IPC: Token = Token(1);
@@ -102,7 +101,7 @@ impl Shell {
         self.tell(Some(request));
     }
 
-    /// Passes on what the executor says; a reply is one to the request.
+    /// Sends the runner's outputs to clients. A response belongs to the given request.
     fn tell(&mut self, asked: Option<&Request>) {
         while let Some(told) = self.runner.next() {
             match (told, asked) {

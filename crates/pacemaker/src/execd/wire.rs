@@ -4,38 +4,32 @@ use std::collections::BTreeMap;
 
 use xml::Element;
 
-/// Version of the language this executor speaks.
 pub const PROTOCOL_VERSION: &str = "1.1";
 
-/// Option of a request: notify its sender only.
+/// Request option: notify only the sender.
 pub const OPT_NOTIFY_ORIGINATOR: u32 = 0x2;
-/// Option of a registration: the client's recurring actions end with its connection.
+/// Registration option: cancel the client's recurring actions when it disconnects.
 pub const OPT_DROP_RECURRING: u32 = 0x3;
-/// Option of an action: repeated results are told only when they change.
+/// Action option: report a recurring result only when it changes.
 pub const OPT_NOTIFY_CHANGES: u32 = 0x4;
 
-/// `-EINVAL`.
 pub const EINVAL: i32 = -22;
 /// `-ENODEV`: no such resource.
 pub const ENODEV: i32 = -19;
-/// `-EACCES`.
 pub const EACCES: i32 = -13;
-/// `-EOPNOTSUPP`.
 pub const EOPNOTSUPP: i32 = -95;
-/// `-EINPROGRESS`.
 pub const EINPROGRESS: i32 = -115;
-/// `-EPROTO`.
 pub const EPROTO: i32 = -71;
-/// `-EPROTONOSUPPORT`: providers of proxied IPC are for remote nodes.
+/// `-EPROTONOSUPPORT`: only remote nodes accept IPC proxy providers.
 pub const EPROTONOSUPPORT: i32 = -93;
 
-/// Whether the cluster of a controller that registers answers `cib_schemas`.
+/// Whether the registering controller's cluster supports the `cib_schemas` request.
 pub fn has_schemas(registration: &Element) -> bool {
     let version = registration.get("lrmd_protocol_version").unwrap_or_default();
     base::value::compare_versions(version, "1.2").is_ge()
 }
 
-/// The plain answer to a request.
+/// A reply without data.
 pub fn reply(origin: &str, rc: i32, call_id: u32) -> Element {
     Element::new("lrmd_reply")
         .with("lrmd_origin", origin)
@@ -43,7 +37,7 @@ pub fn reply(origin: &str, rc: i32, call_id: u32) -> Element {
         .with("lrmd_callid", call_id.to_string())
 }
 
-/// Told to everybody after resources came or went, or when somebody asks for a sign of life.
+/// Broadcast after a resource is registered or unregistered, and after a poke.
 pub fn generic_notify(rc: i32, call_id: u32, op: &str, rsc: &str) -> Element {
     let mut event = Element::new("lrmd_notify")
         .with("lrmd_origin", "send_generic_notify")
@@ -56,19 +50,19 @@ pub fn generic_notify(rc: i32, call_id: u32, op: &str, rsc: &str) -> Element {
     event
 }
 
-/// Told to everybody else when a controller connects over the network.
+/// Sent to all other clients when a controller connects over the network.
 pub fn new_client() -> Element {
     Element::new("lrmd_notify")
         .with("lrmd_origin", "notify_of_new_client")
         .with("lrmd_op", "lrmd_rsc_new_client")
 }
 
-/// The request's data element of a name, wherever it is.
+/// Finds an element of the request by name, at any depth.
 pub fn data<'a>(request: &'a Element, name: &str) -> Option<&'a Element> {
     request.descendants().find(|element| element.name() == name)
 }
 
-/// A number in an attribute; absent, broken or negative: 0.
+/// Parses a numeric attribute. A missing, invalid or negative value gives 0.
 pub fn number(element: &Element, name: &str) -> u32 {
     let Some(text) = element.get(name) else { return 0 };
     match text.trim().parse::<i64>() {
@@ -87,7 +81,7 @@ pub fn params_of(element: Option<&Element>) -> BTreeMap<String, String> {
     plain.chain(odd).collect()
 }
 
-/// Writes parameters: names that are no XML names go to `<param>` children.
+/// Writes parameters. Those whose names are not valid in XML become `<param>` children.
 pub fn params_to(params: &BTreeMap<String, String>) -> Element {
     let mut element = Element::new("attributes");
     let mut odd = Vec::new();
@@ -106,7 +100,7 @@ pub fn params_to(params: &BTreeMap<String, String>) -> Element {
     element
 }
 
-/// Whether a dotted version is at least 1.0: all that this executor asks of its clients.
+/// Whether a client's protocol version is at least 1.0.
 pub fn version_accepted(version: &str) -> bool {
     let major = version.split('.').next().unwrap_or_default();
     major.trim().parse::<u32>().is_ok_and(|major| major >= 1)

@@ -1,5 +1,4 @@
-//! What pacemakerd decides: who is to run, who has to be started again, and in which order all
-//! stop.
+//! pacemakerd's state machine: starts the daemons, respawns them, and stops them in order.
 //!
 //! Source: `spec/pacemaker-cluster.md` §11.2–§11.5.
 
@@ -12,34 +11,30 @@ use super::Daemon;
 pub use super::silence::{Report, Work};
 use super::silence::{Silence, Verdict};
 
-/// Starts of one daemon before it is given up.
+/// How often a daemon is respawned before pacemakerd gives up.
 const RESPAWN_MAX: u32 = 100;
-/// How often a daemon is looked at.
+/// Interval between health checks. Each check covers one daemon.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a daemon may take to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(180);
-/// How often it is said that a daemon is still awaited.
+/// Interval between log messages about a daemon that has not stopped yet.
 const STOP_REMINDER: Duration = Duration::from_secs(30);
 
-/// What pacemakerd is doing, as it tells those who ask.
+/// The state reported in ping replies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum State {
     /// Before the daemons are started.
     Init,
-    /// Starting them.
     Starting,
-    /// Until sbd asks for the first time.
+    /// Waiting for sbd's first ping.
     WaitForPing,
-    /// All were started.
     Running,
-    /// Stopping them.
     ShuttingDown,
-    /// All are gone.
     ShutdownComplete,
 }
 
 impl State {
-    /// The word on the wire.
+    /// The name used in IPC messages.
     pub const fn as_str(self) -> &'static str {
         match self {
             State::Init => "init",
@@ -55,63 +50,52 @@ impl State {
 /// How a daemon ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum End {
-    /// It exited with this status.
     Code(i32),
-    /// This signal killed it.
     Signal(i32),
-    /// It is gone; how is not known (it was not our child).
+    /// The status is unknown, because the process was not our child.
     Gone,
 }
 
-/// What looking at a daemon showed.
+/// The result of checking one daemon.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Look {
-    /// It answers.
     Well,
-    /// Its process is there but has not answered yet; what it has done so far.
+    /// The process exists but has not responded yet. Carries its activity counters.
     Silent(Work),
-    /// Somebody else answers in its name.
+    /// An untrusted process serves the daemon's IPC endpoint.
     Impostor,
 }
 
-/// What can happen.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Input {
-    /// Start, with what runs already.
     Begin {
         /// Daemons that survived an earlier pacemakerd, with their process ids.
         adopted: Vec<(Daemon, u32)>,
-        /// sbd has to ask first.
+        /// Start nothing before sbd's first ping.
         wait_for_sbd: bool,
     },
-    /// A daemon was started.
     Spawned(Daemon, u32),
-    /// A daemon could not be started.
     NotSpawned(Daemon),
-    /// A daemon ended.
     Ended(Daemon, End),
-    /// The answer to [`Output::Look`].
+    /// The result of [`Output::CheckHealth`].
     Looked(Daemon, Look),
     /// The cluster engine was lost (`false`) or is back.
     Cluster(bool),
-    /// sbd asked how we are.
     SbdPing,
     /// Stop everything.
     Stop,
 }
 
-/// What is to be done.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Output {
-    /// Start a daemon.
     Spawn(Daemon),
-    /// Send it SIGTERM.
+    /// Send SIGTERM.
     Terminate(Daemon),
-    /// Send it SIGKILL.
+    /// Send SIGKILL.
     Kill(Daemon),
-    /// Send it SIGSEGV: it did not stop, and a core shows why.
+    /// Send SIGSEGV to a daemon that did not stop, so that a core dump shows why.
     Abort(Daemon),
-    /// Look whether it is well; answer with [`Input::Looked`].
+    /// Check a daemon, then report the result with [`Input::HealthChecked`].
     Look(Daemon),
     /// All daemons were started once: children started from now on are respawns.
     FirstStartDone,
@@ -119,36 +103,28 @@ pub enum Output {
     StopCluster,
     /// Reset this host.
     Panic,
-    /// End this process with that status.
     Exit(CrmExit),
-    /// Something worth a line in the log.
     Event(Event),
 }
 
-/// Notable facts.
+/// Events to log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Event {
-    /// sbd has to ask before anything starts.
     AwaitingSbd,
-    /// A daemon that was running already is ours now.
+    /// A daemon that was already running is now supervised.
     Adopted(Daemon, u32),
-    /// A daemon ended by itself.
     Died(Daemon, End),
-    /// It is being started again.
     Respawning(Daemon),
-    /// It died too often.
+    /// The daemon exceeded the respawn limit.
     GivenUp(Daemon),
-    /// It is started when the engine is back.
+    /// The daemon will be respawned when the cluster engine is back.
     Postponed(Daemon),
-    /// It does not answer because it has much to do.
+    /// The daemon is unresponsive but still working.
     Busy(Daemon, Report),
-    /// It does not answer and gets nowhere: it is being killed.
+    /// The daemon is unresponsive and makes no progress, so it is being killed.
     Hung(Daemon, Report),
-    /// It was asked to stop.
     Stopping(Daemon),
-    /// It has not stopped yet.
     StillStopping(Daemon),
-    /// All is stopped.
     AllStopped,
 }
 
@@ -168,7 +144,6 @@ struct Stopping {
     abort_at: Option<Time>,
 }
 
-/// The state machine.
 #[derive(Debug)]
 pub struct Core {
     state: State,
@@ -185,7 +160,7 @@ pub struct Core {
 }
 
 impl Core {
-    /// Nothing runs yet. `fail_fast`: a daemon's death resets the host (`PCMK_fail_fast`).
+    /// With `fail_fast` (`PCMK_fail_fast`), the failure of a daemon resets the host.
     pub fn new(fail_fast: bool) -> Core {
         Core {
             state: State::Init,
@@ -202,22 +177,19 @@ impl Core {
         }
     }
 
-    /// What it is doing.
     pub fn state(&self) -> State {
         self.state
     }
 
-    /// When a daemon was last found well.
+    /// When a health check last passed.
     pub fn last_good(&self) -> Option<Time> {
         self.last_good
     }
 
-    /// The process of a daemon.
     pub fn pid(&self, daemon: Daemon) -> Option<u32> {
         self.children.get(&daemon).and_then(|child| child.pid)
     }
 
-    /// Takes in one event.
     pub fn handle_input(&mut self, now: Time, input: Input) {
         match input {
             Input::Begin { adopted, wait_for_sbd } => {
@@ -236,7 +208,7 @@ impl Core {
                 let child = self.child(daemon);
                 child.pid = Some(pid);
                 child.silence = None;
-                // Asked to stop while it was being started.
+                // Shutdown was requested while this daemon was being started.
                 if self.state == State::ShuttingDown && self.stopping.is_none() {
                     self.stop_next(now);
                 }
@@ -266,7 +238,6 @@ impl Core {
         }
     }
 
-    /// Lets time pass.
     pub fn handle_timeout(&mut self, now: Time) {
         if self.probe_at.is_some_and(|at| at <= now) {
             self.probe_at = Some(now + PROBE_INTERVAL);
@@ -284,12 +255,10 @@ impl Core {
         }
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted next.
     pub fn next_deadline(&self) -> Option<Time> {
         let stopping = self
             .stopping
@@ -376,7 +345,7 @@ impl Core {
     }
 
     fn look_at_next(&mut self) {
-        // One a turn; those that do not run are passed over.
+        // Round robin, skipping daemons that are not running.
         for _ in 0..Daemon::ALL.len() {
             let daemon = Daemon::ALL[self.next_probe % Daemon::ALL.len()];
             self.next_probe = (self.next_probe + 1) % Daemon::ALL.len();
@@ -411,7 +380,7 @@ impl Core {
                 if silence.is_worth_telling(now) {
                     self.event(Event::Busy(daemon, report));
                 }
-                // It may still be starting, or be busy: that is not our failure.
+                // A daemon that is starting or busy still counts as healthy.
                 self.last_good = Some(now);
             }
             Look::Impostor => self.outputs.push_back(Output::Exit(CrmExit::Fatal)),
@@ -426,13 +395,13 @@ impl Core {
         self.stop_next(now);
     }
 
-    /// Stops the last daemon that still runs; when none is left, all is done.
+    /// Stops the last daemon that is still running, or completes the shutdown if none is.
     fn stop_next(&mut self, now: Time) {
         let last = Daemon::ALL.into_iter().rev().find(|daemon| self.pid(*daemon).is_some());
         if let Some(daemon) = last {
             self.outputs.push_back(Output::Terminate(daemon));
             self.event(Event::Stopping(daemon));
-            // The controller has to move everything away first, which may take as long as it takes.
+            // The controller has no timeout, because it must move all resources away first.
             let abort_at = (daemon != Daemon::Controld).then(|| now + STOP_TIMEOUT);
             self.stopping = Some(Stopping { daemon, remind_at: now + STOP_REMINDER, abort_at });
             return;

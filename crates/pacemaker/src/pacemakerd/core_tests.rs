@@ -1,4 +1,4 @@
-//! Lives and deaths of daemons, by time travel.
+//! Tests of daemon supervision with a simulated clock.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ impl Host {
         Host { core: Core::new(false), last_pid: 100 }
     }
 
-    /// Feeds an input and starts what is to be started; returns the rest.
+    /// Feeds an input, simulates the requested spawns, and returns the outputs.
     fn input(&mut self, now: Time, input: Input) -> Vec<Output> {
         self.core.handle_input(now, input);
         self.drain(now)
@@ -150,8 +150,8 @@ fn sbd_can_hold_the_start_back() {
     assert_eq!(spawned(&host.input(at(4), Input::SbdPing)), []);
 }
 
-/// Runs for so many seconds with a fencer that does not answer; `work` says what it has done by a
-/// second. When it was killed, and what the log has of it.
+/// Simulates an unresponsive fencer for `seconds`. `work` gives its counters at each second.
+/// Returns the times at which it was killed, and the logged reports.
 fn silent_fencer(seconds: u64, work: impl Fn(u64) -> Work) -> (Vec<u64>, Vec<String>) {
     let mut host = Host::new();
     host.begin();
@@ -195,7 +195,7 @@ fn who_works_is_never_killed_and_the_log_says_what_it_does() {
         "no answer for 6 s; meanwhile it made 54 steps and used 4.2 s of processor time"
     );
     assert!(told.len() < 130, "{} lines in an hour", told.len());
-    // On a crowded machine it may get no processor time worth counting.
+    // On an overloaded machine it may get almost no CPU time.
     let (killed, _) = silent_fencer(3600, |second| Work { steps: Some(second), ..Work::default() });
     assert_eq!(killed, [0u64; 0]);
 }

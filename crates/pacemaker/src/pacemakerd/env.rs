@@ -1,4 +1,4 @@
-//! The configuration file: `KEY=value` lines of shell, as far as they are plain.
+//! Reads Pacemaker's environment file, which consists of simple shell assignments (`KEY=value`).
 //!
 //! Source: `spec/cli-pacemaker.md` §5.
 
@@ -7,11 +7,11 @@ use std::fs;
 
 use base::paths::{self, Place};
 
-/// Where the file may be, by distribution.
+/// Possible locations of the file, depending on the distribution.
 pub static FILES: [&Place; 2] = [&paths::PACEMAKER_DEFAULT, &paths::PACEMAKER_SYSCONFIG];
 
-/// Reads assignments. Lines that are none (comments, other shell) are skipped; `export` in front,
-/// quotes around, and a comment behind a value are understood.
+/// Parses assignments and skips all other lines. Supports a leading `export`, quoted values and
+/// trailing comments.
 pub fn parse(text: &str) -> BTreeMap<String, String> {
     let mut found = BTreeMap::new();
     for line in text.lines() {
@@ -38,8 +38,7 @@ fn value_of(text: &str) -> &str {
     text.split([' ', '\t']).next().unwrap_or(text)
 }
 
-/// The environment of the daemons-to-be: what this process has, and the file's assignments for
-/// what it lacks.
+/// The environment for the daemons. Variables of this process override those in the file.
 pub fn load() -> BTreeMap<String, String> {
     let mut env: BTreeMap<String, String> = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
@@ -53,19 +52,18 @@ pub fn load() -> BTreeMap<String, String> {
     env
 }
 
-/// Sets an option under both of its spellings.
+/// Sets both `PCMK_name` and `HA_name`.
 pub fn set_option(env: &mut BTreeMap<String, String>, name: &str, value: &str) {
     env.insert(format!("PCMK_{name}"), value.to_owned());
     env.insert(format!("HA_{name}"), value.to_owned());
 }
 
-/// An option under either of its spellings.
+/// Returns `PCMK_name`, or else `HA_name`.
 pub fn option<'a>(env: &'a BTreeMap<String, String>, name: &str) -> Option<&'a str> {
     let found = env.get(&format!("PCMK_{name}")).or_else(|| env.get(&format!("HA_{name}")));
     found.map(String::as_str)
 }
 
-/// Whether a word means yes.
 pub fn is_true(word: &str) -> bool {
     ["true", "on", "yes", "y", "1"].iter().any(|yes| yes.eq_ignore_ascii_case(word.trim()))
 }

@@ -1,9 +1,10 @@
 //! pacemakerd: starts the daemons, watches them, restarts them, stops them in order.
 //!
-//! [`core`] decides (a state machine over six [`Daemon`]s), [`env`] reads the configuration file
-//! that becomes the daemons' environment, [`prepare`] has everything ready, [`spawn`] starts processes as the right users, [`probe`]
-//! asks daemons for a sign of life without waiting for it, [`silence`] tells the busy from the hung, [`sbd`] what is agreed with sbd, [`panic`] resets the host when that is
-//! the only safe thing left, [`shell`] is the daemon around all of it.
+//! [`core`] is the state machine that supervises the six [`Daemon`]s, and [`shell`] is its event
+//! loop. [`env`] and [`prepare`] set up the environment and directories, and [`spawn`] starts the
+//! processes. [`probe`] runs health checks, and [`liveness`] distinguishes busy daemons from hung
+//! ones. [`sbd`] synchronizes startup and shutdown with sbd. [`panic`] resets the host as a last
+//! resort.
 //!
 //! Source: `spec/pacemaker-cluster.md` §11, §19; `spec/pacemaker-ipc.md` §6.
 
@@ -47,7 +48,7 @@ impl Daemon {
         Daemon::Controld,
     ];
 
-    /// Its process's name.
+    /// The process name.
     pub const fn name(self) -> &'static str {
         match self {
             Daemon::Based => "pacemaker-based",
@@ -59,7 +60,7 @@ impl Daemon {
         }
     }
 
-    /// The IPC service by which its life is judged.
+    /// The IPC service used for health checks.
     pub const fn service(self) -> &'static str {
         match self {
             Daemon::Based => "cib_ro",

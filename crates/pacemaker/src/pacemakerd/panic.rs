@@ -1,4 +1,4 @@
-//! Resetting the host: the last resort when it may run what it must not.
+//! Resets the host. This is the last resort when its resources can no longer be controlled.
 //!
 //! Source: `spec/pacemaker-cluster.md` §19.
 
@@ -14,18 +14,14 @@ use crate::watchdog;
 /// What `PCMK_panic_action` asks for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Action {
-    /// Write out what is in memory first.
+    /// Flush the file systems first.
     pub sync: bool,
-    /// What then.
     pub end: Ending,
 }
 
-/// How the host ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ending {
-    /// Start again.
     Reboot,
-    /// Switch off.
     Off,
     /// Crash, for a kernel dump.
     Crash,
@@ -54,17 +50,16 @@ impl Action {
     }
 }
 
-/// The inode of the host's own process namespace (a constant of the kernel's interface).
+/// The inode of the initial PID namespace, a constant of the kernel ABI.
 const INITIAL_PID_NAMESPACE: &str = "pid:[4026531836]";
 
-/// Whether this is a container. There, the kernel's trigger would reset somebody else's host;
-/// rebooting ends the container alone.
+/// In a container, SysRq would reset the whole host, whereas reboot(2) ends only the container.
 fn in_container() -> bool {
     fs::read_link("/proc/self/ns/pid")
         .map_or(true, |link| link.to_string_lossy() != INITIAL_PID_NAMESPACE)
 }
 
-/// Resets the host. Returns the exit status to end with if it is still alive.
+/// Resets the host. If this process survives, returns the status that it should exit with.
 pub fn panic(action: Action) -> CrmExit {
     if let Some(pid) = watchdog::sbd_pid().and_then(|pid| i32::try_from(pid).ok())
         && let Some(pid) = Pid::from_raw(pid)
@@ -76,7 +71,7 @@ pub fn panic(action: Action) -> CrmExit {
         }
     }
     base::crit!("Resetting this host ({:?})", action.end);
-    // One of several hosts on a machine: only its own processes end.
+    // If this is one of several simulated hosts on a machine, kill only its processes.
     base::processes::switch_off();
     if action.sync {
         rustix::fs::sync();

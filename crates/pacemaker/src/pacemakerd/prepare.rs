@@ -1,5 +1,4 @@
-//! Before anything runs: the cluster engine is waited for, directories and the environment of the
-//! daemons are prepared.
+//! Startup: waits for the cluster engine, and prepares the daemons' directories and environment.
 //!
 //! Source: `spec/pacemaker-cluster.md` §11.1.
 
@@ -21,7 +20,7 @@ use crate::watchdog;
 /// How long the cluster engine may take to answer.
 const ENGINE_PATIENCE: Duration = Duration::from_secs(15);
 const ENGINE_RETRY: Duration = Duration::from_millis(100);
-/// Directories of the cluster's user, and their modes when we make them.
+/// Directories owned by the cluster user, and the modes to create them with.
 static DIRS: [(&Place, u32); 6] = [
     (&paths::CRM_RUN, 0o750),
     (&paths::PACEMAKER_STATE, 0o750),
@@ -30,13 +29,13 @@ static DIRS: [(&Place, u32); 6] = [
     (&paths::CIB, 0o750),
     (&paths::SCHEDULER_INPUTS, 0o750),
 ];
-/// The packages' own: members of the group write there, too.
+/// Group-writable, as in the distributions' packages.
 static LOG_DIR: (&Place, u32) = (&paths::PACEMAKER_LOGS, 0o770);
 
 type Env = BTreeMap<String, String>;
 
-/// The engine may have been started at the same moment as we were. Nothing if we are told to end
-/// before it answers.
+/// Connects with retries, because the engine may still be starting. Returns `None` if a signal
+/// requests shutdown first.
 pub(super) fn wait_for_engine(signals: &Signals) -> Result<Option<Cmap>, (CrmExit, String)> {
     let begun = Instant::now();
     let mut said = false;
@@ -66,7 +65,7 @@ pub(super) fn wait_for_engine(signals: &Signals) -> Result<Option<Cmap>, (CrmExi
     }
 }
 
-/// Lets the cluster's group use the engine's IPC: most of our children run with it.
+/// Grants the cluster group access to the engine's IPC. Most of the daemons run in that group.
 pub(super) fn allow_cluster_group(cmap: &mut Cmap, user: Option<(u32, u32)>) {
     let Some((_, gid)) = user else { return };
     if let Err(error) = cmap.set(&format!("uidgid.gid.{gid}"), &Value::U8(1)) {
@@ -89,7 +88,7 @@ pub(super) fn prepare_env(env: &mut Env, cmap: &mut Cmap) {
     env::set_option(env, "debug", &debug);
     let facility = env::option(env, "logfacility").unwrap_or("daemon").to_owned();
     env::set_option(env, "logfacility", &facility);
-    // What the agents' shell library logs by.
+    // Used for logging by the resource agents' shell library.
     env.insert("HA_LOGFACILITY".into(), facility);
     let logfile = env::option(env, "logfile").unwrap_or(&paths::DETAIL_LOG).to_owned();
     if logfile != "none" {
@@ -99,8 +98,8 @@ pub(super) fn prepare_env(env: &mut Env, cmap: &mut Cmap) {
     env::set_option(env, "watchdog", if sbd { "true" } else { "false" });
 }
 
-/// Makes the directories that are missing. Of one that is there only the owner is put right: its mode
-/// is the administrator's.
+/// Creates missing directories. For existing ones, fixes the owner but keeps the mode, which the
+/// administrator may have chosen.
 pub(super) fn prepare_dirs(user: Option<(u32, u32)>) {
     for (dir, mode) in DIRS.into_iter().chain([LOG_DIR]) {
         if let Err(error) = prepare_dir(dir.path(), mode, user) {
@@ -115,7 +114,7 @@ fn prepare_dir(dir: &Path, mode: u32, user: Option<(u32, u32)>) -> io::Result<()
     let (uid, gid) = user.unzip();
     chown(dir, uid, gid)?;
     if is_new {
-        // The umask took part of it.
+        // Restore the bits that the umask removed.
         fs::set_permissions(dir, fs::Permissions::from_mode(mode))?;
     }
     Ok(())

@@ -1,6 +1,6 @@
-//! Signs of life: connecting to a daemon's IPC service, in a thread for each look because a busy
-//! daemon keeps whoever connects waiting. Who has not answered by the next look is judged by what
-//! the kernel and the daemon's own count ([`qb::progress`]) show of its work.
+//! Checks a daemon's health by connecting to its IPC service. Each check runs in its own thread,
+//! because connecting to a busy daemon blocks. If a check is still pending when the next is due,
+//! the daemon's CPU time and progress counter ([`qb::progress`]) are reported instead.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,18 +15,17 @@ use rustix::event::EventfdFlags;
 use super::Daemon;
 use super::core::{Look, Work};
 
-/// Who answers for a daemon.
+/// The process that serves a daemon's IPC endpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Answer {
-    /// A process that may: its id.
+    /// A trusted process, with its pid.
     Own(u32),
-    /// A process that must not.
+    /// An untrusted process.
     Impostor,
-    /// Nobody.
     Nobody,
 }
 
-/// Connects to a daemon's service and looks who answers. May block for long.
+/// Connects to a service and identifies its server. May block for a long time.
 pub fn ask(service: &str) -> Answer {
     let Ok(client) = ipc::Client::connect(service, 0) else { return Answer::Nobody };
     let server = client.server();
@@ -37,23 +36,22 @@ pub fn ask(service: &str) -> Answer {
     }
 }
 
-/// What a process has done so far.
 fn work_of(pid: u32) -> Work {
     Work { steps: progress::steps_of(pid), cpu: progress::cpu_time_of(pid) }
 }
 
-/// Who is being asked, and who answered.
+/// Runs health checks in the background.
 #[derive(Debug)]
 pub struct Prober {
     answered: Sender<(Daemon, Answer)>,
     answers: Receiver<(Daemon, Answer)>,
     wake: Arc<OwnedFd>,
-    /// Whose answer is awaited, with the process that was there when it was asked.
+    /// Pending checks, with the daemon's pid at the start of each.
     asking: BTreeMap<Daemon, u32>,
 }
 
 impl Prober {
-    /// Nobody is asked yet.
+    /// Creates a prober with no pending checks.
     ///
     /// # Errors
     /// The system has no descriptors left.
@@ -63,17 +61,16 @@ impl Prober {
         Ok(Prober { answered, answers, wake: Arc::new(wake), asking: BTreeMap::new() })
     }
 
-    /// Asks for a daemon. If its answer to the last question has not come yet, says what it does
-    /// instead.
+    /// Starts a check. If the previous one is still pending, returns the daemon's activity instead.
     pub fn look(&mut self, daemon: Daemon, pid: u32) -> Option<Look> {
         if self.asking.contains_key(&daemon) {
             return Some(Look::Silent(work_of(pid)));
         }
         let (answered, wake) = (self.answered.clone(), Arc::clone(&self.wake));
         let thread = std::thread::Builder::new().name("probe".into()).spawn(move || {
-            // Fails only once pacemakerd ends.
+            // Fails only when pacemakerd is exiting.
             if answered.send((daemon, ask(daemon.service()))).is_ok() {
-                // The counter cannot overflow: the reader takes all at once.
+                // The eventfd counter cannot overflow: each read resets it.
                 let _ = rustix::io::write(&*wake, &1u64.to_ne_bytes());
             }
         });
@@ -86,7 +83,7 @@ impl Prober {
         None
     }
 
-    /// Takes the answers that came.
+    /// Returns the results of completed checks.
     pub fn take(&mut self) -> Vec<(Daemon, Look)> {
         let mut count = [0; 8];
         let _ = rustix::io::read(&*self.wake, &mut count);

@@ -1,51 +1,48 @@
-//! What sbd and this daemon agree on: whether sbd must ask before anything starts, and whether it must
-//! have read that all is stopped before this process ends. sbd resets a host whose resource manager
-//! goes away without that word.
+//! Synchronizes startup and shutdown with sbd. When enabled, no daemon starts before sbd's first
+//! ping, and pacemakerd does not exit until sbd has seen that shutdown is complete. Without that
+//! confirmation, sbd would reset the host.
 //!
-//! `SBD_SYNC_RESOURCE_STARTUP` says so. The two programs have different defaults where it is missing
-//! (and pcs writes no such line), so sbd's own questions decide there.
+//! `SBD_SYNC_RESOURCE_STARTUP` enables it. The two programs have different defaults, and pcs does
+//! not set the variable. If it is unset, shutdown waits for sbd only if sbd has been pinging.
 
 use std::time::Duration;
 
 use base::Time;
 
-/// An sbd that asked before, and whose default is not known, gets so long to ask again.
+/// With the variable unset, how long after sbd's last ping to wait for another.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The agreement.
 #[derive(Debug)]
 pub struct Agreement {
-    /// `SBD_SYNC_RESOURCE_STARTUP`, if it is set; never where no sbd runs.
+    /// `SBD_SYNC_RESOURCE_STARTUP`, if set. Always `Some(false)` when sbd is not running.
     setting: Option<bool>,
-    /// When sbd asked last.
     asked: Option<Time>,
-    /// It has read that all is stopped.
+    /// sbd has seen that shutdown is complete.
     is_told: bool,
 }
 
 impl Agreement {
-    /// What holds for this start. `setting`: `SBD_SYNC_RESOURCE_STARTUP`.
+    /// `setting` is `SBD_SYNC_RESOURCE_STARTUP`.
     pub fn new(sbd_runs: bool, setting: Option<bool>) -> Agreement {
         let setting = if sbd_runs { setting } else { Some(false) };
         Agreement { setting, asked: None, is_told: false }
     }
 
-    /// Whether nothing starts before sbd asks.
+    /// Whether startup waits for sbd's first ping.
     pub fn waits_for_question(&self) -> bool {
         self.setting == Some(true)
     }
 
-    /// sbd asked how we are.
     pub fn on_question(&mut self, now: Time) {
         self.asked = Some(now);
     }
 
-    /// sbd has read that all is stopped.
+    /// sbd has seen that shutdown is complete.
     pub fn on_told(&mut self) {
         self.is_told = true;
     }
 
-    /// Whether this process may end, all daemons being stopped.
+    /// Whether pacemakerd may exit, once all daemons have stopped.
     pub fn may_end(&self, now: Time, sbd_runs: impl Fn() -> bool) -> bool {
         let expects_word = match (self.setting, self.asked) {
             (Some(setting), _) => setting,
@@ -70,7 +67,7 @@ mod tests {
         for (sbd, setting, asks, start_waits, end_waits) in [
             (true, Some(true), true, true, true),
             (true, Some(false), true, false, false),
-            // The two defaults differ: who asks expects an answer to the end.
+            // With the variable unset, an sbd that pings expects the shutdown confirmation.
             (true, None, true, false, true),
             (true, None, false, false, false),
             (false, Some(true), false, false, false),

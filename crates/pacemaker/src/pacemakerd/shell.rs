@@ -1,5 +1,5 @@
-//! The daemon around the core: options, environment, directories, the cluster engine's control
-//! service, the children, and the IPC endpoint that tells how we are.
+//! pacemakerd's command line and event loop. Connects the core to the child processes, the cluster
+//! engine's cfg service and IPC clients.
 
 mod ipc;
 
@@ -28,14 +28,14 @@ use crate::daemon::{self, BUILD, FEATURE_SET, VERSION};
 use crate::service::{self, Request, Service};
 use crate::watchdog;
 
-/// What this build can do, in upstream's words (tools and shells look for some of them).
+/// Supported features under their upstream names. Tools and shells check for some of them.
 const FEATURES: &str = "agent-manpages cibsecrets corosync-ge-2 generated-manpages monotonic \
                         ncurses remote systemd";
 
-/// How often a lost engine is looked for.
+/// Interval between attempts to reconnect to the engine.
 const RECONNECT: Duration = Duration::from_secs(1);
 
-/// How often to look whether sbd is still there, when all is stopped and only it is waited for.
+/// How often to check that sbd is still running while the exit waits for it.
 const SBD_LOOK: Duration = Duration::from_secs(1);
 
 const IPC: Token = Token(1);
@@ -109,7 +109,7 @@ pub fn main(args: &[String]) -> i32 {
     }
 }
 
-/// `--features`: the version, and what was built into it.
+/// `--features`: prints the version and the supported features.
 fn show_features(args: &[String], as_xml: bool, to: Option<&str>) -> i32 {
     let text = if as_xml {
         let mut features = Element::new("pacemakerd")
@@ -144,14 +144,14 @@ fn show_features(args: &[String], as_xml: bool, to: Option<&str>) -> i32 {
     CrmExit::Ok.code()
 }
 
-/// What it is.
+/// The summary for `--help` and the manual page.
 pub const ABOUT: &str =
     "primary Pacemaker daemon that launches and monitors all subsidiary Pacemaker daemons";
 
 /// A group of options: its title, and each option with what it does.
 type Group = (&'static str, &'static [(&'static str, &'static str)]);
 
-/// The options, as `--help` and the manual page tell them.
+/// The options as listed in `--help` and the manual page.
 pub const OPTIONS: [Group; 3] = [
     (
         "Help Options",
@@ -194,7 +194,7 @@ fn help(all: bool) -> i32 {
     CrmExit::Ok.code()
 }
 
-/// `pacemakerd -S`: asks the running one to stop and waits until it has.
+/// `pacemakerd -S`: asks the running instance to stop and waits until it has.
 fn ask_to_stop() -> i32 {
     let Answer::Own(pid) = probe::ask("pacemakerd") else {
         eprintln!("pacemakerd: no instance is running");
@@ -238,7 +238,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
         return Err((CrmExit::Fatal, text));
     }
     prepare_dirs(user);
-    // The directory of the log may not have been there before.
+    // The log directory may have only just been created.
     logger.reopen();
     let Some(mut cmap) = wait_for_engine(&signals)? else {
         base::notice!("Told to end before Corosync answered");
@@ -310,10 +310,10 @@ struct Shell {
     reconnect_at: Option<Time>,
     children: BTreeMap<Daemon, ChildWatch>,
     sbd: Agreement,
-    /// The client to whom sbd's last question belongs, once everything is stopped.
+    /// The connection on which sbd was sent `shutdown_complete`.
     sbd_client: Option<u64>,
     exit: Option<CrmExit>,
-    /// The last good look, on the wall clock.
+    /// Wall-clock time of the last passed health check.
     last_good_epoch: u64,
 }
 
@@ -441,7 +441,7 @@ impl Shell {
             Ok(None) => return,
             Ok(Some(ChildExit::Code(code))) => End::Code(code),
             Ok(Some(ChildExit::Signal(signal))) => End::Signal(signal),
-            // Not a child of ours: adopted.
+            // An adopted daemon is not our child, so its exit status is unavailable.
             Err(_) => End::Gone,
         };
         self.children.remove(&daemon);
@@ -497,7 +497,7 @@ impl Shell {
         loop {
             match cfg.dispatch() {
                 Ok(Some(question)) if question.asking => {
-                    // Not while resources may run on top of it.
+                    // Veto Corosync's shutdown while resources may be running.
                     if let Err(error) = cfg.reply_to_shutdown(false) {
                         base::warning!("Could not refuse Corosync's shutdown: {error}");
                     }
@@ -518,7 +518,7 @@ fn token_of(daemon: Daemon) -> Token {
     Token(CHILDREN + daemon as u64)
 }
 
-/// After a failure that must not be survived: the engine has to go, too.
+/// Stops the cluster engine after a fatal failure of a daemon.
 fn stop_engine() {
     let stopped = Cfg::connect().and_then(|mut cfg| cfg.try_shutdown(Shutdown::Immediate));
     if let Err(error) = stopped {

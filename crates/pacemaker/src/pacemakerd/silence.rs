@@ -1,58 +1,52 @@
-//! Busy or hung: what to think of a daemon that does not answer.
+//! Decides whether an unresponsive daemon is busy or hung.
 //!
-//! A daemon on a crowded machine, or with a long queue of work, answers late and must not be killed
-//! for it: its successor would find the same work, and what was done is lost. Upstream kills after
-//! five looks without an answer, which takes it 40 seconds.
+//! A daemon responds late when its machine is overloaded or its queue is long. Killing it would not
+//! help: the new process would have to start the same work from scratch. Upstream kills a daemon
+//! after five failed checks, which take 40 seconds.
 
 use std::time::Duration;
 
 use base::Time;
 
-/// A daemon that has done nothing at all for so long is hung.
+/// A daemon is hung after this time without any activity.
 const IDLE_MAX: Duration = Duration::from_secs(40);
-/// So is one that uses the processor for so long and gets no step further.
+/// A daemon is also hung after using the CPU for this time without making progress.
 const SPIN_MAX: Duration = Duration::from_secs(240);
-/// A silence is not worth a line in the log before it lasts so long …
+/// Delay before an unresponsive daemon is first logged.
 const TELL_AFTER: Duration = Duration::from_secs(5);
-/// … nor another one sooner than this.
+/// Minimum interval between further log messages.
 const TELL_EVERY: Duration = Duration::from_secs(30);
 
-/// What a process has done so far.
+/// Cumulative activity counters of a process.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Work {
-    /// Steps it counted ([`qb::progress`]); Debian's daemons count none.
+    /// The progress counter ([`qb::progress`]). Upstream's daemons have none.
     pub steps: Option<u64>,
-    /// Processor time it used.
     pub cpu: Duration,
 }
 
-/// What to think of a silent daemon.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// Let it work.
     Busy,
-    /// Kill it.
     Hung,
 }
 
-/// How long a daemon has been silent, and what it did meanwhile.
+/// How long a daemon has been unresponsive, and its activity during that time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Report {
-    /// For so long it has not answered.
     pub silent: Duration,
-    /// Steps since its last answer, if it counts them.
+    /// `None` if the daemon has no progress counter.
     pub steps: Option<u64>,
-    /// Processor time since then.
     pub cpu: Duration,
 }
 
-/// One silence, from the first look without an answer.
+/// Tracks a daemon from its first unanswered health check.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Silence {
     since: Time,
     before: Work,
     last: Work,
-    /// When it was last seen to have made a step, or to have used the processor.
+    /// When the progress counter (`stepped`) and the CPU time (`ran`) last increased.
     stepped: Time,
     ran: Time,
     tell_at: Time,
@@ -70,7 +64,7 @@ impl Silence {
         }
     }
 
-    /// Another look without an answer.
+    /// Records another unanswered health check.
     pub(super) fn look(&mut self, now: Time, work: Work) -> Verdict {
         if work.steps > self.last.steps {
             self.stepped = now;
@@ -95,7 +89,6 @@ impl Silence {
         }
     }
 
-    /// Whether it is time for a line in the log.
     pub(super) fn is_worth_telling(&mut self, now: Time) -> bool {
         let is_due = self.tell_at <= now;
         if is_due {

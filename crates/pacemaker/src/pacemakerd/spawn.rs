@@ -1,4 +1,4 @@
-//! Starting a daemon: where its program is, as whom and with what it runs.
+//! Locates a daemon's executable and starts it with the right user and environment.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -8,11 +8,11 @@ use std::process::{Child, Command, Stdio};
 
 use super::Daemon;
 
-/// Where daemons are installed unless this executable lies elsewhere.
+/// The default directory of the daemons.
 const DAEMON_DIR: &str = "/usr/lib/pacemaker";
 
-/// The installed path of a daemon: beside the executable we run from (`PREFIX/bin` or
-/// `PREFIX/sbin` → `PREFIX/lib/pacemaker`), else the usual place.
+/// The path of a daemon: in `PREFIX/lib/pacemaker` if this executable is in `PREFIX/bin` or
+/// `PREFIX/sbin`, otherwise in the default directory.
 pub fn path_of(daemon: Daemon, own_exe: Option<&Path>) -> PathBuf {
     let usual = Path::new(DAEMON_DIR).join(daemon.name());
     let prefix = own_exe.and_then(Path::parent).and_then(Path::parent);
@@ -20,8 +20,8 @@ pub fn path_of(daemon: Daemon, own_exe: Option<&Path>) -> PathBuf {
     ours.filter(|path| path.exists()).unwrap_or(usual)
 }
 
-/// Starts a daemon: a session of its own, nothing on its standard descriptors, the cluster's user
-/// unless it needs root. `user` is that user's and its primary group's id.
+/// Starts a daemon in its own session, with stdio on `/dev/null`. Unless it needs root, it runs as
+/// `user`, the uid and gid of the cluster user.
 pub fn start(
     daemon: Daemon,
     env: &BTreeMap<String, String>,
@@ -29,7 +29,7 @@ pub fn start(
 ) -> io::Result<Child> {
     let own_exe = std::fs::read_link("/proc/self/exe").ok();
     let path = path_of(daemon, own_exe.as_deref());
-    // Without installed links this executable still knows how to be any daemon.
+    // If the link is not installed, run this executable, which contains every daemon.
     let program = match &own_exe {
         Some(exe) if !path.exists() => exe.clone(),
         _ => path.clone(),

@@ -1,5 +1,6 @@
-//! Who is connected with whom: tools of this host with the cluster, through the controllers that
-//! offer it. And how this host takes its leave.
+//! The state machine of a remote node's IPC proxy and of its shutdown handshake with the cluster.
+//! Each connection of a local tool is a session, routed through a *provider*: a controller that has
+//! offered to proxy IPC.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -11,99 +12,74 @@ use xml::Element;
 
 use super::schemas::{Fetch, File, Step};
 
-/// How long the cluster may take to say whether it will stop this host's resources.
+/// How long the cluster may take to answer a shutdown request.
 const ANSWER: Duration = Duration::from_secs(20);
 
 /// A tool's connection.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Tool {
-    /// What it wanted to connect to.
     pub door: Door,
-    /// Its number at that door.
+    /// The client id within that service.
     pub client: u64,
 }
 
-/// What can happen.
 #[derive(Debug)]
 pub enum Input {
-    /// The executor has a client more.
+    /// A client connected to the executor.
     Came(u64),
-    /// One of them offers to connect tools with the cluster.
+    /// An executor client registered as a provider.
     Provides {
-        /// Which.
         client: u64,
-        /// If its cluster gives schemas to remote nodes: an id for the connection that fetches them.
+        /// The session id for fetching schemas, if the cluster serves them.
         schemas: Option<String>,
     },
-    /// One of them went.
+    /// An executor client disconnected.
     Went(u64),
-    /// One of those who offer it says something to a tool.
+    /// A provider sent a proxy message; `None` if it could not be parsed.
     Said(u64, Option<ToRemote>),
-    /// A tool connected.
     ToolCame {
-        /// Its connection.
         tool: Tool,
-        /// Its unique id.
+        /// A unique id.
         session: String,
-        /// Its process.
         pid: u32,
-        /// Its user.
         user: String,
     },
-    /// A tool asks something.
     ToolAsked {
-        /// Its connection.
         tool: Tool,
-        /// To be repeated in the response.
+        /// Echoed in the response.
         id: i32,
-        /// How it was sent.
         flags: u32,
-        /// The request.
         message: Element,
     },
-    /// A tool went.
     ToolWent(Tool),
-    /// This host is to be shut down, or the daemon alone.
+    /// The daemon received SIGTERM or SIGINT.
     Terminate,
 }
 
-/// What is to be done.
 #[derive(Debug, PartialEq)]
 pub enum Output {
-    /// Tell the cluster.
     ToCluster {
-        /// Through whom.
         provider: u64,
-        /// What.
         message: ToCluster,
     },
-    /// Answer a tool's request.
     Respond {
-        /// Whom.
         tool: Tool,
-        /// Which request.
+        /// The id of the request.
         id: i32,
-        /// How that was sent.
+        /// The IPC flags of the request.
         flags: u32,
-        /// The answer.
         message: Element,
     },
-    /// Tell a tool.
     Event {
-        /// Whom.
         tool: Tool,
-        /// What.
         message: Element,
     },
-    /// End a tool's connection.
     Cut(Tool),
-    /// Store schemas of the cluster.
     Schemas(Vec<File>),
-    /// Nobody is connected any more.
+    /// No executor client and no tool is connected any more.
     Deserted,
-    /// Let no more controllers in.
+    /// Stop accepting controller connections.
     StopListening,
-    /// End the daemon.
     Exit,
 }
 
@@ -112,19 +88,17 @@ struct Session {
     id: String,
     name: String,
     user: String,
-    /// Whom it speaks through.
     provider: u64,
-    /// The last request: only one is on its way.
+    /// Id and flags of the last request. Only one is outstanding at a time.
     asked: (i32, u32),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stay {
-    /// Until somebody says otherwise.
     ForGood,
-    /// The cluster was asked, and has to answer by then.
+    /// The cluster must answer by this deadline.
     Asked(Time),
-    /// The cluster stops the resources, then hangs up.
+    /// The cluster is stopping the resources and will then disconnect.
     UntilCut,
 }
 
@@ -132,11 +106,11 @@ enum Stay {
 #[derive(Debug)]
 pub struct Exchange {
     clients: BTreeSet<u64>,
-    /// Those of them who connect tools with the cluster, the newest last.
+    /// The clients that are providers, newest last.
     providers: Vec<u64>,
     sessions: BTreeMap<Tool, Session>,
     tools: BTreeMap<String, Tool>,
-    /// Fetches schemas, through this provider.
+    /// The schema download in progress, and its provider.
     fetch: Option<(u64, Fetch)>,
     stay: Stay,
     outputs: VecDeque<Output>,
@@ -162,7 +136,6 @@ impl Exchange {
         !self.providers.is_empty()
     }
 
-    /// Takes in what happened.
     pub fn handle_input(&mut self, now: Time, input: Input) {
         match input {
             Input::Came(client) => {
@@ -221,7 +194,6 @@ impl Exchange {
         }
     }
 
-    /// Lets time pass.
     pub fn handle_timeout(&mut self, now: Time) {
         if matches!(self.stay, Stay::Asked(limit) if limit <= now) {
             base::warning!("The cluster does not say whether it stops this host's resources");
@@ -229,7 +201,6 @@ impl Exchange {
         }
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted next.
     pub fn next_deadline(&self) -> Option<Time> {
         match self.stay {
             Stay::Asked(limit) => Some(limit),
@@ -237,7 +208,6 @@ impl Exchange {
         }
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
@@ -253,7 +223,7 @@ impl Exchange {
         self.fetch.take_if(|(provider, _)| *provider == client);
         let provided = self.providers.contains(&client);
         self.providers.retain(|known| *known != client);
-        // The daemons at the other end were this controller's: nobody else has these connections.
+        // This controller held the sessions' daemon connections, so no other can take them over.
         let theirs: Vec<Tool> = self
             .sessions
             .iter()
@@ -377,7 +347,7 @@ mod tests {
         Element::new("cib_command").with("cib_op", "cib_query")
     }
 
-    /// With a controller that has number 1.
+    /// A proxy whose provider is client 1.
     fn connected() -> Exchange {
         let mut exchange = Exchange::default();
         assert!(!exchange.is_connected());
@@ -415,7 +385,7 @@ mod tests {
         let out = take(&mut exchange, 0, Input::ToolWent(TOOL));
         let message = ToCluster::Destroy { session: session() };
         assert_eq!(out, [Output::ToCluster { provider: 1, message: message.clone() }]);
-        // What was on its way has nobody left to go to.
+        // A late event for a closed session is answered with `Destroy`.
         let said = ToRemote::Event { session: session(), message: query() };
         let out = take(&mut exchange, 0, Input::Said(1, Some(said)));
         assert_eq!(out, [Output::ToCluster { provider: 1, message }]);
@@ -439,7 +409,7 @@ mod tests {
         let goodbye = ToCluster::Destroy { session: "s".into() };
         let goodbye = || Output::ToCluster { provider: 1, message: goodbye.clone() };
         assert_eq!(out, [Output::Schemas(vec![file]), goodbye()]);
-        // It is over: what comes late is for nobody.
+        // The download has finished, so the session is closed.
         assert_eq!(said("<r/>"), [goodbye()]);
     }
 
@@ -467,7 +437,7 @@ mod tests {
                 take(exchange, 0, Input::Terminate),
                 [Output::ToCluster { provider: 1, message }, Output::StopListening]
             );
-            // Impatience changes nothing.
+            // A second signal has no effect.
             assert_eq!(take(exchange, 1, Input::Terminate), []);
         };
         let mut stopped = connected();

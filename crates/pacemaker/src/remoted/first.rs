@@ -1,5 +1,4 @@
-//! What process 1 of a container has to do: bury the dead, and pass signals on. The daemon itself is
-//! its child.
+//! Acts as PID 1 of a container: reaps orphans and forwards signals. The daemon runs as a child.
 //!
 //! Source: `spec/pacemaker-cluster.md` §17.4; Pacemaker's documentation of `PCMK_remote_pid1`.
 
@@ -13,20 +12,20 @@ use base::paths::{CONTAINER_VARIABLES as VARIABLES, PACEMAKER_LOGS as LOGS};
 use qb::mainloop::{Interest, Loop, Signals, Token};
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};
 
-/// Larger than any such file that somebody wrote.
+/// Size limit for the environment file.
 const FILE_MAX: usize = 1 << 20;
 
-/// Which of these duties are ours.
+/// Which tasks of PID 1 this process performs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Duties {
-    /// Read the image's variables.
+    /// Load the container's environment file.
     pub variables: bool,
-    /// Be the parent of the daemon, and of all whose parent died.
+    /// Run the daemon as a child, and reap orphans.
     pub parent: bool,
 }
 
 impl Duties {
-    /// Process 1 has all duties, others have those that `PCMK_remote_pid1` gives them.
+    /// PID 1 performs all tasks. For any other process, `PCMK_remote_pid1` selects them.
     pub fn of(pid: u32, wanted: Option<&str>) -> Duties {
         match (pid, wanted.unwrap_or_default().trim()) {
             (1, _) | (_, "full") => Duties { variables: true, parent: true },
@@ -36,7 +35,7 @@ impl Duties {
     }
 }
 
-/// Reads `NAME=VALUE` lines. Values may stand in quotes; comments and what has no name are skipped.
+/// Parses `NAME=VALUE` lines. Values may be quoted. Comments and lines without a name are skipped.
 pub fn variables(text: &str) -> BTreeMap<String, String> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let read = |line: &str| {
@@ -56,7 +55,7 @@ pub fn variables(text: &str) -> BTreeMap<String, String> {
     text.lines().filter_map(read).collect()
 }
 
-/// The variables of this host's file; none if there is none.
+/// Loads the environment file, if it exists.
 fn variables_of_host() -> BTreeMap<String, String> {
     match std::fs::read(&VARIABLES) {
         Ok(bytes) if bytes.len() <= FILE_MAX => variables(&String::from_utf8_lossy(&bytes)),
@@ -72,8 +71,8 @@ fn variables_of_host() -> BTreeMap<String, String> {
     }
 }
 
-/// Does what is to be done before the daemon. `Some` is the exit status to end with; `None`: this
-/// process is to be the daemon. To be called before anything starts a thread.
+/// Performs the tasks of PID 1. Returns the status to exit with, or `None` if this process should
+/// continue as the daemon. Call before any thread is started.
 pub fn serve(args: &[String]) -> Option<i32> {
     let wanted = std::env::var("PCMK_remote_pid1").ok();
     let duties = Duties::of(std::process::id(), wanted.as_deref());
@@ -83,7 +82,7 @@ pub fn serve(args: &[String]) -> Option<i32> {
     let mut daemon = Command::new("/proc/self/exe");
     let name = args.first().map_or_else(|| "pacemaker-remoted".into(), OsString::from);
     daemon.arg0(name).args(args.iter().skip(1)).envs(variables_of_host());
-    // The daemon is told that all of this is done.
+    // Keeps the new process from repeating these tasks.
     daemon.env("PCMK_remote_pid1", "default");
     if !duties.parent {
         let error = daemon.exec();
@@ -99,9 +98,9 @@ pub fn serve(args: &[String]) -> Option<i32> {
     })
 }
 
-/// Starts the daemon, and ends when it does, with its status.
+/// Runs the daemon as a child and returns its exit status.
 fn be_parent(mut daemon: Command) -> io::Result<i32> {
-    // The host's folder lies over `/var/log`, and it is empty.
+    // An empty host directory is mounted over `/var/log`.
     if let Err(error) = std::fs::create_dir_all(&LOGS) {
         eprintln!("{LOGS}: {error}");
     }
@@ -115,7 +114,7 @@ fn be_parent(mut daemon: Command) -> io::Result<i32> {
         lp.wait(None, &mut events)?;
         while let Some((signal, _)) = signals.read() {
             if let (libc::SIGTERM | libc::SIGINT, Some(daemon)) = (signal, daemon) {
-                // The daemon asks the cluster first; when it is done, we are.
+                // Keep running until the daemon has completed its shutdown handshake.
                 let _ = kill_process(daemon, Signal::TERM);
             }
         }

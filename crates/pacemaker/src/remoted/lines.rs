@@ -1,4 +1,4 @@
-//! Connections of controllers, which prove themselves with the cluster's key or a certificate.
+//! Accepts TLS connections from controllers, authenticated by the cluster's key or a certificate.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,25 +15,22 @@ use xml::Element;
 
 use super::options::Options;
 
-/// Numbers of these clients begin here, so that no local client has one of them.
+/// The first id for network clients, far above those of local clients.
 const FIRST: u64 = 1 << 48;
-/// How long somebody may take to show the key and to register.
+/// Time allowed for the TLS handshake and registration.
 const ADMISSION: Duration = Duration::from_secs(10);
-/// Who may knock at the same time.
+/// Limit on connections that have not registered yet.
 const STRANGERS_MAX: usize = 32;
-/// Connections that the kernel keeps until they are taken.
+/// The backlog for listen(2).
 const BACKLOG: i32 = 10;
-/// When there are no descriptors left, the next is taken this much later.
+/// Delay before accepting again after running out of descriptors.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// What happened on a line.
 #[derive(Debug)]
 pub enum Event {
-    /// Somebody with the key is there.
+    /// A peer passed authentication.
     Came(u64),
-    /// He says something.
     Said(u64, Element),
-    /// He is gone.
     Went(u64),
 }
 
@@ -42,13 +39,13 @@ struct Line {
     link: Link,
     peer: SocketAddr,
     interest: Interest,
-    /// Until when he must have registered.
+    /// The deadline for registration; `None` once registered.
     admit_by: Option<Time>,
-    /// Whether others know of him.
+    /// Whether [`Event::Connected`] has been emitted.
     is_client: bool,
 }
 
-/// The port and all who came through it.
+/// The listening socket and its connections.
 #[derive(Debug)]
 pub struct Lines {
     options: Options,
@@ -76,7 +73,7 @@ fn listen(options: &Options) -> io::Result<TcpListener> {
     for address in addresses {
         match listen_at(address) {
             Ok(listener) => return Ok(listener),
-            // Another address would do, but half a cluster might not find it.
+            // Do not fall back to another address: some cluster nodes might not reach it.
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
             Err(error) => why = error,
         }
@@ -100,7 +97,7 @@ impl Lines {
     /// Opens the port.
     ///
     /// # Errors
-    /// It cannot be opened; the text says which.
+    /// The port cannot be opened. The message names it.
     pub fn open(options: Options) -> io::Result<Lines> {
         let listener = listen(&options).map_err(|error| {
             let host = options.address.as_deref().unwrap_or("all addresses");
@@ -123,13 +120,13 @@ impl Lines {
         &self.lp
     }
 
-    /// When [`advance`](Self::advance) is wanted although nothing happened.
+    /// When to call [`handle_ready`](Self::handle_ready) even if nothing is readable.
     pub fn next_deadline(&self) -> Option<Time> {
         let admissions = self.lines.values().filter_map(|line| line.admit_by);
         admissions.chain(self.paused_until).min()
     }
 
-    /// Nobody is let in any more.
+    /// Stops accepting connections.
     pub fn close_port(&mut self) {
         self.listener = None;
         self.paused_until = None;
@@ -140,27 +137,27 @@ impl Lines {
         client >= FIRST
     }
 
-    /// Somebody has registered and may stay.
+    /// Cancels the registration timeout of a client.
     pub fn admit(&mut self, client: u64) {
         if let Some(line) = self.lines.get_mut(&client) {
             line.admit_by = None;
         }
     }
 
-    /// Sends something. That the line is broken is told by [`advance`](Self::advance).
+    /// Sends a message. [`handle_ready`](Self::handle_ready) reports a broken connection.
     pub fn send(&mut self, client: u64, message: &Element) {
         if let Some(line) = self.lines.get_mut(&client) {
             line.link.send(message);
-            // The same failure comes again when the line is looked at.
+            // An error will recur when the connection is next polled.
             let _ = line.link.advance();
             follow(&self.lp, client, line);
         }
     }
 
-    /// What happened since the last call.
+    /// Services the sockets and returns the events since the last call.
     ///
     /// # Errors
-    /// The loop is broken.
+    /// Polling failed.
     pub fn advance(&mut self, now: Time) -> io::Result<Vec<Event>> {
         let mut ready = Vec::new();
         self.lp.wait(Some(Time::ZERO), &mut ready)?;
@@ -199,7 +196,7 @@ impl Lines {
                     io::ErrorKind::Interrupted | io::ErrorKind::ConnectionAborted => continue,
                     _ => {
                         base::error!("Cannot take a connection: {error}");
-                        // The port stays readable: it is looked at again a little later.
+                        // The listener stays readable, so pause it to avoid a busy loop.
                         if self.lp.modify(listener, LISTENER, Interest::NONE).is_ok() {
                             self.paused_until = Some(now + PAUSE);
                         }
@@ -276,7 +273,7 @@ fn read(client: u64, line: &mut Line, events: &mut Vec<Event>) -> Result<(), Lin
     Ok(())
 }
 
-/// Waits for the right thing.
+/// Updates the epoll registration to what the connection is waiting for.
 fn follow(lp: &Loop, client: u64, line: &mut Line) {
     let wish = line.link.interest();
     if wish != line.interest {
@@ -311,7 +308,7 @@ mod tests {
         (lines, port)
     }
 
-    /// Both go on until the controller has something to tell; what the lines told comes along.
+    /// Drives both ends until the controller has a result. Also returns the server's events.
     fn meet(
         lines: &mut Lines,
         port: u16,
@@ -404,7 +401,7 @@ mod tests {
         assert!(meet_as(&mut lines, port, Identity::Certificate(ours)).1.is_ok());
         let (_, refused) = meet_as(&mut lines, port, Identity::Certificate(theirs));
         assert!(refused.unwrap_err().to_string().contains("PCMK_ca_file"));
-        // One or the other: a key is not enough.
+        // A server with certificates does not accept the key.
         assert!(matches!(meet(&mut lines, port, "the key").1, Err(Failure::Tls { .. })));
         std::fs::remove_dir_all(&folder).unwrap();
     }

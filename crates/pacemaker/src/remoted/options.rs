@@ -1,4 +1,4 @@
-//! What can be set about a remote node's daemon: on its command line, or by variables.
+//! The command line options and environment variables of `pacemaker-remoted`.
 //!
 //! Source: `spec/remote-and-fencing.md` §8, and `/etc/default/pacemaker`, which explains them.
 
@@ -11,13 +11,13 @@ use pacemaker_client::remote::gnutls::Files;
 use pacemaker_client::remote::identity::Identity;
 use pacemaker_client::remote::key::{Key, KeyError};
 
-/// What this daemon is.
+/// The summary for the manual page.
 pub const ABOUT: &str = "resource agent executor daemon for Pacemaker Remote nodes";
 
 /// The options that other daemons do not have.
 pub const OWN: [Told; 1] = [("-p, --port=value", "Port to listen on")];
 
-/// The variables that it reads, beside those of all daemons.
+/// The environment variables specific to this daemon.
 pub const VARIABLES: [Told; 13] = [
     ("PCMK_remote_port", "port to listen on (default: 3121)"),
     ("PCMK_remote_address", "name or address of this host to listen at (default: all of them)"),
@@ -54,23 +54,22 @@ pub const VARIABLES: [Told; 13] = [
     ),
 ];
 
-/// Where to listen, and for how long to believe in a silent controller.
+/// The settings in effect.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Options {
-    /// The port.
     pub port: u16,
-    /// A name or address of this host; all of them if there is none.
+    /// The name or address to listen on; `None` for all addresses.
     pub address: Option<String>,
-    /// The file with the cluster's key, if it is not the usual one.
+    /// Overrides the default path of the key file.
     pub key: Option<String>,
     /// Certificates, which replace the key.
     pub certificates: Option<Files>,
-    /// The state in which the cluster takes this node up.
+    /// The state in which this node joins the cluster.
     pub start_state: Option<String>,
-    /// A connection that takes nothing for this long is broken: the watchdog must not have fired by
-    /// then.
+    /// Drop a connection whose data stays unacknowledged for this time. Must be shorter than the
+    /// watchdog timeout.
     pub silence: Option<Duration>,
-    /// At least this many bits for a Diffie-Hellman exchange.
+    /// Minimum size of the Diffie-Hellman prime.
     pub min_bits: u32,
 }
 
@@ -109,7 +108,7 @@ fn short(word: &str) -> Option<&str> {
 }
 
 impl Options {
-    /// Reads the variables; a port on the command line comes first.
+    /// Reads the environment. A port from the command line takes precedence.
     pub fn read(given: Option<u16>, get: impl Fn(&str) -> Option<String>) -> Options {
         let filled = |name: &str| get(name).filter(|text| !text.trim().is_empty());
         let of_variable = || {
@@ -142,10 +141,10 @@ impl Options {
 }
 
 impl Options {
-    /// What this host proves itself with. A key is read anew each time: a new one needs no restart.
+    /// This host's TLS identity. The key is read on each call, so replacing it needs no restart.
     ///
     /// # Errors
-    /// There is none; the text says where it was looked for.
+    /// No key was found. The message lists the paths tried.
     pub fn identity(&self) -> Result<Identity, KeyError> {
         match &self.certificates {
             Some(files) => Ok(Identity::Certificate(files.clone())),

@@ -1,7 +1,8 @@
 //! Fetches the schemas that the cluster has and this host lacks, for a distribution's tools that are
 //! older than the cluster.
 //!
-//! To the cluster it is one more tool: it connects to the CIB manager, registers, asks, and leaves.
+//! The download uses a proxy session like any tool: it connects to the CIB manager, registers,
+//! sends one request and disconnects.
 //!
 //! Source: `spec/versions.md` §3.5, §9; Pacemaker 3.0.3 was seen to send the same.
 
@@ -10,24 +11,23 @@ use pacemaker_client::frame::flags::CLIENT_RESPONSE;
 use pacemaker_client::remote::proxy::ToCluster;
 use xml::Element;
 
-/// The call option that asks for an answer to this request.
+/// The call option for a synchronous request.
 const SYNC: &str = "4096";
 
 /// A file to be written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct File {
-    /// Its name, without a folder.
+    /// The file name, without a directory.
     pub name: String,
-    /// What is in it.
     pub text: String,
 }
 
-/// What an answer leads to.
+/// What to do after a reply.
 #[derive(Debug, PartialEq)]
 pub enum Step {
-    /// The next request.
+    /// Send this request.
     Ask(ToCluster),
-    /// It is over, with these files.
+    /// The download is complete.
     End(Vec<File>),
 }
 
@@ -39,7 +39,7 @@ pub struct Fetch {
 }
 
 impl Fetch {
-    /// Begins; the messages are to be sent at once. `session` is an id that no other connection has.
+    /// Starts a download and returns the first messages to send. `session` must be unique.
     pub fn begin(session: String) -> (Fetch, [ToCluster; 2]) {
         let new = ToCluster::New { session: session.clone(), service: "cib_ro".to_owned() };
         let mut fetch = Fetch { session, last_id: 0 };
@@ -47,7 +47,6 @@ impl Fetch {
         (fetch, [new, register])
     }
 
-    /// Whether that is the name of this connection.
     pub fn is(&self, session: &str) -> bool {
         self.session == session
     }
@@ -57,7 +56,6 @@ impl Fetch {
         ToCluster::Destroy { session: self.session }
     }
 
-    /// Takes an answer in.
     pub fn heard(&mut self, answer: &Element) -> Step {
         if answer.get("cib_op") == Some("register") && answer.get("cib_clientid").is_some() {
             let newest = Element::new("schema").with("version", schema::name_of(schema::NEWEST));
@@ -89,7 +87,7 @@ impl Fetch {
     }
 }
 
-/// A file of an answer; `None` if its name could lead out of the folder.
+/// Parses one file of a reply; `None` if its name could escape the directory.
 fn file(element: &Element) -> Option<File> {
     let name = element.get("path")?;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '.' | '_');
@@ -106,7 +104,7 @@ mod tests {
         fetch.heard(&xml::parse(text).unwrap())
     }
 
-    /// The answers are those of Pacemaker 3.0.3, with a schema that nobody has yet.
+    /// Uses the replies of Pacemaker 3.0.3, with an invented future schema.
     #[test]
     fn newer_schemas_are_asked_for_and_stored() {
         let (mut fetch, [new, register]) = Fetch::begin("s".to_owned());

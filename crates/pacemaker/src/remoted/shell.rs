@@ -1,5 +1,4 @@
-//! The daemon of a remote node: one loop around the executor, the exchange, and everybody who is
-//! connected.
+//! `pacemaker-remoted`: the event loop for the executor, the IPC proxy and all connections.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -28,17 +27,17 @@ const SIGNALS: Token = Token(1);
 const RUNNER: Token = Token(2);
 const LINES: Token = Token(3);
 const EXECUTOR: Token = Token(4);
-/// The doors of daemons that this host does not have: from here on, one token for each.
+/// The first token for proxied services, which get one each.
 const DOORS: u64 = 10;
 
-/// The daemons that the cluster stands in for.
+/// The IPC services that are proxied to the cluster.
 const STOOD_IN: [Door; 6] =
     [Door::CibRo, Door::CibRw, Door::CibShm, Door::Attributes, Door::Fencer, Door::Controller];
 
-/// Documents of this length have room in any case.
+/// The initial size of message that client buffers must hold.
 const DOCUMENT: usize = 1 << 20;
 
-/// What tells tools that this is a remote node, or one that is not connected.
+/// The errno for rejected connections. Tools recognize a remote node by it.
 const NOT_HERE: i32 = libc::EREMOTEIO;
 
 struct Shell {
@@ -46,7 +45,7 @@ struct Shell {
     executor: Service,
     lines: Lines,
     doors: BTreeMap<Door, Service>,
-    /// Always says no, from which tools know where they are.
+    /// pacemakerd's endpoint. It rejects every connection, so tools can detect a remote node.
     launcher: Service,
     exchange: Exchange,
     /// The longest message for a tool so far.
@@ -57,7 +56,7 @@ struct Shell {
 /// Where the answer to a request goes.
 enum Asked<'a> {
     Here(&'a Request),
-    /// Over the network, with the number of the request there.
+    /// Over the network, with the request's message id.
     Far(Option<String>),
     Nothing,
 }
@@ -71,7 +70,7 @@ pub fn main(args: &[String]) -> i32 {
             return CrmExit::Usage.code();
         }
     };
-    // What is wrong with the command line is told before anything is started.
+    // Report usage errors before starting anything.
     if let Err(exit) = daemon::parse_options_with("pacemaker-remoted", &rest, &options::OWN) {
         return exit;
     }
@@ -162,7 +161,7 @@ impl Shell {
         deadlines.into_iter().flatten().min()
     }
 
-    /// Everybody has a turn: what is not ready costs a look.
+    /// Polls every event source once, without blocking.
     fn turn(&mut self) -> io::Result<()> {
         for event in self.lines.advance(now())? {
             self.on_line(event);
@@ -236,7 +235,7 @@ impl Shell {
         self.exchange(Input::Went(client));
     }
 
-    /// Passes on what the executor says.
+    /// Delivers the executor's outputs.
     fn tell(&mut self, asked: &Asked<'_>) {
         while let Some(told) = self.runner.next() {
             match told {
@@ -331,8 +330,8 @@ impl Shell {
         }
     }
 
-    /// A tool has no room for what the cluster tells it: it is better off without a connection than
-    /// waiting for ever, and the next one will have room.
+    /// Handles a message that exceeds a tool's buffer. Disconnects the tool, which would otherwise
+    /// wait indefinitely, and gives future connections larger buffers.
     fn make_room(&mut self, tool: Tool, message: &Element) {
         self.longest = self.longest.max(message.to_text().len());
         for service in self.doors.values_mut() {
@@ -344,7 +343,7 @@ impl Shell {
     }
 }
 
-/// Writes schemas to where the tools of Pacemaker look for those of the cluster.
+/// Writes the cluster's schemas to the directory that Pacemaker's tools search.
 fn store(files: &[File]) {
     let folder = std::env::var_os("PCMK_remote_schema_directory").map(PathBuf::from);
     let folder = folder.unwrap_or_else(|| PACEMAKER_STATE.path().join("schemas"));
@@ -362,7 +361,7 @@ fn store(files: &[File]) {
     }
 }
 
-/// What nobody asked for, for the network.
+/// Marks a network message as a notification rather than a reply.
 fn news(message: Element) -> Element {
     message.with("lrmd_remote_msg_id", "0").with("lrmd_remote_msg_type", "notify")
 }

@@ -1,7 +1,7 @@
 //! The scheduler's daemon: the controller of the DC sends it the CIB and gets a transition graph.
 //!
-//! [`Core`] turns requests into answers and says which input to save under which name; the shell
-//! owns the endpoint, a thread that schedules, the clock and the files. Source: `spec/pacemaker-ipc.md` §7.4.
+//! [`Core`] computes the reply and decides whether to save the input. The shell owns the IPC
+//! endpoint, the worker thread, the clock and the files. Source: `spec/pacemaker-ipc.md` §7.4.
 
 mod queue;
 pub mod shell;
@@ -20,19 +20,19 @@ use xml::Element;
 
 use crate::cluster::envelope;
 
-/// Which of the rows of saved inputs one belongs to.
+/// A series of numbered files in which scheduler inputs are saved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Series {
     /// Processing found errors.
     Error,
-    /// Processing found things to warn of.
+    /// Processing produced warnings.
     Warn,
-    /// Nothing special.
+    /// No errors or warnings.
     Input,
 }
 
 impl Series {
-    /// The beginning of the files' names.
+    /// The file name prefix.
     pub fn name(self) -> &'static str {
         match self {
             Series::Error => "pe-error",
@@ -41,7 +41,7 @@ impl Series {
         }
     }
 
-    /// How many files the row may have; negative for no limit.
+    /// The maximum number of files in the series; negative for no limit.
     fn limit(self, options: &Options) -> i64 {
         match self {
             Series::Error => options.error_inputs_max,
@@ -54,34 +54,31 @@ impl Series {
 /// What to do with an input.
 #[derive(Clone, Debug)]
 pub enum Saving {
-    /// It is the one saved last.
+    /// It is identical to the last saved input.
     Same,
-    /// Save it. `wrap` limits the row; negative for no limit.
     Save {
-        /// The row.
         series: Series,
-        /// Number of files the row may have.
+        /// The maximum number of files in the series; negative for no limit.
         wrap: i64,
     },
     /// Do not keep it.
     Nothing,
 }
 
-/// An answer on its way.
+/// The result of a scheduler run.
 pub struct Answer {
-    /// The reply, but for the name of the saved input.
+    /// The reply, still without the name of the saved input.
     pub reply: Element,
     /// Whether to save the input.
     pub saving: Saving,
-    /// The number of the transition.
     pub transition: u32,
     /// Items of the transition summary.
     pub summary: Vec<String>,
-    /// What the scheduler has to say.
+    /// Messages to log.
     pub messages: Vec<Message>,
 }
 
-/// The daemon's memory between requests.
+/// State kept between requests.
 #[derive(Debug, Default)]
 pub struct Core {
     next_transition: u32,
@@ -89,7 +86,7 @@ pub struct Core {
 }
 
 impl Core {
-    /// Answers a `pe_calc` request. `now` is the wall clock, `local_offset` that of local time.
+    /// Answers a `pe_calc` request. `now` is Unix time; `local_offset` is in seconds east of UTC.
     pub fn calculate(
         &mut self,
         request: &Element,
@@ -148,8 +145,7 @@ impl Core {
         }
     }
 
-    /// The answer to a document that cannot be understood: nothing is to be done. The document is
-    /// kept for whoever wants to know why, each time it comes.
+    /// Answers an unusable CIB with an empty graph. The input is saved every time, for diagnosis.
     fn refuse(&self, request: &Element, why: String) -> Answer {
         let graph =
             Element::new("transition_graph").with("transition_id", "0").with("cluster-delay", "0");
@@ -180,10 +176,10 @@ impl Core {
     }
 }
 
-/// The oldest schema that is scheduled as it is; what is older is upgraded before.
+/// The oldest schema that the scheduler accepts. Older documents are upgraded first.
 const OLDEST: Version = 300;
 
-/// The document in a schema that can be scheduled, or why there is none.
+/// Upgrades the CIB, if necessary, to a schema that the scheduler accepts.
 /// Source: `spec/cib.md` §11.2.
 fn in_usable_schema(cib: &Element) -> Result<Cow<'_, Element>, String> {
     let name = cib.get("validate-with").unwrap_or("none");

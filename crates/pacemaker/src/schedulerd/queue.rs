@@ -1,11 +1,11 @@
-//! Who waits for a plan. Of each client only the newest document counts: a controller that sends
-//! another one has no use for the plan of the one before.
+//! Pending scheduling requests. Only the newest request of each client is kept, because a
+//! controller that sends a new CIB would discard the result for the previous one.
 
 use std::collections::VecDeque;
 
 use xml::Element;
 
-/// The requests that wait, first come, first served.
+/// Requests in order of arrival.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
     waiting: VecDeque<(u64, Element)>,
@@ -13,7 +13,7 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    /// Adds a request. True if it takes the place of an older one of that client.
+    /// Adds a request. Returns true if it replaces an older one from the same client.
     pub(super) fn put(&mut self, client: u64, request: Element) -> bool {
         match self.waiting.iter_mut().find(|(waiting, _)| *waiting == client) {
             Some((_, older)) => {
@@ -27,12 +27,12 @@ impl Queue {
         }
     }
 
-    /// A client is gone: nobody wants its plan.
+    /// Drops the request of a disconnected client.
     pub(super) fn forget(&mut self, client: u64) {
         self.waiting.retain(|(waiting, _)| *waiting != client);
     }
 
-    /// What to work on now; `None` while something is being worked on. [`done`](Self::done) ends it.
+    /// The next request; `None` until [`done`](Self::done) is called for the previous one.
     pub(super) fn next(&mut self) -> Option<(u64, Element)> {
         if self.is_working {
             return None;
@@ -57,7 +57,7 @@ mod tests {
         let request = |name: &str| Element::new(name);
         assert!(!queue.put(1, request("a")));
         assert_eq!(queue.next(), Some((1, request("a"))));
-        // While it is being worked on.
+        // These arrive while the first request is being processed.
         assert!(!queue.put(1, request("b")));
         assert!(!queue.put(2, request("x")));
         assert!(queue.put(1, request("c")));

@@ -1,4 +1,4 @@
-//! The loop around the scheduler's core.
+//! `pacemaker-schedulerd`: the event loop for IPC, signals and the worker thread.
 
 use std::io;
 
@@ -73,7 +73,7 @@ fn run() -> io::Result<()> {
     }
 }
 
-/// Seconds east of UTC at a time.
+/// The local time zone's offset at `now`, in seconds east of UTC.
 pub fn local_offset(now: i64) -> i32 {
     jiff::Timestamp::from_second(now)
         .map_or(0, |time| jiff::tz::TimeZone::system().to_offset(time).seconds())
@@ -115,7 +115,7 @@ impl Shell {
         }
     }
 
-    /// Gives the worker something to do, if it has nothing.
+    /// Passes the next request to the worker if it is idle.
     fn work(&mut self) {
         if let Some((client, request)) = self.queue.next() {
             self.worker.begin(client, request);

@@ -1,4 +1,4 @@
-//! Saved inputs: rows of numbered files that people and tools replay.
+//! Saves scheduler inputs in series of numbered files, so that they can be replayed.
 //! Source: `spec/pacemaker-ipc.md` §7.4, side effect 3.
 
 use std::fs;
@@ -14,7 +14,6 @@ use super::Series;
 /// Where inputs are kept.
 pub(super) use base::paths::SCHEDULER_INPUTS as DIR;
 
-/// The number of the next file of a row.
 fn next_number(dir: &Path, series: Series) -> i64 {
     fs::read_to_string(dir.join(format!("{}.last", series.name())))
         .ok()
@@ -23,7 +22,7 @@ fn next_number(dir: &Path, series: Series) -> i64 {
         .unwrap_or(0)
 }
 
-/// Where the next input of a row will be.
+/// The path for the next input of a series.
 pub(super) fn next_file(dir: &Path, series: Series) -> PathBuf {
     dir.join(format!("{}-{}.bz2", series.name(), next_number(dir, series)))
 }
@@ -36,12 +35,12 @@ pub(super) fn save(
     cib: &Element,
     now: i64,
 ) -> io::Result<PathBuf> {
-    // A row that was made shorter still gets the file that was due.
+    // Use the recorded number even if the limit has since been lowered.
     let number = next_number(dir, series);
     let file = next_file(dir, series);
     let mut input = cib.clone();
     input.set("execution-date", now.to_string());
-    // A reader never finds half a file.
+    // Write and rename, so that readers never see a partial file.
     let temporary = dir.join(format!(".{}-{number}.new", series.name()));
     let mut encoder = BzEncoder::new(fs::File::create(&temporary)?, Compression::new(5));
     encoder.write_all(input.to_pretty().as_bytes())?;

@@ -1,5 +1,4 @@
-//! The thread that schedules, so that the daemon answers while a large cluster is being thought
-//! about.
+//! Runs the scheduler in a thread, so that the daemon stays responsive during long calculations.
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -14,7 +13,8 @@ use xml::Element;
 use super::shell::local_offset;
 use super::{Answer, Core, Saving, Series, store};
 
-/// A scheduler that has failed must not leave a daemon behind that takes requests for it.
+/// Ends the process if the worker panics. Otherwise the daemon would accept requests and never
+/// answer them.
 struct EndsTogether;
 
 impl Drop for EndsTogether {
@@ -25,7 +25,7 @@ impl Drop for EndsTogether {
     }
 }
 
-/// The thread, as the daemon's loop has it.
+/// The event loop's handle to the worker thread.
 #[derive(Debug)]
 pub(super) struct Worker {
     requests: Sender<(u64, Element)>,
@@ -47,9 +47,9 @@ impl Worker {
                 if answered.send((client, reply)).is_err() {
                     return;
                 }
-                // The counter cannot overflow: the reader takes all at once.
+                // The eventfd counter cannot overflow: each read resets it.
                 let _ = rustix::io::write(&waker, &1u64.to_ne_bytes());
-                // Compressing takes longer than scheduling: nobody waits for it.
+                // Save after replying, because compressing takes longer than scheduling.
                 if let Some(input) = input {
                     planner.save(&request, &input);
                 }
@@ -59,7 +59,7 @@ impl Worker {
     }
 
     pub(super) fn begin(&self, client: u64, request: Element) {
-        // The thread ends with the process only, see `EndsTogether`.
+        // Cannot fail: the thread lives as long as the process, see `PanicGuard`.
         let _ = self.requests.send((client, request));
     }
 

@@ -1,4 +1,4 @@
-//! Questions of clients: how are you, and please stop.
+//! Handles ping and shutdown requests from IPC clients.
 
 use super::*;
 
@@ -9,7 +9,7 @@ impl Shell {
                 service::Event::Connected(_) => {}
                 service::Event::Disconnected(client) => {
                     if self.sbd_client == Some(client) {
-                        // sbd has read that all is down.
+                        // sbd has seen that shutdown is complete.
                         self.sbd.on_told();
                     }
                 }
