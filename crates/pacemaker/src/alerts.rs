@@ -15,8 +15,6 @@ use scheduler::model::Attrs;
 use scheduler::rules::{RuleInput, unpack_blocks};
 use xml::Element;
 
-use crate::daemon;
-
 const DEFAULT_TIMEOUT_MS: u32 = 30_000;
 const DEFAULT_FORMAT: &str = "%H:%M:%S.%06N";
 
@@ -159,7 +157,7 @@ impl Alerts {
             .filter(|alert| alert.wants(event))
             .map(|alert| {
                 let mut facts = facts(event);
-                facts.push(("version", daemon::VERSION.to_owned()));
+                facts.push(("version", base::options::VERSION.to_owned()));
                 if let Some(recipient) = &alert.recipient {
                     facts.push(("recipient", recipient.clone()));
                 }

@@ -3,11 +3,11 @@
 //! Source: `spec/pacemaker-cluster.md` §20, `spec/cli-pacemaker.md` §5, §10.3.
 
 use base::CrmExit;
+pub(crate) use base::options::VERSION;
+use base::options::{self, Opt, Parsed, UsageError, flag, value};
 use cib::settings::{self, Daemon};
 use rustix::fs::Mode;
 
-/// The release whose interfaces we speak; tools and shells compare it.
-pub const VERSION: &str = "2.1.5";
 /// The build name shown after the version.
 pub const BUILD: &str = "quorate";
 /// The feature set of the Pacemaker release that we are compatible with.
@@ -40,47 +40,64 @@ pub fn parse_options(name: &str, args: &[String]) -> Result<Options, i32> {
     parse_options_with(name, args, &[])
 }
 
-/// As [`parse_options`], for a daemon that has taken out options of its own before, which its help
-/// has to tell of.
-pub fn parse_options_with(name: &str, args: &[String], own: &[Told]) -> Result<Options, i32> {
-    let mut options = Options::default();
-    let mut rest = args.iter().skip(1);
-    while let Some(arg) = rest.next() {
-        match arg.as_str() {
-            "-V" | "--verbose" => options.verbose = options.verbose.saturating_add(1),
-            "-$" | "--version" => {
-                println!("Pacemaker {VERSION}");
-                println!("Quorate {}", env!("CARGO_PKG_VERSION"));
-                return Err(CrmExit::Ok.code());
-            }
-            "-?" | "-h" | "--help" => {
-                println!("Usage: {name} [options]");
-                println!("Options:");
-                for (option, what) in OPTIONS.iter().chain(own) {
-                    let tabs = if option.len() < 14 { "\t\t" } else { "\t" };
-                    println!(" {option}{tabs}{what}");
+/// Extracts the options in `table` from a command line, and returns them with the remaining words.
+/// A daemon uses this for its own options and passes the rest to [`parse_options`].
+///
+/// An option at the very end that lacks its argument is returned without a value.
+pub(crate) fn extract_options(table: &[Opt], args: &[String]) -> (Parsed, Vec<String>) {
+    let mut extracted = Parsed::default();
+    let mut rest = Vec::new();
+    let mut words = args.iter();
+    while let Some(word) = words.next() {
+        let items = match options::parse(table, &[word]) {
+            Err(UsageError::MissingArgument(_)) => {
+                let mut items =
+                    options::parse(table, &[word.as_str(), ""]).unwrap_or_default().items;
+                if let Some(last) = items.last_mut() {
+                    last.value = words.next().cloned();
                 }
-                return Err(CrmExit::Ok.code());
+                items
             }
-            // `-VV` is two of them.
-            many if many.len() > 2
-                && many.strip_prefix('-').is_some_and(|v| v.trim_start_matches('V').is_empty()) =>
-            {
-                let count = u8::try_from(many.len() - 1).unwrap_or(u8::MAX);
-                options.verbose = options.verbose.saturating_add(count);
-            }
-            "-l" | "--logfile" => options.logfile = rest.next().cloned(),
-            other => match other.strip_prefix("--logfile=") {
-                Some(file) => options.logfile = Some(file.to_owned()),
-                None if other.starts_with('-') => {
-                    eprintln!("{name}: unrecognized option '{other}'");
-                    return Err(CrmExit::Usage.code());
-                }
-                None => options.words.push(other.to_owned()),
-            },
+            result => result.unwrap_or_default().items,
+        };
+        if items.is_empty() {
+            rest.push(word.clone());
         }
+        extracted.items.extend(items);
     }
-    Ok(options)
+    (extracted, rest)
+}
+
+/// Like [`parse_options`], but `--help` also lists `own`, the options that the daemon has already
+/// extracted.
+pub fn parse_options_with(name: &str, args: &[String], own: &[Told]) -> Result<Options, i32> {
+    const TABLE: &[Opt] = &[flag("verbose", 'V', "", ""), value("logfile", 'l', "FILE", "", "")];
+    let (parsed, words) = extract_options(TABLE, args.get(1..).unwrap_or_default());
+    match words.iter().map(String::as_str).find(|word| word.starts_with('-')) {
+        Some("-$" | "--version") => {
+            println!("Pacemaker {VERSION}");
+            println!("Quorate {}", env!("CARGO_PKG_VERSION"));
+            Err(CrmExit::Ok.code())
+        }
+        Some("-?" | "-h" | "--help") => {
+            println!("Usage: {name} [options]");
+            println!("Options:");
+            for (option, what) in OPTIONS.iter().chain(own) {
+                let tabs = if option.len() < 14 { "\t\t" } else { "\t" };
+                println!(" {option}{tabs}{what}");
+            }
+            Err(CrmExit::Ok.code())
+        }
+        Some(other) => {
+            eprintln!("{name}: unrecognized option '{other}'");
+            Err(CrmExit::Usage.code())
+        }
+        None => Ok(Options {
+            verbose: u8::try_from(parsed.count("verbose")).unwrap_or(u8::MAX),
+            logfile: parsed.value("logfile").map(str::to_owned),
+            words,
+        }),
+    }
 }
 
 /// The output of a daemon's `metadata` command: the cluster options that it uses.
@@ -162,5 +179,7 @@ mod tests {
         assert_eq!(parse(&["metadata"]).unwrap().words, ["metadata"]);
         assert_eq!(parse(&["--odd"]), Err(64));
         assert_eq!(parse(&["-$"]), Err(0));
+        assert_eq!(parse(&["-$", "--odd"]), Err(0));
+        assert_eq!(parse(&["-l"]), Ok(Options::default()));
     }
 }

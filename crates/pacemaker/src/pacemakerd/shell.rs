@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use base::options::{Arg, Opt, VERSION, flag, old, value};
 use base::{CrmExit, Time};
 use corosync_client::cfg::{Cfg, Shutdown};
 use corosync_client::cmap::Cmap;
@@ -24,7 +25,7 @@ use super::probe::{Answer, Prober};
 use super::sbd::Agreement;
 use super::{Daemon, env, probe, spawn};
 use crate::cluster::envelope;
-use crate::daemon::{self, BUILD, FEATURE_SET, VERSION};
+use crate::daemon::{self, BUILD, FEATURE_SET};
 use crate::service::{self, Request, Service};
 use crate::watchdog;
 
@@ -46,54 +47,49 @@ const CHILDREN: u64 = 100;
 
 type Env = BTreeMap<String, String>;
 
+/// The options specific to pacemakerd. Their help texts are in [`OPTIONS`].
+const OPTION_TABLE: &[Opt] = &[
+    flag("features", 'F', "", ""),
+    flag("shutdown", 'S', "", ""),
+    flag("standby", 's', "", ""),
+    flag("help", 'h', "", ""),
+    flag("help", '?', "", ""),
+    flag("help-all", ' ', "", ""),
+    old("help-output", ' ', "help-all", Arg::No),
+    value("output-as", ' ', "FORMAT", "", ""),
+    value("output-to", ' ', "DEST", "", ""),
+    // Accepted for compatibility, and ignored.
+    flag("foreground", 'f', "", ""),
+    flag("text-fancy", ' ', "", ""),
+    value("pid-file", 'p', "FILE", "", ""),
+];
+
 /// `pacemakerd`.
 pub fn main(args: &[String]) -> i32 {
-    let mut rest = Vec::new();
-    let (mut stop, mut standby, mut features) = (false, false, false);
-    let mut output: (Option<String>, Option<String>) = (None, None);
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        match word.as_str() {
-            "-F" | "--features" => features = true,
-            "-f" | "--foreground" => {}
-            "-p" | "--pid-file" => drop(words.next()),
-            "-S" | "--shutdown" => stop = true,
-            "-s" | "--standby" => standby = true,
-            "-?" | "-h" | "--help" => return help(false),
-            "--help-all" | "--help-output" => return help(true),
-            // What is printed is the same in all styles of text.
-            "--text-fancy" => {}
-            "--output-as" => output.0 = words.next().cloned(),
-            "--output-to" => output.1 = words.next().cloned(),
-            other if other.starts_with("--pid-file=") => {}
-            other if other.starts_with("--output-as=") => {
-                output.0 = other.split_once('=').map(|(_, value)| value.to_owned());
-            }
-            other if other.starts_with("--output-to=") => {
-                output.1 = other.split_once('=').map(|(_, value)| value.to_owned());
-            }
-            _ => rest.push(word.clone()),
-        }
+    let (parsed, rest) = daemon::extract_options(OPTION_TABLE, args);
+    if let Some(item) = parsed.items.iter().find(|item| matches!(item.name, "help" | "help-all")) {
+        return help(item.name == "help-all");
     }
-    if let Some(format) = output.0.as_deref().filter(|format| !matches!(*format, "text" | "xml")) {
+    let format = parsed.value("output-as");
+    if let Some(format) = format.filter(|format| !matches!(*format, "text" | "xml")) {
         eprintln!(
             "pacemakerd: Invalid value for \"--output-as\": \"{format}\". Allowed values: text, xml"
         );
         return CrmExit::Usage.code();
     }
-    if features {
-        return show_features(args, output.0.as_deref() == Some("xml"), output.1.as_deref());
+    if parsed.has("features") {
+        return show_features(args, format == Some("xml"), parsed.value("output-to"));
     }
     let options = match daemon::parse_options("pacemakerd", &rest) {
         Ok(options) => options,
         Err(exit) => return exit,
     };
-    if stop {
+    if parsed.has("shutdown") {
         return ask_to_stop();
     }
     let mut env = env::load();
     env.insert("LC_ALL".into(), "C".into());
-    if standby {
+    if parsed.has("standby") {
         env::set_option(&mut env, "node_start_state", "standby");
     }
     daemon::restrict_files();

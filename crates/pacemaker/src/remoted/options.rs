@@ -4,8 +4,9 @@
 
 use std::time::Duration;
 
-use crate::daemon::Told;
+use crate::daemon::{self, Told};
 use crate::watchdog::SbdTimeout;
+use base::options::value;
 use pacemaker_client::remote::executor::PORT;
 use pacemaker_client::remote::gnutls::Files;
 use pacemaker_client::remote::identity::Identity;
@@ -77,34 +78,18 @@ fn port(text: &str) -> Option<u16> {
     text.trim().parse().ok().filter(|port| *port != 0)
 }
 
-/// Takes the daemon's own options from the command line; the others are common to all daemons.
+/// Extracts `--port` from the command line, and returns it with the remaining words.
 ///
 /// # Errors
-/// What was given as port is none.
+/// The port is missing or invalid.
 pub fn take_port(args: &[String]) -> Result<(Option<u16>, Vec<String>), String> {
+    let (parsed, rest) = daemon::extract_options(&[value("port", 'p', "PORT", "", "")], args);
     let mut found = None;
-    let mut rest = Vec::new();
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        let value = match word.as_str() {
-            "-p" | "--port" => words.next().map_or("", String::as_str),
-            other => match other.strip_prefix("--port=").or_else(|| short(other)) {
-                Some(value) => value,
-                None => {
-                    rest.push(word.clone());
-                    continue;
-                }
-            },
-        };
-        let number = port(value);
-        found = Some(number.ok_or_else(|| format!("'{value}' is no port (1 to 65535)"))?);
+    for item in parsed.items {
+        let text = item.value.unwrap_or_default();
+        found = Some(port(&text).ok_or_else(|| format!("'{text}' is no port (1 to 65535)"))?);
     }
     Ok((found, rest))
-}
-
-/// `-p3121`.
-fn short(word: &str) -> Option<&str> {
-    word.strip_prefix("-p").filter(|value| value.starts_with(|c: char| c.is_ascii_digit()))
 }
 
 impl Options {
@@ -138,9 +123,7 @@ impl Options {
             min_bits: number("PCMK_dh_min_bits").unwrap_or(0),
         }
     }
-}
 
-impl Options {
     /// This host's TLS identity. The key is read on each call, so replacing it needs no restart.
     ///
     /// # Errors
