@@ -18,7 +18,7 @@ use qb::mainloop::{Interest, Loop, Token};
 use xml::Element;
 
 use super::command::JobId;
-use super::core::{Core, Input, Output};
+use super::core::{Core, Input, Output as CoreOutput};
 use super::fencer::{self, Fencer};
 use super::job::Job;
 use super::secrets;
@@ -32,13 +32,13 @@ const ALERTS: u64 = 1 << 48;
 
 /// The outputs of the core that concern clients. The daemon delivers them.
 #[derive(Debug, PartialEq)]
-pub enum Told {
+pub enum Output {
     /// The response to the most recent request.
-    Reply {
+    Respond {
         client: u64,
         reply: Element,
     },
-    Event {
+    Notify {
         client: u64,
         event: Element,
     },
@@ -67,7 +67,7 @@ pub struct Runner {
     /// False on remote nodes, which have no fencer.
     may_fence: bool,
     fencer: Option<Fencer>,
-    told: VecDeque<Told>,
+    outputs: VecDeque<Output>,
 }
 
 impl Runner {
@@ -99,7 +99,7 @@ impl Runner {
             last_alert: ALERTS,
             may_fence,
             fencer: None,
-            told: VecDeque::new(),
+            outputs: VecDeque::new(),
         })
     }
 
@@ -110,21 +110,20 @@ impl Runner {
     }
 
     /// Handles a client event. Drain [`poll_output`](Self::poll_output) afterwards.
-    pub fn input(&mut self, input: Input<'_>) {
+    pub fn handle_input(&mut self, input: Input<'_>) {
         self.core.handle_input(now(), input);
         self.drain();
     }
 
-    #[allow(clippy::should_implement_trait)]
-    pub fn next(&mut self) -> Option<Told> {
-        self.told.pop_front()
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
     }
 
     /// Services the running jobs. Call when the descriptor is readable or the deadline has passed.
     ///
     /// # Errors
     /// Polling failed.
-    pub fn advance(&mut self) -> io::Result<()> {
+    pub fn handle_ready(&mut self) -> io::Result<()> {
         let mut events = Vec::new();
         self.lp.wait(Some(Time::ZERO), &mut events)?;
         for event in &events {
@@ -143,29 +142,29 @@ impl Runner {
     fn drain(&mut self) {
         while let Some(output) = self.core.poll_output() {
             match output {
-                Output::Reply { client, reply } => {
-                    self.told.push_back(Told::Reply { client, reply })
+                CoreOutput::Reply { client, reply } => {
+                    self.outputs.push_back(Output::Respond { client, reply })
                 }
-                Output::Event { client, event } => {
-                    self.told.push_back(Told::Event { client, event })
+                CoreOutput::Event { client, event } => {
+                    self.outputs.push_back(Output::Notify { client, event })
                 }
-                Output::Provides { client, has_schemas } => {
-                    self.told.push_back(Told::Provides { client, has_schemas });
+                CoreOutput::Provides { client, has_schemas } => {
+                    self.outputs.push_back(Output::Provides { client, has_schemas });
                 }
-                Output::Forward { client, message } => {
-                    self.told.push_back(Told::Forward { client, message });
+                CoreOutput::Forward { client, message } => {
+                    self.outputs.push_back(Output::Forward { client, message });
                 }
-                Output::Start { job, call } => self.start(job, call),
-                Output::Fence { job, call } => self.fence(job, call),
-                Output::Kill { job, group } => {
+                CoreOutput::Start { job, call } => self.start(job, call),
+                CoreOutput::Fence { job, call } => self.fence(job, call),
+                CoreOutput::Kill { job, group } => {
                     if let Some(running) = self.jobs.get_mut(&job.0) {
                         let label = self.labels.get(&job.0).map_or("?", String::as_str);
                         base::warning!("{label} is being killed");
                         running.kill(group);
                     }
                 }
-                Output::Alert { id, path, env, timeout } => self.alert(&id, path, env, timeout),
-                Output::CheckWatchdog { value } => check_watchdog(&value),
+                CoreOutput::Alert { id, path, env, timeout } => self.alert(&id, path, env, timeout),
+                CoreOutput::CheckWatchdog { value } => check_watchdog(&value),
             }
         }
     }
@@ -233,7 +232,7 @@ impl Runner {
                 }
                 let output = if end.stderr.is_empty() { end.stdout } else { end.stderr };
                 let input = Input::Ended { job: JobId(number), outcome: end.outcome, output };
-                self.input(input);
+                self.handle_input(input);
             }
         }
     }
@@ -322,16 +321,16 @@ impl Runner {
         match fencer.advance() {
             Ok(ended) => {
                 for (job, outcome) in ended {
-                    self.input(Input::Ended { job, outcome, output: String::new() });
+                    self.handle_input(Input::Ended { job, outcome, output: String::new() });
                 }
             }
             Err(error) => {
                 base::warning!("Lost connection to the fencer");
                 let abandoned = self.fencer.take().map(Fencer::abandoned).unwrap_or_default();
-                self.input(Input::FencerLost);
+                self.handle_input(Input::FencerLost);
                 for job in abandoned {
                     let outcome = fencer::not_connected(&error);
-                    self.input(Input::Ended { job, outcome, output: String::new() });
+                    self.handle_input(Input::Ended { job, outcome, output: String::new() });
                 }
             }
         }

@@ -7,7 +7,7 @@ use qb::access::Door;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 
 use super::core::Input;
-use super::runner::{Runner, Told};
+use super::runner::{Output, Runner};
 use crate::daemon;
 use crate::service::{Event, Request, Service};
 
@@ -64,8 +64,8 @@ fn run() -> io::Result<()> {
                 Token(_) => {}
             }
         }
-        shell.runner.advance()?;
-        shell.tell(None);
+        shell.runner.handle_ready()?;
+        shell.drain_runner(None);
     }
 }
 
@@ -79,12 +79,14 @@ impl Shell {
                     if privileged {
                         self.service.set_backlog_limit(client, BACKLOG);
                     }
-                    self.runner.input(Input::Connected { client, uuid, privileged });
+                    self.runner.handle_input(Input::Connected { client, uuid, privileged });
                 }
-                Event::Disconnected(client) => self.runner.input(Input::Disconnected { client }),
+                Event::Disconnected(client) => {
+                    self.runner.handle_input(Input::Disconnected { client })
+                }
                 Event::Request(client, request) => self.on_request(client, &request),
             }
-            self.tell(None);
+            self.drain_runner(None);
         }
     }
 
@@ -97,18 +99,18 @@ impl Shell {
             base::warning!("Ignoring a request that waits for no answer");
             return;
         }
-        self.runner.input(Input::Request { client, request: message });
-        self.tell(Some(request));
+        self.runner.handle_input(Input::Request { client, request: message });
+        self.drain_runner(Some(request));
     }
 
     /// Sends the runner's outputs to clients. A response belongs to the given request.
-    fn tell(&mut self, asked: Option<&Request>) {
-        while let Some(told) = self.runner.next() {
-            match (told, asked) {
-                (Told::Reply { client, reply }, Some(request)) => {
+    fn drain_runner(&mut self, request: Option<&Request>) {
+        while let Some(output) = self.runner.poll_output() {
+            match (output, request) {
+                (Output::Respond { client, reply }, Some(request)) => {
                     self.service.respond(client, request.id, request.flags, &reply);
                 }
-                (Told::Event { client, event }, _) => self.service.event(client, &event),
+                (Output::Notify { client, event }, _) => self.service.event(client, &event),
                 (other, _) => base::error!("Nobody asked for this: {other:?}"),
             }
         }

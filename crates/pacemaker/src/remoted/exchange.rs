@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use base::Time;
+use base::log::Priority;
 use pacemaker_client::remote::proxy::{ToCluster, ToRemote};
 use qb::access::Door;
 use xml::Element;
@@ -58,7 +59,7 @@ pub enum Input {
 
 #[derive(Debug, PartialEq)]
 pub enum Output {
-    ToCluster {
+    Send {
         provider: u64,
         message: ToCluster,
     },
@@ -70,7 +71,7 @@ pub enum Output {
         flags: u32,
         message: Element,
     },
-    Event {
+    Notify {
         tool: Tool,
         message: Element,
     },
@@ -80,6 +81,7 @@ pub enum Output {
     Deserted,
     /// Stop accepting controller connections.
     StopListening,
+    Log(Priority, &'static str),
     Exit,
 }
 
@@ -93,8 +95,9 @@ struct Session {
     asked: (i32, u32),
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum Stay {
+    #[default]
     ForGood,
     /// The cluster must answer by this deadline.
     Asked(Time),
@@ -103,7 +106,7 @@ enum Stay {
 }
 
 /// All connections of a remote node.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Exchange {
     clients: BTreeSet<u64>,
     /// The clients that are providers, newest last.
@@ -114,20 +117,6 @@ pub struct Exchange {
     fetch: Option<(u64, Fetch)>,
     stay: Stay,
     outputs: VecDeque<Output>,
-}
-
-impl Default for Exchange {
-    fn default() -> Exchange {
-        Exchange {
-            clients: BTreeSet::new(),
-            providers: Vec::new(),
-            sessions: BTreeMap::new(),
-            tools: BTreeMap::new(),
-            fetch: None,
-            stay: Stay::ForGood,
-            outputs: VecDeque::new(),
-        }
-    }
 }
 
 impl Exchange {
@@ -148,7 +137,7 @@ impl Exchange {
                     let (fetch, messages) = Fetch::begin(session);
                     self.fetch = Some((client, fetch));
                     for message in messages {
-                        self.outputs.push_back(Output::ToCluster { provider: client, message });
+                        self.outputs.push_back(Output::Send { provider: client, message });
                     }
                 }
             }
@@ -163,7 +152,7 @@ impl Exchange {
                 let name = format!("proxy-{service}-{pid}-{short}");
                 let message =
                     ToCluster::New { session: session.clone(), service: service.to_owned() };
-                self.outputs.push_back(Output::ToCluster { provider, message });
+                self.outputs.push_back(Output::Send { provider, message });
                 self.tools.insert(session.clone(), tool);
                 let new = Session { id: session, name, user, provider, asked: (0, 0) };
                 self.sessions.insert(tool, new);
@@ -180,13 +169,13 @@ impl Exchange {
                     message,
                 };
                 let provider = session.provider;
-                self.outputs.push_back(Output::ToCluster { provider, message });
+                self.outputs.push_back(Output::Send { provider, message });
             }
             Input::ToolWent(tool) => {
                 if let Some(session) = self.forget(tool) {
                     let message = ToCluster::Destroy { session: session.id };
                     let provider = session.provider;
-                    self.outputs.push_back(Output::ToCluster { provider, message });
+                    self.outputs.push_back(Output::Send { provider, message });
                 }
                 self.look_around();
             }
@@ -196,7 +185,10 @@ impl Exchange {
 
     pub fn handle_timeout(&mut self, now: Time) {
         if matches!(self.stay, Stay::Asked(limit) if limit <= now) {
-            base::warning!("The cluster does not say whether it stops this host's resources");
+            self.log(
+                Priority::Warning,
+                "The cluster does not say whether it stops this host's resources",
+            );
             self.outputs.push_back(Output::Exit);
         }
     }
@@ -210,6 +202,10 @@ impl Exchange {
 
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
+    }
+
+    fn log(&mut self, priority: Priority, text: &'static str) {
+        self.outputs.push_back(Output::Log(priority, text));
     }
 
     fn forget(&mut self, tool: Tool) -> Option<Session> {
@@ -238,7 +234,7 @@ impl Exchange {
             self.look_around();
         }
         if provided && self.providers.is_empty() && self.stay != Stay::ForGood {
-            base::notice!("The cluster has disconnected");
+            self.log(Priority::Notice, "The cluster has disconnected");
             self.outputs.push_back(Output::Exit);
         }
     }
@@ -264,7 +260,9 @@ impl Exchange {
             }
             Some(ToRemote::ShutdownAck) => return self.on_answer(true),
             Some(ToRemote::ShutdownNack) => return self.on_answer(false),
-            None => return base::warning!("Ignoring an unreadable message of the cluster"),
+            None => {
+                return self.log(Priority::Warning, "Ignoring an unreadable message of the cluster");
+            }
         };
         if let Some((provider, mut fetch)) = self.fetch.take_if(|(_, fetch)| fetch.is(&session)) {
             let message = match fetch.heard(&message) {
@@ -279,11 +277,11 @@ impl Exchange {
                     fetch.goodbye()
                 }
             };
-            return self.outputs.push_back(Output::ToCluster { provider, message });
+            return self.outputs.push_back(Output::Send { provider, message });
         }
         let Some(tool) = self.tools.get(&session).copied() else {
             let message = ToCluster::Destroy { session };
-            return self.outputs.push_back(Output::ToCluster { provider: client, message });
+            return self.outputs.push_back(Output::Send { provider: client, message });
         };
         let asked = self.sessions.get(&tool).map_or((0, 0), |session| session.asked);
         self.outputs.push_back(match answered {
@@ -291,7 +289,7 @@ impl Exchange {
                 let flags = if asked.0 == id { asked.1 } else { 0 };
                 Output::Respond { tool, id, flags, message }
             }
-            None => Output::Event { tool, message },
+            None => Output::Notify { tool, message },
         });
     }
 
@@ -299,27 +297,36 @@ impl Exchange {
         match (self.stay, self.providers.last().copied()) {
             (Stay::ForGood, None) => self.outputs.push_back(Output::Exit),
             (Stay::ForGood, Some(provider)) => {
-                base::notice!("Asking the cluster to stop this host's resources first");
+                self.log(
+                    Priority::Notice,
+                    "Asking the cluster to stop this host's resources first",
+                );
                 self.stay = Stay::Asked(now + ANSWER);
                 let message = ToCluster::ShutdownRequest;
-                self.outputs.push_back(Output::ToCluster { provider, message });
+                self.outputs.push_back(Output::Send { provider, message });
                 self.outputs.push_back(Output::StopListening);
             }
-            _ => base::notice!("Still waiting for the cluster to stop this host's resources"),
+            _ => self.log(
+                Priority::Notice,
+                "Still waiting for the cluster to stop this host's resources",
+            ),
         }
     }
 
     fn on_answer(&mut self, will_stop: bool) {
         match self.stay {
             Stay::Asked(_) if will_stop => {
-                base::notice!("The cluster stops this host's resources, then disconnects");
+                self.log(
+                    Priority::Notice,
+                    "The cluster stops this host's resources, then disconnects",
+                );
                 self.stay = Stay::UntilCut;
             }
             Stay::Asked(_) => {
-                base::notice!("The cluster leaves this host's resources as they are");
+                self.log(Priority::Notice, "The cluster leaves this host's resources as they are");
                 self.outputs.push_back(Output::Exit);
             }
-            _ => base::debug!("Nobody asked the cluster about a shutdown"),
+            _ => self.log(Priority::Debug, "Nobody asked the cluster about a shutdown"),
         }
     }
 }
@@ -334,9 +341,12 @@ mod tests {
         Time::from_millis(ms)
     }
 
+    /// Handles an input and returns the outputs, except for log lines.
     fn take(exchange: &mut Exchange, ms: u64, input: Input) -> Vec<Output> {
         exchange.handle_input(at(ms), input);
-        std::iter::from_fn(|| exchange.poll_output()).collect()
+        std::iter::from_fn(|| exchange.poll_output())
+            .filter(|output| !matches!(output, Output::Log(..)))
+            .collect()
     }
 
     fn came(tool: Tool, session: &str) -> Input {
@@ -364,7 +374,7 @@ mod tests {
         let session = || "0123456789".to_owned();
         let message = ToCluster::New { session: session(), service: "cib_rw".into() };
         let out = take(&mut exchange, 0, came(TOOL, &session()));
-        assert_eq!(out, [Output::ToCluster { provider: 1, message }]);
+        assert_eq!(out, [Output::Send { provider: 1, message }]);
         let asked = Input::ToolAsked { tool: TOOL, id: 3, flags: 0x200, message: query() };
         let out = take(&mut exchange, 0, asked);
         let message = ToCluster::Request {
@@ -375,20 +385,20 @@ mod tests {
             flags: 0x200,
             message: query(),
         };
-        assert_eq!(out, [Output::ToCluster { provider: 1, message }]);
+        assert_eq!(out, [Output::Send { provider: 1, message }]);
         let said = ToRemote::Response { session: session(), id: 3, message: query() };
         let out = take(&mut exchange, 0, Input::Said(1, Some(said)));
         assert_eq!(out, [Output::Respond { tool: TOOL, id: 3, flags: 0x200, message: query() }]);
         let said = ToRemote::Event { session: session(), message: query() };
         let out = take(&mut exchange, 0, Input::Said(1, Some(said)));
-        assert_eq!(out, [Output::Event { tool: TOOL, message: query() }]);
+        assert_eq!(out, [Output::Notify { tool: TOOL, message: query() }]);
         let out = take(&mut exchange, 0, Input::ToolWent(TOOL));
         let message = ToCluster::Destroy { session: session() };
-        assert_eq!(out, [Output::ToCluster { provider: 1, message: message.clone() }]);
+        assert_eq!(out, [Output::Send { provider: 1, message: message.clone() }]);
         // A late event for a closed session is answered with `Destroy`.
         let said = ToRemote::Event { session: session(), message: query() };
         let out = take(&mut exchange, 0, Input::Said(1, Some(said)));
-        assert_eq!(out, [Output::ToCluster { provider: 1, message }]);
+        assert_eq!(out, [Output::Send { provider: 1, message }]);
     }
 
     #[test]
@@ -403,11 +413,11 @@ mod tests {
             take(&mut exchange, 0, Input::Said(1, Some(said)))
         };
         let asked = said("<r cib_op='register' cib_clientid='c'/>");
-        assert!(matches!(asked[..], [Output::ToCluster { provider: 1, .. }]), "{asked:?}");
+        assert!(matches!(asked[..], [Output::Send { provider: 1, .. }]), "{asked:?}");
         let out = said("<r cib_op='cib_schemas'><file path='a.rng'>text</file></r>");
         let file = File { name: "a.rng".into(), text: "text".into() };
         let goodbye = ToCluster::Destroy { session: "s".into() };
-        let goodbye = || Output::ToCluster { provider: 1, message: goodbye.clone() };
+        let goodbye = || Output::Send { provider: 1, message: goodbye.clone() };
         assert_eq!(out, [Output::Schemas(vec![file]), goodbye()]);
         // The download has finished, so the session is closed.
         assert_eq!(said("<r/>"), [goodbye()]);
@@ -421,7 +431,7 @@ mod tests {
         take(&mut exchange, 0, Input::Provides { client: 2, schemas: None });
         let later = Tool { door: Door::Controller, client: 7 };
         let out = take(&mut exchange, 0, came(later, "b"));
-        assert!(matches!(out[..], [Output::ToCluster { provider: 2, .. }]), "{out:?}");
+        assert!(matches!(out[..], [Output::Send { provider: 2, .. }]), "{out:?}");
         assert_eq!(take(&mut exchange, 0, Input::Went(1)), [Output::Cut(TOOL)]);
         let said = ToRemote::Destroy { session: "b".into() };
         assert_eq!(take(&mut exchange, 0, Input::Said(2, Some(said))), [Output::Cut(later)]);
@@ -435,7 +445,7 @@ mod tests {
             let message = ToCluster::ShutdownRequest;
             assert_eq!(
                 take(exchange, 0, Input::Terminate),
-                [Output::ToCluster { provider: 1, message }, Output::StopListening]
+                [Output::Send { provider: 1, message }, Output::StopListening]
             );
             // A second signal has no effect.
             assert_eq!(take(exchange, 1, Input::Terminate), []);
@@ -458,6 +468,7 @@ mod tests {
         silent.handle_timeout(at(19_999));
         assert_eq!(silent.poll_output(), None);
         silent.handle_timeout(at(20_000));
+        assert!(matches!(silent.poll_output(), Some(Output::Log(Priority::Warning, _))));
         assert_eq!(silent.poll_output(), Some(Output::Exit));
 
         assert_eq!(take(&mut Exchange::default(), 0, Input::Terminate), [Output::Exit]);

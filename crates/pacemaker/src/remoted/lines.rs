@@ -158,7 +158,7 @@ impl Lines {
     ///
     /// # Errors
     /// Polling failed.
-    pub fn advance(&mut self, now: Time) -> io::Result<Vec<Event>> {
+    pub fn handle_ready(&mut self, now: Time) -> io::Result<Vec<Event>> {
         let mut ready = Vec::new();
         self.lp.wait(Some(Time::ZERO), &mut ready)?;
         let mut events = Vec::new();
@@ -326,7 +326,7 @@ mod tests {
         let mut controller = RemoteExecutor::begin_as(identity, "127.0.0.1", port, end).unwrap();
         let mut events = Vec::new();
         while now() < end {
-            for event in lines.advance(now()).unwrap() {
+            for event in lines.handle_ready(now()).unwrap() {
                 if let Event::Said(client, hello) = &event {
                     let number = hello.get("lrmd_remote_msg_id").unwrap();
                     let reply = Element::new("lrmd_reply")
@@ -361,7 +361,7 @@ mod tests {
         drop(controller.unwrap());
         let end = now() + Duration::from_secs(60);
         loop {
-            let events = lines.advance(now()).unwrap();
+            let events = lines.handle_ready(now()).unwrap();
             if !events.is_empty() {
                 break assert!(matches!(events[..], [Event::Went(FIRST)]), "{events:?}");
             }
@@ -413,10 +413,10 @@ mod tests {
         assert!(events.is_empty() && matches!(refused, Err(Failure::Tls { .. })), "{events:?}");
         let silent = TcpStream::connect(("127.0.0.1", port)).unwrap();
         while lines.lines.is_empty() {
-            assert!(lines.advance(now()).unwrap().is_empty());
+            assert!(lines.handle_ready(now()).unwrap().is_empty());
         }
         let limit = lines.next_deadline().unwrap();
-        assert!(lines.advance(limit).unwrap().is_empty() && lines.lines.is_empty());
+        assert!(lines.handle_ready(limit).unwrap().is_empty() && lines.lines.is_empty());
         drop(silent);
         lines.close_port();
         assert!(TcpStream::connect(("127.0.0.1", port)).is_err());

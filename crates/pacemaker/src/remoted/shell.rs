@@ -19,7 +19,7 @@ use super::options::{self, Options};
 use super::schemas::File;
 use crate::daemon;
 use crate::execd::core::Input as ToExecutor;
-use crate::execd::runner::{Runner, Told};
+use crate::execd::runner::{Output as FromExecutor, Runner};
 use crate::execd::shell::BACKLOG;
 use crate::service::{Event, Request, Service};
 
@@ -163,7 +163,7 @@ impl Shell {
 
     /// Polls every event source once, without blocking.
     fn turn(&mut self) -> io::Result<()> {
-        for event in self.lines.advance(now())? {
+        for event in self.lines.handle_ready(now())? {
             self.on_line(event);
         }
         self.on_executor();
@@ -173,8 +173,8 @@ impl Shell {
                 self.on_door(door, event);
             }
         }
-        self.runner.advance()?;
-        self.tell(&Asked::Nothing);
+        self.runner.handle_ready()?;
+        self.drain_runner(&Asked::Nothing);
         self.exchange.handle_timeout(now());
         self.drain();
         Ok(())
@@ -186,20 +186,20 @@ impl Shell {
         match event {
             LineEvent::Came(client) => {
                 let uuid = crate::service::uuid();
-                self.runner.input(ToExecutor::ControllerConnected { client, uuid });
+                self.runner.handle_input(ToExecutor::ControllerConnected { client, uuid });
                 self.exchange(Input::Came(client));
             }
             LineEvent::Said(client, message) => {
                 if message.get("lrmd_op") == Some("register") {
                     self.lines.admit(client);
                 }
-                self.runner.input(ToExecutor::Request { client, request: &message });
+                self.runner.handle_input(ToExecutor::Request { client, request: &message });
                 let number = message.get("lrmd_remote_msg_id").map(str::to_owned);
-                return self.tell(&Asked::Far(number));
+                return self.drain_runner(&Asked::Far(number));
             }
             LineEvent::Went(client) => self.on_client_gone(client),
         }
-        self.tell(&Asked::Nothing);
+        self.drain_runner(&Asked::Nothing);
     }
 
     fn on_executor(&mut self) {
@@ -211,7 +211,7 @@ impl Shell {
                     if privileged {
                         self.executor.set_backlog_limit(client, BACKLOG);
                     }
-                    self.runner.input(ToExecutor::Connected { client, uuid, privileged });
+                    self.runner.handle_input(ToExecutor::Connected { client, uuid, privileged });
                     self.exchange(Input::Came(client));
                 }
                 Event::Disconnected(client) => self.on_client_gone(client),
@@ -221,25 +221,25 @@ impl Shell {
                         base::warning!("Ignoring a request that waits for no answer");
                     }
                     Some(message) => {
-                        self.runner.input(ToExecutor::Request { client, request: message });
-                        self.tell(&Asked::Here(&request));
+                        self.runner.handle_input(ToExecutor::Request { client, request: message });
+                        self.drain_runner(&Asked::Here(&request));
                     }
                 },
             }
-            self.tell(&Asked::Nothing);
+            self.drain_runner(&Asked::Nothing);
         }
     }
 
     fn on_client_gone(&mut self, client: u64) {
-        self.runner.input(ToExecutor::Disconnected { client });
+        self.runner.handle_input(ToExecutor::Disconnected { client });
         self.exchange(Input::Went(client));
     }
 
     /// Delivers the executor's outputs.
-    fn tell(&mut self, asked: &Asked<'_>) {
-        while let Some(told) = self.runner.next() {
-            match told {
-                Told::Reply { client, reply } => match asked {
+    fn drain_runner(&mut self, asked: &Asked<'_>) {
+        while let Some(output) = self.runner.poll_output() {
+            match output {
+                FromExecutor::Respond { client, reply } => match asked {
                     Asked::Here(request) => {
                         self.executor.respond(client, request.id, request.flags, &reply);
                     }
@@ -252,15 +252,15 @@ impl Shell {
                     }
                     Asked::Nothing => base::error!("Nobody asked for {}", reply.to_text()),
                 },
-                Told::Event { client, event } if Lines::is_one(client) => {
+                FromExecutor::Notify { client, event } if Lines::is_one(client) => {
                     self.lines.send(client, &news(event));
                 }
-                Told::Event { client, event } => self.executor.event(client, &event),
-                Told::Provides { client, has_schemas } => {
+                FromExecutor::Notify { client, event } => self.executor.event(client, &event),
+                FromExecutor::Provides { client, has_schemas } => {
                     let schemas = has_schemas.then(crate::service::uuid);
                     self.exchange(Input::Provides { client, schemas });
                 }
-                Told::Forward { client, message } => {
+                FromExecutor::Forward { client, message } => {
                     self.exchange(Input::Said(client, ToRemote::parse(&message)));
                 }
             }
@@ -298,7 +298,7 @@ impl Shell {
     fn drain(&mut self) {
         while let Some(output) = self.exchange.poll_output() {
             match output {
-                Output::ToCluster { provider, message } => {
+                Output::Send { provider, message } => {
                     self.lines.send(provider, &news(message.to_xml()));
                 }
                 Output::Respond { tool, id, flags, message } => {
@@ -307,7 +307,7 @@ impl Shell {
                         self.make_room(tool, &message);
                     }
                 }
-                Output::Event { tool, message } => {
+                Output::Notify { tool, message } => {
                     let Some(service) = self.doors.get_mut(&tool.door) else { continue };
                     if !service.event_to(&[tool.client], &message).is_empty() {
                         self.make_room(tool, &message);
@@ -319,8 +319,9 @@ impl Shell {
                     }
                 }
                 Output::Schemas(files) => store(&files),
-                Output::Deserted => self.runner.input(ToExecutor::Deserted),
+                Output::Deserted => self.runner.handle_input(ToExecutor::Deserted),
                 Output::StopListening => self.lines.close_port(),
+                Output::Log(priority, text) => base::log!(priority, "{text}"),
                 Output::Exit => self.exit = true,
             }
         }
