@@ -607,6 +607,9 @@ fn open(address: &str) -> io::Result<UnixStream> {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     #[test]
@@ -644,15 +647,14 @@ mod tests {
             ..Message::new(Kind::Return)
         }
         .encode();
-        let mut seed = 1u32;
+        let mut rng = StdRng::seed_from_u64(1);
         for _ in 0..20_000 {
             let mut bytes = good.clone();
             for _ in 0..3 {
-                seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-                let at = (seed >> 8) as usize % bytes.len();
-                bytes[at] = (seed >> 24) as u8;
+                let at = rng.random_range(0..bytes.len());
+                bytes[at] = rng.random();
             }
-            bytes.truncate(1 + (seed >> 4) as usize % bytes.len());
+            bytes.truncate(rng.random_range(1..=bytes.len()));
             let _ = Message::decode(&bytes);
             let _ = read_message(&mut bytes.as_slice());
         }
