@@ -226,6 +226,9 @@ fn action(element: &Element) -> Action {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     const DUMMY: &str = r#"<?xml version="1.0"?>
@@ -291,12 +294,11 @@ long text
 
     #[test]
     fn random_bytes_are_survived() {
-        let mut state = 7u64;
+        let mut rng = StdRng::seed_from_u64(1);
         for length in 0..2000 {
             let text: String = (0..length % 97)
                 .map(|_| {
-                    state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-                    b"<>/!DOCTYPE[]resource-agent='\"& \n\0abc"[(state >> 33) as usize % 36] as char
+                    b"<>/!DOCTYPE[]resource-agent='\"& \n\0abc"[rng.random_range(0..36)] as char
                 })
                 .collect();
             let _ = Metadata::parse(&text);

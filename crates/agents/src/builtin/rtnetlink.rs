@@ -143,6 +143,9 @@ fn about(kind: u16, deed: Deed, address: &Address, label: Option<&str>) -> Messa
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     #[test]
@@ -178,14 +181,9 @@ mod tests {
 
     #[test]
     fn nonsense_is_survived() {
-        let mut state = 7u64;
+        let mut rng = StdRng::seed_from_u64(1);
         for length in 0..200 {
-            let bytes: Vec<u8> = (0..length)
-                .map(|_| {
-                    state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-                    (state >> 56) as u8 & 0x1f
-                })
-                .collect();
+            let bytes: Vec<u8> = (0..length).map(|_| rng.random_range(0..32)).collect();
             let _ = link(RTM_NEWLINK, &bytes);
             let _ = address(RTM_NEWADDR, &bytes);
         }
