@@ -325,6 +325,9 @@ pub fn decompress(packed: &[u8], plain: usize) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     #[test]
@@ -349,13 +352,9 @@ mod tests {
         let frame = decode(&bytes).unwrap();
         assert_eq!((frame.id, frame.flags & 1, frame.text == text), (7, 1, true));
 
-        let mut seed = 1_u64;
-        let noise: String = (0..400_000)
-            .map(|_| {
-                seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-                char::from(b' ' + ((seed >> 33) % 90) as u8)
-            })
-            .collect();
+        let mut rng = StdRng::seed_from_u64(1);
+        let noise: String =
+            (0..400_000).map(|_| char::from(rng.random_range(b' '..b'z'))).collect();
         assert!(matches!(encode(1, 0, &noise, DEFAULT_BUFFER), Err(FrameError::TooBig { .. })));
     }
 
@@ -395,13 +394,8 @@ mod tests {
 
     #[test]
     fn random_bytes_never_panic() {
-        let mut seed = 0x9e37_79b9_u64;
-        let mut next = || {
-            seed ^= seed << 13;
-            seed ^= seed >> 7;
-            seed ^= seed << 17;
-            seed
-        };
+        let mut rng = StdRng::seed_from_u64(1);
+        let mut next = || rng.random::<u64>();
         for _ in 0..2000 {
             let len = (next() % 200) as usize;
             let mut bytes: Vec<u8> = (0..len).map(|_| next() as u8).collect();

@@ -183,6 +183,9 @@ fn read_header(head: &[u8]) -> Result<Header, RemoteFrameError> {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     const LOGIN: &str =
@@ -283,13 +286,8 @@ mod tests {
 
     #[test]
     fn random_bytes_never_panic() {
-        let mut seed = 0x2545_f491_4f6c_dd1d_u64;
-        let mut next = || {
-            seed ^= seed << 13;
-            seed ^= seed >> 7;
-            seed ^= seed << 17;
-            seed
-        };
+        let mut rng = StdRng::seed_from_u64(1);
+        let mut next = || rng.random::<u64>();
         for round in 0..2000 {
             let mut bytes = encode(1, LOGIN);
             let n = bytes.len() as u64;
