@@ -3,6 +3,8 @@
 use agents::Outcome;
 use agents::judge::ExecStatus;
 use base::{Now, Time};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use xml::Element;
 
 use super::command::JobId;
@@ -323,13 +325,8 @@ fn nonsense_is_answered() {
 fn random_histories_keep_the_rules() {
     for seed in 0..300u64 {
         let mut lab = Lab::new();
-        let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
-        let mut roll = |sides: u64| {
-            state ^= state << 13;
-            state ^= state >> 7;
-            state ^= state << 17;
-            state % sides
-        };
+        let mut rng = StdRng::seed_from_u64(seed);
+        let mut roll = |sides: u64| rng.random_range(0..sides);
         let (mut ms, mut running, mut accepted, mut told) = (0, Vec::<u64>::new(), 0, 0);
         for _ in 0..60 {
             ms += roll(4000);
@@ -432,13 +429,8 @@ fn random_requests_are_survived() {
     const TAGS: [&str; 5] =
         ["lrmd_command", "lrmd_calldata", "lrmd_rsc", "attributes", "lrmd_alert"];
     let mut lab = Lab::new();
-    let mut state = 88_172_645_463_325_252_u64;
-    let mut roll = |sides: usize| {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        (state % sides as u64) as usize
-    };
+    let mut rng = StdRng::seed_from_u64(1);
+    let mut roll = |sides: usize| rng.random_range(0..sides);
     for round in 0..20_000u64 {
         let mut element = Element::new(TAGS[roll(TAGS.len())]);
         for _ in 0..3 {

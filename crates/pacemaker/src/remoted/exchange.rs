@@ -261,7 +261,8 @@ impl Exchange {
             Some(ToRemote::ShutdownAck) => return self.on_answer(true),
             Some(ToRemote::ShutdownNack) => return self.on_answer(false),
             None => {
-                return self.log(Priority::Warning, "Ignoring an unreadable message of the cluster");
+                return self
+                    .log(Priority::Warning, "Ignoring an unreadable message of the cluster");
             }
         };
         if let Some((provider, mut fetch)) = self.fetch.take_if(|(_, fetch)| fetch.is(&session)) {
