@@ -10,7 +10,7 @@ use std::time::Duration;
 /// Size limit for received messages. systemd's replies are a few hundred bytes.
 const MESSAGE_MAX: usize = 1 << 20;
 /// Size limit for the authentication reply. "OK" and the bus id take 37 bytes.
-const ANSWER_MAX: usize = 512;
+const AUTH_REPLY_MAX: usize = 512;
 /// A value in a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Value {
@@ -515,9 +515,9 @@ impl Bus {
     ///
     /// # Errors
     /// The timeout is zero.
-    pub fn set_patience(&mut self, patience: Duration) -> io::Result<()> {
-        self.stream.set_read_timeout(Some(patience))?;
-        self.stream.set_write_timeout(Some(patience))
+    pub fn set_patience(&mut self, timeout: Duration) -> io::Result<()> {
+        self.stream.set_read_timeout(Some(timeout))?;
+        self.stream.set_write_timeout(Some(timeout))
     }
 
     /// Broadcasts a signal.
@@ -580,7 +580,7 @@ pub fn say_who(bus: &mut (impl Read + Write), uid: u32) -> io::Result<()> {
     let mut answer = Vec::new();
     let mut byte = [0];
     // Read byte by byte, so as not to consume the message that follows the line.
-    while !answer.ends_with(b"\r\n") && answer.len() < ANSWER_MAX {
+    while !answer.ends_with(b"\r\n") && answer.len() < AUTH_REPLY_MAX {
         bus.read_exact(&mut byte)?;
         answer.push(byte[0]);
     }
@@ -613,7 +613,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn messages_survive_the_wire() {
+    fn messages_round_trip() {
         let message = Message {
             serial: 7,
             path: "/a/b".into(),
@@ -662,19 +662,19 @@ mod tests {
 
     /// A mock bus daemon with a fixed reply.
     struct Daemon<'a> {
-        says: &'a [u8],
-        heard: Vec<u8>,
+        reply: &'a [u8],
+        received: Vec<u8>,
     }
 
     impl Read for Daemon<'_> {
         fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-            self.says.read(buffer)
+            self.reply.read(buffer)
         }
     }
 
     impl Write for Daemon<'_> {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.heard.write(bytes)
+            self.received.write(bytes)
         }
         fn flush(&mut self) -> io::Result<()> {
             Ok(())
@@ -682,17 +682,17 @@ mod tests {
     }
 
     #[test]
-    fn only_a_welcome_lets_us_in() {
-        let greet = |says| {
-            let mut daemon = Daemon { says, heard: Vec::new() };
+    fn authentication_requires_an_ok_reply() {
+        let greet = |reply| {
+            let mut daemon = Daemon { reply, received: Vec::new() };
             let answer = say_who(&mut daemon, 10).map_err(|error| error.to_string());
-            (answer, daemon.heard, daemon.says.len())
+            (answer, daemon.received, daemon.reply.len())
         };
-        let (answer, heard, left) = greet(b"OK 1234deadbeef\r\nl\x02");
+        let (answer, received, left) = greet(b"OK 1234deadbeef\r\nl\x02");
         assert_eq!((answer, left), (Ok(()), 2), "the bytes behind are a message");
-        assert_eq!(heard, b"\0AUTH EXTERNAL 3130\r\nBEGIN\r\n");
+        assert_eq!(received, b"\0AUTH EXTERNAL 3130\r\nBEGIN\r\n");
         let endless = [b"OK ".as_slice(), &[b'x'; 600]].concat();
-        for (says, words) in [
+        for (reply, words) in [
             (b"REJECTED EXTERNAL\r\n".as_slice(), "the bus does not let us in: REJECTED EXTERNAL"),
             (b"OKAY\r\n", "the bus does not let us in: OKAY"),
             (b"\xff\x1b[2J\r\n", "the bus does not let us in: \\xff\\x1b[2J"),
@@ -700,9 +700,9 @@ mod tests {
             (b"", "failed to fill whole buffer"),
             (&endless, "the bus does not let us in: OK xxx"),
         ] {
-            let (answer, heard, _) = greet(says);
+            let (answer, received, _) = greet(reply);
             assert!(answer.unwrap_err().starts_with(words));
-            assert!(!heard.ends_with(b"BEGIN\r\n"));
+            assert!(!received.ends_with(b"BEGIN\r\n"));
         }
     }
 
