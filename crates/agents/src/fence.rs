@@ -222,19 +222,19 @@ pub fn host_map(text: &str) -> BTreeMap<String, String> {
 
 /// Derives the outcome of a fence agent's run.
 pub fn judge(ended: &Ended, stderr: &str) -> Outcome {
-    let said = stderr.to_ascii_lowercase();
+    let printed = stderr.to_ascii_lowercase();
     match ended {
         Ended::Exited(0) => Outcome::new(0, ExecStatus::Done),
         Ended::TimedOut => {
             Outcome::new(1, ExecStatus::Timeout).because("Fence agent did not complete in time")
         }
-        Ended::Exited(_) if said.contains("timed out") || said.contains("timeout") => {
+        Ended::Exited(_) if printed.contains("timed out") || printed.contains("timeout") => {
             Outcome::new(1, ExecStatus::Timeout).because("Fence agent reported a timeout")
         }
         Ended::Exited(_)
-            if said.contains("unrecognised action")
-                || said.contains("unrecognized action")
-                || said.contains("unsupported action") =>
+            if printed.contains("unrecognised action")
+                || printed.contains("unrecognized action")
+                || printed.contains("unsupported action") =>
         {
             Outcome::new(1, ExecStatus::NotSupported)
                 .because("Fence agent does not support the action")
@@ -261,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_agent_is_told_what_it_needs() {
+    fn the_input_has_action_target_and_parameters() {
         let params: BTreeMap<String, String> = [
             ("ip", "10.0.0.1"),
             ("pcmk_host_list", "a b"),

@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn other_ends() {
+    fn timeouts_signals_and_start_failures_have_reasons() {
         let late = judge(Rules::Ocf, &Ended::TimedOut, "", Duration::from_secs(20));
         assert_eq!(late.status, ExecStatus::Timeout);
         assert_eq!(late.reason.as_deref(), Some("Resource agent did not complete within 20s"));
@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn spans_read_like_upstreams() {
+    fn durations_are_formatted_like_upstream() {
         for (ms, want) in
             [(0, "0s"), (20_000, "20s"), (90_000, "1m30s"), (3_600_000, "1h"), (500, "0.500s")]
         {

@@ -283,7 +283,7 @@ long text
     }
 
     #[test]
-    fn nonsense_is_refused_without_panic() {
+    fn invalid_metadata_is_rejected() {
         for text in
             ["", "<x/>", "<!DOCTYPE", "<!DOCTYPE x [ <!ENTITY a 'b'> ]", "\u{0}<resource-agent>"]
         {
@@ -293,7 +293,7 @@ long text
     }
 
     #[test]
-    fn random_bytes_are_survived() {
+    fn random_bytes_never_panic() {
         let mut rng = StdRng::seed_from_u64(1);
         for length in 0..2000 {
             let text: String = (0..length % 97)

@@ -41,8 +41,8 @@ pub struct Message {
 
 impl Message {
     /// Starts a message of type `kind` (`RTM_…`) with its fixed header.
-    pub fn new(kind: u16, deed: Deed, fixed: &[u8]) -> Message {
-        let flags = match deed {
+    pub fn new(kind: u16, operation: Deed, fixed: &[u8]) -> Message {
+        let flags = match operation {
             Deed::List => NLM_F_DUMP,
             Deed::Change => NLM_F_ACK,
             Deed::Make => NLM_F_ACK | NLM_F_CREATE,
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_survived() {
+    fn random_bytes_never_panic() {
         let mut rng = StdRng::seed_from_u64(1);
         for length in 0..200 {
             let bytes: Vec<u8> = (0..length).map(|_| rng.random_range(0..32)).collect();

@@ -202,7 +202,7 @@ Its hosts</longdesc>
             "#!/bin/sh\ncase \"$*\" in *-L) echo external/ssh; echo null;; *'-t null -m') cat <<'X'\n{PRINTED}X\n;; *) exit 1;; esac\n"
         );
         install(&root, libraries, &script);
-        for (kind, there) in [
+        for (kind, exists) in [
             ("null", true),
             ("external/ssh", true),
             ("external/none", false),
@@ -213,8 +213,8 @@ Its hosts</longdesc>
             ("", false),
         ] {
             let name = AgentName::new(Class::Stonith, None, kind);
-            assert_eq!(places.fence_program(kind).is_some(), there, "{kind}");
-            assert_eq!(places.exists(&name), there, "{kind}");
+            assert_eq!(places.fence_program(kind).is_some(), exists, "{kind}");
+            assert_eq!(places.exists(&name), exists, "{kind}");
         }
         assert_eq!(places.agents(Class::Stonith, None), ["external/ssh", "null", "fence_legacy"]);
         let name = AgentName::new(Class::Stonith, None, "null");
@@ -244,7 +244,7 @@ Its hosts</longdesc>
     }
 
     #[test]
-    fn what_is_no_metadata_is_told() {
+    fn invalid_metadata_is_rejected() {
         assert!(Metadata::parse(&metadata("null", PRINTED).unwrap()).is_ok());
         for text in ["", "<longdesc lang=\"en\">\n", "Invalid device type"] {
             assert_eq!(metadata("x", text), None);

@@ -16,7 +16,7 @@ use crate::process::{Finished, Process};
 
 /// The result of a plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ran {
+pub struct RunResult {
     pub outcome: Outcome,
     /// Output of the main process.
     pub stdout: String,
@@ -24,16 +24,20 @@ pub struct Ran {
 }
 
 /// Runs a call until it completes or times out.
-pub fn call(call: &Call, places: &Places) -> Ran {
+pub fn call(call: &Call, places: &Places) -> RunResult {
     call_with(call, places, &[])
 }
 
 /// Like [`call`], with additional variables in the agent's environment.
-pub fn call_with(call: &Call, places: &Places, env: &[(&str, &str)]) -> Ran {
+pub fn call_with(call: &Call, places: &Places, env: &[(&str, &str)]) -> RunResult {
     let plan = call.plan(places);
     let steps = match &plan {
         Plan::Done(outcome) => {
-            return Ran { outcome: outcome.clone(), stdout: String::new(), stderr: String::new() };
+            return RunResult {
+                outcome: outcome.clone(),
+                stdout: String::new(),
+                stderr: String::new(),
+            };
         }
         Plan::Steps(steps, _) => steps,
     };
@@ -52,13 +56,13 @@ pub fn call_with(call: &Call, places: &Places, env: &[(&str, &str)]) -> Ran {
             Step::Prepare(command) => drop(command_until(command, deadline)),
             Step::Write { .. } | Step::Remove(_) => {
                 if let Err(outcome) = file_step(step) {
-                    return Ran { outcome, stdout: last.stdout, stderr: last.stderr };
+                    return RunResult { outcome, stdout: last.stdout, stderr: last.stderr };
                 }
             }
         }
     }
     let outcome = plan.judge(&last.ended, &last.stderr, call.timeout);
-    Ran { outcome, stdout: last.stdout, stderr: last.stderr }
+    RunResult { outcome, stdout: last.stdout, stderr: last.stderr }
 }
 
 /// Performs a step that writes or removes a file. Ignores other steps.
@@ -147,7 +151,7 @@ pub enum FetchError {
 pub const METADATA_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Whether the output reached the size limit.
-fn is_cut(output: &str) -> bool {
+fn is_truncated(output: &str) -> bool {
     output.len() >= AGENT_OUTPUT_MAX
 }
 
@@ -168,7 +172,7 @@ pub fn metadata_text(agent: &AgentName, places: &Places) -> Result<String, Fetch
                 timeout: METADATA_TIMEOUT,
             };
             let ran = self::call(&call, places);
-            if is_cut(&ran.stdout) {
+            if is_truncated(&ran.stdout) {
                 return Err(FetchError::TooLong(agent));
             }
             if ran.outcome.rc == ocf::OK && ran.outcome.status == ExecStatus::Done {
@@ -200,7 +204,7 @@ pub fn metadata_text(agent: &AgentName, places: &Places) -> Result<String, Fetch
                     .ok_or_else(|| FetchError::NotFound(agent.clone()))?,
             };
             let ran = command(&spec, METADATA_TIMEOUT);
-            if is_cut(&ran.stdout) {
+            if is_truncated(&ran.stdout) {
                 return Err(FetchError::TooLong(agent));
             }
             if ran.ended != Ended::Exited(0) {

@@ -29,25 +29,25 @@ pub(crate) struct Started {
 /// Starts a command in a process group of its own, with no signal blocked.
 pub(crate) fn start(command: &Command) -> io::Result<Started> {
     if command.run_as.is_none() {
-        match borrowing(command) {
+        match with_posix_spawn(command) {
             // A script without a `#!` line: the fallback runs it with the shell.
             Err(error) if error.raw_os_error() == Some(Errno::ENOEXEC as i32) => {}
             other => return other,
         }
     }
-    copying(command)
+    with_fork(command)
 }
 
-fn borrowing(command: &Command) -> io::Result<Started> {
+fn with_posix_spawn(command: &Command) -> io::Result<Started> {
     let input = match command.stdin {
         Some(_) => Some(io::pipe()?),
         None => None,
     };
-    let nothing = File::open("/dev/null")?;
+    let dev_null = File::open("/dev/null")?;
     let (stdout, out) = io::pipe()?;
     let (stderr, err) = io::pipe()?;
     let mut files = PosixSpawnFileActions::init()?;
-    let stdin = input.as_ref().map_or(nothing.as_raw_fd(), |(read, _)| read.as_raw_fd());
+    let stdin = input.as_ref().map_or(dev_null.as_raw_fd(), |(read, _)| read.as_raw_fd());
     for (fd, at) in [(stdin, 0), (out.as_raw_fd(), 1), (err.as_raw_fd(), 2)] {
         files.add_dup2(fd, at)?;
     }
@@ -83,7 +83,7 @@ fn borrowing(command: &Command) -> io::Result<Started> {
     })
 }
 
-fn copying(command: &Command) -> io::Result<Started> {
+fn with_fork(command: &Command) -> io::Result<Started> {
     let mut std_command = StdCommand::new(&command.program);
     std_command
         .args(&command.args)
@@ -118,16 +118,16 @@ mod tests {
     #[test]
     fn a_process_starts_in_a_group_of_its_own_with_no_signal_blocked() {
         // Use a separate thread, because the signal mask is per thread.
-        let said = std::thread::spawn(|| {
+        let printed = std::thread::spawn(|| {
             SigSet::all().thread_block().unwrap();
             let script = "grep -h -e SigBlk -e SigIgn /proc/self/status; ps -o pgid= $$; echo $$";
             let mut command = Command::new("/bin/sh", &["-c", script]);
             command.env = vec![("PATH".into(), "/usr/bin:/bin".into())];
             run(&command, Duration::from_secs(20)).stdout
         });
-        let said = said.join().unwrap();
-        let lines: Vec<&str> = said.lines().map(str::trim).collect();
-        let [blocked, ignored, group, own] = lines[..] else { panic!("{said}") };
+        let printed = printed.join().unwrap();
+        let lines: Vec<&str> = printed.lines().map(str::trim).collect();
+        let [blocked, ignored, group, own] = lines[..] else { panic!("{printed}") };
         assert_eq!(blocked, "SigBlk:\t0000000000000000");
         // The C library ignores two internal signals until it needs them. Signals ignored by the
         // test's parent, such as a shell running it in the background, stay ignored. SIGPIPE, which
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_script_that_names_no_interpreter_is_the_shells() {
+    fn a_script_without_shebang_runs_in_the_shell() {
         let path = std::env::temp_dir().join(format!("agents-bare-{}", std::process::id()));
         std::fs::write(&path, "echo \"$1 $colour\"; cat; exit 7\n").unwrap();
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_says_so() {
+    fn a_missing_program_is_an_error() {
         let finished = run(&Command::new("/no/such", &[]), Duration::from_secs(20));
         let errno = Errno::ENOENT as i32;
         assert_eq!(finished.ended, Ended::Unstartable { path: "/no/such".into(), errno });

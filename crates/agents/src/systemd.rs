@@ -57,7 +57,7 @@ pub fn judge(code: i32, reason: Option<String>) -> Outcome {
         ocf::NOT_INSTALLED => (code, ExecStatus::NotInstalled),
         // The unit is starting or stopping; the executor polls again.
         unit::PENDING => (ocf::UNKNOWN_ERROR, ExecStatus::Pending),
-        unit::LATE => (ocf::UNKNOWN_ERROR, ExecStatus::Timeout),
+        unit::TIMED_OUT => (ocf::UNKNOWN_ERROR, ExecStatus::Timeout),
         _ => (ocf::UNKNOWN_ERROR, ExecStatus::Error),
     };
     Outcome { rc, status, reason }
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn units_are_named_and_judged() {
+    fn unit_names_and_exit_statuses_are_mapped() {
         assert_eq!(unit_name("nginx"), "nginx.service");
         assert_eq!(unit_name("x.timer"), "x.timer");
         for (code, rc, status) in [
@@ -106,7 +106,7 @@ mod tests {
             (7, 7, ExecStatus::Done),
             (5, 5, ExecStatus::NotInstalled),
             (unit::PENDING, 1, ExecStatus::Pending),
-            (unit::LATE, 1, ExecStatus::Timeout),
+            (unit::TIMED_OUT, 1, ExecStatus::Timeout),
             (unit::NO_BUS, 1, ExecStatus::Error),
             (101, 1, ExecStatus::Error),
         ] {

@@ -24,7 +24,7 @@ pub const PENDING: i32 = 193;
 /// The exit status when there is no bus, or systemd does not answer on it.
 pub const NO_BUS: i32 = 189;
 /// The exit status when the job timed out in systemd.
-pub const LATE: i32 = 124;
+pub const TIMED_OUT: i32 = 124;
 
 const SYSTEMD: &str = "org.freedesktop.systemd1";
 const OBJECT: &str = "/org/freedesktop/systemd1";
@@ -33,14 +33,14 @@ const UNIT: &str = "org.freedesktop.systemd1.Unit";
 const BUS: &str = "org.freedesktop.DBus";
 
 /// Exit status and exit reason.
-type End = (i32, String);
+type Exit = (i32, String);
 
 /// How many times to try a start or stop while systemd is unavailable.
 const TRIES: u32 = 120;
-const PAUSE: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// How long to wait for a job's completion signal before polling.
-const LOOK_AGAIN: Duration = Duration::from_secs(10);
-const ANSWER: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Opens a new connection to the bus.
 type Connect<'a> = &'a mut dyn FnMut() -> Result<Bus, CallError>;
@@ -49,7 +49,7 @@ type Connect<'a> = &'a mut dyn FnMut() -> Result<Bus, CallError>;
 pub fn main(args: &[String]) -> i32 {
     let action = args.get(1).map_or("", String::as_str);
     let unit = args.get(2).map_or("", String::as_str);
-    let (code, reason) = attend(&mut Bus::system, action, unit);
+    let (code, reason) = act_with_retries(&mut Bus::system, action, unit);
     if !reason.is_empty() {
         eprintln!("{EXIT_REASON_PREFIX}{reason}");
     }
@@ -72,7 +72,7 @@ pub(crate) fn is_known(unit: &str) -> bool {
 }
 
 /// Performs an action, retrying while systemd is temporarily unavailable.
-fn attend(connect: Connect<'_>, action: &str, unit: &str) -> End {
+fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str) -> Exit {
     let mut tries = TRIES;
     loop {
         let done = match connect() {
@@ -84,20 +84,20 @@ fn attend(connect: Connect<'_>, action: &str, unit: &str) -> End {
         tries -= 1;
         match done {
             Ok(end) => return end,
-            Err(error) if !is_away(&error) => return failure(&error),
+            Err(error) if !is_unavailable(&error) => return failure(&error),
             // The executor retries until the operation times out.
             Err(error) if matches!(action, "monitor" | "status") => {
                 return (PENDING, format!("systemd does not answer now: {error}"));
             }
             Err(error) if tries == 0 => return failure(&error),
             // Start and stop are idempotent, so retrying is safe.
-            Err(_) => std::thread::sleep(PAUSE),
+            Err(_) => std::thread::sleep(RETRY_DELAY),
         }
     }
 }
 
 /// Whether the error means that systemd or the bus is temporarily unavailable.
-fn is_away(error: &CallError) -> bool {
+fn is_unavailable(error: &CallError) -> bool {
     match error {
         CallError::Io(error) => matches!(
             error.kind(),
@@ -125,7 +125,7 @@ fn is_away(error: &CallError) -> bool {
     }
 }
 
-fn failure(error: &CallError) -> End {
+fn failure(error: &CallError) -> Exit {
     match error {
         CallError::Io(_) => (NO_BUS, error.to_string()),
         CallError::Refused(name, words) if is_absent(name) => {
@@ -173,7 +173,7 @@ impl Systemd<'_> {
         Ok(answer.into_iter().next().unwrap_or(Value::Str(String::new())))
     }
 
-    fn act(&mut self, action: &str, unit: &str) -> Result<End, CallError> {
+    fn act(&mut self, action: &str, unit: &str) -> Result<Exit, CallError> {
         if action == "reload" {
             return self.manager("Reload", &[]).map(|_| done());
         }
@@ -193,7 +193,7 @@ impl Systemd<'_> {
         }
     }
 
-    fn state(&mut self, path: &str) -> Result<End, CallError> {
+    fn state(&mut self, path: &str) -> Result<Exit, CallError> {
         let state = self.property(path, "ActiveState")?.text().unwrap_or_default().to_owned();
         Ok(match state.as_str() {
             // A unit keeps running while it reloads its configuration or mounts.
@@ -204,10 +204,10 @@ impl Systemd<'_> {
     }
 
     /// Subscribes to the signals for finished jobs.
-    fn follow(&mut self) -> Result<(), CallError> {
-        let told = "type='signal',sender='org.freedesktop.systemd1',\
+    fn subscribe(&mut self) -> Result<(), CallError> {
+        let job_rule = "type='signal',sender='org.freedesktop.systemd1',\
                     interface='org.freedesktop.systemd1.Manager',member='JobRemoved'";
-        let rule = [Value::Str(told.to_owned())];
+        let rule = [Value::Str(job_rule.to_owned())];
         self.bus.call(BUS, "/org/freedesktop/DBus", None, "AddMatch", &rule)?;
         self.manager("Subscribe", &[])?;
         self.peer = self.bus.answered_by().to_owned();
@@ -215,28 +215,28 @@ impl Systemd<'_> {
     }
 
     /// Starts a job and waits for it to finish.
-    fn job(&mut self, method: &str, unit: &str, path: &str) -> Result<End, CallError> {
+    fn job(&mut self, method: &str, unit: &str, path: &str) -> Result<Exit, CallError> {
         let is_stop = method == "StopUnit";
-        self.follow()?;
+        self.subscribe()?;
         let job = match self.manager(method, &[unit, "replace"]) {
             Ok(answer) => answer.first().and_then(Value::text).unwrap_or_default().to_owned(),
             Err(CallError::Refused(name, _)) if is_stop && is_absent(&name) => return Ok(done()),
             Err(error) => return Err(error),
         };
         let result = loop {
-            if let Some(result) = self.end_of(&job) {
+            if let Some(result) = self.wait_for_job(&job) {
                 break result;
             }
             self.bus = (self.connect)()?;
-            self.follow()?;
-            if !self.is_under_way(&job, path)? {
+            self.subscribe()?;
+            if !self.has_job(&job, path)? {
                 break "its end was not heard".to_owned();
             }
         };
         if result == "timeout" {
-            return Ok((LATE, format!("systemd gave up on {unit}")));
+            return Ok((TIMED_OUT, format!("systemd gave up on {unit}")));
         }
-        self.bus.set_patience(ANSWER)?;
+        self.bus.set_patience(REPLY_TIMEOUT)?;
         let (code, state) = self.state(path)?;
         Ok(match (is_stop, code) {
             (true, ocf::NOT_RUNNING) | (false, ocf::OK) => done(),
@@ -248,9 +248,9 @@ impl Systemd<'_> {
     }
 
     /// Waits for a job's result; `None` after `POLL_INTERVAL` or if the bus disconnects.
-    fn end_of(&mut self, job: &str) -> Option<String> {
-        let until = Instant::now() + LOOK_AGAIN;
-        self.bus.set_patience(LOOK_AGAIN).ok()?;
+    fn wait_for_job(&mut self, job: &str) -> Option<String> {
+        let until = Instant::now() + POLL_INTERVAL;
+        self.bus.set_patience(POLL_INTERVAL).ok()?;
         while Instant::now() < until {
             let signal = self.bus.signal().ok()?;
             // JobRemoved(id, job, unit, result)
@@ -267,7 +267,7 @@ impl Systemd<'_> {
     }
 
     /// Whether a unit still has this job.
-    fn is_under_way(&mut self, job: &str, path: &str) -> Result<bool, CallError> {
+    fn has_job(&mut self, job: &str, path: &str) -> Result<bool, CallError> {
         // (id, job) in a variant
         let Value::Variant(now) = self.property(path, "Job")? else { return Ok(false) };
         let Value::Struct(parts) = *now else { return Ok(false) };
@@ -275,7 +275,7 @@ impl Systemd<'_> {
     }
 }
 
-fn done() -> End {
+fn done() -> Exit {
     (ocf::OK, String::new())
 }
 
@@ -289,28 +289,28 @@ mod tests {
     use super::*;
 
     /// Scripts a mock bus: maps the connection's index and the method to a reaction.
-    type Play = fn(usize, &str) -> Answer;
+    type Script = fn(usize, &str) -> Answer;
 
     enum Answer {
-        Says(Value),
+        Reply(Value),
         /// Sends job signals (sender and result), then replies.
-        After(Value, Vec<(&'static str, &'static str)>),
-        Fails(&'static str),
+        SignalsThenReply(Value, Vec<(&'static str, &'static str)>),
+        Failure(&'static str),
         /// Replies, then closes the connection.
-        Last(Value),
+        ReplyThenClose(Value),
         /// Closes the connection without a reply.
-        Leaves,
+        Close,
     }
 
     fn text(text: &str) -> Answer {
-        Answer::Says(Value::Variant(Box::new(Value::Str(text.into()))))
+        Answer::Reply(Value::Variant(Box::new(Value::Str(text.into()))))
     }
 
     fn path(path: &str) -> Value {
         Value::Path(path.into())
     }
 
-    fn serve(stream: UnixStream, connection: usize, play: Play) -> std::io::Result<()> {
+    fn serve(stream: UnixStream, connection: usize, script: Script) -> std::io::Result<()> {
         let mut reader = BufReader::new(stream.try_clone()?);
         let mut writer = stream;
         let mut line = Vec::new();
@@ -319,9 +319,9 @@ mod tests {
         reader.read_until(b'\n', &mut line)?;
         while let Some(call) = read_message(&mut reader)? {
             let answer = match call.member.as_str() {
-                "Hello" | "AddMatch" | "Subscribe" => Answer::Says(Value::Str(":1.9".into())),
-                "Get" => play(connection, call.body[1].text().unwrap()),
-                method => play(connection, method),
+                "Hello" | "AddMatch" | "Subscribe" => Answer::Reply(Value::Str(":1.9".into())),
+                "Get" => script(connection, call.body[1].text().unwrap()),
+                method => script(connection, method),
             };
             let reply = Message {
                 reply_to: call.serial,
@@ -341,19 +341,19 @@ mod tests {
                 ],
                 ..Message::new(Kind::Signal)
             };
-            let is_last = matches!(answer, Answer::Last(_));
+            let is_last = matches!(answer, Answer::ReplyThenClose(_));
             let messages = match answer {
-                Answer::Says(value) | Answer::Last(value) => {
+                Answer::Reply(value) | Answer::ReplyThenClose(value) => {
                     vec![Message { body: vec![value], ..reply }]
                 }
-                Answer::After(value, signals) => {
+                Answer::SignalsThenReply(value, signals) => {
                     let reply = Message { body: vec![value], ..reply };
                     std::iter::once(reply).chain(signals.iter().map(signal)).collect()
                 }
-                Answer::Fails(error) => {
+                Answer::Failure(error) => {
                     vec![Message { kind: Kind::Error, error: error.into(), ..reply }]
                 }
-                Answer::Leaves => return Ok(()),
+                Answer::Close => return Ok(()),
             };
             for message in messages {
                 writer.write_all(&message.encode())?;
@@ -366,73 +366,74 @@ mod tests {
     }
 
     /// Runs an action against a mock bus.
-    fn ask(action: &str, play: Play) -> End {
-        let name = format!("quorate-unit-{}-{:p}", std::process::id(), play);
+    fn ask(action: &str, script: Script) -> Exit {
+        let name = format!("quorate-unit-{}-{:p}", std::process::id(), script);
         let socket = std::env::temp_dir().join(name);
         let _ = std::fs::remove_file(&socket);
         let listener = UnixListener::bind(&socket).unwrap();
         std::thread::spawn(move || {
             for (connection, stream) in listener.incoming().enumerate() {
-                std::thread::spawn(move || serve(stream.unwrap(), connection, play));
+                std::thread::spawn(move || serve(stream.unwrap(), connection, script));
             }
         });
         let address = format!("unix:path={}", socket.display());
-        let end = attend(&mut || Bus::connect(&address), action, "a.service");
+        let end = act_with_retries(&mut || Bus::connect(&address), action, "a.service");
         std::fs::remove_file(socket).unwrap();
         end
     }
 
     #[test]
-    fn a_monitor_waits_for_a_systemd_that_is_away() {
-        for play in [
-            |_, _| Answer::Leaves,
-            |_, _| Answer::Fails("org.freedesktop.DBus.Error.NoReply"),
-            |_, _| Answer::Fails("org.freedesktop.DBus.Error.ServiceUnknown"),
+    fn a_monitor_is_pending_while_systemd_is_unavailable() {
+        for script in [
+            |_, _| Answer::Close,
+            |_, _| Answer::Failure("org.freedesktop.DBus.Error.NoReply"),
+            |_, _| Answer::Failure("org.freedesktop.DBus.Error.ServiceUnknown"),
             |_, method| match method {
-                "LoadUnit" => Answer::Says(path("/unit/a")),
-                _ => Answer::Leaves,
+                "LoadUnit" => Answer::Reply(path("/unit/a")),
+                _ => Answer::Close,
             },
-        ] as [Play; 4]
+        ] as [Script; 4]
         {
-            assert_eq!(ask("monitor", play).0, PENDING);
+            assert_eq!(ask("monitor", script).0, PENDING);
         }
-        let refuses: Play = |_, _| Answer::Fails("org.freedesktop.DBus.Error.AccessDenied");
+        let refuses: Script = |_, _| Answer::Failure("org.freedesktop.DBus.Error.AccessDenied");
         assert_eq!(ask("monitor", refuses).0, NO_BUS);
     }
 
     #[test]
-    fn states_are_judged() {
-        for (play, code) in [
+    fn states_map_to_exit_codes() {
+        for (script, code) in [
             (
-                (|_, m| if m == "LoadUnit" { Answer::Says(path("/u")) } else { text("refreshing") })
-                    as Play,
+                (|_, m| {
+                    if m == "LoadUnit" { Answer::Reply(path("/u")) } else { text("refreshing") }
+                }) as Script,
                 ocf::OK,
             ),
             (
-                |_, m| if m == "LoadUnit" { Answer::Says(path("/u")) } else { text("reloading") },
+                |_, m| if m == "LoadUnit" { Answer::Reply(path("/u")) } else { text("reloading") },
                 ocf::OK,
             ),
             (
-                |_, m| if m == "LoadUnit" { Answer::Says(path("/u")) } else { text("activating") },
+                |_, m| if m == "LoadUnit" { Answer::Reply(path("/u")) } else { text("activating") },
                 PENDING,
             ),
             (
-                |_, m| if m == "LoadUnit" { Answer::Says(path("/u")) } else { text("failed") },
+                |_, m| if m == "LoadUnit" { Answer::Reply(path("/u")) } else { text("failed") },
                 ocf::NOT_RUNNING,
             ),
         ] {
-            assert_eq!(ask("monitor", play).0, code);
+            assert_eq!(ask("monitor", script).0, code);
         }
     }
 
     #[test]
-    fn a_stop_survives_a_systemd_that_executes_itself_anew() {
+    fn a_stop_survives_a_systemd_reexec() {
         // First the request is lost, then the job's completion signal.
         let end = ask("stop", |connection, method| match (connection, method) {
-            (0, "StopUnit") => Answer::Fails("org.freedesktop.DBus.Error.NoReply"),
-            (_, "LoadUnit") => Answer::Says(path("/unit/a")),
-            (1, "StopUnit") => Answer::Last(path("/job/7")),
-            (_, "Job") => Answer::Says(Value::Variant(Box::new(Value::Struct(vec![
+            (0, "StopUnit") => Answer::Failure("org.freedesktop.DBus.Error.NoReply"),
+            (_, "LoadUnit") => Answer::Reply(path("/unit/a")),
+            (1, "StopUnit") => Answer::ReplyThenClose(path("/job/7")),
+            (_, "Job") => Answer::Reply(Value::Variant(Box::new(Value::Struct(vec![
                 Value::U32(0),
                 path("/"),
             ])))),
@@ -442,12 +443,13 @@ mod tests {
     }
 
     #[test]
-    fn only_systemd_says_that_a_job_has_ended() {
+    fn job_signals_from_other_senders_are_ignored() {
         let end = ask("stop", |_, method| match method {
-            "LoadUnit" => Answer::Says(path("/unit/a")),
-            "StopUnit" => {
-                Answer::After(path("/job/7"), vec![(":1.66", "timeout"), (":1.1", "done")])
-            }
+            "LoadUnit" => Answer::Reply(path("/unit/a")),
+            "StopUnit" => Answer::SignalsThenReply(
+                path("/job/7"),
+                vec![(":1.66", "timeout"), (":1.1", "done")],
+            ),
             _ => text("inactive"),
         });
         assert_eq!(end, done());

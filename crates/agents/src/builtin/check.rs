@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use base::{interval, paths};
 
-use super::shell::{self, Answer};
+use super::shell::{self, Completion};
 use super::{failed, instance, meta, number, param, usage};
 use crate::judge::ocf;
 
@@ -166,11 +166,11 @@ pub(super) fn main(args: &[String]) -> i32 {
                     &format!("cannot write {}: {error}", file.display()),
                 );
             }
-            tell(&["-n", &settings.attribute, "-U", value(state)]);
+            attrd_updater(&["-n", &settings.attribute, "-U", value(state)]);
             ocf::OK
         }
         Some("stop") => {
-            tell(&["-n", &settings.attribute, "-D"]);
+            attrd_updater(&["-n", &settings.attribute, "-D"]);
             match fs::remove_file(&file) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => failed(
                     ocf::UNKNOWN_ERROR,
@@ -201,17 +201,17 @@ fn monitor(settings: &Settings, file: &Path) -> i32 {
     let timeout = settings.timeout.unwrap_or(interval).min(most);
     let answer =
         shell::run(&settings.command, settings.user.as_deref(), Some(timeout), Stdio::null);
-    let is_good = matches!(answer, Ok(Answer::Ended(0)));
+    let is_good = matches!(answer, Ok(Completion::Ended(0)));
     let after = state.after(is_good, settings.fall, settings.rise);
     // If the state cannot be saved, consecutive results are not accumulated.
     let _ = fs::write(file, after.text());
     // Update even without a change: the attribute is lost when the node leaves the cluster.
-    tell(&["-n", &settings.attribute, "-U", value(after)]);
+    attrd_updater(&["-n", &settings.attribute, "-U", value(after)]);
     ocf::OK
 }
 
 /// Runs `attrd_updater`. Errors are ignored, because the cluster may not be running.
-fn tell(args: &[&str]) {
+fn attrd_updater(args: &[&str]) {
     let exe = std::env::current_exe().ok().filter(|path| path.exists());
     let mut command = Command::new(exe.unwrap_or_else(|| PathBuf::from("/proc/self/exe")));
     command.arg0("attrd_updater").args(args).stdin(Stdio::null()).stdout(Stdio::null());
@@ -223,7 +223,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_in_a_row_change_the_attribute() {
+    fn consecutive_results_change_the_attribute() {
         let mut state = State { is_good: true, others: 0 };
         let mut seen = String::new();
         for answer in "0100110111".chars() {

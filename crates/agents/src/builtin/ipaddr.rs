@@ -55,7 +55,7 @@ A node that shares its machine with others (QUORATE_ROOT) may have a loopback ad
 </resource-agent>
 "#;
 
-struct Wanted {
+struct Settings {
     address: IpAddr,
     nic: Option<String>,
     prefix: Option<u8>,
@@ -72,18 +72,18 @@ pub(super) fn main(args: &[String]) -> i32 {
         Some("start" | "stop" | "monitor" | "status" | "validate-all") => {}
         other => return usage("IPaddr", other),
     }
-    let wanted = match wanted() {
-        Ok(wanted) => wanted,
+    let settings = match settings() {
+        Ok(settings) => settings,
         Err(reason) => return failed(ocf::NOT_CONFIGURED, &reason),
     };
-    let done = match (action, note(wanted.address)) {
+    let done = match (action, marker(settings.address)) {
         (Some("validate-all"), _) => Ok(ocf::OK),
-        (Some("start"), Some(note)) => fs::write(note, "").map(|()| ocf::OK),
-        (Some("start"), None) => start(&wanted),
-        (Some("stop"), Some(note)) => forget(&note),
-        (Some("stop"), None) => stop(&wanted),
-        (_, Some(note)) => Ok(if note.exists() { ocf::OK } else { ocf::NOT_RUNNING }),
-        (_, None) => monitor(&wanted),
+        (Some("start"), Some(marker)) => fs::write(marker, "").map(|()| ocf::OK),
+        (Some("start"), None) => start(&settings),
+        (Some("stop"), Some(marker)) => remove_marker(&marker),
+        (Some("stop"), None) => stop(&settings),
+        (_, Some(marker)) => Ok(if marker.exists() { ocf::OK } else { ocf::NOT_RUNNING }),
+        (_, None) => monitor(&settings),
     };
     done.unwrap_or_else(|error| {
         let code = match error.kind() {
@@ -96,19 +96,19 @@ pub(super) fn main(args: &[String]) -> i32 {
 }
 
 /// The file that marks a loopback address as active, for nodes that share one machine.
-fn note(address: IpAddr) -> Option<PathBuf> {
+fn marker(address: IpAddr) -> Option<PathBuf> {
     let is_shared = paths::is_moved() && address.is_loopback();
     is_shared.then(|| paths::RUN.path().join(format!("quorate-IPaddr-{address}")))
 }
 
-fn forget(note: &Path) -> io::Result<i32> {
-    match fs::remove_file(note) {
+fn remove_marker(marker: &Path) -> io::Result<i32> {
+    match fs::remove_file(marker) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(ocf::OK),
     }
 }
 
-fn wanted() -> Result<Wanted, String> {
+fn settings() -> Result<Settings, String> {
     let ip = param("ip").ok_or("parameter ip is not set")?;
     let address: IpAddr = ip.parse().map_err(|_| format!("`{ip}` is no IP address"))?;
     let longest = if address.is_ipv4() { 32 } else { 128 };
@@ -119,72 +119,74 @@ fn wanted() -> Result<Wanted, String> {
             _ => return Err(format!("cidr_netmask must be 0 to {longest}, not `{text}`")),
         },
     };
-    Ok(Wanted { address, nic: param("nic"), prefix, label: param("iflabel") })
+    Ok(Settings { address, nic: param("nic"), prefix, label: param("iflabel") })
 }
 
-fn present(socket: &mut Rtnetlink, wanted: &Wanted) -> io::Result<Vec<Address>> {
+fn present(socket: &mut Rtnetlink, settings: &Settings) -> io::Result<Vec<Address>> {
     let mut addresses = socket.addresses()?;
-    addresses.retain(|address| address.address == wanted.address);
+    addresses.retain(|address| address.address == settings.address);
     Ok(addresses)
 }
 
-fn monitor(wanted: &Wanted) -> io::Result<i32> {
+fn monitor(settings: &Settings) -> io::Result<i32> {
     let mut socket = Rtnetlink::open()?;
-    let there = !present(&mut socket, wanted)?.is_empty();
-    Ok(if there { ocf::OK } else { ocf::NOT_RUNNING })
+    let exists = !present(&mut socket, settings)?.is_empty();
+    Ok(if exists { ocf::OK } else { ocf::NOT_RUNNING })
 }
 
 /// Chooses the interface and prefix length for the address.
-fn place(
-    wanted: &Wanted,
+fn choose_interface(
+    settings: &Settings,
     interfaces: &[Interface],
     addresses: &[Address],
 ) -> Option<(Interface, u8)> {
-    let widest = if wanted.address.is_ipv4() { 32 } else { 128 };
+    let widest = if settings.address.is_ipv4() { 32 } else { 128 };
     let neighbour = addresses.iter().find(|address| {
-        address.network_has(wanted.address)
+        address.network_has(settings.address)
             && address.prefix < widest
             && interfaces.iter().any(|interface| {
                 interface.index == address.interface
-                    && wanted.nic.as_ref().is_none_or(|nic| *nic == interface.name)
+                    && settings.nic.as_ref().is_none_or(|nic| *nic == interface.name)
             })
     });
-    let interface = interfaces.iter().find(|interface| match (&wanted.nic, neighbour) {
+    let interface = interfaces.iter().find(|interface| match (&settings.nic, neighbour) {
         (Some(nic), _) => interface.name == *nic,
         (None, Some(neighbour)) => interface.index == neighbour.interface,
         (None, None) => false,
     })?;
-    let prefix = wanted.prefix.or(neighbour.map(|address| address.prefix)).unwrap_or(widest);
+    let prefix = settings.prefix.or(neighbour.map(|address| address.prefix)).unwrap_or(widest);
     Some((interface.clone(), prefix))
 }
 
-fn start(wanted: &Wanted) -> io::Result<i32> {
+fn start(settings: &Settings) -> io::Result<i32> {
     let mut socket = Rtnetlink::open()?;
     let interfaces = socket.interfaces()?;
     let addresses = socket.addresses()?;
-    if !addresses.iter().any(|address| address.address == wanted.address) {
-        let Some((interface, prefix)) = place(wanted, &interfaces, &addresses) else {
-            let text = match &wanted.nic {
+    if !addresses.iter().any(|address| address.address == settings.address) {
+        let Some((interface, prefix)) = choose_interface(settings, &interfaces, &addresses) else {
+            let text = match &settings.nic {
                 Some(nic) => format!("there is no interface {nic}"),
-                None => format!("no interface has an address in the network of {}", wanted.address),
+                None => {
+                    format!("no interface has an address in the network of {}", settings.address)
+                }
             };
             return Err(io::Error::new(io::ErrorKind::NotFound, text));
         };
-        let address = Address { interface: interface.index, address: wanted.address, prefix };
-        let label = wanted.label.as_ref().map(|label| format!("{}:{label}", interface.name));
+        let address = Address { interface: interface.index, address: settings.address, prefix };
+        let label = settings.label.as_ref().map(|label| format!("{}:{label}", interface.name));
         match socket.add(&address, label.as_deref()) {
             // Another process added the address first, which is fine.
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
             other => other?,
         }
     }
-    let place = present(&mut socket, wanted)?;
-    let Some(address) = place.first() else { return Ok(ocf::UNKNOWN_ERROR) };
+    let choose_interface = present(&mut socket, settings)?;
+    let Some(address) = choose_interface.first() else { return Ok(ocf::UNKNOWN_ERROR) };
     let mac = interfaces
         .iter()
         .find(|interface| interface.index == address.interface)
         .and_then(|interface| interface.mac);
-    if let (IpAddr::V4(v4), Some(mac)) = (wanted.address, mac.filter(|mac| *mac != [0; 6])) {
+    if let (IpAddr::V4(v4), Some(mac)) = (settings.address, mac.filter(|mac| *mac != [0; 6])) {
         for _ in 0..ANNOUNCEMENTS {
             // Not fatal: neighbours just take longer to notice the move.
             if let Err(error) = arp::announce(address.interface, mac, v4) {
@@ -196,9 +198,9 @@ fn start(wanted: &Wanted) -> io::Result<i32> {
     Ok(ocf::OK)
 }
 
-fn stop(wanted: &Wanted) -> io::Result<i32> {
+fn stop(settings: &Settings) -> io::Result<i32> {
     let mut socket = Rtnetlink::open()?;
-    for address in present(&mut socket, wanted)? {
+    for address in present(&mut socket, settings)? {
         match socket.remove(&address) {
             Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable => {}
             other => other?,
@@ -212,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_place_follows_network_and_name() {
+    fn the_interface_is_chosen_by_network_or_name() {
         let interface = |index, name: &str| Interface { index, name: name.into(), mac: None };
         let interfaces = [interface(1, "lo"), interface(2, "eth0"), interface(3, "eth1")];
         let address = |interface, text: &str, prefix| Address {
@@ -223,13 +225,14 @@ mod tests {
         let addresses =
             [address(1, "127.0.0.1", 8), address(2, "192.168.1.5", 24), address(3, "10.0.0.1", 16)];
         let find = |ip: &str, nic: Option<&str>, prefix| {
-            let wanted = Wanted {
+            let settings = Settings {
                 address: ip.parse().unwrap(),
                 nic: nic.map(str::to_owned),
                 prefix,
                 label: None,
             };
-            place(&wanted, &interfaces, &addresses).map(|(found, prefix)| (found.index, prefix))
+            choose_interface(&settings, &interfaces, &addresses)
+                .map(|(found, prefix)| (found.index, prefix))
         };
         assert_eq!(find("192.168.1.70", None, None), Some((2, 24)));
         assert_eq!(find("10.0.7.7", None, Some(32)), Some((3, 32)));

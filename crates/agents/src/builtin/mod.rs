@@ -81,7 +81,7 @@ mod tests {
     use crate::meta::Metadata;
 
     #[test]
-    fn their_metadata_reads() {
+    fn metadata_is_valid() {
         for text in super::METADATA {
             let meta = Metadata::parse(text).unwrap();
             assert!(meta.is_ocf_1_1());

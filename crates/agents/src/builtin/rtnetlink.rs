@@ -74,11 +74,11 @@ impl Rtnetlink {
     }
 
     pub(super) fn add(&mut self, address: &Address, label: Option<&str>) -> io::Result<()> {
-        self.0.request(about(RTM_NEWADDR, Deed::MakeNew, address, label)).map(drop)
+        self.0.request(address_message(RTM_NEWADDR, Deed::MakeNew, address, label)).map(drop)
     }
 
     pub(super) fn remove(&mut self, address: &Address) -> io::Result<()> {
-        self.0.request(about(RTM_DELADDR, Deed::Change, address, None)).map(drop)
+        self.0.request(address_message(RTM_DELADDR, Deed::Change, address, None)).map(drop)
     }
 }
 
@@ -121,14 +121,15 @@ fn address(kind: u16, body: &[u8]) -> Option<Address> {
     Some(Address { interface: u32_at(body, 4)?, address, prefix: *body.get(1)? })
 }
 
-fn about(kind: u16, deed: Deed, address: &Address, label: Option<&str>) -> Message {
+fn address_message(kind: u16, operation: Deed, address: &Address, label: Option<&str>) -> Message {
     let (family, bytes) = match address.address {
         IpAddr::V4(v4) => (AF_INET, v4.octets().to_vec()),
         IpAddr::V6(v6) => (AF_INET6, v6.octets().to_vec()),
     };
     let flags = if family == AF_INET6 { IFA_F_NODAD } else { 0 };
     let [a, b, c, d] = address.interface.to_ne_bytes();
-    let mut message = Message::new(kind, deed, &[family, address.prefix, flags, 0, a, b, c, d]);
+    let mut message =
+        Message::new(kind, operation, &[family, address.prefix, flags, 0, a, b, c, d]);
     message.attribute(IFA_LOCAL, &bytes);
     message.attribute(IFA_ADDRESS, &bytes);
     if let (IpAddr::V4(v4), true) = (address.address, address.prefix < 31) {
@@ -180,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_survived() {
+    fn random_bytes_never_panic() {
         let mut rng = StdRng::seed_from_u64(1);
         for length in 0..200 {
             let bytes: Vec<u8> = (0..length).map(|_| rng.random_range(0..32)).collect();

@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use base::paths;
 
-use super::shell::{self, Answer};
+use super::shell::{self, Completion};
 use super::{failed, instance, param, usage};
 use crate::judge::ocf;
 
@@ -56,7 +56,7 @@ A resource out of commands: one to start it, one to stop it, and perhaps one tha
 
 /// How the status command reports its result (the parameter `says`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Says {
+enum StatusMode {
     Exit,
     Text,
 }
@@ -65,7 +65,7 @@ struct Settings {
     start: String,
     stop: String,
     status: Option<String>,
-    says: Says,
+    status_mode: StatusMode,
     user: Option<String>,
 }
 
@@ -74,16 +74,16 @@ fn settings() -> Result<Settings, String> {
     if let Some(user) = &user {
         shell::find_user(user)?;
     }
-    let says = match param("says").as_deref() {
-        None | Some("exit") => Says::Exit,
-        Some("text") => Says::Text,
+    let status_mode = match param("says").as_deref() {
+        None | Some("exit") => StatusMode::Exit,
+        Some("text") => StatusMode::Text,
         Some(other) => return Err(format!("says must be exit or text, not `{other}`")),
     };
     Ok(Settings {
         start: param("start").ok_or("the parameter start is missing")?,
         stop: param("stop").ok_or("the parameter stop is missing")?,
         status: param("status"),
-        says,
+        status_mode,
         user,
     })
 }
@@ -102,66 +102,68 @@ pub(super) fn main(args: &[String]) -> i32 {
         Ok(settings) => settings,
         Err(why) => return failed(ocf::NOT_CONFIGURED, &why),
     };
-    let mark = paths::RUN.path().join(format!("quorate-Script-{}", instance()));
+    let marker = paths::RUN.path().join(format!("quorate-Script-{}", instance()));
     match action {
-        Some("start") => start(&settings, &mark),
-        Some("stop") => stop(&settings, &mark),
+        Some("start") => start(&settings, &marker),
+        Some("stop") => stop(&settings, &marker),
         Some("validate-all") => ocf::OK,
-        _ if is_active(&settings, &mark) => ocf::OK,
+        _ if is_active(&settings, &marker) => ocf::OK,
         _ => ocf::NOT_RUNNING,
     }
 }
 
-fn is_active(settings: &Settings, mark: &Path) -> bool {
-    let Some(status) = &settings.status else { return mark.exists() };
-    match settings.says {
-        Says::Exit => {
+fn is_active(settings: &Settings, marker: &Path) -> bool {
+    let Some(status) = &settings.status else { return marker.exists() };
+    match settings.status_mode {
+        StatusMode::Exit => {
             matches!(
                 shell::run(status, settings.user.as_deref(), None, Stdio::null),
-                Ok(Answer::Ended(0))
+                Ok(Completion::Ended(0))
             )
         }
-        Says::Text => {
-            shell::output(status, settings.user.as_deref()).is_ok_and(|text| says_active(&text))
+        StatusMode::Text => {
+            shell::output(status, settings.user.as_deref()).is_ok_and(|text| reports_active(&text))
         }
     }
 }
 
-fn says_active(text: &str) -> bool {
+fn reports_active(text: &str) -> bool {
     let text = text.to_lowercase();
     text.contains("ok") || text.contains("running")
 }
 
-fn start(settings: &Settings, mark: &Path) -> i32 {
-    if is_active(settings, mark) {
+fn start(settings: &Settings, marker: &Path) -> i32 {
+    if is_active(settings, marker) {
         return ocf::OK;
     }
     // Write the marker first: a start that fails halfway still needs a stop.
-    if let Err(error) = fs::write(mark, "") {
-        return failed(ocf::UNKNOWN_ERROR, &format!("cannot write {}: {error}", mark.display()));
+    if let Err(error) = fs::write(marker, "") {
+        return failed(ocf::UNKNOWN_ERROR, &format!("cannot write {}: {error}", marker.display()));
     }
-    ended(&settings.start, settings)
+    run_checked(&settings.start, settings)
 }
 
-fn stop(settings: &Settings, mark: &Path) -> i32 {
-    if !mark.exists() && !is_active(settings, mark) {
+fn stop(settings: &Settings, marker: &Path) -> i32 {
+    if !marker.exists() && !is_active(settings, marker) {
         return ocf::OK;
     }
-    let code = ended(&settings.stop, settings);
+    let code = run_checked(&settings.stop, settings);
     if code == ocf::OK {
-        let _ = fs::remove_file(mark);
+        let _ = fs::remove_file(marker);
     }
     code
 }
 
 /// Runs a command that has to succeed.
-fn ended(command: &str, settings: &Settings) -> i32 {
+fn run_checked(command: &str, settings: &Settings) -> i32 {
     match shell::run(command, settings.user.as_deref(), None, Stdio::inherit) {
-        Ok(Answer::Ended(0)) => ocf::OK,
-        Ok(Answer::Ended(code)) => {
+        Ok(Completion::Ended(0)) => ocf::OK,
+        Ok(Completion::Ended(code)) => {
             failed(ocf::UNKNOWN_ERROR, &format!("`{command}` ended with status {code}"))
         }
-        Ok(Answer::TooSlow) => failed(ocf::UNKNOWN_ERROR, &format!("`{command}` took too long")),
+        Ok(Completion::TimedOut) => {
+            failed(ocf::UNKNOWN_ERROR, &format!("`{command}` took too long"))
+        }
         Err(why) => failed(ocf::UNKNOWN_ERROR, &why),
     }
 }
@@ -171,40 +173,40 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_say_whether_it_is_active() {
-        assert!(says_active("httpd is Running") && says_active("ok"));
-        assert!(!says_active("stopped"));
+    fn status_output_is_interpreted() {
+        assert!(reports_active("httpd is Running") && reports_active("ok"));
+        assert!(!reports_active("stopped"));
     }
 
     #[test]
     fn it_is_active_between_start_and_stop() {
         let folder = std::env::temp_dir().join(format!("quorate-script-{}", std::process::id()));
         fs::create_dir_all(&folder).unwrap();
-        let (mark, log) = (folder.join("mark"), folder.join("log"));
-        let say = |word: &str| format!("echo {word} >>{}", log.display());
+        let (marker, log) = (folder.join("mark"), folder.join("log"));
+        let log_command = |word: &str| format!("echo {word} >>{}", log.display());
         let mut settings = Settings {
-            start: say("up"),
-            stop: say("down"),
+            start: log_command("up"),
+            stop: log_command("down"),
             status: None,
-            says: Says::Exit,
+            status_mode: StatusMode::Exit,
             user: None,
         };
-        assert_eq!(stop(&settings, &mark), ocf::OK);
+        assert_eq!(stop(&settings, &marker), ocf::OK);
         for _ in 0..2 {
-            assert_eq!(start(&settings, &mark), ocf::OK);
+            assert_eq!(start(&settings, &marker), ocf::OK);
         }
-        assert!(is_active(&settings, &mark));
-        assert_eq!(stop(&settings, &mark), ocf::OK);
-        assert!(!is_active(&settings, &mark));
+        assert!(is_active(&settings, &marker));
+        assert_eq!(stop(&settings, &marker), ocf::OK);
+        assert!(!is_active(&settings, &marker));
         // The stop command also runs after a failed start.
         settings.start = "exit 3".to_owned();
-        assert_eq!(start(&settings, &mark), ocf::UNKNOWN_ERROR);
-        assert_eq!(stop(&settings, &mark), ocf::OK);
+        assert_eq!(start(&settings, &marker), ocf::UNKNOWN_ERROR);
+        assert_eq!(stop(&settings, &marker), ocf::OK);
         assert_eq!(fs::read_to_string(&log).unwrap(), "up\ndown\ndown\n");
         settings.status = Some("echo It is RUNNING; exit 1".to_owned());
-        assert!(!is_active(&settings, &mark));
-        settings.says = Says::Text;
-        assert!(is_active(&settings, &mark));
+        assert!(!is_active(&settings, &marker));
+        settings.status_mode = StatusMode::Text;
+        assert!(is_active(&settings, &marker));
         fs::remove_dir_all(&folder).unwrap();
     }
 }

@@ -9,14 +9,14 @@ use rustix::process::{Pid, Signal, kill_process_group};
 
 /// How a command ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Answer {
+pub(super) enum Completion {
     /// The exit status. Death by a signal gives 128 plus the signal number, as in a shell.
     Ended(i32),
     /// The command and its children were killed.
-    TooSlow,
+    TimedOut,
 }
 
-const STEP: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 pub(super) fn find_user(name: &str) -> Result<User, String> {
     match User::from_name(name) {
@@ -48,22 +48,22 @@ pub(super) fn run(
     user: Option<&str>,
     timeout: Option<Duration>,
     output: fn() -> Stdio,
-) -> Result<Answer, String> {
+) -> Result<Completion, String> {
     let mut shell = shell(command, user)?;
     shell.stdout(output()).stderr(output());
     let mut child = shell.spawn().map_err(|error| format!("cannot run `{command}`: {error}"))?;
     let Some(timeout) = timeout else {
         let ended = child.wait().map_err(|error| error.to_string())?;
-        return Ok(Answer::Ended(status(ended)));
+        return Ok(Completion::Ended(status(ended)));
     };
     let begun = Instant::now();
     loop {
         match child.try_wait() {
-            Ok(Some(ended)) => return Ok(Answer::Ended(status(ended))),
-            Ok(None) if begun.elapsed() < timeout => thread::sleep(STEP),
+            Ok(Some(ended)) => return Ok(Completion::Ended(status(ended))),
+            Ok(None) if begun.elapsed() < timeout => thread::sleep(POLL_INTERVAL),
             Ok(None) => {
                 end(&mut child);
-                return Ok(Answer::TooSlow);
+                return Ok(Completion::TimedOut);
             }
             Err(error) => return Err(error.to_string()),
         }
@@ -97,11 +97,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_end_or_are_ended() {
+    fn commands_exit_or_time_out() {
         let run = |command: &str| run(command, None, Some(Duration::from_millis(500)), Stdio::null);
-        assert_eq!(run("exit 3"), Ok(Answer::Ended(3)));
+        assert_eq!(run("exit 3"), Ok(Completion::Ended(3)));
         let begun = Instant::now();
-        assert_eq!(run("sleep 20 & sleep 20"), Ok(Answer::TooSlow));
+        assert_eq!(run("sleep 20 & sleep 20"), Ok(Completion::TimedOut));
         assert!(begun.elapsed() < Duration::from_secs(10));
         assert_eq!(output("echo a; echo b >&2", None).unwrap(), "a\nb\n");
         assert!(find_user("no-such-user-here").is_err());

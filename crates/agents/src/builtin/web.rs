@@ -22,10 +22,10 @@ const CONTENT: &str = "This page is served by %h.";
 /// Connections served at once; more wait in the kernel's queue.
 const CLIENTS_MAX: usize = 64;
 /// How long a client may take to send its request.
-const CLIENT_PATIENCE: Duration = Duration::from_secs(2);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the server may take to open its socket, or to exit after SIGTERM.
-const PATIENCE: Duration = Duration::from_secs(5);
-const STEP: Duration = Duration::from_millis(10);
+const SERVER_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="Web" version="1.0">
@@ -110,7 +110,7 @@ fn monitor(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> i32 {
         return ocf::NOT_RUNNING;
     }
     let local = SocketAddr::from((ip.unwrap_or(Ipv4Addr::LOCALHOST.into()), port));
-    match TcpStream::connect_timeout(&local, CLIENT_PATIENCE) {
+    match TcpStream::connect_timeout(&local, CLIENT_TIMEOUT) {
         Err(error)
             if matches!(
                 error.kind(),
@@ -143,14 +143,14 @@ fn start(args: &[String], port: u16, pidfile: &Path) -> i32 {
     };
     // The server writes its pid file once it is listening.
     let begun = Instant::now();
-    while begun.elapsed() < PATIENCE {
+    while begun.elapsed() < SERVER_TIMEOUT {
         if running(pidfile).is_some() {
             return ocf::OK;
         }
         if let Ok(Some(_)) = child.try_wait() {
             return failed(ocf::UNKNOWN_ERROR, &format!("cannot listen on port {port}"));
         }
-        thread::sleep(STEP);
+        thread::sleep(POLL_INTERVAL);
     }
     let _ = child.kill();
     failed(ocf::UNKNOWN_ERROR, "the server did not start to listen")
@@ -162,8 +162,8 @@ fn stop(pidfile: &Path) -> i32 {
         // An error means that the process has already exited, which the loop detects.
         let _ = kill_process(pid, signal);
         let begun = Instant::now();
-        while running(pidfile).is_some() && begun.elapsed() < PATIENCE {
-            thread::sleep(STEP);
+        while running(pidfile).is_some() && begun.elapsed() < SERVER_TIMEOUT {
+            thread::sleep(POLL_INTERVAL);
         }
     }
     if running(pidfile).is_some() {
@@ -194,12 +194,12 @@ fn serve(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> io::Result<()> {
             Ok((stream, _)) => stream,
             // Out of descriptors, or the client aborted: retry after a delay.
             Err(_) => {
-                thread::sleep(STEP);
+                thread::sleep(POLL_INTERVAL);
                 continue;
             }
         };
         while clients.load(Ordering::Relaxed) >= CLIENTS_MAX {
-            thread::sleep(STEP);
+            thread::sleep(POLL_INTERVAL);
         }
         clients.fetch_add(1, Ordering::Relaxed);
         let (answer, counter) = (answer.clone(), clients.clone());
@@ -215,8 +215,8 @@ fn serve(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> io::Result<()> {
 }
 
 fn answer_client(mut stream: TcpStream, answer: &[u8]) -> io::Result<()> {
-    stream.set_read_timeout(Some(CLIENT_PATIENCE))?;
-    stream.set_write_timeout(Some(CLIENT_PATIENCE))?;
+    stream.set_read_timeout(Some(CLIENT_TIMEOUT))?;
+    stream.set_write_timeout(Some(CLIENT_TIMEOUT))?;
     let (mut head, mut chunk) = (Vec::new(), [0; 1024]);
     // Read up to the empty line that ends the request, ignoring its content.
     while head.len() < 8192 && !head.windows(4).any(|end| end == b"\r\n\r\n") {
