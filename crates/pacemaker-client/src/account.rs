@@ -36,7 +36,7 @@ impl From<Entry> for User {
 }
 
 /// On a simulated host with its own root directory, the current user acts as the cluster user.
-fn only_user() -> Option<User> {
+fn simulated_host_user() -> Option<User> {
     let id = || (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
     paths::is_moved().then(id).map(|(uid, gid)| User { name: DAEMON_USER.to_owned(), uid, gid })
 }
@@ -44,7 +44,7 @@ fn only_user() -> Option<User> {
 /// Looks up a user by name.
 pub fn user(name: &str) -> Option<User> {
     if name == DAEMON_USER
-        && let Some(user) = only_user()
+        && let Some(user) = simulated_host_user()
     {
         return Some(user);
     }
@@ -53,7 +53,7 @@ pub fn user(name: &str) -> Option<User> {
 
 /// The name of a user id.
 pub fn user_name(uid: u32) -> Option<String> {
-    if let Some(user) = only_user().filter(|user| user.uid == uid && uid != 0) {
+    if let Some(user) = simulated_host_user().filter(|user| user.uid == uid && uid != 0) {
         return Some(user.name);
     }
     Entry::from_uid(Uid::from_raw(uid)).ok().flatten().map(|entry| entry.name)
@@ -67,7 +67,7 @@ pub fn home(uid: u32) -> Option<PathBuf> {
 /// Looks up a group's id by name.
 pub fn group_id(name: &str) -> Option<u32> {
     if name == DAEMON_GROUP
-        && let Some(user) = only_user()
+        && let Some(user) = simulated_host_user()
     {
         return Some(user.gid);
     }
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_host_s_accounts_are_known() {
+    fn host_accounts_are_found() {
         assert_eq!(user("root"), Some(User { name: "root".into(), uid: 0, gid: 0 }));
         assert_eq!(user_name(0).as_deref(), Some("root"));
         assert_eq!(group_id("root"), Some(0));
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_not_there_has_no_groups() {
+    fn unknown_users_have_no_groups() {
         for name in ["", "no such user", "nul\0byte"] {
             assert_eq!(user(name), None, "{name:?}");
             assert!(groups_of_user(name).is_empty(), "{name:?}");
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_cluster_s_own_speak_for_others() {
+    fn only_privileged_users_may_act_as_others() {
         assert_eq!(acting_user("root", Some("alice")), "alice");
         assert_eq!(acting_user("hacluster", Some("alice")), "alice");
         assert_eq!(acting_user("bob", Some("root")), "bob");

@@ -64,8 +64,8 @@ impl Attrd {
     ///
     /// # Errors
     /// The attribute manager is not running.
-    pub fn connect_patiently(program: &str, patience: Duration) -> Result<Attrd, ClientError> {
-        let client = Client::connect_patiently("attrd", 0, patience)?;
+    pub fn connect_patiently(program: &str, timeout: Duration) -> Result<Attrd, ClientError> {
+        let client = Client::connect_patiently("attrd", 0, timeout)?;
         Ok(Attrd { client, program: program.to_owned() })
     }
 
@@ -77,7 +77,7 @@ impl Attrd {
         self.client.call(request, DEFAULT_TIMEOUT)
     }
 
-    fn updated(
+    fn send_update(
         &mut self,
         task: &str,
         which: Which<'_>,
@@ -121,7 +121,7 @@ impl Attrd {
     /// # Errors
     /// The attribute manager disconnected or did not answer.
     pub fn update(&mut self, which: Which<'_>, update: &Update<'_>) -> Result<(), ClientError> {
-        self.updated("update", which, update)
+        self.send_update("update", which, update)
     }
 
     /// Sets value and dampening together.
@@ -133,7 +133,7 @@ impl Attrd {
         which: Which<'_>,
         update: &Update<'_>,
     ) -> Result<(), ClientError> {
-        self.updated("update-both", which, update)
+        self.send_update("update-both", which, update)
     }
 
     /// Changes only the dampening of a known attribute.
@@ -145,7 +145,7 @@ impl Attrd {
         which: Which<'_>,
         update: &Update<'_>,
     ) -> Result<(), ClientError> {
-        self.updated("update-delay", which, update)
+        self.send_update("update-delay", which, update)
     }
 
     /// Returns an attribute's `(node, value)` pairs for one node (`localhost` is the local one) or

@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_notice_survives_the_way() {
+    fn a_notice_round_trips() {
         let notice = Notice {
             until: 1_700_000_064,
             wait: 64,
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn other_texts_are_no_notice() {
+    fn invalid_notices_are_rejected() {
         for text in
             ["", "1", "1 2 3 4 n k", "1 2 3 1 n", "1 2 3 1 n ", "x 2 3 1 n k", "1 -2 3 1 n k"]
         {

@@ -78,7 +78,7 @@ impl ClientError {
 }
 
 /// Whether a connection error means that the daemon is still starting.
-fn is_coming(service: &str, error: io::ErrorKind) -> bool {
+fn is_starting(service: &str, error: io::ErrorKind) -> bool {
     const PARENT: &str = "pacemakerd";
     match error {
         io::ErrorKind::WouldBlock => true,
@@ -133,8 +133,8 @@ impl Client {
     ///
     /// # Errors
     /// The error of the last attempt.
-    pub fn connect_within(service: &str, patience: Duration) -> Result<Client, ClientError> {
-        let deadline = Instant::now() + patience;
+    pub fn connect_within(service: &str, timeout: Duration) -> Result<Client, ClientError> {
+        let deadline = Instant::now() + timeout;
         loop {
             match Client::connect(service) {
                 Err(ClientError::Io(_)) if Instant::now() < deadline => {
@@ -154,13 +154,13 @@ impl Client {
     pub fn connect_patiently(
         service: &str,
         buffer: usize,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Client, ClientError> {
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         loop {
             match Client::connect_with(service, buffer) {
                 Err(ClientError::Io(error))
-                    if Instant::now() < deadline && is_coming(service, error.kind()) =>
+                    if Instant::now() < deadline && is_starting(service, error.kind()) =>
                 {
                     std::thread::sleep(Duration::from_millis(100));
                 }
@@ -273,7 +273,7 @@ impl Client {
             let mut buffer = std::mem::take(&mut self.buffer);
             let left = deadline.saturating_duration_since(Instant::now());
             let received = self.ipc.event(&mut buffer, Some(left));
-            let decoded = received.map(|came| came.then(|| self.events.take(&buffer)));
+            let decoded = received.map(|arrived| arrived.then(|| self.events.take(&buffer)));
             self.buffer = buffer;
             let Some(decoded) = decoded? else { return Ok(None) };
             if let Some(frame) = decoded? {
@@ -285,8 +285,8 @@ impl Client {
 
 /// The default buffer size: `PCMK_ipc_buffer`, or 128 KiB.
 pub fn default_buffer() -> usize {
-    let wish = std::env::var("PCMK_ipc_buffer").ok().and_then(|text| text.parse().ok());
-    match wish {
+    let wanted = std::env::var("PCMK_ipc_buffer").ok().and_then(|text| text.parse().ok());
+    match wanted {
         Some(0) | None => frame::DEFAULT_BUFFER,
         Some(size) => std::cmp::max(size, frame::MIN_BUFFER),
     }

@@ -73,8 +73,8 @@ impl Controld {
     ///
     /// # Errors
     /// The controller is not running.
-    pub fn connect_patiently(program: &str, patience: Duration) -> Result<Controld, ClientError> {
-        Controld::hello(Client::connect_patiently("crmd", 0, patience)?, program)
+    pub fn connect_patiently(program: &str, timeout: Duration) -> Result<Controld, ClientError> {
+        Controld::hello(Client::connect_patiently("crmd", 0, timeout)?, program)
     }
 
     fn hello(client: Client, program: &str) -> Result<Controld, ClientError> {
@@ -195,13 +195,13 @@ impl Controld {
         let data = envelope::data(&reply)
             .ok_or_else(|| ClientError::Protocol("node-info reply without data".into()))?;
         let own = |name: &str| data.get(name).map(str::to_owned);
-        let truth = |name: &str| matches!(data.get(name), Some("true" | "1"));
+        let is_set = |name: &str| matches!(data.get(name), Some("true" | "1"));
         Ok(NodeInfo {
             id: own("id").filter(|id| id != "0"),
             uname: own("uname"),
             state: own("crmd"),
-            is_remote: truth("remote_node"),
-            has_quorum: truth("have-quorum"),
+            is_remote: is_set("remote_node"),
+            has_quorum: is_set("have-quorum"),
         })
     }
 

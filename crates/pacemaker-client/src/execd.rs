@@ -342,7 +342,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parameters_survive_both_ways() {
+    fn parameters_round_trip() {
         let params: BTreeMap<String, String> =
             [("ip", "10.0.0.1"), ("1st", "x"), ("CRM_meta_timeout", "20000")]
                 .map(|(name, value)| (name.to_owned(), value.to_owned()))

@@ -2,7 +2,7 @@
 //!
 //! Source: `spec/pacemaker-ipc.md` §9.
 
-mod patience;
+mod timeouts;
 
 use std::collections::BTreeMap;
 use std::os::fd::BorrowedFd;
@@ -15,7 +15,7 @@ use xml::Element;
 
 use crate::client::{Client, ClientError};
 use crate::execd::attributes;
-use patience::Patience;
+use timeouts::CallTimeouts;
 
 /// Bits of `st_callopt`.
 pub mod options {
@@ -97,7 +97,7 @@ pub struct Fenced {
     client: Client,
     token: String,
     next_call: u32,
-    patience: Patience,
+    timeouts: CallTimeouts,
 }
 
 impl Fenced {
@@ -116,7 +116,7 @@ impl Fenced {
             (Some("register"), Some(token)) if !token.is_empty() => token.to_owned(),
             _ => return Err(ClientError::Protocol("no registration".into())),
         };
-        Ok(Fenced { client, token, next_call: 2, patience: Patience::default() })
+        Ok(Fenced { client, token, next_call: 2, timeouts: CallTimeouts::default() })
     }
 
     /// Readable when an event is pending or the fencer has disconnected.
@@ -183,24 +183,24 @@ impl Fenced {
         let options = options & !options::SYNC;
         let (call, command) = self.command_element(op, data, options, timeout, delay);
         self.client.send(&command, 0)?;
-        self.patience.sent(now(), call, timeout);
+        self.timeouts.sent(now(), call, timeout);
         Ok(call)
     }
 
     /// Removes and returns the calls that are a minute past their timeout, including any extension
     /// by the fencer.
     pub fn given_up(&mut self) -> Vec<u32> {
-        self.patience.given_up(now())
+        self.timeouts.given_up(now())
     }
 
     /// When to call [`given_up`](Self::given_up) next.
     pub fn next_deadline(&self) -> Option<Time> {
-        self.patience.next_deadline()
+        self.timeouts.next_deadline()
     }
 
-    fn heard(&mut self, event: Option<Element>) -> Option<Element> {
+    fn track(&mut self, event: Option<Element>) -> Option<Element> {
         if let Some(event) = &event {
-            self.patience.heard(now(), event);
+            self.timeouts.handle_event(now(), event);
         }
         event
     }
@@ -344,7 +344,7 @@ impl Fenced {
     /// The fencer disconnected.
     pub fn try_event(&mut self) -> Result<Option<Element>, ClientError> {
         let event = self.client.try_event()?;
-        Ok(self.heard(event))
+        Ok(self.track(event))
     }
 
     /// Waits for an event.
@@ -353,7 +353,7 @@ impl Fenced {
     /// The fencer disconnected.
     pub fn event(&mut self, timeout: Duration) -> Result<Option<Element>, ClientError> {
         let event = self.client.event(timeout)?;
-        Ok(self.heard(event))
+        Ok(self.track(event))
     }
 
     /// Removes a node from the caches of all fencers. `request` is a crm envelope and gets no

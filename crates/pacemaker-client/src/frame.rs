@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_is_compressed_or_refused() {
+    fn large_messages_are_compressed_or_rejected() {
         let text = format!("<a b=\"{}\"/>", "x".repeat(300_000));
         let bytes = encode(7, 0, &text, DEFAULT_BUFFER).unwrap();
         assert!(bytes.len() < 1000);
@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn each_connection_gets_the_form_it_has_room_for() {
+    fn the_encoding_depends_on_the_buffer_size() {
         let text = format!("<a b=\"{}\"/>", "x".repeat(300_000));
         let mut letter = Letter::new(7, flags::SERVER_EVENT, &text);
         let small = letter.fit(Layout::Whole, DEFAULT_BUFFER).unwrap()[0].clone();

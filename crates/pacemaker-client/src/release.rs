@@ -8,7 +8,7 @@ use crate::envelope;
 use crate::frame::{DEFAULT_BUFFER, Layout, encode};
 
 /// How long `pacemakerd` may take to answer.
-const PATIENCE: Duration = Duration::from_secs(2);
+const PING_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The layout that a server reads. Our servers read both; upstream's read that of their release and
 /// ignore the other, so the layout must be known before the first message.
@@ -17,13 +17,13 @@ pub(crate) fn layout(server: &qb::ipc::Client, program: &str) -> Layout {
         // Prefer the layout that needs no reassembly.
         return Layout::Whole;
     }
-    ask_launcher(program).unwrap_or_default()
+    probe_pacemakerd(program).unwrap_or_default()
 }
 
 /// Detects the layout by pinging `pacemakerd`; all daemons on a host are of the same release. A
 /// ping without the response flag is valid in both layouts. Returns `None` if `pacemakerd` is not
 /// running or this is a remote node.
-fn ask_launcher(program: &str) -> Option<Layout> {
+fn probe_pacemakerd(program: &str) -> Option<Layout> {
     let mut launcher = qb::ipc::Client::connect("pacemakerd", DEFAULT_BUFFER as u32).ok()?;
     if launcher.is_own_server() {
         return None;
@@ -33,6 +33,6 @@ fn ask_launcher(program: &str) -> Option<Layout> {
     let ping = encode(1, 0, &ping.to_text(), DEFAULT_BUFFER).ok()?;
     launcher.send(&[&ping]).ok()?;
     let mut answer = Vec::new();
-    launcher.event(&mut answer, Some(PATIENCE)).ok()?;
+    launcher.event(&mut answer, Some(PING_TIMEOUT)).ok()?;
     Layout::of(&answer)
 }

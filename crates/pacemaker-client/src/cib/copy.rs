@@ -34,7 +34,7 @@ impl Copy {
             Ok(new) => Some(Arc::new(new)),
             // The fetched copy already includes this change. This does not apply to a patch that
             // targets our exact version: it may repair the content.
-            Err(Rc::OLD_DATA) if leads_to(change) < Some(CibVersion::of(&document)) => {
+            Err(Rc::OLD_DATA) if target_version(change) < Some(CibVersion::of(&document)) => {
                 Some(document)
             }
             Err(_) => None,
@@ -59,7 +59,7 @@ impl Copy {
     }
 }
 
-fn leads_to(change: &Element) -> Option<CibVersion> {
+fn target_version(change: &Element) -> Option<CibVersion> {
     patch::versions(change).map(|(_, target)| target)
 }
 
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_that_follows_is_the_document() {
+    fn patches_keep_the_copy_current() {
         let mut document = Arc::new(::cib::document::empty(0));
         let mut copy = Copy::default();
         assert_eq!(copy.at(&root_of(&document)), None);
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_that_missed_something_is_none() {
+    fn a_missed_change_invalidates_the_copy() {
         let first = Arc::new(::cib::document::empty(0));
         let second = change(&first, "nodes", "<node id='1' uname='a'/>").document.unwrap();
         let third = change(&second, "nodes", "<node id='2' uname='b'/>");

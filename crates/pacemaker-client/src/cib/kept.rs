@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_travel_in_parts() {
+    fn files_are_transferred_in_parts() {
         let root = std::env::temp_dir().join(format!("quorate-kept-{}", std::process::id()));
         let (inputs, logs) = (root.join(INPUTS), root.join("var/log/pacemaker"));
         fs::create_dir_all(&inputs).unwrap();
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_travel_as_text() {
+    fn base64_round_trips() {
         for length in 0..9u8 {
             let bytes: Vec<u8> = (0..length).map(|n| n.wrapping_mul(83)).collect();
             assert_eq!(from_base64(&to_base64(&bytes)), Some(bytes));
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_names_no_other_folder() {
+    fn listed_names_cannot_escape_the_directory() {
         let mut list = Element::new("kept");
         for name in ["../x", "/x", ".x", "", "pe-input-1.bz2"] {
             let file = Element::new("file").with("name", name).with("size", "1");

@@ -36,12 +36,12 @@ pub struct Live {
     calls: Calls,
     copy: Option<Copy>,
     /// Pending full queries that use the cached copy, by call number.
-    whole: BTreeMap<u32, Whole>,
+    whole: BTreeMap<u32, FullQuery>,
 }
 
 /// The stage of a query for the whole document.
 #[derive(Debug)]
-enum Whole {
+enum FullQuery {
     /// Waiting for the root element. If its version matches, the copy answers the query.
     Root,
     /// Waiting for the whole document, on behalf of the call with this number.
@@ -64,9 +64,9 @@ impl Live {
     pub fn connect_patiently(
         service: &str,
         name: &str,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Live, ClientError> {
-        Live::register(Client::connect_patiently(service, BUFFER, patience)?, name)
+        Live::register(Client::connect_patiently(service, BUFFER, timeout)?, name)
     }
 
     /// Connects to a manager on another host.
@@ -165,20 +165,20 @@ impl Live {
             && request.options & !call::SCOPE_LOCAL == 0
             && (request.host, request.user) == (None, None);
         let Some(copy) = self.copy.as_ref().filter(|_| is_whole) else {
-            return self.send_as_it_is(op, request);
+            return self.send_uncached(op, request);
         };
         if copy.document().is_none() {
-            let number = self.send_as_it_is(op, request)?;
-            self.whole.insert(number, Whole::Document(number));
+            let number = self.send_uncached(op, request)?;
+            self.whole.insert(number, FullQuery::Document(number));
             return Ok(number);
         }
         let root = Request { options: request.options | call::NO_CHILDREN, ..Request::default() };
-        let number = self.send_as_it_is(op, &root)?;
-        self.whole.insert(number, Whole::Root);
+        let number = self.send_uncached(op, &root)?;
+        self.whole.insert(number, FullQuery::Root);
         Ok(number)
     }
 
-    fn send_as_it_is(&mut self, op: Op, request: &Request<'_>) -> Result<u32, ClientError> {
+    fn send_uncached(&mut self, op: Op, request: &Request<'_>) -> Result<u32, ClientError> {
         let (number, command) = self.calls.command(op, request, request.options & !call::SYNC);
         match &mut self.link {
             Link::Local(client) => {
@@ -260,17 +260,17 @@ impl Live {
     }
 
     /// Applies an event to the copy. Returns `None` if the event was consumed internally.
-    fn take_in(&mut self, event: Event) -> Result<Option<Event>, ClientError> {
+    fn apply_to_copy(&mut self, event: Event) -> Result<Option<Event>, ClientError> {
         let Some(copy) = &mut self.copy else { return Ok(Some(event)) };
         match event {
             Event::Diff { rc, ref patch, .. } if rc.is_ok() => copy.follow(patch.as_ref()),
-            Event::Reply { call, rc, output } => return self.replied(call, rc, output),
+            Event::Reply { call, rc, output } => return self.on_reply(call, rc, output),
             _ => {}
         }
         Ok(Some(event))
     }
 
-    fn replied(
+    fn on_reply(
         &mut self,
         call: u32,
         rc: Rc,
@@ -280,16 +280,16 @@ impl Live {
         let Some(copy) = &mut self.copy else { return reply(call, rc, output) };
         match self.whole.remove(&call) {
             None => reply(call, rc, output),
-            Some(Whole::Root) => {
+            Some(FullQuery::Root) => {
                 if let Some(document) = output.as_ref().and_then(|root| copy.at(root)) {
                     return reply(call, rc, Some(Element::clone(&document)));
                 }
                 // The copy is out of date.
-                let number = self.send_as_it_is(Op::Query, &Request::default())?;
-                self.whole.insert(number, Whole::Document(call));
+                let number = self.send_uncached(Op::Query, &Request::default())?;
+                self.whole.insert(number, FullQuery::Document(call));
                 Ok(None)
             }
-            Some(Whole::Document(first)) if rc == Rc::EMSGSIZE => match self.fetch() {
+            Some(FullQuery::Document(first)) if rc == Rc::EMSGSIZE => match self.fetch() {
                 Ok(document) => {
                     if let Some(copy) = &mut self.copy {
                         copy.set(Arc::new(document.clone()));
@@ -298,7 +298,7 @@ impl Live {
                 }
                 Err(failure) => reply(first, failure.rc, failure.output),
             },
-            Some(Whole::Document(first)) => {
+            Some(FullQuery::Document(first)) => {
                 if let Some(document) = output.as_ref().filter(|_| rc.is_ok()) {
                     copy.set(Arc::new(document.clone()));
                 }
@@ -318,7 +318,7 @@ impl Live {
                 Link::Remote(remote) => remote.try_next()?,
             };
             let Some(event) = event else { return Ok(None) };
-            if let Some(event) = self.take_in(read_event(event))? {
+            if let Some(event) = self.apply_to_copy(read_event(event))? {
                 return Ok(Some(event));
             }
         }
@@ -338,7 +338,7 @@ impl Live {
                 Link::Remote(remote) => remote.receive(deadline)?,
             };
             let Some(event) = event else { return Ok(None) };
-            if let Some(event) = self.take_in(read_event(event))? {
+            if let Some(event) = self.apply_to_copy(read_event(event))? {
                 return Ok(Some(event));
             }
         }

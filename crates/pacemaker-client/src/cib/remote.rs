@@ -141,7 +141,7 @@ pub struct Remote {
     /// Readable when the socket or `wakeup` is.
     watch: Loop,
     /// An eventfd that is readable while the inbox holds messages.
-    bell: OwnedFd,
+    wakeup: OwnedFd,
 }
 
 impl Remote {
@@ -160,10 +160,10 @@ impl Remote {
             Channel::clear(stream)?
         };
         let watch = Loop::new()?;
-        let bell =
+        let wakeup =
             eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK).map_err(io::Error::from)?;
         watch.add(&channel, Token(0), Interest::READ)?;
-        watch.add(&bell, Token(1), Interest::READ)?;
+        watch.add(&wakeup, Token(1), Interest::READ)?;
         let mut remote = Remote {
             channel,
             decoder: Decoder::trusting(),
@@ -171,7 +171,7 @@ impl Remote {
             sent: 0,
             connected: true,
             watch,
-            bell,
+            wakeup,
         };
         let deadline = Instant::now() + LOGIN_TIMEOUT;
         remote.handshake(deadline)?;
@@ -244,7 +244,7 @@ impl Remote {
                 Ok(n) => rest = rest.get(n..).unwrap_or(&[]),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                     self.wait(PollFlags::OUT | PollFlags::IN, deadline)?;
-                    self.take_in()?;
+                    self.fill_inbox()?;
                 }
                 Err(error) => return Err(self.lost(error)),
             }
@@ -258,21 +258,21 @@ impl Remote {
     /// The server disconnected, did not reply in time, or sent an invalid message.
     pub fn wait_for_reply(&mut self, call: u32, deadline: Instant) -> Result<Element, ClientError> {
         let call = call.to_string();
-        let is_it = |message: &Element| {
+        let is_match = |message: &Element| {
             message.get("t") == Some("cib") && message.get("cib_callid") == Some(call.as_str())
         };
         loop {
-            if let Some(at) = self.inbox.iter().position(is_it)
+            if let Some(at) = self.inbox.iter().position(is_match)
                 && let Some(found) = self.inbox.remove(at)
             {
-                self.ring();
+                self.update_wakeup();
                 return Ok(found);
             }
             if !self.connected {
-                return Err(gone());
+                return Err(disconnected());
             }
             self.wait(PollFlags::IN, deadline)?;
-            self.take_in()?;
+            self.fill_inbox()?;
         }
     }
 
@@ -282,10 +282,10 @@ impl Remote {
     /// The server disconnected or sent an invalid message.
     pub fn try_next(&mut self) -> Result<Option<Element>, ClientError> {
         if self.inbox.is_empty() {
-            self.take_in()?;
+            self.fill_inbox()?;
         }
         let next = self.inbox.pop_front();
-        self.ring();
+        self.update_wakeup();
         Ok(next)
     }
 
@@ -308,11 +308,11 @@ impl Remote {
     }
 
     /// Reads all available messages. A closed connection is an error only once the inbox is empty.
-    fn take_in(&mut self) -> Result<(), ClientError> {
+    fn fill_inbox(&mut self) -> Result<(), ClientError> {
         let mut buffer = vec![0; CHUNK];
         let end = loop {
             match self.channel.read(&mut buffer) {
-                Ok(0) => break Some(gone()),
+                Ok(0) => break Some(disconnected()),
                 Ok(n) => self.decoder.push(buffer.get(..n).unwrap_or(&[])),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break None,
                 Err(error) => break Some(ClientError::Io(error)),
@@ -343,12 +343,12 @@ impl Remote {
     }
 
     /// Makes `wakeup` readable if and only if the inbox holds messages.
-    fn ring(&self) {
+    fn update_wakeup(&self) {
         // These calls fail only if the eventfd is already in the right state.
         if self.inbox.is_empty() {
-            let _ = rustix::io::read(&self.bell, &mut [0; 8]);
+            let _ = rustix::io::read(&self.wakeup, &mut [0; 8]);
         } else {
-            let _ = rustix::io::write(&self.bell, &1_u64.to_ne_bytes());
+            let _ = rustix::io::write(&self.wakeup, &1_u64.to_ne_bytes());
         }
     }
 
@@ -375,7 +375,7 @@ impl Drop for Remote {
     }
 }
 
-fn gone() -> ClientError {
+fn disconnected() -> ClientError {
     ClientError::Io(Errno::CONNRESET.into())
 }
 

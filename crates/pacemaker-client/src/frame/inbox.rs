@@ -7,14 +7,14 @@ use crate::frame::Frame;
 #[derive(Debug, Default)]
 pub struct Inbox {
     layout: Layout,
-    begun: Option<Begun>,
+    partial: Option<Partial>,
     /// The id of a message that was rejected: its remaining parts are ignored.
     rejected: Option<i32>,
 }
 
 /// An incomplete multipart message.
 #[derive(Debug)]
-struct Begun {
+struct Partial {
     id: i32,
     /// The flags of the first part.
     flags: u32,
@@ -52,7 +52,7 @@ impl Inbox {
         }
         let joined = part_of(bytes).and_then(|part| self.join(&part));
         if joined.is_err() {
-            self.begun = None;
+            self.partial = None;
             self.rejected = Some(self.layout.id_and_flags(bytes).0);
         }
         joined
@@ -62,27 +62,29 @@ impl Inbox {
         if part.number == 0 {
             self.rejected = None;
             let Part { id, flags, .. } = *part;
-            self.begun = Some(Begun { id, flags, next: 0, text: Vec::new() });
+            self.partial = Some(Partial { id, flags, next: 0, text: Vec::new() });
         } else if self.rejected == Some(part.id) {
             return Ok(None);
         }
-        let begun =
-            self.begun.take().filter(|begun| (begun.id, begun.next) == (part.id, part.number));
-        let mut begun = begun.ok_or(FrameError::Order(part.number))?;
-        let length = begun.text.len() + part.text.len() + 1;
+        let partial = self
+            .partial
+            .take()
+            .filter(|partial| (partial.id, partial.next) == (part.id, part.number));
+        let mut partial = partial.ok_or(FrameError::Order(part.number))?;
+        let length = partial.text.len() + part.text.len() + 1;
         if length > MAX_TEXT {
             return Err(FrameError::Length(length));
         }
-        begun.text.reserve_exact(part.text.len() + 1);
-        begun.text.extend_from_slice(part.text);
+        partial.text.reserve_exact(part.text.len() + 1);
+        partial.text.extend_from_slice(part.text);
         if part.flags & flags::PART != 0 && part.flags & flags::LAST_PART == 0 {
-            begun.next = begun.next.checked_add(1).ok_or(FrameError::Order(part.number))?;
-            self.begun = Some(begun);
+            partial.next = partial.next.checked_add(1).ok_or(FrameError::Order(part.number))?;
+            self.partial = Some(partial);
             return Ok(None);
         }
-        begun.text.push(0);
-        let flags = begun.flags & !(flags::PART | flags::LAST_PART);
-        Ok(Some(Frame { id: begun.id, flags, text: text_of(begun.text)? }))
+        partial.text.push(0);
+        let flags = partial.flags & !(flags::PART | flags::LAST_PART);
+        Ok(Some(Frame { id: partial.id, flags, text: text_of(partial.text)? }))
     }
 }
 
@@ -124,7 +126,7 @@ mod tests {
 
     /// The registration of a client of Pacemaker 3.0.0 and of one of 3.0.3, as recorded: 101 bytes.
     #[test]
-    fn the_first_message_tells_the_layout() {
+    fn the_first_message_determines_the_layout() {
         let text =
             format!("<cib_command cib_op=\"register\" cib_clientname=\"{}\"/>", "x".repeat(50));
         assert_eq!(text.len() + 1, 0x65);

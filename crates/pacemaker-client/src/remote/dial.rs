@@ -11,7 +11,7 @@ use rustix::event::{EventfdFlags, eventfd};
 use socket2::{Domain, Protocol, SockAddr, Socket, TcpKeepalive, Type};
 
 /// The idle time before a TCP keepalive probe, and the interval between probes.
-const SILENCE: Duration = Duration::from_secs(10);
+const KEEPALIVE: Duration = Duration::from_secs(10);
 
 /// Why connecting failed.
 #[derive(Debug, thiserror::Error)]
@@ -27,9 +27,9 @@ pub enum DialError {
 #[derive(Debug)]
 enum State {
     /// A thread runs the C library's blocking resolver and signals `wakeup` when it is done.
-    Looking { found: Receiver<io::Result<Vec<SocketAddr>>>, bell: OwnedFd },
+    Resolving { found: Receiver<io::Result<Vec<SocketAddr>>>, wakeup: OwnedFd },
     /// Connecting to one address; `left` holds the remaining ones.
-    Trying { stream: Socket, left: Vec<SocketAddr> },
+    Connecting { stream: Socket, left: Vec<SocketAddr> },
 }
 
 /// A connection attempt. Watch its descriptor for [`interest`](Self::interest), and call
@@ -47,17 +47,17 @@ impl Dial {
             return Dial::first(vec![SocketAddr::new(address, port)]);
         }
         let begin = || -> io::Result<Dial> {
-            let bell = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
-            let rope = bell.try_clone()?;
-            let (tell, found) = channel();
+            let wakeup = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
+            let waker = wakeup.try_clone()?;
+            let (sender, found) = channel();
             let host = host.to_owned();
             std::thread::Builder::new().name("lookup".to_owned()).spawn(move || {
                 let addresses = (host.as_str(), port).to_socket_addrs().map(Iterator::collect);
                 // Fails only if the caller has abandoned the attempt.
-                let _ = tell.send(addresses);
-                let _ = rustix::io::write(&rope, &1_u64.to_ne_bytes());
+                let _ = sender.send(addresses);
+                let _ = rustix::io::write(&waker, &1_u64.to_ne_bytes());
             })?;
-            Ok(Dial(State::Looking { found, bell }))
+            Ok(Dial(State::Resolving { found, wakeup }))
         };
         begin().map_err(DialError::Connect)
     }
@@ -68,7 +68,7 @@ impl Dial {
         let mut why = io::Error::from(io::ErrorKind::AddrNotAvailable);
         while let Some(address) = left.next() {
             match try_address(address) {
-                Ok(stream) => return Ok(Dial(State::Trying { stream, left: left.collect() })),
+                Ok(stream) => return Ok(Dial(State::Connecting { stream, left: left.collect() })),
                 Err(error) => why = error,
             }
         }
@@ -78,8 +78,8 @@ impl Dial {
     /// The readiness to poll the descriptor for.
     pub fn interest(&self) -> Interest {
         match self.0 {
-            State::Looking { .. } => Interest::READ,
-            State::Trying { .. } => Interest::WRITE,
+            State::Resolving { .. } => Interest::READ,
+            State::Connecting { .. } => Interest::WRITE,
         }
     }
 
@@ -89,17 +89,17 @@ impl Dial {
     /// The host name cannot be resolved, or none of its addresses is reachable.
     pub fn advance(self) -> Result<Result<TcpStream, Dial>, DialError> {
         match self.0 {
-            State::Looking { found, bell } => match found.try_recv() {
+            State::Resolving { found, wakeup } => match found.try_recv() {
                 Ok(Ok(addresses)) => Dial::first(addresses).map(Err),
                 Ok(Err(error)) => Err(DialError::Lookup(error)),
-                Err(_) => Ok(Err(Dial(State::Looking { found, bell }))),
+                Err(_) => Ok(Err(Dial(State::Resolving { found, wakeup }))),
             },
-            State::Trying { stream, left } => {
+            State::Connecting { stream, left } => {
                 let failed = match stream.take_error() {
                     Ok(None) => match stream.peer_addr() {
                         Ok(_) => return Ok(Ok(stream.into())),
                         Err(error) if error.kind() == io::ErrorKind::NotConnected => {
-                            return Ok(Err(Dial(State::Trying { stream, left })));
+                            return Ok(Err(Dial(State::Connecting { stream, left })));
                         }
                         Err(error) => error,
                     },
@@ -117,8 +117,8 @@ impl Dial {
 impl AsFd for Dial {
     fn as_fd(&self) -> BorrowedFd<'_> {
         match &self.0 {
-            State::Looking { bell, .. } => bell.as_fd(),
-            State::Trying { stream, .. } => stream.as_fd(),
+            State::Resolving { wakeup, .. } => wakeup.as_fd(),
+            State::Connecting { stream, .. } => stream.as_fd(),
         }
     }
 }
@@ -127,7 +127,7 @@ fn try_address(address: SocketAddr) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
     socket.set_nonblocking(true)?;
     socket.set_tcp_nodelay(true)?;
-    socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(SILENCE).with_interval(SILENCE))?;
+    socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE).with_interval(KEEPALIVE))?;
     match socket.connect(&SockAddr::from(address)) {
         Err(error) if error.raw_os_error() != Some(libc::EINPROGRESS) => Err(error),
         _ => Ok(socket),
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_listen_is_told_apart_from_who_has_no_address() {
+    fn connect_and_lookup_errors_differ() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         drop(listener);

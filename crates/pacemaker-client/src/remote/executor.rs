@@ -87,10 +87,10 @@ pub enum Failure {
 #[derive(Debug)]
 enum State {
     Dialing(Dial),
-    Shaking(Link),
+    Handshaking(Link),
     Registering { link: Link, command: u32 },
     Registered(Link),
-    Over,
+    Closed,
 }
 
 /// A connection to a remote node's executor. Closed on drop.
@@ -143,7 +143,7 @@ impl RemoteExecutor {
             commands: 0,
             token: String::new(),
         };
-        new.follow().map_err(Failure::Connect)?;
+        new.update_interest().map_err(Failure::Connect)?;
         Ok(new)
     }
 
@@ -172,7 +172,7 @@ impl RemoteExecutor {
             link.send(&command);
             // The next read will report any error.
             let _ = link.advance();
-            let _ = self.follow();
+            let _ = self.update_interest();
         }
         number
     }
@@ -187,38 +187,38 @@ impl RemoteExecutor {
     /// # Errors
     /// The connection failed or was lost. This is reported only once.
     pub fn next(&mut self, now: Time) -> Result<Option<Event>, Failure> {
-        let result = self.go_on(now).and_then(|event| {
-            self.follow().map_err(|error| Failure::Lost(error.into()))?;
+        let result = self.step(now).and_then(|event| {
+            self.update_interest().map_err(|error| Failure::Lost(error.into()))?;
             Ok(event)
         });
         if result.is_err() {
-            self.state = State::Over;
+            self.state = State::Closed;
             self.deadline = None;
         }
         result
     }
 
-    fn go_on(&mut self, now: Time) -> Result<Option<Event>, Failure> {
+    fn step(&mut self, now: Time) -> Result<Option<Event>, Failure> {
         loop {
-            match std::mem::replace(&mut self.state, State::Over) {
-                State::Over => return Ok(None),
+            match std::mem::replace(&mut self.state, State::Closed) {
+                State::Closed => return Ok(None),
                 State::Dialing(dial) => {
                     // The next state may use a different descriptor.
                     self.waiting_for = None;
                     self.watch.remove(&dial).map_err(Failure::Connect)?;
                     match dial.advance()? {
-                        Ok(stream) => self.state = State::Shaking(self.secure(stream)?),
+                        Ok(stream) => self.state = State::Handshaking(self.start_tls(stream)?),
                         Err(dial) => {
                             self.state = State::Dialing(dial);
-                            return self.in_time(now);
+                            return self.check_deadline(now);
                         }
                     }
                 }
-                State::Shaking(mut link) => {
-                    link.advance().map_err(|error| self.insecure(io::Error::other(error)))?;
+                State::Handshaking(mut link) => {
+                    link.advance().map_err(|error| self.tls_failure(io::Error::other(error)))?;
                     if !link.is_open() {
-                        self.state = State::Shaking(link);
-                        return self.in_time(now);
+                        self.state = State::Handshaking(link);
+                        return self.check_deadline(now);
                     }
                     let hello = Element::new("lrmd_command")
                         .with("t", "lrmd")
@@ -234,7 +234,7 @@ impl RemoteExecutor {
                     link.advance().map_err(Failure::Lost)?;
                     let Some(message) = link.next().map_err(Failure::Lost)? else {
                         self.state = State::Registering { link, command };
-                        return self.in_time(now);
+                        return self.check_deadline(now);
                     };
                     match read(message) {
                         Some(Event::Reply { command: its, reply }) if its == command => {
@@ -260,7 +260,7 @@ impl RemoteExecutor {
         }
     }
 
-    fn in_time(&self, now: Time) -> Result<Option<Event>, Failure> {
+    fn check_deadline(&self, now: Time) -> Result<Option<Event>, Failure> {
         match self.deadline {
             Some(deadline) if deadline <= now => {
                 Err(Failure::Connect(io::ErrorKind::TimedOut.into()))
@@ -269,14 +269,14 @@ impl RemoteExecutor {
         }
     }
 
-    fn secure(&self, stream: TcpStream) -> Result<Link, Failure> {
+    fn start_tls(&self, stream: TcpStream) -> Result<Link, Failure> {
         let credentials = self.identity.credentials(Side::Client, 0);
         let session =
             credentials.and_then(|credentials| Session::new(Side::Client, stream, &credentials));
-        Ok(Link::new(Channel::Tls(session.map_err(|error| self.insecure(error))?)))
+        Ok(Link::new(Channel::Tls(session.map_err(|error| self.tls_failure(error))?)))
     }
 
-    fn insecure(&self, error: io::Error) -> Failure {
+    fn tls_failure(&self, error: io::Error) -> Failure {
         Failure::Tls { error, requirement: self.identity.requirement() }
     }
 
@@ -309,20 +309,20 @@ impl RemoteExecutor {
     }
 
     /// Updates the epoll registration for the current state.
-    fn follow(&mut self) -> io::Result<()> {
-        let (fd, wish) = match &self.state {
+    fn update_interest(&mut self) -> io::Result<()> {
+        let (fd, wanted) = match &self.state {
             State::Dialing(dial) => (dial.as_fd(), dial.interest()),
-            State::Shaking(link) | State::Registering { link, .. } | State::Registered(link) => {
-                (link.as_fd(), link.interest())
-            }
-            State::Over => return Ok(()),
+            State::Handshaking(link)
+            | State::Registering { link, .. }
+            | State::Registered(link) => (link.as_fd(), link.interest()),
+            State::Closed => return Ok(()),
         };
         match self.waiting_for {
-            None => self.watch.add(fd, Token(0), wish)?,
-            Some(before) if before != wish => self.watch.modify(fd, Token(0), wish)?,
+            None => self.watch.add(fd, Token(0), wanted)?,
+            Some(before) if before != wanted => self.watch.modify(fd, Token(0), wanted)?,
             Some(_) => {}
         }
-        self.waiting_for = Some(wish);
+        self.waiting_for = Some(wanted);
         Ok(())
     }
 }

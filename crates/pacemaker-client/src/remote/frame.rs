@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_come_out_however_they_were_cut() {
+    fn fragmented_messages_are_decoded() {
         let texts = [LOGIN, "<a/>", "<b>\u{e4}</b>"];
         let stream: Vec<u8> =
             texts.iter().zip(1..).flat_map(|(text, id)| encode(id, text)).collect();
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn packed_messages_are_for_friends_and_bombs_for_nobody() {
+    fn compression_needs_trust_and_bombs_are_rejected() {
         let text = "<a/>".repeat(1000);
         let good = packed(&text, text.len() + 1);
         let next = |decoder: &mut Decoder, bytes: &[u8]| {
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_are_stopped_at_the_header() {
+    fn invalid_frames_are_rejected_at_the_header() {
         let limit = 1000;
         let with = |at: usize, number: u32| {
             let mut bytes = encode(1, LOGIN);

@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_file_with_a_key_has_it() {
+    fn the_first_valid_key_file_is_used() {
         let directory = std::env::temp_dir().join(format!("quorate-key-{}", std::process::id()));
         std::fs::create_dir_all(&directory).unwrap();
         let path = |name: &str| directory.join(name).display().to_string();
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_a_key_is_refused() {
+    fn invalid_keys_are_rejected() {
         assert!(Key::new(Vec::new()).is_err());
         assert!(Key::new(vec![7; LEN_MAX]).is_ok());
         assert!(Key::new(vec![7; LEN_MAX + 1]).is_err());

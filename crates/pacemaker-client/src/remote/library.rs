@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn functions_are_found_or_missed_by_name() {
+    fn functions_are_looked_up_by_name() {
         // SAFETY: the C library, which is loaded anyway.
         let library = unsafe { Library::load(c"libc.so.6") }.unwrap();
         // SAFETY: the type of getpid(2).

@@ -42,7 +42,7 @@ pub enum LinkError {
 #[derive(Debug)]
 pub struct Link {
     channel: Channel,
-    shaking: bool,
+    handshaking: bool,
     decoder: Decoder,
     buffer: Vec<u8>,
     /// Records to be sent: a header, its body, the next header, ….
@@ -58,7 +58,7 @@ impl Link {
     pub fn new(channel: Channel) -> Link {
         Link {
             channel,
-            shaking: true,
+            handshaking: true,
             decoder: Decoder::trusting(),
             buffer: Vec::new(),
             queue: VecDeque::new(),
@@ -70,12 +70,12 @@ impl Link {
 
     /// Whether the handshake has succeeded.
     pub fn is_open(&self) -> bool {
-        !self.shaking
+        !self.handshaking
     }
 
     /// The readiness to poll the descriptor for.
     pub fn interest(&self) -> Interest {
-        if self.shaking {
+        if self.handshaking {
             let write = self.channel.wants_write();
             Interest { read: !write, write }
         } else {
@@ -98,9 +98,9 @@ impl Link {
     /// # Errors
     /// The connection ended or, if [`is_open`](Self::is_open) is false, the handshake failed.
     pub fn advance(&mut self) -> Result<(), LinkError> {
-        if self.shaking {
+        if self.handshaking {
             match self.channel.handshake() {
-                Ok(()) => self.shaking = false,
+                Ok(()) => self.handshaking = false,
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
                 Err(error) => return Err(error.into()),
             }
@@ -131,7 +131,7 @@ impl Link {
     /// The connection ended.
     #[allow(clippy::should_implement_trait)]
     pub fn next(&mut self) -> Result<Option<Element>, LinkError> {
-        if self.shaking {
+        if self.handshaking {
             return Ok(None);
         }
         loop {
@@ -154,7 +154,7 @@ impl Link {
 
     /// Sends a TLS close_notify alert, if that does not block.
     pub fn bye(&mut self) {
-        if !self.shaking {
+        if !self.handshaking {
             self.channel.bye();
         }
     }

@@ -81,7 +81,7 @@ fn proxy(op: &str) -> Element {
     Element::new(TAG).with("lrmd_ipc_op", op)
 }
 
-fn about(op: &str, session: &str) -> Element {
+fn session_message(op: &str, session: &str) -> Element {
     proxy(op).with("lrmd_ipc_session", session)
 }
 
@@ -106,15 +106,15 @@ impl ToCluster {
                 .with("lrmd_ipc_server", service.as_str())
                 .with("lrmd_ipc_session", session.as_str()),
             ToCluster::Request { session, client, user, id, flags, message } => {
-                about("request", session)
+                session_message("request", session)
                     .with("lrmd_ipc_client", client.as_str())
                     .with("lrmd_ipc_user", user.as_str())
                     .with("lrmd_ipc_msg_id", id.to_string())
                     .with("lrmd_ipc_msg_flags", (flags | flags::PROXIED).to_string())
                     .with_child(wrapped(message))
             }
-            ToCluster::Destroy { session } => about("destroy", session),
-            ToCluster::ShutdownRequest => about("shutdown_req", "0"),
+            ToCluster::Destroy { session } => session_message("destroy", session),
+            ToCluster::ShutdownRequest => session_message("shutdown_req", "0"),
         }
     }
 
@@ -146,13 +146,13 @@ impl ToRemote {
     /// Encodes the message.
     pub fn to_xml(&self) -> Element {
         match self {
-            ToRemote::Response { session, id, message } => about("response", session)
+            ToRemote::Response { session, id, message } => session_message("response", session)
                 .with("lrmd_ipc_msg_id", id.to_string())
                 .with_child(wrapped(message)),
             ToRemote::Event { session, message } => {
-                about("event", session).with_child(wrapped(message))
+                session_message("event", session).with_child(wrapped(message))
             }
-            ToRemote::Destroy { session } => about("destroy", session),
+            ToRemote::Destroy { session } => session_message("destroy", session),
             ToRemote::ShutdownAck => proxy("shutdown_ack"),
             ToRemote::ShutdownNack => proxy("shutdown_nack"),
         }
@@ -184,10 +184,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_ends_understand_each_other() {
+    fn messages_round_trip() {
         let session = || "8d2f".to_owned();
         let message = || xml::parse("<cib_command cib_op='cib_query'/>").unwrap();
-        for said in [
+        for original in [
             ToCluster::New { session: session(), service: "cib_ro".into() },
             ToCluster::Request {
                 session: session(),
@@ -200,21 +200,21 @@ mod tests {
             ToCluster::Destroy { session: session() },
             ToCluster::ShutdownRequest,
         ] {
-            assert_eq!(ToCluster::parse(&said.to_xml()), Some(said));
+            assert_eq!(ToCluster::parse(&original.to_xml()), Some(original));
         }
-        for said in [
+        for original in [
             ToRemote::Response { session: session(), id: 7, message: message() },
             ToRemote::Event { session: session(), message: message() },
             ToRemote::Destroy { session: session() },
             ToRemote::ShutdownAck,
             ToRemote::ShutdownNack,
         ] {
-            assert_eq!(ToRemote::parse(&said.to_xml()), Some(said));
+            assert_eq!(ToRemote::parse(&original.to_xml()), Some(original));
         }
     }
 
     #[test]
-    fn what_is_incomplete_is_nothing() {
+    fn incomplete_messages_are_rejected() {
         for text in [
             "<lrmd_command lrmd_ipc_op='new' lrmd_ipc_session='1' lrmd_ipc_server='crmd'/>",
             "<lrmd_ipc_proxy/>",

@@ -7,7 +7,7 @@ use std::net::TcpListener;
 use std::thread::JoinHandle;
 
 #[test]
-fn variables_say_whom_to_speak_to() {
+fn the_target_is_read_from_the_environment() {
     let target = |variables: &[(&str, &str)]| {
         Target::from_environment(|name| {
             variables.iter().find(|(key, _)| *key == name).map(|(_, value)| (*value).to_owned())
@@ -52,7 +52,7 @@ fn server(script: Vec<Vec<&'static str>>) -> (Target, JoinHandle<Vec<Element>>) 
     let thread = std::thread::spawn(move || {
         let (mut stream, _) = listener.accept().unwrap();
         let mut decoder = Decoder::strict(100_000);
-        let mut came = Vec::new();
+        let mut received = Vec::new();
         let mut buffer = [0; 1000];
         let mut id = 0;
         for answers in script {
@@ -64,13 +64,13 @@ fn server(script: Vec<Vec<&'static str>>) -> (Target, JoinHandle<Vec<Element>>) 
                 assert_ne!(n, 0, "the client went too early");
                 decoder.push(&buffer[..n]);
             };
-            came.push(xml::parse(&message).unwrap());
+            received.push(xml::parse(&message).unwrap());
             for answer in answers {
                 id += 1;
                 stream.write_all(&encode(id, answer)).unwrap();
             }
         }
-        came
+        received
     });
     let target = Target {
         host: "127.0.0.1".into(),
@@ -121,18 +121,18 @@ fn answers_are_found_among_notifications_and_none_of_those_is_lost() {
         }
     }
     assert!(!live.is_connected());
-    let came = server.join().unwrap();
+    let received = server.join().unwrap();
     assert_eq!(
-        came[0].to_text(),
+        received[0].to_text(),
         "<cib_command op=\"authenticate\" user=\"ann\" password=\"geheim\" hidden=\"password\"/>"
     );
-    assert_eq!(came[1].get("cib_notify_type"), Some("cib_diff_notify"));
-    assert_eq!(came[2].get("cib_clientname"), Some("crm_test"));
-    assert_eq!(came[2].get("cib_callopt"), Some(call::SYNC.to_string().as_str()));
+    assert_eq!(received[1].get("cib_notify_type"), Some("cib_diff_notify"));
+    assert_eq!(received[2].get("cib_clientname"), Some("crm_test"));
+    assert_eq!(received[2].get("cib_callopt"), Some(call::SYNC.to_string().as_str()));
 }
 
 #[test]
-fn a_refused_login_and_a_closed_port_are_told_apart() {
+fn a_rejected_login_differs_from_a_closed_port() {
     let (target, server) = server(vec![vec![]]);
     let refused = Live::connect_to(&target, "x").unwrap_err();
     assert_eq!(refused.rc(), cib::Rc::EPROTO);
@@ -143,8 +143,8 @@ fn a_refused_login_and_a_closed_port_are_told_apart() {
     let taken = socket(AddressFamily::INET, SocketType::STREAM, None).unwrap();
     bind(&taken, &SocketAddrV4::new([127, 0, 0, 1].into(), 0)).unwrap();
     let port = SocketAddrV4::try_from(getsockname(&taken).unwrap()).unwrap().port();
-    let deaf = Target { port: Some(port), ..target };
-    assert_eq!(Live::connect_to(&deaf, "x").unwrap_err().rc(), cib::Rc::ENOTCONN);
-    let nowhere = Target { port: None, ..deaf };
+    let not_listening = Target { port: Some(port), ..target };
+    assert_eq!(Live::connect_to(&not_listening, "x").unwrap_err().rc(), cib::Rc::ENOTCONN);
+    let nowhere = Target { port: None, ..not_listening };
     assert_eq!(Live::connect_to(&nowhere, "x").unwrap_err().rc(), cib::Rc::ENOTCONN);
 }

@@ -51,7 +51,7 @@ impl Node {
         Ok(got)
     }
 
-    fn say(&mut self, message: Element) {
+    fn send(&mut self, message: Element) {
         let link = self.link.as_mut().unwrap();
         link.send(&message);
         link.advance().unwrap();
@@ -96,9 +96,9 @@ fn registered(text: &str) -> (RemoteExecutor, Node) {
         assert_eq!(hello.get("lrmd_op"), Some("register"));
         assert_eq!(hello.get("lrmd_is_ipc_provider"), Some("true"));
         // A notification that precedes the reply is not mistaken for it.
-        node.say(Element::new("lrmd_notify").with("lrmd_op", "lrmd_rsc_new_client"));
+        node.send(Element::new("lrmd_notify").with("lrmd_op", "lrmd_rsc_new_client"));
         let answer = reply(&hello).with("lrmd_clientid", "token");
-        node.say(answer.with("uptime", "61").with("node_start_state", "standby"));
+        node.send(answer.with("uptime", "61").with("node_start_state", "standby"));
     });
     let uptime = Some(Duration::from_secs(61));
     let report = Report { uptime, start_state: Some("standby".into()) };
@@ -108,7 +108,7 @@ fn registered(text: &str) -> (RemoteExecutor, Node) {
 }
 
 #[test]
-fn commands_are_answered_under_their_number_and_news_come_between() {
+fn replies_match_commands_despite_notifications() {
     if !needs::check(crate::remote::gnutls::available().is_ok(), "GnuTLS") {
         return;
     }
@@ -121,8 +121,8 @@ fn commands_are_answered_under_their_number_and_news_come_between() {
         events.push(
             next(&mut controller, &mut node, |node, command| {
                 assert_eq!(command.get("lrmd_async_id"), Some("token"));
-                node.say(Element::new("lrmd_notify").with("lrmd_op", "lrmd_rsc_poke"));
-                node.say(reply(&command));
+                node.send(Element::new("lrmd_notify").with("lrmd_op", "lrmd_rsc_poke"));
+                node.send(reply(&command));
             })
             .unwrap(),
         );
@@ -135,7 +135,9 @@ fn commands_are_answered_under_their_number_and_news_come_between() {
         })
         .collect();
     assert_eq!(numbers, [first, second]);
-    assert!(matches!(&events[0], Event::Notify(news) if news.get("lrmd_op").is_some()));
+    assert!(
+        matches!(&events[0], Event::Notify(notification) if notification.get("lrmd_op").is_some())
+    );
 }
 
 #[test]
@@ -151,7 +153,7 @@ fn a_whole_document_travels_through_the_proxy_both_ways() {
         let Some(ToRemote::Event { message, .. }) = ToRemote::parse(&got) else {
             panic!("{got:?}")
         };
-        node.say(
+        node.send(
             ToCluster::Request {
                 session: session(),
                 client: "c".into(),
@@ -168,7 +170,7 @@ fn a_whole_document_travels_through_the_proxy_both_ways() {
 }
 
 #[test]
-fn another_key_is_told_apart_from_nobody_there_and_from_a_lost_line() {
+fn wrong_key_closed_port_and_lost_connection_differ() {
     if !needs::check(crate::remote::gnutls::available().is_ok(), "GnuTLS") {
         return;
     }
@@ -180,11 +182,11 @@ fn another_key_is_told_apart_from_nobody_there_and_from_a_lost_line() {
     assert!(matches!(refused, Err(Failure::Tls { .. })), "{refused:?}");
     assert!(matches!(controller.next(now()), Ok(None)));
     drop(node);
-    let nobody = begin("one key").and_then(|mut controller| {
+    let unreachable = begin("one key").and_then(|mut controller| {
         let (mut other, _) = Node::new("one key");
         next(&mut controller, &mut other, |_, _| {})
     });
-    assert!(matches!(nobody, Err(Failure::Connect(_))), "{nobody:?}");
+    assert!(matches!(unreachable, Err(Failure::Connect(_))), "{unreachable:?}");
     let (mut controller, mut node) = registered("key");
     node.link = None;
     let lost = next(&mut controller, &mut node, |_, _| {});
@@ -192,7 +194,7 @@ fn another_key_is_told_apart_from_nobody_there_and_from_a_lost_line() {
 }
 
 #[test]
-fn who_says_nothing_is_given_up_in_time() {
+fn an_unresponsive_node_times_out() {
     if !needs::check(crate::remote::gnutls::available().is_ok(), "GnuTLS") {
         return;
     }

@@ -128,27 +128,27 @@ impl Credentials {
     pub fn certificate(files: &Files) -> io::Result<Rc<Credentials>> {
         let new = Credentials::new(Kind::Certificate)?;
         let text = |path: &str| CString::new(path).map_err(io::Error::other);
-        let told = |path: &str, result: io::Result<()>| {
+        let with_path = |path: &str, result: io::Result<()>| {
             result.map_err(|error| io::Error::other(format!("{path}: {error}")))
         };
         let (ca, cert, key) = (text(&files.ca)?, text(&files.cert)?, text(&files.key)?);
         // SAFETY: a live certificate handle; NUL-terminated paths that outlive the calls.
         let trusted = unsafe { (new.f.cert_trust)(new.handle, ca.as_ptr(), X509_PEM) };
-        told(&files.ca, check(new.f, trusted))?;
+        with_path(&files.ca, check(new.f, trusted))?;
         if trusted == 0 {
             return Err(io::Error::other(format!("{}: no certificate in it", files.ca)));
         }
         if let Some(path) = &files.crl {
             let crl = text(path)?;
             // SAFETY: as above.
-            told(
+            with_path(
                 path,
                 check(new.f, unsafe { (new.f.cert_crl)(new.handle, crl.as_ptr(), X509_PEM) }),
             )?;
         }
         // SAFETY: as above.
         let keyed = unsafe { (new.f.cert_key)(new.handle, cert.as_ptr(), key.as_ptr(), X509_PEM) };
-        told(&files.cert, check(new.f, keyed))?;
+        with_path(&files.cert, check(new.f, keyed))?;
         Ok(Rc::new(new))
     }
 
@@ -195,7 +195,7 @@ impl Credentials {
         // `Session::new` sets the pointer that it reads in every session with these credentials.
         unsafe {
             check(new.f, (new.f.psk_server_dh)(new.handle, level(min_bits)))?;
-            (new.f.psk_server_ask)(new.handle, tell_key);
+            (new.f.psk_server_callback)(new.handle, psk_callback);
         }
         Ok(new)
     }
@@ -263,7 +263,11 @@ fn size_of_key(key: &[u8]) -> io::Result<c_uint> {
 /// # Safety
 /// The session belongs to a `Session` with credentials of the kind `KeyServer`; the name, if there
 /// is one, ends with a NUL; `out` can be written to.
-unsafe extern "C" fn tell_key(session: *mut c_void, name: *const c_char, out: *mut Datum) -> c_int {
+unsafe extern "C" fn psk_callback(
+    session: *mut c_void,
+    name: *const c_char,
+    out: *mut Datum,
+) -> c_int {
     let Ok(f) = functions() else { return -1 };
     // SAFETY: `Session::new` set the pointer to its credentials, which its `Rc` keeps alive.
     let credentials = unsafe { (f.session_ptr)(session).cast::<Credentials>().as_ref() };

@@ -17,7 +17,7 @@ pub(super) struct Datum {
 }
 
 /// The PSK lookup callback. Its arguments are the session, the identity and the output key.
-pub(super) type KeyOf = unsafe extern "C" fn(*mut c_void, *const c_char, *mut Datum) -> c_int;
+pub(super) type PskCallback = unsafe extern "C" fn(*mut c_void, *const c_char, *mut Datum) -> c_int;
 
 type Malloc = unsafe extern "C" fn(usize) -> *mut c_void;
 
@@ -52,7 +52,7 @@ pub(super) struct Functions {
     pub psk_server_new: unsafe extern "C" fn(*mut *mut c_void) -> c_int,
     pub psk_server_free: unsafe extern "C" fn(*mut c_void),
     pub psk_server_dh: unsafe extern "C" fn(*mut c_void, c_int) -> c_int,
-    pub psk_server_ask: unsafe extern "C" fn(*mut c_void, KeyOf),
+    pub psk_server_callback: unsafe extern "C" fn(*mut c_void, PskCallback),
     pub session_set_ptr: unsafe extern "C" fn(*mut c_void, *mut c_void),
     pub session_ptr: unsafe extern "C" fn(*mut c_void) -> *mut c_void,
     /// Allocates memory that the library will free.
@@ -104,7 +104,7 @@ fn load() -> Result<Functions, LoadError> {
             psk_server_new: library.function(c"gnutls_psk_allocate_server_credentials")?,
             psk_server_free: library.function(c"gnutls_psk_free_server_credentials")?,
             psk_server_dh: library.function(c"gnutls_psk_set_server_known_dh_params")?,
-            psk_server_ask: library.function(c"gnutls_psk_set_server_credentials_function")?,
+            psk_server_callback: library.function(c"gnutls_psk_set_server_credentials_function")?,
             session_set_ptr: library.function(c"gnutls_session_set_ptr")?,
             session_ptr: library.function(c"gnutls_session_get_ptr")?,
             // This symbol is a variable holding a function pointer. It never changes after loading.

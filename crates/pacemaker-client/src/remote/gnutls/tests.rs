@@ -13,7 +13,7 @@ fn pair() -> (TcpStream, TcpStream) {
 }
 
 /// Drives both handshakes until they complete or one fails.
-fn shake(a: &mut Session, b: &mut Session) -> io::Result<()> {
+fn run_handshake(a: &mut Session, b: &mut Session) -> io::Result<()> {
     let end = Instant::now() + Duration::from_secs(60);
     let (mut a_done, mut b_done) = (false, false);
     while !(a_done && b_done) {
@@ -42,12 +42,12 @@ fn anonymous() -> (Session, Session) {
 }
 
 #[test]
-fn what_is_written_is_read_whatever_the_kernel_takes_at_a_time() {
+fn partial_writes_lose_no_data() {
     if !needs::check(available().is_ok(), "GnuTLS") {
         return;
     }
     let (mut client, mut server) = anonymous();
-    shake(&mut client, &mut server).unwrap();
+    run_handshake(&mut client, &mut server).unwrap();
     // Small socket buffers force writes to block.
     rustix::net::sockopt::set_socket_send_buffer_size(client.stream(), 16 * 1024).unwrap();
     rustix::net::sockopt::set_socket_recv_buffer_size(server.stream(), 16 * 1024).unwrap();
@@ -83,7 +83,7 @@ fn what_is_written_is_read_whatever_the_kernel_takes_at_a_time() {
 }
 
 #[test]
-fn who_does_not_speak_tls_is_an_error() {
+fn a_peer_without_tls_fails_the_handshake() {
     if !needs::check(available().is_ok(), "GnuTLS") {
         return;
     }
@@ -104,7 +104,7 @@ fn who_does_not_speak_tls_is_an_error() {
 }
 
 /// Creates a self-signed certificate and its key.
-fn own_authority(directory: &std::path::Path, name: &str) -> Files {
+fn self_signed(directory: &std::path::Path, name: &str) -> Files {
     let path = |kind: &str| directory.join(format!("{name}.{kind}")).display().to_string();
     let (cert, key) = (path("pem"), path("key"));
     let made = Command::new("openssl")
@@ -117,14 +117,14 @@ fn own_authority(directory: &std::path::Path, name: &str) -> Files {
 }
 
 #[test]
-fn certificates_let_in_whom_the_authority_signed_and_nobody_else() {
+fn only_certificates_signed_by_the_ca_are_accepted() {
     if !needs::check(available().is_ok(), "GnuTLS") || !needs::program("openssl") {
         return;
     }
     let directory = std::env::temp_dir().join(format!("quorate-tls-{}", std::process::id()));
     std::fs::create_dir_all(&directory).unwrap();
-    let ours = own_authority(&directory, "ours");
-    let theirs = own_authority(&directory, "theirs");
+    let ours = self_signed(&directory, "ours");
+    let theirs = self_signed(&directory, "theirs");
     let session = |side, stream, files: &Files| {
         Session::new(side, stream, &Credentials::certificate(files).unwrap()).unwrap()
     };
@@ -132,14 +132,14 @@ fn certificates_let_in_whom_the_authority_signed_and_nobody_else() {
         let (client, server) = pair();
         let mut server = session(Side::Server, server, &ours);
         let mut client = session(Side::Client, client, other);
-        assert_eq!(shake(&mut client, &mut server).is_ok(), fits);
+        assert_eq!(run_handshake(&mut client, &mut server).is_ok(), fits);
     }
     // A client without a certificate is rejected too.
     let (client, server) = pair();
     let mut server = session(Side::Server, server, &ours);
     let mut client =
         Session::new(Side::Client, client, &Credentials::anonymous_client().unwrap()).unwrap();
-    assert!(shake(&mut client, &mut server).is_err());
+    assert!(run_handshake(&mut client, &mut server).is_err());
     let missing = Files { ca: "/nowhere/ca.pem".into(), ..ours };
     assert!(Credentials::certificate(&missing).unwrap_err().to_string().contains("/nowhere"));
     std::fs::remove_dir_all(&directory).unwrap();
@@ -169,14 +169,14 @@ fn keyed(client_key: &[u8], server_key: &[u8]) -> (Session, Session) {
 }
 
 #[test]
-fn who_has_the_key_is_let_in_and_nobody_else() {
+fn only_the_right_key_is_accepted() {
     if !needs::check(available().is_ok(), "GnuTLS") {
         return;
     }
     // The shortest key, the size that the documentation uses, and the longest key.
     for key in [&b"k"[..], &[0; 4096], &[0xa5; 65_535]] {
         let (mut client, mut server) = keyed(key, key);
-        shake(&mut client, &mut server).unwrap();
+        run_handshake(&mut client, &mut server).unwrap();
         assert_eq!(client.write(b"hello").unwrap(), 5);
         let mut buffer = [0; 10];
         let end = Instant::now() + Duration::from_secs(60);
@@ -199,15 +199,15 @@ fn who_has_the_key_is_let_in_and_nobody_else() {
         let theirs = Credentials::key_or_anonymous_server(&key("key"), 0).unwrap();
         let mut client = Session::new(Side::Client, client, &ours).unwrap();
         let mut server = Session::new(Side::Server, server, &theirs).unwrap();
-        assert_eq!(shake(&mut client, &mut server).is_ok(), fits, "{client_key:?}");
+        assert_eq!(run_handshake(&mut client, &mut server).is_ok(), fits, "{client_key:?}");
     }
     let (mut client, mut server) = keyed(b"one key", b"another key");
-    assert!(shake(&mut client, &mut server).is_err());
+    assert!(run_handshake(&mut client, &mut server).is_err());
     // A server that requires the key rejects anonymous clients.
     let (client, server) = pair();
     let mut client =
         Session::new(Side::Client, client, &Credentials::anonymous_client().unwrap()).unwrap();
     let theirs = Credentials::key_server(&Key::new(b"key".to_vec()).unwrap(), 0).unwrap();
     let mut server = Session::new(Side::Server, server, &theirs).unwrap();
-    assert!(shake(&mut client, &mut server).is_err());
+    assert!(run_handshake(&mut client, &mut server).is_err());
 }

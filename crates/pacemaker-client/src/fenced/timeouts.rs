@@ -17,18 +17,18 @@ const GRACE: Duration = Duration::from_secs(60);
 
 /// The deadlines of outstanding calls.
 #[derive(Debug, Default)]
-pub struct Patience {
+pub struct CallTimeouts {
     calls: BTreeMap<u32, Time>,
 }
 
-impl Patience {
+impl CallTimeouts {
     /// Records a call with a timeout of `seconds`.
     pub fn sent(&mut self, now: Time, call: u32, seconds: u32) {
         self.calls.insert(call, now + Duration::from_secs(seconds.into()) + GRACE);
     }
 
     /// Handles a reply or a timeout update from the fencer.
-    pub fn heard(&mut self, now: Time, event: &Element) {
+    pub fn handle_event(&mut self, now: Time, event: &Element) {
         let number = |name: &str| event.get(name).and_then(|text| text.parse::<u32>().ok());
         let Some(call) = number("st_callid") else { return };
         if event.get("t") != Some("st-async-timeout-value") {
@@ -67,27 +67,27 @@ mod tests {
     }
 
     #[test]
-    fn the_wait_grows_with_what_the_fencer_tells() {
-        let mut patience = Patience::default();
-        patience.sent(at(0), 7, 60);
-        patience.sent(at(0), 8, 60);
-        let told = xml::parse(
+    fn timeout_updates_extend_the_deadline() {
+        let mut timeouts = CallTimeouts::default();
+        timeouts.sent(at(0), 7, 60);
+        timeouts.sent(at(0), 8, 60);
+        let update = xml::parse(
             "<st-async-timeout-value t='st-async-timeout-value' st_callid='7' st_timeout='360'/>",
         )
         .unwrap();
-        patience.heard(at(1), &told);
-        assert_eq!(patience.given_up(at(119)), []);
-        assert_eq!(patience.given_up(at(120)), [8], "nobody told anything of this one");
-        assert_eq!(patience.next_deadline(), Some(at(421)));
+        timeouts.handle_event(at(1), &update);
+        assert_eq!(timeouts.given_up(at(119)), []);
+        assert_eq!(timeouts.given_up(at(120)), [8], "nobody told anything of this one");
+        assert_eq!(timeouts.next_deadline(), Some(at(421)));
         let answer = xml::parse("<st-reply t='stonith-ng' st_callid='7' op-status='0'/>").unwrap();
-        patience.heard(at(200), &answer);
-        assert_eq!(patience.next_deadline(), None);
+        timeouts.handle_event(at(200), &answer);
+        assert_eq!(timeouts.next_deadline(), None);
     }
 
     #[test]
-    fn what_is_told_never_shortens_a_wait() {
-        let mut patience = Patience::default();
-        patience.sent(at(0), 7, 60);
+    fn timeout_updates_never_shorten_the_deadline() {
+        let mut timeouts = CallTimeouts::default();
+        timeouts.sent(at(0), 7, 60);
         for text in [
             "<e t='st-async-timeout-value' st_callid='7' st_timeout='1'/>",
             "<e t='st-async-timeout-value' st_callid='7' st_timeout='-5'/>",
@@ -95,8 +95,8 @@ mod tests {
             "<e t='st_notify' st_callid='7'/>",
             "<e/>",
         ] {
-            patience.heard(at(2), &xml::parse(text).unwrap());
+            timeouts.handle_event(at(2), &xml::parse(text).unwrap());
         }
-        assert_eq!(patience.next_deadline(), Some(at(120)));
+        assert_eq!(timeouts.next_deadline(), Some(at(120)));
     }
 }
