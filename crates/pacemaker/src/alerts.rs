@@ -103,7 +103,7 @@ pub struct Call {
     timeout_ms: u32,
     format: String,
     /// Exported as `CRM_alert_NAME` and, as in Pacemaker 2.1, as `CRM_notify_NAME`.
-    facts: Vec<(&'static str, String)>,
+    event_fields: Vec<(&'static str, String)>,
     /// Exported under their own names.
     variables: BTreeMap<String, String>,
 }
@@ -154,19 +154,19 @@ impl Alerts {
     pub fn calls(&self, event: &Event<'_>) -> Vec<Call> {
         self.0
             .iter()
-            .filter(|alert| alert.wants(event))
+            .filter(|alert| alert.selects(event))
             .map(|alert| {
-                let mut facts = facts(event);
-                facts.push(("version", base::options::VERSION.to_owned()));
+                let mut event_fields = event_fields(event);
+                event_fields.push(("version", base::options::VERSION.to_owned()));
                 if let Some(recipient) = &alert.recipient {
-                    facts.push(("recipient", recipient.clone()));
+                    event_fields.push(("recipient", recipient.clone()));
                 }
                 Call {
                     id: alert.id.clone(),
                     path: alert.path.clone(),
                     timeout_ms: alert.timeout_ms,
                     format: alert.format.clone(),
-                    facts,
+                    event_fields,
                     variables: alert.variables.clone(),
                 }
             })
@@ -213,7 +213,7 @@ impl Alert {
         })
     }
 
-    fn wants(&self, event: &Event<'_>) -> bool {
+    fn selects(&self, event: &Event<'_>) -> bool {
         match event {
             Event::Node { .. } => self.kinds.node,
             Event::Fencing { .. } => self.kinds.fencing,
@@ -226,7 +226,7 @@ impl Alert {
     }
 }
 
-fn facts(event: &Event<'_>) -> Vec<(&'static str, String)> {
+fn event_fields(event: &Event<'_>) -> Vec<(&'static str, String)> {
     match event {
         Event::Node { name, id, state } => vec![
             ("kind", "node".to_owned()),
@@ -281,12 +281,12 @@ impl Call {
 
     /// Builds the executor request. `wall` is the event's time since the Unix epoch.
     pub fn request(&self, wall: Duration) -> Element {
-        let mut facts = self.facts.clone();
-        facts.push(("timestamp", formatted(&self.format, wall)));
-        facts.push(("timestamp_epoch", wall.as_secs().to_string()));
-        facts.push(("timestamp_usec", format!("{:06}", wall.subsec_micros())));
+        let mut event_fields = self.event_fields.clone();
+        event_fields.push(("timestamp", format_time(&self.format, wall)));
+        event_fields.push(("timestamp_epoch", wall.as_secs().to_string()));
+        event_fields.push(("timestamp_usec", format!("{:06}", wall.subsec_micros())));
         let mut attributes = Element::new("attributes");
-        for (name, value) in &facts {
+        for (name, value) in &event_fields {
             attributes.set(&format!("CRM_alert_{name}"), value.as_str());
             attributes.set(&format!("CRM_notify_{name}"), value.as_str());
         }
@@ -321,7 +321,7 @@ pub fn executor_command(data: Element) -> Element {
 
 /// Formats local time like strftime(3), plus `%N` for nanoseconds and `%3N` for their first three
 /// digits.
-fn formatted(format: &str, wall: Duration) -> String {
+fn format_time(format: &str, wall: Duration) -> String {
     let nanos = format!("{:09}", wall.subsec_nanos());
     let mut plain = String::with_capacity(format.len());
     let mut rest = format;
@@ -371,29 +371,29 @@ mod tests {
         Alerts::read(&xml::parse(CONFIG).unwrap(), 1_000_000)
     }
 
-    fn told(event: &Event<'_>) -> Vec<(String, Option<String>)> {
+    fn recipients_of(event: &Event<'_>) -> Vec<(String, Option<String>)> {
         let recipient = |call: &Call| {
-            call.facts.iter().find(|(name, _)| *name == "recipient").map(|(_, v)| v.clone())
+            call.event_fields.iter().find(|(name, _)| *name == "recipient").map(|(_, v)| v.clone())
         };
         alerts().calls(event).iter().map(|call| (call.id.clone(), recipient(call))).collect()
     }
 
     #[test]
-    fn each_event_goes_to_who_selected_it() {
+    fn events_reach_the_alerts_that_select_them() {
         let node = Event::Node { name: "n1", id: 1, state: "lost" };
         let both = [("a".into(), Some("one".into())), ("a".into(), Some("two".into()))];
-        assert_eq!(told(&node), both);
+        assert_eq!(recipients_of(&node), both);
         let fencing = Event::Fencing { target: "n", task: "t", text: "x", rc: 0 };
-        assert_eq!(told(&fencing), both);
+        assert_eq!(recipients_of(&fencing), both);
         let foo = Event::Attribute { node: "n", id: "1", name: "foo", value: "" };
-        assert_eq!(told(&foo), [("b".into(), None)]);
+        assert_eq!(recipients_of(&foo), [("b".into(), None)]);
         let bar = Event::Attribute { node: "n", id: "1", name: "bar", value: "1" };
-        assert_eq!(told(&bar), []);
+        assert_eq!(recipients_of(&bar), []);
         assert!(Alerts::read(&xml::parse("<x/>").unwrap(), 0).is_empty());
     }
 
     #[test]
-    fn the_environment_says_everything() {
+    fn the_environment_describes_the_event() {
         let node = Event::Node { name: "n1", id: 7, state: "lost" };
         let calls = alerts().calls(&node);
         let wall = Duration::new(1_700_000_000, 123_456_789);
@@ -424,8 +424,8 @@ mod tests {
     #[test]
     fn no_format_panics() {
         for format in ["", "%", "%%", "%99999999999999999999N", "%é", "%-", "%0", "%Q", "%N%"] {
-            formatted(format, Duration::new(1, 5));
+            format_time(format, Duration::new(1, 5));
         }
-        assert_eq!(formatted("%Y", Duration::ZERO).len(), 4);
+        assert_eq!(format_time("%Y", Duration::ZERO).len(), 4);
     }
 }

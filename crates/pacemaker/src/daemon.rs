@@ -25,10 +25,10 @@ pub struct Options {
 }
 
 /// An option or variable and its description, for help pages.
-pub type Told = (&'static str, &'static str);
+pub type HelpEntry = (&'static str, &'static str);
 
 /// The options that all daemons have.
-pub const OPTIONS: [Told; 4] = [
+pub const OPTIONS: [HelpEntry; 4] = [
     ("-?, --help", "This text"),
     ("-$, --version", "Version information"),
     ("-V, --verbose", "Increase debug output"),
@@ -70,7 +70,7 @@ pub(crate) fn extract_options(table: &[Opt], args: &[String]) -> (Parsed, Vec<St
 
 /// Like [`parse_options`], but `--help` also lists `own`, the options that the daemon has already
 /// extracted.
-pub fn parse_options_with(name: &str, args: &[String], own: &[Told]) -> Result<Options, i32> {
+pub fn parse_options_with(name: &str, args: &[String], own: &[HelpEntry]) -> Result<Options, i32> {
     const TABLE: &[Opt] = &[flag("verbose", 'V', "", ""), value("logfile", 'l', "FILE", "", "")];
     let (parsed, words) = extract_options(TABLE, args.get(1..).unwrap_or_default());
     match words.iter().map(String::as_str).find(|word| word.starts_with('-')) {

@@ -14,11 +14,11 @@ use qb::log::Logger;
 use qb::mainloop::{Interest, Loop, Signals, Token, without_signals};
 
 /// Starts handling the signals, and starts recording if enabled.
-pub(crate) fn start(daemon: &str, logger: &Logger, is_wanted: bool) {
+pub(crate) fn start(daemon: &str, logger: &Logger, is_enabled: bool) {
     let stem = BLACKBOX.path().join(format!("{daemon}-{}", std::process::id()));
     logger.set_dump_stem(stem.clone());
     let recorder = Recorder { stem: stem.display().to_string(), logger: logger.clone() };
-    if is_wanted {
+    if is_enabled {
         recorder.turn_on();
     }
     if let Err(error) = recorder.listen() {
@@ -44,7 +44,7 @@ impl Recorder {
                 let mut events = Vec::new();
                 while lp.wait(None, &mut events).is_ok() {
                     while let Some((signal, _)) = signals.read() {
-                        self.obey(signal);
+                        self.on_signal(signal);
                     }
                 }
             })
@@ -52,7 +52,7 @@ impl Recorder {
         Ok(())
     }
 
-    fn obey(&self, signal: i32) {
+    fn on_signal(&self, signal: i32) {
         match signal {
             libc::SIGUSR1 => self.turn_on(),
             libc::SIGUSR2 if self.logger.recorder().is_some() => {

@@ -21,7 +21,7 @@ pub(crate) fn open(
     for error in errors {
         base::warning!("Cannot log to {}: {}", error.path.display(), error.source);
     }
-    let is_wanted = env("PCMK_blackbox").or_else(|| env("HA_blackbox"));
-    crate::flight::start(daemon, &logger, qb::log::is_enabled(is_wanted, daemon));
+    let is_enabled = env("PCMK_blackbox").or_else(|| env("HA_blackbox"));
+    crate::flight::start(daemon, &logger, qb::log::is_enabled(is_enabled, daemon));
     logger
 }

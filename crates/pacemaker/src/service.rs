@@ -26,14 +26,14 @@ use xml::Element;
 const BACKLOG_MAX: usize = 500;
 
 /// How long to process requests before yielding to other descriptors and new connections.
-const PASS_MAX: Duration = Duration::from_millis(20);
+const TIME_SLICE: Duration = Duration::from_millis(20);
 
 /// A client that requests this buffer size expects whole CIBs, see [`Service::expect_documents`].
 const DOCUMENT_BUFFER: usize = 512 * 1024;
 
 /// Shared memory budget for uncompressed documents, across all clients. Beyond it, new buffers are
 /// sized for compressed documents.
-const DOCUMENT_ROOM_MAX: usize = 1 << 30;
+const DOCUMENT_MEMORY_MAX: usize = 1 << 30;
 
 /// The identity of a connected client.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -117,9 +117,9 @@ pub struct Service {
     last_event: i32,
     cluster: ClusterIds,
     /// If set, new connections are rejected with this errno.
-    refusing: Option<i32>,
-    /// When the current batch of requests began, see `PASS_MAX`.
-    pass: Option<Time>,
+    reject_errno: Option<i32>,
+    /// When the current batch of requests began, see `TIME_SLICE`.
+    slice_start: Option<Time>,
     /// The expected document size in bytes.
     document: usize,
 }
@@ -166,8 +166,8 @@ impl Service {
             buffer: Vec::new(),
             last_event: 0,
             cluster: account::cluster_ids(),
-            refusing: None,
-            pass: None,
+            reject_errno: None,
+            slice_start: None,
             document: 0,
         })
     }
@@ -185,12 +185,12 @@ impl Service {
 
     /// Rejects all new connections, for shutdown.
     pub fn refuse_new_clients(&mut self) {
-        self.refusing = Some(libc::EPERM);
+        self.reject_errno = Some(libc::EPERM);
     }
 
     /// Rejects new connections with `errno`, or accepts them again if it is `None`.
-    pub fn refuse_because(&mut self, errno: Option<i32>) {
-        self.refusing = errno;
+    pub fn set_reject_errno(&mut self, errno: Option<i32>) {
+        self.reject_errno = errno;
     }
 
     pub fn client(&self, client: u64) -> Option<&Client> {
@@ -215,16 +215,16 @@ impl Service {
         qb::progress::step();
         loop {
             let now = qb::mainloop::now();
-            if self.pass.is_some_and(|began| now.since(began) >= PASS_MAX) {
-                self.pass = None;
+            if self.slice_start.is_some_and(|began| now.since(began) >= TIME_SLICE) {
+                self.slice_start = None;
                 self.server.break_off();
                 return None;
             }
             let Some(event) = self.server.next(&mut self.buffer) else {
-                self.pass = None;
+                self.slice_start = None;
                 return None;
             };
-            self.pass.get_or_insert(now);
+            self.slice_start.get_or_insert(now);
             match event {
                 ServerEvent::Connect { conn, credentials } => {
                     if self.admit(conn, credentials) {
@@ -257,7 +257,7 @@ impl Service {
 
     /// Accepts or rejects a new connection.
     fn admit(&mut self, conn: ConnId, credentials: Credentials) -> bool {
-        if let Some(errno) = self.refusing {
+        if let Some(errno) = self.reject_errno {
             if errno == libc::EREMOTEIO {
                 // Not an error: this is how tools detect a remote node.
                 base::debug!("Process {} cannot reach {} now", credentials.pid, self.server.name());
@@ -268,9 +268,9 @@ impl Service {
             return false;
         }
         let Credentials { uid, gid, pid } = credentials;
-        let person = Person::of(self.cluster, uid, gid, &self.server.groups(conn));
+        let role = Person::of(self.cluster, uid, gid, &self.server.groups(conn));
         let user = account::user_name(uid);
-        if !person.is_welcome() {
+        if !role.is_welcome() {
             base::warning!(
                 "Refused process {pid} of user {} at {}: not a member of group {}",
                 user.unwrap_or_else(|| uid.to_string()),
@@ -285,19 +285,20 @@ impl Service {
             user: user.unwrap_or_else(|| "#unprivileged".to_owned()),
             pid,
             uid,
-            privileged: person.is_privileged(),
+            privileged: role.is_privileged(),
         };
         let new = Connection { client, inbox: None, backlog: 0, limit: BACKLOG_MAX };
         self.connections.insert(conn.0, new);
         if self.document > 0 {
             // Each connection has three buffers: requests, responses and events.
-            let together = (self.document * 3).saturating_mul(self.connections.len());
-            let packed = together > DOCUMENT_ROOM_MAX;
+            let total = (self.document * 3).saturating_mul(self.connections.len());
+            let compressed = total > DOCUMENT_MEMORY_MAX;
             // Add a quarter for growth, plus space for the enclosing message.
-            let room = self.document / if packed { 6 } else { 1 } * 5 / 4 + DOCUMENT_BUFFER / 8;
-            self.server.widen(conn, DOCUMENT_BUFFER, room);
+            let capacity =
+                self.document / if compressed { 6 } else { 1 } * 5 / 4 + DOCUMENT_BUFFER / 8;
+            self.server.widen(conn, DOCUMENT_BUFFER, capacity);
         }
-        let owner = match person {
+        let owner = match role {
             Person::Root => FileOwner::client(credentials),
             Person::ClusterUser | Person::Member | Person::Stranger => FileOwner {
                 uid: rustix::process::geteuid().as_raw(),
@@ -312,14 +313,14 @@ impl Service {
     /// Answers a request on the response channel. `request_flags` are echoed, as upstream does.
     /// False: the answer is too long for the client, even compressed, and was not sent.
     pub fn respond(&mut self, client: u64, id: i32, request_flags: u32, message: &Element) -> bool {
-        let Some((layout, room)) = self.form_for(client) else { return true };
+        let Some((layout, capacity)) = self.framing_of(client) else { return true };
         if request_flags & flags::PROXIED != 0 {
             // A proxy for a remote tool does not block, so it receives responses as events.
             return self.send_event(&[client], flags::PROXIED_RELAY_RESPONSE, message).is_empty();
         }
         let flags = (request_flags & !flags::COMPRESSED) | flags::SERVER_FREE;
         let text = message.to_text();
-        match Letter::new(id, flags, &text).fit(layout, room) {
+        match Letter::new(id, flags, &text).fit(layout, capacity) {
             Ok(messages) => {
                 for bytes in messages {
                     self.server.respond(ConnId(client), bytes);
@@ -334,7 +335,7 @@ impl Service {
     }
 
     /// The layout of a client's messages, and how long one may be; `None` if the client is gone.
-    fn form_for(&self, client: u64) -> Option<(Layout, usize)> {
+    fn framing_of(&self, client: u64) -> Option<(Layout, usize)> {
         let size = self.server.max_msg_size(ConnId(client))?;
         Some((self.connections.get(&client)?.layout(), size as usize))
     }
@@ -367,23 +368,23 @@ impl Service {
         let flags = flags::SERVER_EVENT | flags::SERVER_FREE | more_flags;
         let text = message.to_text();
         let mut letter = Letter::new(self.last_event, flags, &text);
-        let mut left_out = Vec::new();
+        let mut skipped = Vec::new();
         for client in clients {
-            let Some((layout, room)) = self.form_for(*client) else { continue };
-            match letter.fit(layout, room) {
+            let Some((layout, capacity)) = self.framing_of(*client) else { continue };
+            match letter.fit(layout, capacity) {
                 Ok(messages) => {
                     for bytes in messages {
                         self.server.event(ConnId(*client), bytes);
                     }
-                    self.judge_backlog(*client);
+                    self.check_backlog(*client);
                 }
                 Err(error) => {
                     base::warning!("An event for {} is too long: {error}", self.describe(*client));
-                    left_out.push(*client);
+                    skipped.push(*client);
                 }
             }
         }
-        left_out
+        skipped
     }
 
     pub fn disconnect(&mut self, client: u64) {
@@ -391,7 +392,7 @@ impl Service {
     }
 
     /// Evicts a client whose backlog exceeds its limit and has not shrunk since the last check.
-    fn judge_backlog(&mut self, number: u64) {
+    fn check_backlog(&mut self, number: u64) {
         let queued = self.server.queued(ConnId(number));
         let Some(connection) = self.connections.get_mut(&number) else { return };
         let Client { uuid, pid, .. } = &connection.client;

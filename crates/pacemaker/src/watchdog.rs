@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn timeouts_are_judged() {
+    fn timeouts_are_validated() {
         let soon = || SbdTimeout::Unreadable("soon".into());
         let unreadable = || Err(TimeoutError::Unreadable("soon".into()));
         for (configured, sbd, runs, want) in [
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn what_sbd_cannot_satisfy_is_refused() {
+    fn unsafe_timeouts_are_rejected() {
         for (configured, runs, refused) in [
             ("10", false, Some("configured (10) but SBD not active")),
             ("10s", true, None),

@@ -11,7 +11,7 @@ use super::wire::{self, EACCES, EPROTO, EPROTONOSUPPORT};
 
 /// What kind of host the executor serves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) enum Place {
+pub(super) enum NodeKind {
     #[default]
     ClusterNode,
     /// A Pacemaker Remote node.
@@ -20,7 +20,7 @@ pub(super) enum Place {
 
 /// How a client is connected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Line {
+pub(super) enum Transport {
     /// From this host.
     Local {
         /// The client runs as root or as the cluster user.
@@ -35,13 +35,13 @@ struct Client {
     uuid: String,
     /// `None` until the client registers. Unregistered clients get no notifications.
     name: Option<String>,
-    line: Line,
+    transport: Transport,
 }
 
 /// All clients, keyed by the id that the shell assigned.
 #[derive(Debug, Default)]
 pub(super) struct Clients {
-    place: Place,
+    node_kind: NodeKind,
     /// When the executor of a remote node was started.
     started: Time,
     /// The state in which the remote node joins the cluster (`PCMK_node_start_state`).
@@ -51,29 +51,29 @@ pub(super) struct Clients {
 
 impl Clients {
     pub(super) fn of_remote_node(started: Time, start_state: Option<String>) -> Clients {
-        Clients { place: Place::RemoteNode, started, start_state, all: BTreeMap::new() }
+        Clients { node_kind: NodeKind::RemoteNode, started, start_state, all: BTreeMap::new() }
     }
 
-    pub(super) fn place(&self) -> Place {
-        self.place
+    pub(super) fn node_kind(&self) -> NodeKind {
+        self.node_kind
     }
 
-    pub(super) fn came(&mut self, client: u64, line: Line, uuid: String) {
-        self.all.insert(client, Client { uuid, name: None, line });
+    pub(super) fn add(&mut self, client: u64, transport: Transport, uuid: String) {
+        self.all.insert(client, Client { uuid, name: None, transport });
     }
 
-    pub(super) fn went(&mut self, client: u64) {
+    pub(super) fn remove(&mut self, client: u64) {
         self.all.remove(&client);
     }
 
-    pub(super) fn is_here(&self, client: u64) -> bool {
+    pub(super) fn is_connected(&self, client: u64) -> bool {
         self.all.contains_key(&client)
     }
 
     pub(super) fn is_privileged(&self, client: u64) -> bool {
-        self.all.get(&client).is_some_and(|client| match client.line {
-            Line::Local { privileged } => privileged,
-            Line::Network => true,
+        self.all.get(&client).is_some_and(|client| match client.transport {
+            Transport::Local { privileged } => privileged,
+            Transport::Network => true,
         })
     }
 
@@ -100,23 +100,23 @@ impl Clients {
             .with("lrmd_op", "register")
             .with("lrmd_clientid", known.uuid.as_str())
             .with("lrmd_protocol_version", wire::PROTOCOL_VERSION);
-        if self.place == Place::RemoteNode {
+        if self.node_kind == NodeKind::RemoteNode {
             reply.set("uptime", now.since(self.started).as_secs().to_string());
             if let Some(state) = &self.start_state {
                 reply.set("node_start_state", state.as_str());
             }
         }
-        let wants_to_provide = request.get("lrmd_is_ipc_provider") == Some("true");
-        let may_provide = match (self.place, known.line) {
-            (Place::ClusterNode, _) => Err(EPROTONOSUPPORT),
-            (Place::RemoteNode, Line::Local { .. }) => Err(EACCES),
-            (Place::RemoteNode, Line::Network) => Ok(()),
+        let offers_proxy = request.get("lrmd_is_ipc_provider") == Some("true");
+        let may_proxy = match (self.node_kind, known.transport) {
+            (NodeKind::ClusterNode, _) => Err(EPROTONOSUPPORT),
+            (NodeKind::RemoteNode, Transport::Local { .. }) => Err(EACCES),
+            (NodeKind::RemoteNode, Transport::Network) => Ok(()),
         };
         let version = request.get("lrmd_protocol_version").unwrap_or("1.0");
         let accepted = if !wire::version_accepted(version) {
             Err(EPROTO)
-        } else if wants_to_provide {
-            may_provide
+        } else if offers_proxy {
+            may_proxy
         } else {
             Ok(())
         };
@@ -124,7 +124,7 @@ impl Clients {
             Ok(()) => {
                 let name = request.get("lrmd_clientname").unwrap_or("unknown");
                 known.name = Some(name.to_owned());
-                (reply, wants_to_provide)
+                (reply, offers_proxy)
             }
             Err(code) => {
                 reply.set("lrmd_rc", code.to_string());

@@ -62,7 +62,7 @@ pub struct Cmd {
     /// Time that the last run spent in the queue.
     pub queue_time: Duration,
     /// The result last reported to clients.
-    pub told: Option<(i32, ExecStatus)>,
+    pub reported: Option<(i32, ExecStatus)>,
 }
 
 impl Cmd {
@@ -101,7 +101,7 @@ impl Cmd {
             last_rc: None,
             exec_time: Duration::ZERO,
             queue_time: Duration::ZERO,
-            told: None,
+            reported: None,
         }
     }
 

@@ -15,7 +15,7 @@ use pacemaker_client::remote::proxy::FORWARD;
 use qb::access::Door;
 use xml::Element;
 
-use super::clients::{Clients, Line, Place};
+use super::clients::{Clients, NodeKind, Transport};
 use super::command::{Cmd, JobId};
 use super::queue::expire;
 use super::resources::{Resource, Resources};
@@ -139,10 +139,10 @@ impl Core {
     pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
         match input {
             Input::Connected { client, uuid, privileged } => {
-                self.clients.came(client, Line::Local { privileged }, uuid);
+                self.clients.add(client, Transport::Local { privileged }, uuid);
             }
             Input::ControllerConnected { client, uuid } => {
-                self.clients.came(client, Line::Network, uuid);
+                self.clients.add(client, Transport::Network, uuid);
                 // Lets the previous controller detect that another one has taken over.
                 self.broadcast(&wire::new_client());
             }
@@ -185,7 +185,7 @@ impl Core {
 
     pub fn next_deadline(&self) -> Option<Time> {
         let orphans = self.orphans.iter().filter_map(|cmd| cmd.deadline);
-        orphans.chain(self.resources.next_time()).min()
+        orphans.chain(self.resources.next_deadline()).min()
     }
 
     /// Whether any action is running or queued.
@@ -197,8 +197,8 @@ impl Core {
     // --- clients ----------------------------------------------------------------------------
 
     fn on_disconnect(&mut self, now: Now, client: u64) {
-        self.clients.went(client);
-        if self.clients.place() == Place::ClusterNode {
+        self.clients.remove(client);
+        if self.clients.node_kind() == NodeKind::ClusterNode {
             self.drop_recurring(now, Some(client));
         }
         // On a remote node, recurring actions continue: another controller may be taking over.
@@ -216,13 +216,13 @@ impl Core {
         for id in ids {
             let Some(rsc) = self.resources.get(&id) else { continue };
             let all = rsc.recurring.iter().chain(&rsc.pending).chain(&rsc.active);
-            let theirs: Vec<(String, u32)> = all
+            let owned: Vec<(String, u32)> = all
                 .filter(|cmd| {
                     client.is_none_or(|client| cmd.client == client) && cmd.interval_ms > 0
                 })
                 .map(|cmd| (cmd.action.clone(), cmd.interval_ms))
                 .collect();
-            for (action, interval_ms) in theirs {
+            for (action, interval_ms) in owned {
                 self.cancel(now, &id, &action, interval_ms);
             }
         }
@@ -239,15 +239,15 @@ impl Core {
     }
 
     /// Notifies clients of a completed action, according to the options of its request.
-    pub(super) fn tell(&mut self, cmd: &mut Cmd, deleted: bool) {
+    pub(super) fn notify_completion(&mut self, cmd: &mut Cmd, deleted: bool) {
         let result = (cmd.outcome.rc, cmd.outcome.status);
-        if cmd.told == Some(result) && cmd.options & wire::OPT_NOTIFY_CHANGES != 0 {
+        if cmd.reported == Some(result) && cmd.options & wire::OPT_NOTIFY_CHANGES != 0 {
             return;
         }
-        cmd.told = Some(result);
+        cmd.reported = Some(result);
         let event = cmd.notification(deleted);
         if cmd.options & wire::OPT_NOTIFY_ORIGINATOR != 0 {
-            if self.clients.is_here(cmd.client) {
+            if self.clients.is_connected(cmd.client) {
                 self.outputs.push_back(Output::Event { client: cmd.client, event });
             }
         } else {
@@ -262,7 +262,7 @@ impl Core {
         self.last_call_id = self.last_call_id.wrapping_add(1).max(1) & 0x7fff_ffff;
         let call_id = self.last_call_id;
         let op = request.get("lrmd_op").unwrap_or_default();
-        if !self.clients.is_here(client) {
+        if !self.clients.is_connected(client) {
             return;
         }
         if !Door::Executor.allows(self.clients.is_privileged(client), op) {
@@ -282,7 +282,7 @@ impl Core {
                 }
                 return;
             }
-            FORWARD if self.clients.place() == Place::RemoteNode => {
+            FORWARD if self.clients.node_kind() == NodeKind::RemoteNode => {
                 self.outputs.push_back(Output::Forward { client, message: request.clone() });
             }
             "lrmd_rsc_register" => {
@@ -296,7 +296,7 @@ impl Core {
             "lrmd_rsc_info" => {
                 let reply = wire::reply("process_lrmd_get_rsc_info", 0, call_id);
                 let reply = match self.resources.get(rsc_id) {
-                    Some(rsc) => described(reply, rsc_id, &rsc.agent),
+                    Some(rsc) => with_agent(reply, rsc_id, &rsc.agent),
                     None => wire::reply("process_lrmd_get_rsc_info", ENODEV, call_id),
                 };
                 return self.reply(client, reply);
@@ -442,7 +442,7 @@ impl Core {
     }
 }
 
-fn described(reply: Element, id: &str, agent: &AgentName) -> Element {
+fn with_agent(reply: Element, id: &str, agent: &AgentName) -> Element {
     let mut reply = reply.with("lrmd_rsc_id", id).with("lrmd_class", agent.class.as_str());
     if let Some(provider) = &agent.provider {
         reply.set("lrmd_provider", provider.as_str());

@@ -14,24 +14,24 @@ fn at(ms: u64) -> Now {
     Now { mono: Time::from_millis(ms), epoch: 1_700_000_000 + (ms / 1000) as i64 }
 }
 
-struct Lab {
+struct Harness {
     core: Core,
 }
 
-impl Lab {
-    fn new() -> Lab {
-        let mut lab = Lab { core: Core::new() };
+impl Harness {
+    fn new() -> Harness {
+        let mut harness = Harness { core: Core::new() };
         for client in [1, 2] {
             let uuid = format!("uuid-{client}");
-            lab.input(0, Input::Connected { client, uuid, privileged: true });
+            harness.input(0, Input::Connected { client, uuid, privileged: true });
             let hello = "<lrmd_command lrmd_op='register' lrmd_clientname='crmd' lrmd_protocol_version='1.1'/>";
-            let out = lab.request(0, client, hello);
+            let out = harness.request(0, client, hello);
             assert!(
                 out[0].contains("lrmd_rc=\"0\"") && out[0].contains("lrmd_clientid"),
                 "{out:?}"
             );
         }
-        let out = lab.request(
+        let out = harness.request(
             0,
             1,
             &rsc_command(
@@ -42,7 +42,7 @@ impl Lab {
             ),
         );
         assert_eq!(out.len(), 3, "a reply and a notification for both: {out:?}");
-        lab
+        harness
     }
 
     fn input(&mut self, ms: u64, input: Input<'_>) -> Vec<String> {
@@ -109,13 +109,13 @@ fn attr(text: &str, name: &str) -> String {
 
 #[test]
 fn one_action_at_a_time_and_all_fields_in_the_notification() {
-    let mut lab = Lab::new();
-    let out = lab.exec(1000, "start", "lrmd_timeout='20000' lrmd_rsc_userdata_str='key'", 0);
+    let mut harness = Harness::new();
+    let out = harness.exec(1000, "start", "lrmd_timeout='20000' lrmd_rsc_userdata_str='key'", 0);
     assert_eq!(out[1], "start 1 start");
     let call_id = attr(&out[0], "lrmd_rc");
-    let out = lab.exec(1500, "monitor", "lrmd_timeout='20000'", 0);
+    let out = harness.exec(1500, "monitor", "lrmd_timeout='20000'", 0);
     assert_eq!(out.len(), 1, "waits: {out:?}");
-    let out = lab.end(3000, 1, 0);
+    let out = harness.end(3000, 1, 0);
     assert_eq!(out.len(), 3, "{out:?}");
     assert!(out[0].starts_with("event 1 ") && out[1].starts_with("event 2 "));
     for (name, want) in [
@@ -135,170 +135,172 @@ fn one_action_at_a_time_and_all_fields_in_the_notification() {
     }
     assert!(out[0].contains("<attributes CRM_meta_timeout=\"20000\" a=\"1\"/>"));
     assert_eq!(out[2], "start 2 monitor");
-    assert_eq!(attr(&lab.end(3100, 2, 7)[0], "lrmd_queue_time"), "1500");
+    assert_eq!(attr(&harness.end(3100, 2, 7)[0], "lrmd_queue_time"), "1500");
 }
 
 #[test]
-fn recurring_actions_repeat_and_tell_changes_only() {
-    let mut lab = Lab::new();
+fn recurring_actions_report_only_changes() {
+    let mut harness = Harness::new();
     let more = "lrmd_rsc_interval='10000' lrmd_timeout='20000'";
-    assert_eq!(lab.exec(0, "monitor", more, 4)[1], "start 1 monitor");
-    assert_eq!(lab.end(500, 1, 0).len(), 2, "the first result is told");
-    assert_eq!(lab.deadline(), Some(10_500), "counted from completion");
-    assert_eq!(lab.time(10_499).len(), 0);
-    assert_eq!(lab.time(10_500), ["start 2 monitor"]);
-    assert_eq!(lab.end(10_600, 2, 0).len(), 0, "no change");
-    assert_eq!(lab.time(20_600), ["start 3 monitor"]);
-    let out = lab.end(20_700, 3, 7);
+    assert_eq!(harness.exec(0, "monitor", more, 4)[1], "start 1 monitor");
+    assert_eq!(harness.end(500, 1, 0).len(), 2, "the first result is told");
+    assert_eq!(harness.deadline(), Some(10_500), "counted from completion");
+    assert_eq!(harness.time(10_499).len(), 0);
+    assert_eq!(harness.time(10_500), ["start 2 monitor"]);
+    assert_eq!(harness.end(10_600, 2, 0).len(), 0, "no change");
+    assert_eq!(harness.time(20_600), ["start 3 monitor"]);
+    let out = harness.end(20_700, 3, 7);
     assert_eq!(attr(&out[0], "lrmd_exec_rc"), "7");
     assert_eq!(attr(&out[0], "lrmd_rcchange_time"), "1700000020");
     // A duplicate request is merged, runs at once, and is reported even with an unchanged result.
-    let out = lab.exec(21_000, "monitor", more, 4);
+    let out = harness.exec(21_000, "monitor", more, 4);
     assert_eq!(out[1], "start 4 monitor");
-    assert_eq!(lab.end(21_100, 4, 7).len(), 2);
-    assert_eq!(lab.deadline(), Some(31_100), "one of them, not two");
+    assert_eq!(harness.end(21_100, 4, 7).len(), 2);
+    assert_eq!(harness.deadline(), Some(31_100), "one of them, not two");
 }
 
 #[test]
-fn late_agents_are_killed() {
-    let mut lab = Lab::new();
-    lab.exec(0, "start", "lrmd_timeout='5000'", 0);
-    assert_eq!(lab.deadline(), Some(5000));
-    assert_eq!(lab.time(4999).len(), 0);
-    assert_eq!(lab.time(5000), ["kill 1 true"]);
-    assert_eq!(lab.time(6000).len(), 0, "once");
+fn agents_are_killed_on_timeout() {
+    let mut harness = Harness::new();
+    harness.exec(0, "start", "lrmd_timeout='5000'", 0);
+    assert_eq!(harness.deadline(), Some(5000));
+    assert_eq!(harness.time(4999).len(), 0);
+    assert_eq!(harness.time(5000), ["kill 1 true"]);
+    assert_eq!(harness.time(6000).len(), 0, "once");
     let outcome = Outcome::new(1, ExecStatus::Timeout);
-    let out = lab.input(6000, Input::Ended { job: JobId(1), outcome, output: "x".into() });
+    let out = harness.input(6000, Input::Ended { job: JobId(1), outcome, output: "x".into() });
     assert_eq!(attr(&out[0], "lrmd_exec_op_status"), "2");
     assert_eq!(attr(&out[0], "lrmd_rsc_output"), "x");
 }
 
 #[test]
 fn a_start_delay_holds_up_the_queue() {
-    let mut lab = Lab::new();
-    assert_eq!(lab.exec(0, "monitor", "lrmd_rsc_start_delay='3000'", 0).len(), 1);
-    assert_eq!(lab.exec(100, "start", "", 0).len(), 1);
-    assert_eq!(lab.deadline(), Some(3000));
-    assert_eq!(lab.time(3000), ["start 1 monitor"]);
-    assert_eq!(lab.end(3001, 1, 0).pop().as_deref(), Some("start 2 start"));
+    let mut harness = Harness::new();
+    assert_eq!(harness.exec(0, "monitor", "lrmd_rsc_start_delay='3000'", 0).len(), 1);
+    assert_eq!(harness.exec(100, "start", "", 0).len(), 1);
+    assert_eq!(harness.deadline(), Some(3000));
+    assert_eq!(harness.time(3000), ["start 1 monitor"]);
+    assert_eq!(harness.end(3001, 1, 0).pop().as_deref(), Some("start 2 start"));
 }
 
 #[test]
 fn cancelling_in_every_state() {
-    let mut lab = Lab::new();
+    let mut harness = Harness::new();
     let monitor = "lrmd_rsc_interval='10000' lrmd_timeout='20000'";
-    let cancel = |lab: &mut Lab, ms: u64| {
+    let cancel = |harness: &mut Harness, ms: u64| {
         let data = "lrmd_rsc_action='monitor' lrmd_rsc_interval='10000'";
-        lab.request(ms, 1, &rsc_command("lrmd_rsc_cancel", "R", data, ""))
+        harness.request(ms, 1, &rsc_command("lrmd_rsc_cancel", "R", data, ""))
     };
-    let out = cancel(&mut lab, 0);
+    let out = cancel(&mut harness, 0);
     assert_eq!(attr(&out[0], "lrmd_rc"), "-95", "nothing there");
     // Waiting for its next run.
-    lab.exec(0, "monitor", monitor, 4);
-    lab.end(100, 1, 0);
-    let out = cancel(&mut lab, 200);
+    harness.exec(0, "monitor", monitor, 4);
+    harness.end(100, 1, 0);
+    let out = cancel(&mut harness, 200);
     assert_eq!(out.iter().filter(|line| line.contains("lrmd_exec_op_status=\"1\"")).count(), 2);
     assert!(out.iter().any(|line| line.starts_with("reply 1") && attr(line, "lrmd_rc") == "0"));
-    assert_eq!(lab.deadline(), None);
+    assert_eq!(harness.deadline(), None);
     // Running.
-    lab.exec(300, "monitor", monitor, 4);
-    let out = cancel(&mut lab, 400);
+    harness.exec(300, "monitor", monitor, 4);
+    let out = cancel(&mut harness, 400);
     assert!(out.contains(&"kill 2 true".to_owned()), "{out:?}");
-    let out = lab.end(450, 2, 0);
+    let out = harness.end(450, 2, 0);
     assert_eq!(attr(&out[0], "lrmd_exec_op_status"), "1");
-    assert_eq!(lab.deadline(), None);
+    assert_eq!(harness.deadline(), None);
     // Queued behind another action.
-    lab.exec(500, "start", "", 0);
-    lab.exec(510, "monitor", monitor, 4);
-    let out = cancel(&mut lab, 520);
+    harness.exec(500, "start", "", 0);
+    harness.exec(510, "monitor", monitor, 4);
+    let out = cancel(&mut harness, 520);
     assert!(out.iter().any(|line| line.contains("lrmd_exec_op_status=\"1\"")));
-    lab.end(600, 3, 0);
-    assert!(!lab.core.is_busy());
+    harness.end(600, 3, 0);
+    assert!(!harness.core.is_busy());
 }
 
 #[test]
-fn stop_ends_what_repeats() {
-    let mut lab = Lab::new();
-    lab.exec(0, "monitor", "lrmd_rsc_interval='10000'", 4);
-    lab.end(100, 1, 0);
-    let out = lab.exec(200, "stop", "", 0);
+fn stop_cancels_recurring_actions() {
+    let mut harness = Harness::new();
+    harness.exec(0, "monitor", "lrmd_rsc_interval='10000'", 4);
+    harness.end(100, 1, 0);
+    let out = harness.exec(200, "stop", "", 0);
     assert!(out.iter().any(|line| line.contains("lrmd_exec_op_status=\"1\"")), "{out:?}");
     assert_eq!(out.last().map(String::as_str), Some("start 2 stop"));
 }
 
 #[test]
-fn unregistering_while_active_tells_of_the_deletion() {
-    let mut lab = Lab::new();
-    lab.exec(0, "start", "", 0);
-    let out = lab.request(10, 1, &rsc_command("lrmd_rsc_unregister", "R", "", ""));
+fn unregistering_while_active_reports_the_deletion() {
+    let mut harness = Harness::new();
+    harness.exec(0, "start", "", 0);
+    let out = harness.request(10, 1, &rsc_command("lrmd_rsc_unregister", "R", "", ""));
     assert_eq!(attr(&out[0], "lrmd_rc"), "-115");
-    let out = lab.request(20, 1, &rsc_command("lrmd_rsc_info", "R", "", ""));
+    let out = harness.request(20, 1, &rsc_command("lrmd_rsc_info", "R", "", ""));
     assert_eq!(attr(&out[0], "lrmd_rc"), "-19");
-    let out = lab.end(30, 1, 0);
+    let out = harness.end(30, 1, 0);
     assert_eq!(attr(&out[0], "lrmd_rsc_deleted"), "1");
 }
 
 #[test]
-fn a_client_that_goes_takes_its_recurring_actions_along() {
-    let mut lab = Lab::new();
-    lab.request(0, 1, &rsc_command("lrmd_rsc_unregister", "R", "", ""));
+fn disconnect_cancels_the_clients_recurring_actions() {
+    let mut harness = Harness::new();
+    harness.request(0, 1, &rsc_command("lrmd_rsc_unregister", "R", "", ""));
     let data = "lrmd_class='ocf' lrmd_provider='pacemaker' lrmd_type='Dummy'";
-    lab.request(0, 1, &rsc_command("lrmd_rsc_register", "R", data, "lrmd_callopt='3'"));
-    lab.exec(0, "monitor", "lrmd_rsc_interval='10000'", 4);
-    lab.end(100, 1, 0);
-    lab.input(200, Input::Disconnected { client: 1 });
-    assert_eq!(lab.deadline(), None);
+    harness.request(0, 1, &rsc_command("lrmd_rsc_register", "R", data, "lrmd_callopt='3'"));
+    harness.exec(0, "monitor", "lrmd_rsc_interval='10000'", 4);
+    harness.end(100, 1, 0);
+    harness.input(200, Input::Disconnected { client: 1 });
+    assert_eq!(harness.deadline(), None);
 }
 
 #[test]
-fn fence_devices_are_the_fencers_and_probes_come_from_memory() {
-    let mut lab = Lab::new();
+fn device_actions_go_to_the_fencer_except_probes() {
+    let mut harness = Harness::new();
     let data = "lrmd_class='stonith' lrmd_type='fence_x'";
-    lab.request(0, 1, &rsc_command("lrmd_rsc_register", "F", data, ""));
-    let exec = |lab: &mut Lab, action: &str| {
-        lab.request(
+    harness.request(0, 1, &rsc_command("lrmd_rsc_register", "F", data, ""));
+    let exec = |harness: &mut Harness, action: &str| {
+        harness.request(
             0,
             1,
             &rsc_command("lrmd_rsc_exec", "F", &format!("lrmd_rsc_action='{action}'"), ""),
         )
     };
-    assert_eq!(attr(&exec(&mut lab, "monitor")[1], "lrmd_exec_rc"), "7");
-    assert_eq!(exec(&mut lab, "start")[1], "fence 2 start");
-    lab.end(1, 2, 0);
-    assert_eq!(attr(&exec(&mut lab, "monitor")[1], "lrmd_exec_rc"), "0");
-    lab.input(2, Input::FencerLost);
-    assert_eq!(attr(&exec(&mut lab, "monitor")[1], "lrmd_exec_op_status"), "8");
+    assert_eq!(attr(&exec(&mut harness, "monitor")[1], "lrmd_exec_rc"), "7");
+    assert_eq!(exec(&mut harness, "start")[1], "fence 2 start");
+    harness.end(1, 2, 0);
+    assert_eq!(attr(&exec(&mut harness, "monitor")[1], "lrmd_exec_rc"), "0");
+    harness.input(2, Input::FencerLost);
+    assert_eq!(attr(&exec(&mut harness, "monitor")[1], "lrmd_exec_op_status"), "8");
 }
 
 /// A failed stop would get the node fenced.
 #[test]
-fn a_fence_device_stops_with_its_fencer() {
-    let mut lab = Lab::new();
+fn device_stop_succeeds_without_the_fencer() {
+    let mut harness = Harness::new();
     let data = "lrmd_class='stonith' lrmd_type='fence_x'";
-    lab.request(0, 1, &rsc_command("lrmd_rsc_register", "F", data, ""));
+    harness.request(0, 1, &rsc_command("lrmd_rsc_register", "F", data, ""));
     for (action, rc) in [("start", "1"), ("stop", "0")] {
         let data = format!("lrmd_rsc_action='{action}'");
-        let asked = lab.request(0, 1, &rsc_command("lrmd_rsc_exec", "F", &data, ""));
-        let job = asked[1].split(' ').nth(1).and_then(|job| job.parse().ok()).unwrap();
-        let away = std::io::Error::from(std::io::ErrorKind::NotConnected);
-        let outcome = super::fencer::not_connected(&away);
-        let out = lab.input(1, Input::Ended { job: JobId(job), outcome, output: String::new() });
+        let outputs = harness.request(0, 1, &rsc_command("lrmd_rsc_exec", "F", &data, ""));
+        let job = outputs[1].split(' ').nth(1).and_then(|job| job.parse().ok()).unwrap();
+        let error = std::io::Error::from(std::io::ErrorKind::NotConnected);
+        let outcome = super::fencer::not_connected(&error);
+        let out =
+            harness.input(1, Input::Ended { job: JobId(job), outcome, output: String::new() });
         assert_eq!(attr(&out[0], "lrmd_exec_rc"), rc, "{action}: {out:?}");
     }
 }
 
 #[test]
-fn strangers_may_only_register_and_poke() {
-    let mut lab = Lab::new();
-    lab.input(0, Input::Connected { client: 9, uuid: "u".into(), privileged: false });
-    let out = lab.request(0, 9, &rsc_command("lrmd_rsc_exec", "R", "lrmd_rsc_action='start'", ""));
+fn unprivileged_clients_may_only_register_and_poke() {
+    let mut harness = Harness::new();
+    harness.input(0, Input::Connected { client: 9, uuid: "u".into(), privileged: false });
+    let out =
+        harness.request(0, 9, &rsc_command("lrmd_rsc_exec", "R", "lrmd_rsc_action='start'", ""));
     assert_eq!(out.len(), 1);
     assert_eq!(attr(&out[0], "lrmd_rc"), "-13");
 }
 
 #[test]
-fn nonsense_is_answered() {
-    let mut lab = Lab::new();
+fn invalid_requests_get_an_error_reply() {
+    let mut harness = Harness::new();
     for (text, rc) in [
         ("<lrmd_command lrmd_op='what'/>", "-95"),
         ("<x/>", "-95"),
@@ -315,30 +317,30 @@ fn nonsense_is_answered() {
         ("<lrmd_command lrmd_op='lrmd_rsc_unregister'/>", "-19"),
         ("<lrmd_command lrmd_op='lrmd_alert_exec'/>", "-22"),
     ] {
-        assert_eq!(attr(&lab.request(0, 1, text)[0], "lrmd_rc"), rc, "{text}");
+        assert_eq!(attr(&harness.request(0, 1, text)[0], "lrmd_rc"), rc, "{text}");
     }
 }
 
 /// Invariants under random requests: no panic, at most one running action per resource, and exactly
 /// one notification for each accepted one-shot action.
 #[test]
-fn random_histories_keep_the_rules() {
+fn random_sequences_keep_the_invariants() {
     for seed in 0..300u64 {
-        let mut lab = Lab::new();
+        let mut harness = Harness::new();
         let mut rng = StdRng::seed_from_u64(seed);
         let mut roll = |sides: u64| rng.random_range(0..sides);
-        let (mut ms, mut running, mut accepted, mut told) = (0, Vec::<u64>::new(), 0, 0);
+        let (mut ms, mut running, mut accepted, mut reported) = (0, Vec::<u64>::new(), 0, 0);
         for _ in 0..60 {
             ms += roll(4000);
             let out = match roll(6) {
-                0 | 1 => lab.exec(
+                0 | 1 => harness.exec(
                     ms,
                     ["start", "stop", "promote"][roll(3) as usize],
                     "lrmd_timeout='8000'",
                     0,
                 ),
-                2 => lab.exec(ms, "monitor", "lrmd_rsc_interval='3000' lrmd_timeout='8000'", 4),
-                3 => lab.request(
+                2 => harness.exec(ms, "monitor", "lrmd_rsc_interval='3000' lrmd_timeout='8000'", 4),
+                3 => harness.request(
                     ms,
                     1,
                     &rsc_command(
@@ -348,10 +350,10 @@ fn random_histories_keep_the_rules() {
                         "",
                     ),
                 ),
-                4 => lab.time(ms),
+                4 => harness.time(ms),
                 _ => match running.pop() {
-                    Some(job) => lab.end(ms, job, [0, 7][roll(2) as usize]),
-                    None => lab.time(ms),
+                    Some(job) => harness.end(ms, job, [0, 7][roll(2) as usize]),
+                    None => harness.time(ms),
                 },
             };
             for line in out {
@@ -364,28 +366,28 @@ fn random_histories_keep_the_rules() {
                     accepted += 1;
                 }
                 if line.starts_with("event 1") && attr(&line, "lrmd_rsc_action") != "monitor" {
-                    told += 1;
+                    reported += 1;
                 }
             }
         }
         while let Some(job) = running.pop() {
-            for line in lab.end(ms, job, 0) {
+            for line in harness.end(ms, job, 0) {
                 if let Some(rest) = line.strip_prefix("start ") {
                     running.push(rest.split(' ').next().unwrap().parse().unwrap());
                 }
                 if line.starts_with("event 1") && attr(&line, "lrmd_rsc_action") != "monitor" {
-                    told += 1;
+                    reported += 1;
                 }
             }
         }
-        assert!(told <= accepted, "seed {seed}");
-        assert!(!lab.core.is_busy(), "seed {seed}");
+        assert!(reported <= accepted, "seed {seed}");
+        assert!(!harness.core.is_busy(), "seed {seed}");
     }
 }
 
 /// Requests built from random protocol fragments are answered or ignored, without a panic.
 #[test]
-fn random_requests_are_survived() {
+fn random_requests_never_panic() {
     const NAMES: [&str; 14] = [
         "lrmd_op",
         "lrmd_rsc_id",
@@ -428,7 +430,7 @@ fn random_requests_are_survived() {
     ];
     const TAGS: [&str; 5] =
         ["lrmd_command", "lrmd_calldata", "lrmd_rsc", "attributes", "lrmd_alert"];
-    let mut lab = Lab::new();
+    let mut harness = Harness::new();
     let mut rng = StdRng::seed_from_u64(1);
     let mut roll = |sides: usize| rng.random_range(0..sides);
     for round in 0..20_000u64 {
@@ -442,86 +444,86 @@ fn random_requests_are_survived() {
             element = outer;
         }
         element.set("lrmd_op", VALUES[roll(9)]);
-        lab.input(round, Input::Request { client: 1, request: &element });
+        harness.input(round, Input::Request { client: 1, request: &element });
         if roll(4) == 0 {
-            lab.end(round, roll(500) as u64, roll(9) as i32);
+            harness.end(round, roll(500) as u64, roll(9) as i32);
         }
         if roll(50) == 0 {
-            lab.time(round);
+            harness.time(round);
         }
     }
 }
 
 #[test]
-fn each_of_many_resources_has_its_turn_when_its_time_has_come() {
-    let mut lab = Lab::new();
+fn many_resources_run_at_their_deadlines() {
+    let mut harness = Harness::new();
     for at in 0..20 {
         let rsc = format!("r{at}");
         let known = "lrmd_class='ocf' lrmd_provider='pacemaker' lrmd_type='Dummy'";
-        lab.request(0, 1, &rsc_command("lrmd_rsc_register", &rsc, known, ""));
+        harness.request(0, 1, &rsc_command("lrmd_rsc_register", &rsc, known, ""));
         let data = "lrmd_rsc_action='monitor' lrmd_rsc_interval='1000' lrmd_timeout='700'";
-        let out = lab.request(0, 1, &rsc_command("lrmd_rsc_exec", &rsc, data, ""));
+        let out = harness.request(0, 1, &rsc_command("lrmd_rsc_exec", &rsc, data, ""));
         assert_eq!(out[1], format!("start {} monitor", at + 1));
         // The actions complete in reverse order of their requests.
-        lab.end(100 - at, at + 1, 0);
+        harness.end(100 - at, at + 1, 0);
     }
-    lab.request(200, 1, &rsc_command("lrmd_rsc_unregister", "r10", "", ""));
+    harness.request(200, 1, &rsc_command("lrmd_rsc_unregister", "r10", "", ""));
     for at in (0..20).rev().filter(|at| *at != 10) {
         let due = 1100 - at;
-        assert_eq!(lab.deadline(), Some(due), "r{at}");
-        assert_eq!(lab.time(due - 1), Vec::<String>::new(), "r{at}");
-        assert_eq!(lab.time(due).len(), 1, "r{at}");
+        assert_eq!(harness.deadline(), Some(due), "r{at}");
+        assert_eq!(harness.time(due - 1), Vec::<String>::new(), "r{at}");
+        assert_eq!(harness.time(due).len(), 1, "r{at}");
     }
     // All are running now, so the next deadline is the earliest timeout.
-    assert_eq!(lab.deadline(), Some(1081 + 700));
+    assert_eq!(harness.deadline(), Some(1081 + 700));
 }
 
-fn remote_node() -> Lab {
-    let mut lab = Lab { core: Core::of_remote_node(Time::ZERO, Some("standby".into())) };
-    lab.input(0, Input::Connected { client: 1, uuid: "tool".into(), privileged: true });
-    lab.input(0, Input::ControllerConnected { client: 2, uuid: "controller".into() });
-    lab
+fn remote_node() -> Harness {
+    let mut harness = Harness { core: Core::of_remote_node(Time::ZERO, Some("standby".into())) };
+    harness.input(0, Input::Connected { client: 1, uuid: "tool".into(), privileged: true });
+    harness.input(0, Input::ControllerConnected { client: 2, uuid: "controller".into() });
+    harness
 }
 
 const PROVIDER: &str = "<lrmd_command lrmd_op='register' lrmd_clientname='pacemaker-remote-r:3121' \
                         lrmd_protocol_version='1.1' lrmd_is_ipc_provider='true'/>";
 
 #[test]
-fn only_controllers_connect_tools_with_the_cluster() {
-    let mut lab = remote_node();
-    assert!(lab.request(0, 1, PROVIDER)[0].contains("lrmd_rc=\"-13\""));
-    let out = lab.request(0, 2, PROVIDER);
+fn only_controllers_can_be_proxy_providers() {
+    let mut harness = remote_node();
+    assert!(harness.request(0, 1, PROVIDER)[0].contains("lrmd_rc=\"-13\""));
+    let out = harness.request(0, 2, PROVIDER);
     assert!(out[0].contains("lrmd_rc=\"0\"") && out[1] == "provides 2", "{out:?}");
     assert!(out[0].contains("uptime=\"0\" node_start_state=\"standby\""), "{out:?}");
-    assert!(lab.request(61_999, 2, PROVIDER)[0].contains("uptime=\"61\""));
+    assert!(harness.request(61_999, 2, PROVIDER)[0].contains("uptime=\"61\""));
     let proxy = "<lrmd_ipc_proxy lrmd_ipc_op='event' lrmd_ipc_session='s' lrmd_op='ipc_fwd'/>";
-    let out = lab.request(0, 2, proxy);
+    let out = harness.request(0, 2, proxy);
     assert!(out[0].starts_with("forward 2 <lrmd_ipc_proxy"), "{out:?}");
     assert!(out[1].contains("lrmd_rc=\"0\""), "{out:?}");
     // The executor of a cluster node rejects proxy providers and proxied messages.
-    let mut lab = Lab::new();
-    assert!(lab.request(0, 1, PROVIDER)[0].contains("lrmd_rc=\"-93\""));
-    assert!(lab.request(0, 1, proxy)[0].contains("lrmd_rc=\"-95\""));
+    let mut harness = Harness::new();
+    assert!(harness.request(0, 1, PROVIDER)[0].contains("lrmd_rc=\"-93\""));
+    assert!(harness.request(0, 1, proxy)[0].contains("lrmd_rc=\"-95\""));
 }
 
 #[test]
-fn a_remote_node_s_monitors_outlive_their_controller_but_not_the_last_visitor() {
-    let mut lab = remote_node();
-    lab.request(0, 2, PROVIDER);
+fn remote_monitors_run_until_the_last_client_disconnects() {
+    let mut harness = remote_node();
+    harness.request(0, 2, PROVIDER);
     let agent = "lrmd_class='ocf' lrmd_provider='pacemaker' lrmd_type='Dummy'";
-    lab.request(0, 2, &rsc_command("lrmd_rsc_register", "R", agent, "lrmd_callopt='3'"));
+    harness.request(0, 2, &rsc_command("lrmd_rsc_register", "R", agent, "lrmd_callopt='3'"));
     let monitor = "lrmd_rsc_action='monitor' lrmd_rsc_interval='1000'";
-    lab.request(0, 2, &rsc_command("lrmd_rsc_exec", "R", monitor, ""));
-    lab.end(10, 1, 0);
+    harness.request(0, 2, &rsc_command("lrmd_rsc_exec", "R", monitor, ""));
+    harness.end(10, 1, 0);
     // Connected clients are notified of the new controller.
-    let out = lab.input(20, Input::ControllerConnected { client: 3, uuid: "next".into() });
+    let out = harness.input(20, Input::ControllerConnected { client: 3, uuid: "next".into() });
     assert_eq!(out.len(), 1);
     assert!(out[0].starts_with("event 2") && out[0].contains("lrmd_rsc_new_client"), "{out:?}");
-    lab.input(30, Input::Disconnected { client: 2 });
-    assert_eq!(lab.time(1010), ["start 2 monitor"]);
-    lab.end(1020, 2, 0);
-    lab.input(1030, Input::Disconnected { client: 3 });
-    lab.input(1030, Input::Disconnected { client: 1 });
-    lab.input(1030, Input::Deserted);
-    assert_eq!(lab.time(60_000), Vec::<String>::new());
+    harness.input(30, Input::Disconnected { client: 2 });
+    assert_eq!(harness.time(1010), ["start 2 monitor"]);
+    harness.end(1020, 2, 0);
+    harness.input(1030, Input::Disconnected { client: 3 });
+    harness.input(1030, Input::Disconnected { client: 1 });
+    harness.input(1030, Input::Deserted);
+    assert_eq!(harness.time(60_000), Vec::<String>::new());
 }

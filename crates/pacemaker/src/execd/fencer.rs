@@ -23,7 +23,7 @@ const REGISTER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A request that is waiting for its reply.
 #[derive(Debug)]
-enum Awaited {
+enum Pending {
     /// The device's registration; monitor it next.
     Registration(JobId, Call),
     /// The job's final request.
@@ -43,12 +43,12 @@ pub enum Next {
 #[derive(Debug)]
 pub struct Requests {
     last_call: u32,
-    awaited: BTreeMap<u32, Awaited>,
+    pending: BTreeMap<u32, Pending>,
 }
 
 impl Default for Requests {
     fn default() -> Requests {
-        Requests { last_call: 1, awaited: BTreeMap::new() }
+        Requests { last_call: 1, pending: BTreeMap::new() }
     }
 }
 
@@ -76,13 +76,23 @@ impl Requests {
                     device.set("rsc_provides", provides.as_str());
                 }
                 device.push(wire::params_to(&call.params));
-                Ok(self.ask("st_device_register", device, 0, Awaited::Registration(job, call)))
+                Ok(self.build_request(
+                    "st_device_register",
+                    device,
+                    0,
+                    Pending::Registration(job, call),
+                ))
             }
             "stop" => {
                 let device = Element::new("st_device_id")
                     .with("st_origin", "stonith_api_remove_device")
                     .with("id", call.resource.as_str());
-                Ok(self.ask("st_device_remove", device, 0, Awaited::Last(job, call.action)))
+                Ok(self.build_request(
+                    "st_device_remove",
+                    device,
+                    0,
+                    Pending::Last(job, call.action),
+                ))
             }
             "monitor" | "status" => Ok(self.monitor(job, call)),
             _ => Err(Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::NotSupported)),
@@ -91,10 +101,10 @@ impl Requests {
 
     /// Handles a reply. Returns `None` if it matches no outstanding request.
     pub fn answered(&mut self, reply: &Element) -> Option<Next> {
-        match self.awaited.remove(&wire::number(reply, "st_callid"))? {
-            Awaited::Last(job, action) => Some(Next::Ended(job, verdict(reply, &action))),
-            Awaited::Registration(job, call) => {
-                let outcome = verdict(reply, "start");
+        match self.pending.remove(&wire::number(reply, "st_callid"))? {
+            Pending::Last(job, action) => Some(Next::Ended(job, outcome_of(reply, &action))),
+            Pending::Registration(job, call) => {
+                let outcome = outcome_of(reply, "start");
                 if outcome.rc == ocf::OK && outcome.status == ExecStatus::Done {
                     Some(Next::Ask(self.monitor(job, call)))
                 } else {
@@ -105,13 +115,13 @@ impl Requests {
     }
 
     /// Drops a request that could not be sent, and returns its job.
-    fn unsent(&mut self, request: &Element) -> Option<JobId> {
-        self.awaited.remove(&wire::number(request, "st_callid")).map(Awaited::job)
+    fn discard(&mut self, request: &Element) -> Option<JobId> {
+        self.pending.remove(&wire::number(request, "st_callid")).map(Pending::job)
     }
 
     /// The jobs that were still waiting for a reply.
     pub fn abandoned(self) -> Vec<JobId> {
-        self.awaited.into_values().map(Awaited::job).collect()
+        self.pending.into_values().map(Pending::job).collect()
     }
 
     fn monitor(&mut self, job: JobId, call: Call) -> Element {
@@ -120,12 +130,18 @@ impl Requests {
             .with("st_device_id", call.resource.as_str())
             .with("st_device_action", "monitor");
         let seconds = call.timeout.as_secs().clamp(1, 24 * 3600);
-        self.ask("st_execute", data, seconds, Awaited::Last(job, call.action))
+        self.build_request("st_execute", data, seconds, Pending::Last(job, call.action))
     }
 
-    fn ask(&mut self, op: &str, data: Element, timeout: u64, awaited: Awaited) -> Element {
+    fn build_request(
+        &mut self,
+        op: &str,
+        data: Element,
+        timeout: u64,
+        pending: Pending,
+    ) -> Element {
         self.last_call += 1;
-        self.awaited.insert(self.last_call, awaited);
+        self.pending.insert(self.last_call, pending);
         Element::new("stonith_command")
             .with("__name__", "stonith_command")
             .with("t", "stonith-ng")
@@ -138,10 +154,10 @@ impl Requests {
     }
 }
 
-impl Awaited {
+impl Pending {
     fn job(self) -> JobId {
         match self {
-            Awaited::Registration(job, _) | Awaited::Last(job, _) => job,
+            Pending::Registration(job, _) | Pending::Last(job, _) => job,
         }
     }
 }
@@ -215,7 +231,7 @@ impl Fencer {
         self.last_id = self.last_id.wrapping_add(1).max(1);
         let sent = encode(self.last_id, 0, request).and_then(|bytes| self.client.send(&[&bytes]));
         let error = sent.err()?;
-        Some((self.requests.unsent(request)?, not_connected(&error)))
+        Some((self.requests.discard(request)?, not_connected(&error)))
     }
 }
 
@@ -230,7 +246,7 @@ pub fn not_connected(error: &io::Error) -> Outcome {
 }
 
 /// Converts a fencer reply into the outcome of an action.
-fn verdict(reply: &Element, action: &str) -> Outcome {
+fn outcome_of(reply: &Element, action: &str) -> Outcome {
     let legacy = reply.get("st_rc").and_then(|rc| rc.parse::<i32>().ok());
     let exit = reply.get("rc-code").and_then(|rc| rc.parse::<i32>().ok());
     let status = reply.get("op-status").and_then(|code| code.parse::<i32>().ok());
@@ -270,7 +286,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn replies_are_judged() {
+    fn replies_map_to_outcomes() {
         for (text, action, rc, status) in [
             ("<r rc-code='0' op-status='0'/>", "monitor", 0, ExecStatus::Done),
             ("<r rc-code='1' op-status='10'/>", "monitor", 7, ExecStatus::Error),
@@ -281,7 +297,7 @@ mod tests {
             ("<r st_rc='0'/>", "start", 0, ExecStatus::Done),
             ("<r/>", "stop", 0, ExecStatus::Done),
         ] {
-            let outcome = verdict(&xml::parse(text).unwrap(), action);
+            let outcome = outcome_of(&xml::parse(text).unwrap(), action);
             assert_eq!((outcome.rc, outcome.status), (rc, status), "{text} {action}");
         }
     }

@@ -12,7 +12,7 @@ use agents::{Call, Places, Plan};
 
 /// How a job ended.
 #[derive(Debug)]
-pub struct JobEnd {
+pub struct JobResult {
     pub outcome: Outcome,
     /// Output of the main process.
     pub stdout: String,
@@ -27,7 +27,7 @@ pub struct Job {
     steps: VecDeque<Step>,
     /// The running process, and whether it is the main one, which determines the outcome.
     process: Option<(Process, bool)>,
-    judged: Option<Finished>,
+    main_result: Option<Finished>,
     failed: Option<Outcome>,
     killed: bool,
 }
@@ -43,7 +43,7 @@ impl Job {
             Plan::Steps(steps, _) => (steps.iter().cloned().collect(), None),
             Plan::Done(outcome) => (VecDeque::new(), Some(outcome.clone())),
         };
-        Job { plan, timeout, steps, process: None, judged: None, failed, killed: false }
+        Job { plan, timeout, steps, process: None, main_result: None, failed, killed: false }
     }
 
     /// The id of the running process.
@@ -65,12 +65,12 @@ impl Job {
     }
 
     /// Makes as much progress as possible without blocking. Returns the result once, at the end.
-    pub fn advance(&mut self) -> Option<JobEnd> {
+    pub fn advance(&mut self) -> Option<JobResult> {
         loop {
-            if let Some((process, judged)) = &mut self.process {
+            if let Some((process, main_result)) = &mut self.process {
                 let finished = process.advance()?;
-                if *judged || self.killed {
-                    self.judged = Some(finished);
+                if *main_result || self.killed {
+                    self.main_result = Some(finished);
                 }
                 self.process = None;
             }
@@ -80,7 +80,7 @@ impl Job {
                 None => return Some(self.end()),
                 Some(Step::Run(command)) => match Process::start(&command) {
                     Ok(process) => self.process = Some((process, true)),
-                    Err(ended) => self.judged = Some(silent(ended)),
+                    Err(ended) => self.main_result = Some(without_output(ended)),
                 },
                 // A preparation that cannot start is ignored. If it mattered, the main step fails.
                 Some(Step::Prepare(command)) => {
@@ -93,8 +93,8 @@ impl Job {
         }
     }
 
-    fn end(&mut self) -> JobEnd {
-        let finished = self.judged.take();
+    fn end(&mut self) -> JobResult {
+        let finished = self.main_result.take();
         let outcome = match (self.failed.take(), &finished) {
             (Some(outcome), _) => outcome,
             (None, _) if self.killed => self.plan.judge(&Ended::TimedOut, "", self.timeout),
@@ -105,11 +105,11 @@ impl Job {
         };
         let (stdout, stderr) =
             finished.map(|finished| (finished.stdout, finished.stderr)).unwrap_or_default();
-        JobEnd { outcome, stdout, stderr }
+        JobResult { outcome, stdout, stderr }
     }
 }
 
-fn silent(ended: Ended) -> Finished {
+fn without_output(ended: Ended) -> Finished {
     Finished { ended, stdout: String::new(), stderr: String::new() }
 }
 
@@ -119,7 +119,7 @@ mod tests {
     use agents::call::Command;
     use agents::judge::Rules;
 
-    fn finish(job: &mut Job) -> JobEnd {
+    fn finish(job: &mut Job) -> JobResult {
         for _ in 0..1000 {
             if let Some(end) = job.advance() {
                 return end;
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_run_in_order_and_only_the_main_one_is_judged() {
+    fn steps_run_in_order_and_the_main_one_sets_the_outcome() {
         let file = std::env::temp_dir().join(format!("execd-job-{}/deep/file", std::process::id()));
         let cat = format!("cat {}; exit 7", file.display());
         let plan = Plan::Steps(
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_killed_job_is_late_whichever_step_it_was_in() {
+    fn a_job_killed_in_any_step_reports_a_timeout() {
         for steps in [
             vec![Step::Run(shell("sleep 30"))],
             vec![Step::Prepare(shell("sleep 30")), Step::Run(shell("exit 0"))],

@@ -56,7 +56,7 @@ impl Core {
         self.running.insert(job, id.to_owned());
         let is_device = rsc.agent.class == Class::Stonith;
         let known = (is_device && cmd.interval_ms == 0 && is_monitor(&cmd.action))
-            .then(|| probed(rsc.device));
+            .then(|| probe_outcome(rsc.device));
         let call = Call {
             agent: rsc.agent.clone(),
             resource: id.to_owned(),
@@ -81,7 +81,7 @@ impl Core {
             if cancelled {
                 self.report_cancelled(now, &mut cmd, true);
             } else {
-                self.tell(&mut cmd, true);
+                self.notify_completion(&mut cmd, true);
             }
             return;
         }
@@ -100,7 +100,7 @@ impl Core {
         if outcome.status == ExecStatus::Pending && !cmd.cancelled && is_monitor(&cmd.action) {
             // A systemd unit is starting or stopping: poll until it settles or the action times
             // out.
-            if let Some(again) = ask_again_at(now, &cmd) {
+            if let Some(again) = next_poll_at(now, &cmd) {
                 cmd.not_before = Some(again);
                 cmd.job = None;
                 rsc.pending.push_front(cmd);
@@ -117,7 +117,7 @@ impl Core {
         if cancelled {
             self.report_cancelled(now, &mut cmd, false);
         } else {
-            self.tell(&mut cmd, false);
+            self.notify_completion(&mut cmd, false);
             if cmd.interval_ms > 0
                 && let Some(rsc) = self.resources.get_mut(&id)
             {
@@ -169,14 +169,14 @@ impl Core {
         if cmd.run_epoch == 0 {
             cmd.run_epoch = now.epoch;
         }
-        let rc = cmd.told.map_or(ocf::OK, |(rc, _)| rc);
+        let rc = cmd.reported.map_or(ocf::OK, |(rc, _)| rc);
         cmd.outcome = Outcome::new(rc, ExecStatus::Cancelled);
         cmd.output.clear();
-        self.tell(cmd, deleted);
+        self.notify_completion(cmd, deleted);
     }
 
     pub(super) fn on_fencer_lost(&mut self) {
-        self.resources.doubt_devices(|rsc| {
+        self.resources.mark_devices_unknown(|rsc| {
             rsc.agent.class == Class::Stonith && rsc.device == DeviceState::Active
         });
     }
@@ -213,7 +213,7 @@ fn merge_recurring(rsc: &mut Resource, cmd: &Cmd) -> bool {
     known.userdata = cmd.userdata.clone();
     known.params = cmd.params.clone();
     known.timeout_ms = cmd.timeout_ms;
-    known.told = None;
+    known.reported = None;
     if known.job.is_none() {
         known.not_before = None;
     }
@@ -221,7 +221,7 @@ fn merge_recurring(rsc: &mut Resource, cmd: &Cmd) -> bool {
 }
 
 /// Answers a probe of a fence device from its recorded state. A device has no process to check.
-fn probed(device: DeviceState) -> Outcome {
+fn probe_outcome(device: DeviceState) -> Outcome {
     match device {
         DeviceState::Inactive => Outcome::new(ocf::NOT_RUNNING, ExecStatus::Done),
         DeviceState::Active => Outcome::new(ocf::OK, ExecStatus::Done),
@@ -242,7 +242,7 @@ fn device_after(before: DeviceState, cmd: &Cmd, outcome: &Outcome) -> DeviceStat
 }
 
 /// When to poll a pending service again; `None` if the action would time out first.
-fn ask_again_at(now: Now, cmd: &Cmd) -> Option<Time> {
+fn next_poll_at(now: Now, cmd: &Cmd) -> Option<Time> {
     let timeout = cmd.timeout();
     let delay = Duration::from_secs(2).min(timeout / 10).max(Duration::from_millis(10));
     let again = now.mono + delay;

@@ -33,7 +33,7 @@ pub(super) struct Resource {
     pub(super) recurring: Vec<Cmd>,
     pub(super) device: DeviceState,
     /// The resource's current key in the deadline index.
-    noted: Option<Time>,
+    indexed_at: Option<Time>,
 }
 
 impl Resource {
@@ -45,7 +45,7 @@ impl Resource {
             pending: VecDeque::new(),
             recurring: Vec::new(),
             device: DeviceState::Inactive,
-            noted: None,
+            indexed_at: None,
         }
     }
 
@@ -65,9 +65,9 @@ impl Resource {
 #[derive(Debug, Default)]
 pub(super) struct Resources {
     all: BTreeMap<String, Resource>,
-    agenda: BTreeSet<(Time, String)>,
+    by_deadline: BTreeSet<(Time, String)>,
     /// Resources that may have changed since they were indexed.
-    touched: BTreeSet<String>,
+    dirty: BTreeSet<String>,
 }
 
 impl Resources {
@@ -81,8 +81,8 @@ impl Resources {
 
     pub(super) fn get_mut(&mut self, id: &str) -> Option<&mut Resource> {
         let found = self.all.get_mut(id)?;
-        if !self.touched.contains(id) {
-            self.touched.insert(id.to_owned());
+        if !self.dirty.contains(id) {
+            self.dirty.insert(id.to_owned());
         }
         Some(found)
     }
@@ -98,39 +98,39 @@ impl Resources {
 
     pub(super) fn remove(&mut self, id: &str) -> Option<Resource> {
         let resource = self.all.remove(id)?;
-        if let Some(time) = resource.noted {
-            self.agenda.remove(&(time, id.to_owned()));
+        if let Some(time) = resource.indexed_at {
+            self.by_deadline.remove(&(time, id.to_owned()));
         }
         Some(resource)
     }
 
     /// Sets the device state of the matching resources to unknown.
-    pub(super) fn doubt_devices(&mut self, is_so: impl Fn(&Resource) -> bool) {
-        for resource in self.all.values_mut().filter(|resource| is_so(resource)) {
+    pub(super) fn mark_devices_unknown(&mut self, matches: impl Fn(&Resource) -> bool) {
+        for resource in self.all.values_mut().filter(|resource| matches(resource)) {
             resource.device = DeviceState::Unknown;
         }
     }
 
-    pub(super) fn next_time(&self) -> Option<Time> {
-        let touched = self.touched.iter().filter_map(|id| self.all.get(id)?.due());
-        let noted = self.agenda.iter().find(|(_, id)| !self.touched.contains(id));
-        touched.chain(noted.map(|(time, _)| *time)).min()
+    pub(super) fn next_deadline(&self) -> Option<Time> {
+        let dirty = self.dirty.iter().filter_map(|id| self.all.get(id)?.due());
+        let indexed_at = self.by_deadline.iter().find(|(_, id)| !self.dirty.contains(id));
+        dirty.chain(indexed_at.map(|(time, _)| *time)).min()
     }
 
     /// The resources whose deadline has passed.
     pub(super) fn due(&mut self, now: Time) -> Vec<String> {
-        for id in std::mem::take(&mut self.touched) {
+        for id in std::mem::take(&mut self.dirty) {
             let Some(resource) = self.all.get_mut(&id) else { continue };
             let due = resource.due();
-            if due == resource.noted {
+            if due == resource.indexed_at {
                 continue;
             }
-            if let Some(time) = std::mem::replace(&mut resource.noted, due) {
-                self.agenda.remove(&(time, id.clone()));
+            if let Some(time) = std::mem::replace(&mut resource.indexed_at, due) {
+                self.by_deadline.remove(&(time, id.clone()));
             }
-            self.agenda.extend(due.map(|time| (time, id)));
+            self.by_deadline.extend(due.map(|time| (time, id)));
         }
-        let due = self.agenda.iter().take_while(|(time, _)| *time <= now);
+        let due = self.by_deadline.iter().take_while(|(time, _)| *time <= now);
         due.map(|(_, id)| id.clone()).collect()
     }
 }

@@ -43,7 +43,7 @@ pub enum Output {
         event: Element,
     },
     /// This controller now proxies IPC between local tools and the cluster.
-    Provides {
+    ProviderRegistered {
         client: u64,
         /// The cluster serves schemas to remote nodes.
         has_schemas: bool,
@@ -65,7 +65,7 @@ pub struct Runner {
     alert_deadlines: BTreeMap<u64, Time>,
     last_alert: u64,
     /// False on remote nodes, which have no fencer.
-    may_fence: bool,
+    has_fencer: bool,
     fencer: Option<Fencer>,
     outputs: VecDeque<Output>,
 }
@@ -87,7 +87,7 @@ impl Runner {
         Runner::new(Core::of_remote_node(qb::mainloop::now(), start_state), false)
     }
 
-    fn new(core: Core, may_fence: bool) -> io::Result<Runner> {
+    fn new(core: Core, has_fencer: bool) -> io::Result<Runner> {
         make_agents_directory();
         Ok(Runner {
             lp: Loop::new()?,
@@ -97,7 +97,7 @@ impl Runner {
             labels: BTreeMap::new(),
             alert_deadlines: BTreeMap::new(),
             last_alert: ALERTS,
-            may_fence,
+            has_fencer,
             fencer: None,
             outputs: VecDeque::new(),
         })
@@ -149,7 +149,7 @@ impl Runner {
                     self.outputs.push_back(Output::Notify { client, event })
                 }
                 CoreOutput::Provides { client, has_schemas } => {
-                    self.outputs.push_back(Output::Provides { client, has_schemas });
+                    self.outputs.push_back(Output::ProviderRegistered { client, has_schemas });
                 }
                 CoreOutput::Forward { client, message } => {
                     self.outputs.push_back(Output::Forward { client, message });
@@ -242,10 +242,10 @@ impl Runner {
     fn alert(&mut self, id: &str, path: String, env: BTreeMap<String, String>, timeout: Duration) {
         let mut command = Command::new(path, &[]);
         // Skip variables that execve cannot pass.
-        let can_be_told = |(name, value): &(String, String)| {
+        let is_exportable = |(name, value): &(String, String)| {
             !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0')
         };
-        command.env = env.into_iter().filter(can_be_told).collect();
+        command.env = env.into_iter().filter(is_exportable).collect();
         command.run_as = pacemaker_client::account::daemon_ids();
         self.last_alert += 1;
         let number = self.last_alert;
@@ -295,17 +295,17 @@ impl Runner {
     // --- fence devices ----------------------------------------------------------------------
 
     fn fence(&mut self, job: JobId, call: Call) {
-        let verdict = match self.fencer() {
+        let immediate = match self.fencer() {
             Ok(fencer) => fencer.start(job, call),
             Err(error) => Some(fencer::not_connected(&error)),
         };
-        if let Some(outcome) = verdict {
+        if let Some(outcome) = immediate {
             self.core.handle_input(now(), Input::Ended { job, outcome, output: String::new() });
         }
     }
 
     fn fencer(&mut self) -> io::Result<&mut Fencer> {
-        if !self.may_fence {
+        if !self.has_fencer {
             return Err(io::Error::other("remote nodes have no fencer"));
         }
         if self.fencer.is_none() {

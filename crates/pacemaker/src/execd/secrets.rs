@@ -50,8 +50,8 @@ pub fn substitute(
 
 fn read(file: &Path, resource: &str, name: &str) -> Result<String, String> {
     // Ids come from the configuration, so guard against path traversal.
-    let leads_out = |part: &&str| part.contains('/') || matches!(*part, "" | "." | "..");
-    if [resource, name].iter().any(leads_out) {
+    let escapes_dir = |part: &&str| part.contains('/') || matches!(*part, "" | "." | "..");
+    if [resource, name].iter().any(escapes_dir) {
         return Err("no file may have this name".into());
     }
     let secret = first_line(file)?;

@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parameters_go_both_ways() {
+    fn parameters_round_trip() {
         let params: BTreeMap<String, String> =
             [("a", "1"), ("2b", "x y"), ("CRM_meta_timeout", "20000")]
                 .map(|(k, v)| (k.to_owned(), v.to_owned()))

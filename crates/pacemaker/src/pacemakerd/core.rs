@@ -8,13 +8,13 @@ use std::time::Duration;
 use base::{CrmExit, Time};
 
 use super::Daemon;
-pub use super::silence::{Report, Work};
-use super::silence::{Silence, Verdict};
+pub use super::liveness::{Activity, Report};
+use super::liveness::{Liveness, Unresponsive};
 
 /// How often a daemon is respawned before pacemakerd gives up.
 const RESPAWN_MAX: u32 = 100;
 /// Interval between health checks. Each check covers one daemon.
-const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a daemon may take to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(180);
 /// Interval between log messages about a daemon that has not stopped yet.
@@ -49,7 +49,7 @@ impl State {
 
 /// How a daemon ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum End {
+pub enum ExitStatus {
     Code(i32),
     Signal(i32),
     /// The status is unknown, because the process was not our child.
@@ -58,12 +58,12 @@ pub enum End {
 
 /// The result of checking one daemon.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Look {
-    Well,
+pub enum HealthCheck {
+    Healthy,
     /// The process exists but has not responded yet. Carries its activity counters.
-    Silent(Work),
+    Unresponsive(Activity),
     /// An untrusted process serves the daemon's IPC endpoint.
-    Impostor,
+    Untrusted,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -76,9 +76,9 @@ pub enum Input {
     },
     Spawned(Daemon, u32),
     NotSpawned(Daemon),
-    Ended(Daemon, End),
+    Ended(Daemon, ExitStatus),
     /// The result of [`Output::CheckHealth`].
-    Looked(Daemon, Look),
+    HealthChecked(Daemon, HealthCheck),
     /// The cluster engine was lost (`false`) or is back.
     Cluster(bool),
     SbdPing,
@@ -96,7 +96,7 @@ pub enum Output {
     /// Send SIGSEGV to a daemon that did not stop, so that a core dump shows why.
     Abort(Daemon),
     /// Check a daemon, then report the result with [`Input::HealthChecked`].
-    Look(Daemon),
+    CheckHealth(Daemon),
     /// All daemons were started once: children started from now on are respawns.
     FirstStartDone,
     /// Stop the cluster engine at once.
@@ -113,7 +113,7 @@ pub enum Event {
     AwaitingSbd,
     /// A daemon that was already running is now supervised.
     Adopted(Daemon, u32),
-    Died(Daemon, End),
+    Died(Daemon, ExitStatus),
     Respawning(Daemon),
     /// The daemon exceeded the respawn limit.
     GivenUp(Daemon),
@@ -132,7 +132,7 @@ pub enum Event {
 struct Child {
     pid: Option<u32>,
     respawns: u32,
-    silence: Option<Silence>,
+    unresponsive: Option<Unresponsive>,
     postponed: bool,
     given_up: bool,
 }
@@ -207,21 +207,21 @@ impl Core {
             Input::Spawned(daemon, pid) => {
                 let child = self.child(daemon);
                 child.pid = Some(pid);
-                child.silence = None;
+                child.unresponsive = None;
                 // Shutdown was requested while this daemon was being started.
                 if self.state == State::ShuttingDown && self.stopping.is_none() {
                     self.stop_next(now);
                 }
             }
-            Input::NotSpawned(daemon) => self.on_end(now, daemon, End::Gone),
+            Input::NotSpawned(daemon) => self.on_end(now, daemon, ExitStatus::Gone),
             Input::Ended(daemon, end) => {
                 self.child(daemon).pid = None;
                 self.on_end(now, daemon, end);
             }
-            Input::Looked(daemon, look) => self.on_look(now, daemon, look),
-            Input::Cluster(there) => {
-                self.cluster = there;
-                if there && self.is_up() {
+            Input::HealthChecked(daemon, check) => self.on_health_check(now, daemon, check),
+            Input::Cluster(is_connected) => {
+                self.cluster = is_connected;
+                if is_connected && self.is_up() {
                     for daemon in Daemon::ALL {
                         if std::mem::take(&mut self.child(daemon).postponed) {
                             self.spawn(daemon);
@@ -240,8 +240,8 @@ impl Core {
 
     pub fn handle_timeout(&mut self, now: Time) {
         if self.probe_at.is_some_and(|at| at <= now) {
-            self.probe_at = Some(now + PROBE_INTERVAL);
-            self.look_at_next();
+            self.probe_at = Some(now + CHECK_INTERVAL);
+            self.check_next();
         }
         if let Some(stopping) = &mut self.stopping {
             if stopping.remind_at <= now {
@@ -292,14 +292,14 @@ impl Core {
             self.outputs.push_back(Output::FirstStartDone);
         }
         self.last_good = Some(now);
-        self.probe_at = Some(now + PROBE_INTERVAL);
+        self.probe_at = Some(now + CHECK_INTERVAL);
     }
 
     fn spawn(&mut self, daemon: Daemon) {
         self.outputs.push_back(Output::Spawn(daemon));
     }
 
-    fn on_end(&mut self, now: Time, daemon: Daemon, end: End) {
+    fn on_end(&mut self, now: Time, daemon: Daemon, end: ExitStatus) {
         if self.state == State::ShuttingDown {
             if self.stopping.as_ref().is_some_and(|stopping| stopping.daemon == daemon) {
                 self.stopping = None;
@@ -312,12 +312,12 @@ impl Core {
         }
         self.event(Event::Died(daemon, end));
         match end {
-            End::Code(code) if code == CrmExit::Fatal.code() => {
+            ExitStatus::Code(code) if code == CrmExit::Fatal.code() => {
                 self.child(daemon).given_up = true;
                 self.fatal = Some(CrmExit::Fatal);
                 self.stop(now);
             }
-            End::Code(code) if code == CrmExit::Panic.code() => {
+            ExitStatus::Code(code) if code == CrmExit::Panic.code() => {
                 self.outputs.push_back(Output::Panic);
                 self.child(daemon).given_up = true;
                 self.stop(now);
@@ -344,46 +344,47 @@ impl Core {
         }
     }
 
-    fn look_at_next(&mut self) {
+    fn check_next(&mut self) {
         // Round robin, skipping daemons that are not running.
         for _ in 0..Daemon::ALL.len() {
             let daemon = Daemon::ALL[self.next_probe % Daemon::ALL.len()];
             self.next_probe = (self.next_probe + 1) % Daemon::ALL.len();
             if self.pid(daemon).is_some() {
-                self.outputs.push_back(Output::Look(daemon));
+                self.outputs.push_back(Output::CheckHealth(daemon));
                 return;
             }
         }
     }
 
-    fn on_look(&mut self, now: Time, daemon: Daemon, look: Look) {
+    fn on_health_check(&mut self, now: Time, daemon: Daemon, check: HealthCheck) {
         let running = self.is_up();
         let child = self.child(daemon);
         if child.pid.is_none() {
             return;
         }
-        match look {
-            Look::Well => {
-                child.silence = None;
+        match check {
+            HealthCheck::Healthy => {
+                child.unresponsive = None;
                 self.last_good = Some(now);
             }
-            Look::Silent(work) => {
-                let silence = child.silence.get_or_insert_with(|| Silence::new(now, work));
-                let verdict = silence.look(now, work);
-                let report = silence.report(now);
-                if verdict == Verdict::Hung && running {
-                    child.silence = None;
+            HealthCheck::Unresponsive(activity) => {
+                let unresponsive =
+                    child.unresponsive.get_or_insert_with(|| Unresponsive::new(now, activity));
+                let verdict = unresponsive.check(now, activity);
+                let report = unresponsive.report(now);
+                if verdict == Liveness::Hung && running {
+                    child.unresponsive = None;
                     self.event(Event::Hung(daemon, report));
                     self.outputs.push_back(Output::Kill(daemon));
                     return;
                 }
-                if silence.is_worth_telling(now) {
+                if unresponsive.should_log(now) {
                     self.event(Event::Busy(daemon, report));
                 }
                 // A daemon that is starting or busy still counts as healthy.
                 self.last_good = Some(now);
             }
-            Look::Impostor => self.outputs.push_back(Output::Exit(CrmExit::Fatal)),
+            HealthCheck::Untrusted => self.outputs.push_back(Output::Exit(CrmExit::Fatal)),
         }
     }
 

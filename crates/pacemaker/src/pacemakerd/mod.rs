@@ -12,12 +12,12 @@ pub mod core;
 #[cfg(test)]
 mod core_tests;
 pub mod env;
+mod liveness;
 pub mod panic;
 mod prepare;
 pub mod probe;
 pub mod sbd;
 pub mod shell;
-mod silence;
 pub mod spawn;
 
 /// The daemons, in the order they are started.

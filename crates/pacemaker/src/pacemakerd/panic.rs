@@ -16,11 +16,11 @@ use crate::watchdog;
 pub struct Action {
     /// Flush the file systems first.
     pub sync: bool,
-    pub end: Ending,
+    pub end: ResetMode,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Ending {
+pub enum ResetMode {
     Reboot,
     Off,
     /// Crash, for a kernel dump.
@@ -31,21 +31,21 @@ impl Action {
     /// Reads the option; anything unknown means `reboot`.
     pub fn parse(text: Option<&str>) -> Action {
         let (sync, end) = match text.unwrap_or_default().trim() {
-            "crash" => (false, Ending::Crash),
-            "sync-crash" => (true, Ending::Crash),
-            "sync-reboot" => (true, Ending::Reboot),
-            "off" => (false, Ending::Off),
-            "sync-off" => (true, Ending::Off),
-            _ => (false, Ending::Reboot),
+            "crash" => (false, ResetMode::Crash),
+            "sync-crash" => (true, ResetMode::Crash),
+            "sync-reboot" => (true, ResetMode::Reboot),
+            "off" => (false, ResetMode::Off),
+            "sync-off" => (true, ResetMode::Off),
+            _ => (false, ResetMode::Reboot),
         };
         Action { sync, end }
     }
 
     const fn sysrq(self) -> &'static str {
         match self.end {
-            Ending::Reboot => "b",
-            Ending::Off => "o",
-            Ending::Crash => "c",
+            ResetMode::Reboot => "b",
+            ResetMode::Off => "o",
+            ResetMode::Crash => "c",
         }
     }
 }
@@ -82,8 +82,8 @@ pub fn panic(action: Action) -> CrmExit {
         base::error!("Could not use the kernel's trigger: {error}");
     }
     let command = match action.end {
-        Ending::Off => RebootCommand::PowerOff,
-        Ending::Reboot | Ending::Crash => RebootCommand::Restart,
+        ResetMode::Off => RebootCommand::PowerOff,
+        ResetMode::Reboot | ResetMode::Crash => RebootCommand::Restart,
     };
     if let Err(error) = rustix::system::reboot(command) {
         base::crit!("Could not reset this host: {error}");
@@ -103,10 +103,10 @@ mod tests {
     #[test]
     fn actions_are_read() {
         for (text, sync, end) in [
-            (None, false, Ending::Reboot),
-            (Some("crash"), false, Ending::Crash),
-            (Some("sync-off"), true, Ending::Off),
-            (Some("nonsense"), false, Ending::Reboot),
+            (None, false, ResetMode::Reboot),
+            (Some("crash"), false, ResetMode::Crash),
+            (Some("sync-off"), true, ResetMode::Off),
+            (Some("nonsense"), false, ResetMode::Reboot),
         ] {
             assert_eq!(Action::parse(text), Action { sync, end });
         }

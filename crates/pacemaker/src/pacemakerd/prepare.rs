@@ -18,7 +18,7 @@ use super::env;
 use crate::watchdog;
 
 /// How long the cluster engine may take to answer.
-const ENGINE_PATIENCE: Duration = Duration::from_secs(15);
+const ENGINE_TIMEOUT: Duration = Duration::from_secs(15);
 const ENGINE_RETRY: Duration = Duration::from_millis(100);
 /// Directories owned by the cluster user, and the modes to create them with.
 static DIRS: [(&Place, u32); 6] = [
@@ -38,21 +38,21 @@ type Env = BTreeMap<String, String>;
 /// requests shutdown first.
 pub(super) fn wait_for_engine(signals: &Signals) -> Result<Option<Cmap>, (CrmExit, String)> {
     let begun = Instant::now();
-    let mut said = false;
+    let mut logged = false;
     loop {
         match Cmap::connect() {
             Ok(cmap) => return Ok(Some(cmap)),
-            Err(error) if begun.elapsed() > ENGINE_PATIENCE => {
+            Err(error) if begun.elapsed() > ENGINE_TIMEOUT => {
                 let text = format!("Could not connect to Corosync: {error}");
                 return Err((CrmExit::Unavailable, text));
             }
             Err(error) => {
-                if !said {
+                if !logged {
                     base::notice!(
                         "Waiting for Corosync, for {} seconds at most: {error}",
-                        ENGINE_PATIENCE.as_secs()
+                        ENGINE_TIMEOUT.as_secs()
                     );
-                    said = true;
+                    logged = true;
                 }
                 std::thread::sleep(ENGINE_RETRY);
                 while let Some((signal, _)) = signals.read() {

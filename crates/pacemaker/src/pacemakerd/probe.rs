@@ -13,41 +13,41 @@ use qb::{ipc, progress};
 use rustix::event::EventfdFlags;
 
 use super::Daemon;
-use super::core::{Look, Work};
+use super::core::{Activity, HealthCheck};
 
 /// The process that serves a daemon's IPC endpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Answer {
+pub enum Listener {
     /// A trusted process, with its pid.
-    Own(u32),
+    Trusted(u32),
     /// An untrusted process.
-    Impostor,
-    Nobody,
+    Untrusted,
+    Absent,
 }
 
 /// Connects to a service and identifies its server. May block for a long time.
-pub fn ask(service: &str) -> Answer {
-    let Ok(client) = ipc::Client::connect(service, 0) else { return Answer::Nobody };
+pub fn find_listener(service: &str) -> Listener {
+    let Ok(client) = ipc::Client::connect(service, 0) else { return Listener::Absent };
     let server = client.server();
     if account::is_trusted_server(server.uid, server.gid) {
-        Answer::Own(server.pid)
+        Listener::Trusted(server.pid)
     } else {
-        Answer::Impostor
+        Listener::Untrusted
     }
 }
 
-fn work_of(pid: u32) -> Work {
-    Work { steps: progress::steps_of(pid), cpu: progress::cpu_time_of(pid) }
+fn activity_of(pid: u32) -> Activity {
+    Activity { steps: progress::steps_of(pid), cpu: progress::cpu_time_of(pid) }
 }
 
 /// Runs health checks in the background.
 #[derive(Debug)]
 pub struct Prober {
-    answered: Sender<(Daemon, Answer)>,
-    answers: Receiver<(Daemon, Answer)>,
+    answered: Sender<(Daemon, Listener)>,
+    answers: Receiver<(Daemon, Listener)>,
     wake: Arc<OwnedFd>,
     /// Pending checks, with the daemon's pid at the start of each.
-    asking: BTreeMap<Daemon, u32>,
+    pending: BTreeMap<Daemon, u32>,
 }
 
 impl Prober {
@@ -58,25 +58,25 @@ impl Prober {
     pub fn new() -> io::Result<Prober> {
         let wake = rustix::event::eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         let (answered, answers) = channel();
-        Ok(Prober { answered, answers, wake: Arc::new(wake), asking: BTreeMap::new() })
+        Ok(Prober { answered, answers, wake: Arc::new(wake), pending: BTreeMap::new() })
     }
 
     /// Starts a check. If the previous one is still pending, returns the daemon's activity instead.
-    pub fn look(&mut self, daemon: Daemon, pid: u32) -> Option<Look> {
-        if self.asking.contains_key(&daemon) {
-            return Some(Look::Silent(work_of(pid)));
+    pub fn check(&mut self, daemon: Daemon, pid: u32) -> Option<HealthCheck> {
+        if self.pending.contains_key(&daemon) {
+            return Some(HealthCheck::Unresponsive(activity_of(pid)));
         }
         let (answered, wake) = (self.answered.clone(), Arc::clone(&self.wake));
         let thread = std::thread::Builder::new().name("probe".into()).spawn(move || {
             // Fails only when pacemakerd is exiting.
-            if answered.send((daemon, ask(daemon.service()))).is_ok() {
+            if answered.send((daemon, find_listener(daemon.service()))).is_ok() {
                 // The eventfd counter cannot overflow: each read resets it.
                 let _ = rustix::io::write(&*wake, &1u64.to_ne_bytes());
             }
         });
         match thread {
             Ok(_) => {
-                self.asking.insert(daemon, pid);
+                self.pending.insert(daemon, pid);
             }
             Err(error) => base::warning!("Cannot look at {}: {error}", daemon.name()),
         }
@@ -84,20 +84,20 @@ impl Prober {
     }
 
     /// Returns the results of completed checks.
-    pub fn take(&mut self) -> Vec<(Daemon, Look)> {
+    pub fn take(&mut self) -> Vec<(Daemon, HealthCheck)> {
         let mut count = [0; 8];
         let _ = rustix::io::read(&*self.wake, &mut count);
-        let mut looks = Vec::new();
+        let mut checks = Vec::new();
         while let Ok((daemon, answer)) = self.answers.try_recv() {
-            let Some(pid) = self.asking.remove(&daemon) else { continue };
-            let look = match answer {
-                Answer::Own(_) => Look::Well,
-                Answer::Impostor => Look::Impostor,
-                Answer::Nobody => Look::Silent(work_of(pid)),
+            let Some(pid) = self.pending.remove(&daemon) else { continue };
+            let check = match answer {
+                Listener::Trusted(_) => HealthCheck::Healthy,
+                Listener::Untrusted => HealthCheck::Untrusted,
+                Listener::Absent => HealthCheck::Unresponsive(activity_of(pid)),
             };
-            looks.push((daemon, look));
+            checks.push((daemon, check));
         }
-        looks
+        checks
     }
 }
 

@@ -10,46 +10,46 @@ use std::time::Duration;
 use base::Time;
 
 /// With the variable unset, how long after sbd's last ping to wait for another.
-const PATIENCE: Duration = Duration::from_secs(30);
+const PING_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
-pub struct Agreement {
+pub struct SbdSync {
     /// `SBD_SYNC_RESOURCE_STARTUP`, if set. Always `Some(false)` when sbd is not running.
     setting: Option<bool>,
-    asked: Option<Time>,
+    last_ping: Option<Time>,
     /// sbd has seen that shutdown is complete.
-    is_told: bool,
+    shutdown_seen: bool,
 }
 
-impl Agreement {
+impl SbdSync {
     /// `setting` is `SBD_SYNC_RESOURCE_STARTUP`.
-    pub fn new(sbd_runs: bool, setting: Option<bool>) -> Agreement {
+    pub fn new(sbd_runs: bool, setting: Option<bool>) -> SbdSync {
         let setting = if sbd_runs { setting } else { Some(false) };
-        Agreement { setting, asked: None, is_told: false }
+        SbdSync { setting, last_ping: None, shutdown_seen: false }
     }
 
     /// Whether startup waits for sbd's first ping.
-    pub fn waits_for_question(&self) -> bool {
+    pub fn waits_for_ping(&self) -> bool {
         self.setting == Some(true)
     }
 
-    pub fn on_question(&mut self, now: Time) {
-        self.asked = Some(now);
+    pub fn on_ping(&mut self, now: Time) {
+        self.last_ping = Some(now);
     }
 
     /// sbd has seen that shutdown is complete.
-    pub fn on_told(&mut self) {
-        self.is_told = true;
+    pub fn on_shutdown_seen(&mut self) {
+        self.shutdown_seen = true;
     }
 
     /// Whether pacemakerd may exit, once all daemons have stopped.
-    pub fn may_end(&self, now: Time, sbd_runs: impl Fn() -> bool) -> bool {
-        let expects_word = match (self.setting, self.asked) {
+    pub fn may_exit(&self, now: Time, sbd_runs: impl Fn() -> bool) -> bool {
+        let expects_confirmation = match (self.setting, self.last_ping) {
             (Some(setting), _) => setting,
             (None, None) => false,
-            (None, Some(asked)) => now < asked + PATIENCE,
+            (None, Some(last_ping)) => now < last_ping + PING_TIMEOUT,
         };
-        self.is_told || !expects_word || !sbd_runs()
+        self.shutdown_seen || !expects_confirmation || !sbd_runs()
     }
 }
 
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn sbd_is_told_that_all_is_stopped() {
+    fn exit_waits_until_sbd_has_seen_the_shutdown() {
         let runs = || true;
         for (sbd, setting, asks, start_waits, end_waits) in [
             (true, Some(true), true, true, true),
@@ -72,23 +72,23 @@ mod tests {
             (true, None, false, false, false),
             (false, Some(true), false, false, false),
         ] {
-            let mut agreement = Agreement::new(sbd, setting);
-            assert_eq!(agreement.waits_for_question(), start_waits, "{setting:?}");
+            let mut sync = SbdSync::new(sbd, setting);
+            assert_eq!(sync.waits_for_ping(), start_waits, "{setting:?}");
             if asks {
-                agreement.on_question(at(1));
+                sync.on_ping(at(1));
             }
-            assert_eq!(!agreement.may_end(at(2), runs), end_waits, "{setting:?}");
-            assert!(agreement.may_end(at(2), || false), "sbd is gone");
-            agreement.on_told();
-            assert!(agreement.may_end(at(2), runs));
+            assert_eq!(!sync.may_exit(at(2), runs), end_waits, "{setting:?}");
+            assert!(sync.may_exit(at(2), || false), "sbd is gone");
+            sync.on_shutdown_seen();
+            assert!(sync.may_exit(at(2), runs));
         }
     }
 
     #[test]
-    fn an_sbd_that_asks_no_more_does_not_hold_the_stop_up() {
-        let mut agreement = Agreement::new(true, None);
-        agreement.on_question(at(1));
-        assert!(!agreement.may_end(at(30), || true));
-        assert!(agreement.may_end(at(31), || true));
+    fn exit_proceeds_when_sbd_stops_pinging() {
+        let mut sync = SbdSync::new(true, None);
+        sync.on_ping(at(1));
+        assert!(!sync.may_exit(at(30), || true));
+        assert!(sync.may_exit(at(31), || true));
     }
 }

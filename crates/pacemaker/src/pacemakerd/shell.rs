@@ -18,11 +18,11 @@ use qb::mainloop::{ChildExit, ChildWatch, Interest, Loop, Signals, Token};
 use rustix::process::Signal;
 use xml::Element;
 
-use super::core::{Core, End, Event, Input, Output, State};
+use super::core::{Core, Event, ExitStatus, Input, Output, State};
 use super::panic::{self, Action};
 use super::prepare::{allow_cluster_group, prepare_dirs, prepare_env, wait_for_engine};
-use super::probe::{Answer, Prober};
-use super::sbd::Agreement;
+use super::probe::{Listener, Prober};
+use super::sbd::SbdSync;
 use super::{Daemon, env, probe, spawn};
 use crate::cluster::envelope;
 use crate::daemon::{self, BUILD, FEATURE_SET};
@@ -37,7 +37,7 @@ const FEATURES: &str = "agent-manpages cibsecrets corosync-ge-2 generated-manpag
 const RECONNECT: Duration = Duration::from_secs(1);
 
 /// How often to check that sbd is still running while the exit waits for it.
-const SBD_LOOK: Duration = Duration::from_secs(1);
+const SBD_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 const IPC: Token = Token(1);
 const SIGNALS: Token = Token(2);
@@ -85,7 +85,7 @@ pub fn main(args: &[String]) -> i32 {
         Err(exit) => return exit,
     };
     if parsed.has("shutdown") {
-        return ask_to_stop();
+        return request_shutdown();
     }
     let mut env = env::load();
     env.insert("LC_ALL".into(), "C".into());
@@ -191,15 +191,15 @@ fn help(all: bool) -> i32 {
 }
 
 /// `pacemakerd -S`: asks the running instance to stop and waits until it has.
-fn ask_to_stop() -> i32 {
-    let Answer::Own(pid) = probe::ask("pacemakerd") else {
+fn request_shutdown() -> i32 {
+    let Listener::Trusted(pid) = probe::find_listener("pacemakerd") else {
         eprintln!("pacemakerd: no instance is running");
         return CrmExit::Disconnect.code();
     };
     let gone = ChildWatch::new(pid);
-    let asked = Pacemakerd::connect("pacemakerd")
+    let requested = Pacemakerd::connect("pacemakerd")
         .and_then(|mut running| running.shutdown(Duration::from_secs(30)));
-    if let Err(error) = asked {
+    if let Err(error) = requested {
         eprintln!("pacemakerd: the running instance could not be asked to stop: {error}");
         return CrmExit::Error.code();
     }
@@ -218,7 +218,7 @@ fn fail<E: std::fmt::Display>(exit: CrmExit, what: &'static str) -> impl FnOnce(
 }
 
 fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
-    if let Answer::Own(pid) = probe::ask("pacemakerd") {
+    if let Listener::Trusted(pid) = probe::find_listener("pacemakerd") {
         return Err((
             CrmExit::Fatal,
             format!("Aborting start-up because active Pacemaker instance found (process {pid})"),
@@ -259,8 +259,8 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     watch().map_err(fail(CrmExit::Oserr, "Cannot watch descriptors"))?;
     let fail_fast = env::option(&env, "fail_fast").is_some_and(env::is_true);
     let setting = env.get("SBD_SYNC_RESOURCE_STARTUP").map(|word| env::is_true(word));
-    let sbd = Agreement::new(watchdog::sbd_pid().is_some(), setting);
-    let wait_for_sbd = sbd.waits_for_question();
+    let sbd = SbdSync::new(watchdog::sbd_pid().is_some(), setting);
+    let wait_for_sbd = sbd.waits_for_ping();
     let mut shell = Shell {
         lp,
         signals,
@@ -305,7 +305,7 @@ struct Shell {
     cfg: Option<Cfg>,
     reconnect_at: Option<Time>,
     children: BTreeMap<Daemon, ChildWatch>,
-    sbd: Agreement,
+    sbd: SbdSync,
     /// The connection on which sbd was sent `shutdown_complete`.
     sbd_client: Option<u64>,
     exit: Option<CrmExit>,
@@ -318,15 +318,15 @@ impl Shell {
         let mut events = Vec::new();
         loop {
             let now = qb::mainloop::now();
-            let may_end = || self.sbd.may_end(now, || watchdog::sbd_pid().is_some());
+            let may_exit = || self.sbd.may_exit(now, || watchdog::sbd_pid().is_some());
             if let Some(exit) = self.exit
-                && (exit != CrmExit::Ok || may_end())
+                && (exit != CrmExit::Ok || may_exit())
             {
                 return Ok(exit);
             }
-            let look_again = self.exit.map(|_| now + SBD_LOOK);
+            let recheck_at = self.exit.map(|_| now + SBD_CHECK_INTERVAL);
             let deadline = self.core.next_deadline().into_iter();
-            let deadline = deadline.chain(self.reconnect_at).chain(look_again).min();
+            let deadline = deadline.chain(self.reconnect_at).chain(recheck_at).min();
             self.lp.wait(deadline, &mut events)?;
             for event in &events {
                 match event.token {
@@ -334,8 +334,8 @@ impl Shell {
                     SIGNALS => self.on_signal(),
                     CFG => self.on_cfg(),
                     PROBES => {
-                        for (daemon, look) in self.prober.take() {
-                            self.input(Input::Looked(daemon, look));
+                        for (daemon, check) in self.prober.take() {
+                            self.input(Input::HealthChecked(daemon, check));
                         }
                     }
                     Token(token) => self.on_child(token),
@@ -366,11 +366,11 @@ impl Shell {
                 Output::Terminate(daemon) => self.signal(daemon, Signal::TERM),
                 Output::Kill(daemon) => self.signal(daemon, Signal::KILL),
                 Output::Abort(daemon) => self.signal(daemon, Signal::SEGV),
-                Output::Look(daemon) => {
+                Output::CheckHealth(daemon) => {
                     if let Some(pid) = self.core.pid(daemon)
-                        && let Some(look) = self.prober.look(daemon, pid)
+                        && let Some(check) = self.prober.check(daemon, pid)
                     {
-                        self.input(Input::Looked(daemon, look));
+                        self.input(Input::HealthChecked(daemon, check));
                     }
                 }
                 Output::FirstStartDone => env::set_option(&mut self.env, "respawned", "true"),
@@ -411,7 +411,7 @@ impl Shell {
     fn adopt(&mut self) -> Vec<(Daemon, u32)> {
         let mut found = Vec::new();
         for daemon in Daemon::ALL {
-            let Answer::Own(pid) = probe::ask(daemon.service()) else { continue };
+            let Listener::Trusted(pid) = probe::find_listener(daemon.service()) else { continue };
             let watched = ChildWatch::new(pid).and_then(|watch| {
                 self.lp.add(&watch, token_of(daemon), Interest::READ)?;
                 Ok(watch)
@@ -435,10 +435,10 @@ impl Shell {
         let Some(watch) = self.children.get(&daemon) else { return };
         let end = match watch.try_reap() {
             Ok(None) => return,
-            Ok(Some(ChildExit::Code(code))) => End::Code(code),
-            Ok(Some(ChildExit::Signal(signal))) => End::Signal(signal),
+            Ok(Some(ChildExit::Code(code))) => ExitStatus::Code(code),
+            Ok(Some(ChildExit::Signal(signal))) => ExitStatus::Signal(signal),
             // An adopted daemon is not our child, so its exit status is unavailable.
-            Err(_) => End::Gone,
+            Err(_) => ExitStatus::Gone,
         };
         self.children.remove(&daemon);
         self.input(Input::Ended(daemon, end));
@@ -492,7 +492,7 @@ impl Shell {
         let Some(cfg) = &mut self.cfg else { return };
         loop {
             match cfg.dispatch() {
-                Ok(Some(question)) if question.asking => {
+                Ok(Some(request)) if request.asking => {
                     // Veto Corosync's shutdown while resources may be running.
                     if let Err(error) = cfg.reply_to_shutdown(false) {
                         base::warning!("Could not refuse Corosync's shutdown: {error}");
@@ -531,18 +531,18 @@ fn log(event: Event) {
             base::notice!("Tracking existing {} process (pid={pid})", daemon.name());
         }
         Event::Died(daemon, end) => match end {
-            End::Code(0) => base::info!("{} exited with status 0 (OK)", daemon.name()),
-            End::Code(code) => {
+            ExitStatus::Code(0) => base::info!("{} exited with status 0 (OK)", daemon.name()),
+            ExitStatus::Code(code) => {
                 let text =
                     CrmExit::from_code(code).map_or("Unknown exit status", CrmExit::description);
                 base::error!("{} exited with status {code} ({text})", daemon.name());
             }
-            End::Signal(signal) => base::error!(
+            ExitStatus::Signal(signal) => base::error!(
                 "{} terminated with signal {signal} ({})",
                 daemon.name(),
                 agents::judge::signal_name(signal)
             ),
-            End::Gone => base::error!("{} is gone", daemon.name()),
+            ExitStatus::Gone => base::error!("{} is gone", daemon.name()),
         },
         Event::Respawning(daemon) => {
             base::notice!("Respawning {} subdaemon after unexpected exit", daemon.name());

@@ -9,9 +9,9 @@
 //! Source: `spec/pacemaker-cluster.md` §17.4, `spec/pacemaker-ipc.md` §10,
 //! `spec/remote-and-fencing.md` §5, §8.
 
-pub mod exchange;
-pub mod first;
-pub mod lines;
+pub mod controllers;
 pub mod options;
+pub mod pid1;
+pub mod proxy;
 pub mod schemas;
 pub mod shell;

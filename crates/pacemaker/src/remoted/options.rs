@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use crate::daemon::{self, Told};
+use crate::daemon::{self, HelpEntry};
 use crate::watchdog::SbdTimeout;
 use base::options::value;
 use pacemaker_client::remote::executor::PORT;
@@ -16,10 +16,10 @@ use pacemaker_client::remote::key::{Key, KeyError};
 pub const ABOUT: &str = "resource agent executor daemon for Pacemaker Remote nodes";
 
 /// The options that other daemons do not have.
-pub const OWN: [Told; 1] = [("-p, --port=value", "Port to listen on")];
+pub const OWN: [HelpEntry; 1] = [("-p, --port=value", "Port to listen on")];
 
 /// The environment variables specific to this daemon.
-pub const VARIABLES: [Told; 13] = [
+pub const VARIABLES: [HelpEntry; 13] = [
     ("PCMK_remote_port", "port to listen on (default: 3121)"),
     ("PCMK_remote_address", "name or address of this host to listen at (default: all of them)"),
     (
@@ -69,7 +69,7 @@ pub struct Options {
     pub start_state: Option<String>,
     /// Drop a connection whose data stays unacknowledged for this time. Must be shorter than the
     /// watchdog timeout.
-    pub silence: Option<Duration>,
+    pub tcp_user_timeout: Option<Duration>,
     /// Minimum size of the Diffie-Hellman prime.
     pub min_bits: u32,
 }
@@ -110,7 +110,7 @@ impl Options {
             key: filled("PCMK_authkey_location"),
             certificates: Files::from_environment("PCMK", &get),
             start_state: filled("PCMK_node_start_state").map(|text| text.trim().to_owned()),
-            silence: match SbdTimeout::read(filled("SBD_WATCHDOG_TIMEOUT").as_deref()) {
+            tcp_user_timeout: match SbdTimeout::read(filled("SBD_WATCHDOG_TIMEOUT").as_deref()) {
                 SbdTimeout::Ms(ms) if ms > 0 => Some(Duration::from_millis(ms.unsigned_abs()) / 2),
                 SbdTimeout::Unreadable(text) => {
                     base::warning!(
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_say_the_rest() {
+    fn settings_are_read_from_the_environment() {
         let none = Options { port: 3121, ..Options::default() };
         assert_eq!(Options::read(None, |_| None), none);
         assert_eq!(Options::read(None, |_| Some(String::new())), none);
@@ -191,17 +191,18 @@ mod tests {
                 crl: None,
             }),
             start_state: Some("standby".into()),
-            silence: Some(Duration::from_millis(2500)),
+            tcp_user_timeout: Some(Duration::from_millis(2500)),
             min_bits: 3072,
         };
         assert_eq!(Options::read(None, get), all);
         assert_eq!(Options::read(Some(1), get).port, 1);
-        for (text, silence) in [("30s", Some(15)), ("1min", Some(30)), ("soon", None), ("0", None)]
+        for (text, tcp_user_timeout) in
+            [("30s", Some(15)), ("1min", Some(30)), ("soon", None), ("0", None)]
         {
             let get = |name: &str| (name == "SBD_WATCHDOG_TIMEOUT").then(|| text.to_owned());
             assert_eq!(
-                Options::read(None, get).silence,
-                silence.map(Duration::from_secs),
+                Options::read(None, get).tcp_user_timeout,
+                tcp_user_timeout.map(Duration::from_secs),
                 "{text}"
             );
         }

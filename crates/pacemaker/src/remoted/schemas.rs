@@ -26,40 +26,40 @@ pub struct File {
 #[derive(Debug, PartialEq)]
 pub enum Step {
     /// Send this request.
-    Ask(ToCluster),
+    Send(ToCluster),
     /// The download is complete.
     End(Vec<File>),
 }
 
 /// A connection to the cluster's CIB manager.
 #[derive(Debug)]
-pub struct Fetch {
+pub struct SchemaFetch {
     session: String,
     last_id: i32,
 }
 
-impl Fetch {
+impl SchemaFetch {
     /// Starts a download and returns the first messages to send. `session` must be unique.
-    pub fn begin(session: String) -> (Fetch, [ToCluster; 2]) {
+    pub fn begin(session: String) -> (SchemaFetch, [ToCluster; 2]) {
         let new = ToCluster::New { session: session.clone(), service: "cib_ro".to_owned() };
-        let mut fetch = Fetch { session, last_id: 0 };
+        let mut fetch = SchemaFetch { session, last_id: 0 };
         let register = fetch.request("register", None);
         (fetch, [new, register])
     }
 
-    pub fn is(&self, session: &str) -> bool {
+    pub fn has_session(&self, session: &str) -> bool {
         self.session == session
     }
 
     /// The message that ends the connection.
-    pub fn goodbye(self) -> ToCluster {
+    pub fn close(self) -> ToCluster {
         ToCluster::Destroy { session: self.session }
     }
 
-    pub fn heard(&mut self, answer: &Element) -> Step {
+    pub fn handle_reply(&mut self, answer: &Element) -> Step {
         if answer.get("cib_op") == Some("register") && answer.get("cib_clientid").is_some() {
             let newest = Element::new("schema").with("version", schema::name_of(schema::NEWEST));
-            return Step::Ask(self.request("cib_schemas", Some(newest)));
+            return Step::Send(self.request("cib_schemas", Some(newest)));
         }
         let files = answer.descendants().filter(|element| element.name() == "file");
         Step::End(files.filter_map(file).collect())
@@ -100,19 +100,22 @@ fn file(element: &Element) -> Option<File> {
 mod tests {
     use super::*;
 
-    fn heard(fetch: &mut Fetch, text: &str) -> Step {
-        fetch.heard(&xml::parse(text).unwrap())
+    fn handle_reply(fetch: &mut SchemaFetch, text: &str) -> Step {
+        fetch.handle_reply(&xml::parse(text).unwrap())
     }
 
     /// Uses the replies of Pacemaker 3.0.3, with an invented future schema.
     #[test]
     fn newer_schemas_are_asked_for_and_stored() {
-        let (mut fetch, [new, register]) = Fetch::begin("s".to_owned());
+        let (mut fetch, [new, register]) = SchemaFetch::begin("s".to_owned());
         assert_eq!(new, ToCluster::New { session: "s".into(), service: "cib_ro".into() });
         let ToCluster::Request { id: 1, message, .. } = register else { panic!("{register:?}") };
         assert_eq!(message.get("cib_op"), Some("register"));
-        let step = heard(&mut fetch, "<dispatch_common cib_op='register' cib_clientid='6674'/>");
-        let Step::Ask(ToCluster::Request { id: 2, message, .. }) = step else { panic!("{step:?}") };
+        let step =
+            handle_reply(&mut fetch, "<dispatch_common cib_op='register' cib_clientid='6674'/>");
+        let Step::Send(ToCluster::Request { id: 2, message, .. }) = step else {
+            panic!("{step:?}")
+        };
         let newest = message.at(&["cib_calldata", "schema"]).unwrap();
         assert_eq!(newest.get("version"), Some("pacemaker-4.0"));
         let reply = |schemas: &str| {
@@ -120,13 +123,13 @@ mod tests {
                 "<cib-reply cib_op='cib_schemas' cib_rc='0'><cib_calldata>{schemas}</cib_calldata></cib-reply>"
             )
         };
-        assert_eq!(heard(&mut fetch, &reply("<schemas/>")), Step::End(Vec::new()));
+        assert_eq!(handle_reply(&mut fetch, &reply("<schemas/>")), Step::End(Vec::new()));
         let files = reply(
             "<schemas><schema version='pacemaker-4.1'><file path='pacemaker-4.1.rng'><![CDATA[<grammar/>]]></file>\
              <file path='../x.rng'>bad</file><file path='.rng'>bad</file><file path='x.sh'>bad</file></schema></schemas>",
         );
         let good = File { name: "pacemaker-4.1.rng".into(), text: "<grammar/>".into() };
-        assert_eq!(heard(&mut fetch, &files), Step::End(vec![good]));
-        assert_eq!(fetch.goodbye(), ToCluster::Destroy { session: "s".into() });
+        assert_eq!(handle_reply(&mut fetch, &files), Step::End(vec![good]));
+        assert_eq!(fetch.close(), ToCluster::Destroy { session: "s".into() });
     }
 }

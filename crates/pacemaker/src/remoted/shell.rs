@@ -12,10 +12,10 @@ use qb::access::Door;
 use qb::mainloop::{Interest, Loop, Signals, Token, now};
 use xml::Element;
 
-use super::exchange::{Exchange, Input, Output, Tool};
-use super::first;
-use super::lines::{Event as LineEvent, Lines};
+use super::controllers::{ControllerConnections, Event as ControllerEvent};
 use super::options::{self, Options};
+use super::pid1;
+use super::proxy::{Input, Output, ProxySessions, Tool};
 use super::schemas::File;
 use crate::daemon;
 use crate::execd::core::Input as ToExecutor;
@@ -25,40 +25,40 @@ use crate::service::{Event, Request, Service};
 
 const SIGNALS: Token = Token(1);
 const RUNNER: Token = Token(2);
-const LINES: Token = Token(3);
+const CONTROLLERS: Token = Token(3);
 const EXECUTOR: Token = Token(4);
 /// The first token for proxied services, which get one each.
-const DOORS: u64 = 10;
+const FIRST_PROXIED: u64 = 10;
 
 /// The IPC services that are proxied to the cluster.
-const STOOD_IN: [Door; 6] =
+const PROXIED_SERVICES: [Door; 6] =
     [Door::CibRo, Door::CibRw, Door::CibShm, Door::Attributes, Door::Fencer, Door::Controller];
 
 /// The initial size of message that client buffers must hold.
-const DOCUMENT: usize = 1 << 20;
+const DOCUMENT_SIZE: usize = 1 << 20;
 
 /// The errno for rejected connections. Tools recognize a remote node by it.
-const NOT_HERE: i32 = libc::EREMOTEIO;
+const REMOTE_ERRNO: i32 = libc::EREMOTEIO;
 
 struct Shell {
     runner: Runner,
     executor: Service,
-    lines: Lines,
-    doors: BTreeMap<Door, Service>,
+    controllers: ControllerConnections,
+    proxied: BTreeMap<Door, Service>,
     /// pacemakerd's endpoint. It rejects every connection, so tools can detect a remote node.
     launcher: Service,
-    exchange: Exchange,
+    proxy: ProxySessions,
     /// The longest message for a tool so far.
     longest: usize,
     exit: bool,
 }
 
 /// Where the answer to a request goes.
-enum Asked<'a> {
-    Here(&'a Request),
+enum ReplyTo<'a> {
+    Local(&'a Request),
     /// Over the network, with the request's message id.
-    Far(Option<String>),
-    Nothing,
+    Network(Option<String>),
+    NoRequest,
 }
 
 /// `pacemaker-remoted`.
@@ -74,7 +74,7 @@ pub fn main(args: &[String]) -> i32 {
     if let Err(exit) = daemon::parse_options_with("pacemaker-remoted", &rest, &options::OWN) {
         return exit;
     }
-    if let Some(exit) = first::serve(args) {
+    if let Some(exit) = pid1::serve(args) {
         return exit;
     }
     if let Err(exit) = daemon::start("pacemaker-remoted", &rest) {
@@ -89,13 +89,13 @@ pub fn main(args: &[String]) -> i32 {
     }
 }
 
-fn bind(door: Door) -> io::Result<Service> {
-    Service::bind(door).map_err(|error| {
+fn bind(endpoint: Door) -> io::Result<Service> {
+    Service::bind(endpoint).map_err(|error| {
         let hint = match error.kind() {
             io::ErrorKind::AddrInUse => " (does this host run Pacemaker itself?)",
             _ => "",
         };
-        io::Error::new(error.kind(), format!("{}: {error}{hint}", door.service()))
+        io::Error::new(error.kind(), format!("{}: {error}{hint}", endpoint.service()))
     })
 }
 
@@ -113,26 +113,29 @@ fn run(options: Options) -> io::Result<()> {
     let start_state = options.start_state.clone();
     let mut shell = Shell {
         runner: Runner::of_remote_node(start_state)?,
-        lines: Lines::open(options)?,
+        controllers: ControllerConnections::open(options)?,
         executor: bind(Door::Executor)?,
-        doors: STOOD_IN.iter().map(|door| Ok((*door, bind(*door)?))).collect::<io::Result<_>>()?,
+        proxied: PROXIED_SERVICES
+            .iter()
+            .map(|endpoint| Ok((*endpoint, bind(*endpoint)?)))
+            .collect::<io::Result<_>>()?,
         launcher: bind(Door::Launcher)?,
-        exchange: Exchange::default(),
-        longest: DOCUMENT,
+        proxy: ProxySessions::default(),
+        longest: DOCUMENT_SIZE,
         exit: false,
     };
-    shell.launcher.refuse_because(Some(NOT_HERE));
-    for service in shell.doors.values_mut() {
-        service.refuse_because(Some(NOT_HERE));
-        service.expect_documents(DOCUMENT);
+    shell.launcher.set_reject_errno(Some(REMOTE_ERRNO));
+    for service in shell.proxied.values_mut() {
+        service.set_reject_errno(Some(REMOTE_ERRNO));
+        service.expect_documents(DOCUMENT_SIZE);
     }
     let lp = Loop::new()?;
     lp.add(&signals, SIGNALS, Interest::READ)?;
     lp.add(&shell.runner, RUNNER, Interest::READ)?;
-    lp.add(shell.lines.watch(), LINES, Interest::READ)?;
+    lp.add(shell.controllers.watch(), CONTROLLERS, Interest::READ)?;
     lp.add(shell.executor.fd(), EXECUTOR, Interest::READ)?;
-    for (at, service) in shell.doors.values().chain([&shell.launcher]).enumerate() {
-        lp.add(service.fd(), Token(DOORS + at as u64), Interest::READ)?;
+    for (at, service) in shell.proxied.values().chain([&shell.launcher]).enumerate() {
+        lp.add(service.fd(), Token(FIRST_PROXIED + at as u64), Interest::READ)?;
     }
     base::notice!(
         "Pacemaker remote executor successfully started and accepting connections on port {port}"
@@ -143,10 +146,10 @@ fn run(options: Options) -> io::Result<()> {
         while let Some((signal, _)) = signals.read() {
             if matches!(signal, libc::SIGTERM | libc::SIGINT) {
                 base::notice!("Shutting down ({})", agents::judge::signal_name(signal));
-                shell.exchange(Input::Terminate);
+                shell.feed_proxy(Input::Terminate);
             }
         }
-        shell.turn()?;
+        shell.poll_all()?;
     }
     shell.runner.finish_alerts()
 }
@@ -155,51 +158,51 @@ impl Shell {
     fn next_deadline(&self) -> Option<Time> {
         let deadlines = [
             self.runner.next_deadline(),
-            self.lines.next_deadline(),
-            self.exchange.next_deadline(),
+            self.controllers.next_deadline(),
+            self.proxy.next_deadline(),
         ];
         deadlines.into_iter().flatten().min()
     }
 
     /// Polls every event source once, without blocking.
-    fn turn(&mut self) -> io::Result<()> {
-        for event in self.lines.handle_ready(now())? {
-            self.on_line(event);
+    fn poll_all(&mut self) -> io::Result<()> {
+        for event in self.controllers.handle_ready(now())? {
+            self.on_controller_event(event);
         }
         self.on_executor();
         while self.launcher.next().is_some() {}
-        for door in STOOD_IN {
-            while let Some(event) = self.doors.get_mut(&door).and_then(Service::next) {
-                self.on_door(door, event);
+        for endpoint in PROXIED_SERVICES {
+            while let Some(event) = self.proxied.get_mut(&endpoint).and_then(Service::next) {
+                self.on_tool_event(endpoint, event);
             }
         }
         self.runner.handle_ready()?;
-        self.drain_runner(&Asked::Nothing);
-        self.exchange.handle_timeout(now());
+        self.drain_runner(&ReplyTo::NoRequest);
+        self.proxy.handle_timeout(now());
         self.drain();
         Ok(())
     }
 
     // --- clients of the executor ----------------------------------------------------------------
 
-    fn on_line(&mut self, event: LineEvent) {
+    fn on_controller_event(&mut self, event: ControllerEvent) {
         match event {
-            LineEvent::Came(client) => {
+            ControllerEvent::Connected(client) => {
                 let uuid = crate::service::uuid();
                 self.runner.handle_input(ToExecutor::ControllerConnected { client, uuid });
-                self.exchange(Input::Came(client));
+                self.feed_proxy(Input::Connected(client));
             }
-            LineEvent::Said(client, message) => {
+            ControllerEvent::Message(client, message) => {
                 if message.get("lrmd_op") == Some("register") {
-                    self.lines.admit(client);
+                    self.controllers.mark_registered(client);
                 }
                 self.runner.handle_input(ToExecutor::Request { client, request: &message });
                 let number = message.get("lrmd_remote_msg_id").map(str::to_owned);
-                return self.drain_runner(&Asked::Far(number));
+                return self.drain_runner(&ReplyTo::Network(number));
             }
-            LineEvent::Went(client) => self.on_client_gone(client),
+            ControllerEvent::Disconnected(client) => self.on_disconnect(client),
         }
-        self.drain_runner(&Asked::Nothing);
+        self.drain_runner(&ReplyTo::NoRequest);
     }
 
     fn on_executor(&mut self) {
@@ -212,9 +215,9 @@ impl Shell {
                         self.executor.set_backlog_limit(client, BACKLOG);
                     }
                     self.runner.handle_input(ToExecutor::Connected { client, uuid, privileged });
-                    self.exchange(Input::Came(client));
+                    self.feed_proxy(Input::Connected(client));
                 }
-                Event::Disconnected(client) => self.on_client_gone(client),
+                Event::Disconnected(client) => self.on_disconnect(client),
                 Event::Request(client, request) => match &request.xml {
                     None => self.executor.acknowledge(client, &request, "lrmd_ipc_dispatch", 76),
                     Some(_) if !request.wants_response() => {
@@ -222,46 +225,48 @@ impl Shell {
                     }
                     Some(message) => {
                         self.runner.handle_input(ToExecutor::Request { client, request: message });
-                        self.drain_runner(&Asked::Here(&request));
+                        self.drain_runner(&ReplyTo::Local(&request));
                     }
                 },
             }
-            self.drain_runner(&Asked::Nothing);
+            self.drain_runner(&ReplyTo::NoRequest);
         }
     }
 
-    fn on_client_gone(&mut self, client: u64) {
+    fn on_disconnect(&mut self, client: u64) {
         self.runner.handle_input(ToExecutor::Disconnected { client });
-        self.exchange(Input::Went(client));
+        self.feed_proxy(Input::Disconnected(client));
     }
 
     /// Delivers the executor's outputs.
-    fn drain_runner(&mut self, asked: &Asked<'_>) {
+    fn drain_runner(&mut self, reply_to: &ReplyTo<'_>) {
         while let Some(output) = self.runner.poll_output() {
             match output {
-                FromExecutor::Respond { client, reply } => match asked {
-                    Asked::Here(request) => {
+                FromExecutor::Respond { client, reply } => match reply_to {
+                    ReplyTo::Local(request) => {
                         self.executor.respond(client, request.id, request.flags, &reply);
                     }
-                    Asked::Far(number) => {
+                    ReplyTo::Network(number) => {
                         let number = number.as_deref().unwrap_or("0");
                         let reply = reply
                             .with("lrmd_remote_msg_id", number)
                             .with("lrmd_remote_msg_type", "reply");
-                        self.lines.send(client, &reply);
+                        self.controllers.send(client, &reply);
                     }
-                    Asked::Nothing => base::error!("Nobody asked for {}", reply.to_text()),
+                    ReplyTo::NoRequest => base::error!("Nobody asked for {}", reply.to_text()),
                 },
-                FromExecutor::Notify { client, event } if Lines::is_one(client) => {
-                    self.lines.send(client, &news(event));
+                FromExecutor::Notify { client, event }
+                    if ControllerConnections::is_network_client(client) =>
+                {
+                    self.controllers.send(client, &as_notification(event));
                 }
                 FromExecutor::Notify { client, event } => self.executor.event(client, &event),
-                FromExecutor::Provides { client, has_schemas } => {
+                FromExecutor::ProviderRegistered { client, has_schemas } => {
                     let schemas = has_schemas.then(crate::service::uuid);
-                    self.exchange(Input::Provides { client, schemas });
+                    self.feed_proxy(Input::ProviderRegistered { client, schemas });
                 }
                 FromExecutor::Forward { client, message } => {
-                    self.exchange(Input::Said(client, ToRemote::parse(&message)));
+                    self.feed_proxy(Input::Message(client, ToRemote::parse(&message)));
                 }
             }
         }
@@ -269,83 +274,83 @@ impl Shell {
 
     // --- tools ----------------------------------------------------------------------------------
 
-    fn on_door(&mut self, door: Door, event: Event) {
-        let tool = |client| Tool { door, client };
+    fn on_tool_event(&mut self, endpoint: Door, event: Event) {
+        let tool = |client| Tool { endpoint, client };
         match event {
             Event::Connected(client) => {
-                let known = self.doors.get(&door).and_then(|service| service.client(client));
+                let known = self.proxied.get(&endpoint).and_then(|service| service.client(client));
                 let Some(known) = known else { return };
                 let (session, pid, user) = (known.uuid.clone(), known.pid, known.user.clone());
-                self.exchange(Input::ToolCame { tool: tool(client), session, pid, user });
+                self.feed_proxy(Input::ToolConnected { tool: tool(client), session, pid, user });
             }
-            Event::Disconnected(client) => self.exchange(Input::ToolWent(tool(client))),
+            Event::Disconnected(client) => self.feed_proxy(Input::ToolDisconnected(tool(client))),
             Event::Request(client, Request { id, flags, xml: Some(message) }) => {
-                self.exchange(Input::ToolAsked { tool: tool(client), id, flags, message });
+                self.feed_proxy(Input::ToolRequest { tool: tool(client), id, flags, message });
             }
             Event::Request(client, request) => {
-                if let Some(service) = self.doors.get_mut(&door) {
+                if let Some(service) = self.proxied.get_mut(&endpoint) {
                     service.acknowledge(client, &request, "ipc_proxy_dispatch", 76);
                 }
             }
         }
     }
 
-    fn exchange(&mut self, input: Input) {
-        self.exchange.handle_input(now(), input);
+    fn feed_proxy(&mut self, input: Input) {
+        self.proxy.handle_input(now(), input);
         self.drain();
     }
 
     fn drain(&mut self) {
-        while let Some(output) = self.exchange.poll_output() {
+        while let Some(output) = self.proxy.poll_output() {
             match output {
                 Output::Send { provider, message } => {
-                    self.lines.send(provider, &news(message.to_xml()));
+                    self.controllers.send(provider, &as_notification(message.to_xml()));
                 }
                 Output::Respond { tool, id, flags, message } => {
-                    let Some(service) = self.doors.get_mut(&tool.door) else { continue };
+                    let Some(service) = self.proxied.get_mut(&tool.endpoint) else { continue };
                     if !service.respond(tool.client, id, flags, &message) {
-                        self.make_room(tool, &message);
+                        self.on_oversized_message(tool, &message);
                     }
                 }
                 Output::Notify { tool, message } => {
-                    let Some(service) = self.doors.get_mut(&tool.door) else { continue };
+                    let Some(service) = self.proxied.get_mut(&tool.endpoint) else { continue };
                     if !service.event_to(&[tool.client], &message).is_empty() {
-                        self.make_room(tool, &message);
+                        self.on_oversized_message(tool, &message);
                     }
                 }
-                Output::Cut(tool) => {
-                    if let Some(service) = self.doors.get_mut(&tool.door) {
+                Output::Disconnect(tool) => {
+                    if let Some(service) = self.proxied.get_mut(&tool.endpoint) {
                         service.disconnect(tool.client);
                     }
                 }
-                Output::Schemas(files) => store(&files),
-                Output::Deserted => self.runner.handle_input(ToExecutor::Deserted),
-                Output::StopListening => self.lines.close_port(),
+                Output::StoreSchemas(files) => store_schemas(&files),
+                Output::LastClientDisconnected => self.runner.handle_input(ToExecutor::Deserted),
+                Output::StopListening => self.controllers.stop_listening(),
                 Output::Log(priority, text) => base::log!(priority, "{text}"),
                 Output::Exit => self.exit = true,
             }
         }
-        let refusal = (!self.exchange.is_connected()).then_some(NOT_HERE);
-        for service in self.doors.values_mut() {
-            service.refuse_because(refusal);
+        let refusal = (!self.proxy.is_connected()).then_some(REMOTE_ERRNO);
+        for service in self.proxied.values_mut() {
+            service.set_reject_errno(refusal);
         }
     }
 
     /// Handles a message that exceeds a tool's buffer. Disconnects the tool, which would otherwise
     /// wait indefinitely, and gives future connections larger buffers.
-    fn make_room(&mut self, tool: Tool, message: &Element) {
+    fn on_oversized_message(&mut self, tool: Tool, message: &Element) {
         self.longest = self.longest.max(message.to_text().len());
-        for service in self.doors.values_mut() {
+        for service in self.proxied.values_mut() {
             service.expect_documents(self.longest);
         }
-        if let Some(service) = self.doors.get_mut(&tool.door) {
+        if let Some(service) = self.proxied.get_mut(&tool.endpoint) {
             service.disconnect(tool.client);
         }
     }
 }
 
 /// Writes the cluster's schemas to the directory that Pacemaker's tools search.
-fn store(files: &[File]) {
+fn store_schemas(files: &[File]) {
     let folder = std::env::var_os("PCMK_remote_schema_directory").map(PathBuf::from);
     let folder = folder.unwrap_or_else(|| PACEMAKER_STATE.path().join("schemas"));
     let write = || -> io::Result<()> {
@@ -363,6 +368,6 @@ fn store(files: &[File]) {
 }
 
 /// Marks a network message as a notification rather than a reply.
-fn news(message: Element) -> Element {
+fn as_notification(message: Element) -> Element {
     message.with("lrmd_remote_msg_id", "0").with("lrmd_remote_msg_type", "notify")
 }

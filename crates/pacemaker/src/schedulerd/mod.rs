@@ -53,16 +53,16 @@ impl Series {
 
 /// What to do with an input.
 #[derive(Clone, Debug)]
-pub enum Saving {
+pub enum SaveDecision {
     /// It is identical to the last saved input.
-    Same,
+    Unchanged,
     Save {
         series: Series,
         /// The maximum number of files in the series; negative for no limit.
         wrap: i64,
     },
     /// Do not keep it.
-    Nothing,
+    Skip,
 }
 
 /// The result of a scheduler run.
@@ -70,7 +70,7 @@ pub struct Answer {
     /// The reply, still without the name of the saved input.
     pub reply: Element,
     /// Whether to save the input.
-    pub saving: Saving,
+    pub saving: SaveDecision,
     pub transition: u32,
     /// Items of the transition summary.
     pub summary: Vec<String>,
@@ -130,11 +130,11 @@ impl Core {
         reply.set("config-errors", flag(has(Severity::ConfigError)));
         reply.set("config-warnings", flag(has(Severity::ConfigWarning)));
         let saving = if wrap == 0 {
-            Saving::Nothing
+            SaveDecision::Skip
         } else if same {
-            Saving::Same
+            SaveDecision::Unchanged
         } else {
-            Saving::Save { series, wrap }
+            SaveDecision::Save { series, wrap }
         };
         Answer {
             reply,
@@ -160,7 +160,7 @@ impl Core {
         }
         Answer {
             reply,
-            saving: Saving::Save {
+            saving: SaveDecision::Save {
                 series: Series::Input,
                 wrap: Series::Input.limit(&Options::read(&Values::default())),
             },
@@ -177,18 +177,19 @@ impl Core {
 }
 
 /// The oldest schema that the scheduler accepts. Older documents are upgraded first.
-const OLDEST: Version = 300;
+const OLDEST_SCHEMA: Version = 300;
 
 /// Upgrades the CIB, if necessary, to a schema that the scheduler accepts.
 /// Source: `spec/cib.md` §11.2.
 fn in_usable_schema(cib: &Element) -> Result<Cow<'_, Element>, String> {
     let name = cib.get("validate-with").unwrap_or("none");
     let version = schema::version_of(name);
-    if name.eq_ignore_ascii_case("none") || version.is_some_and(|version| version >= OLDEST) {
+    if name.eq_ignore_ascii_case("none") || version.is_some_and(|version| version >= OLDEST_SCHEMA)
+    {
         return Ok(Cow::Borrowed(cib));
     }
     let refused = |why: String| {
-        let least = schema::name_of(OLDEST);
+        let least = schema::name_of(OLDEST_SCHEMA);
         Err(format!(
             "Cannot upgrade configuration (claiming schema {name}) to at least {least} because it \
              {why}"
@@ -202,7 +203,7 @@ fn in_usable_schema(cib: &Element) -> Result<Cow<'_, Element>, String> {
         }
         Ok(done) => {
             let reached = done.document.get("validate-with").unwrap_or("").to_owned();
-            if schema::version_of(&reached).is_some_and(|reached| reached >= OLDEST) {
+            if schema::version_of(&reached).is_some_and(|reached| reached >= OLDEST_SCHEMA) {
                 Ok(Cow::Owned(done.document))
             } else {
                 refused(format!("would not upgrade past {reached}"))
@@ -252,10 +253,10 @@ mod tests {
             .filter_map(|e| e.get("operation_key"))
             .collect();
         assert_eq!(keys, ["a_start_0", "a_monitor_0"]);
-        assert!(matches!(answer.saving, Saving::Save { series: Series::Input, wrap: 4000 }));
+        assert!(matches!(answer.saving, SaveDecision::Save { series: Series::Input, wrap: 4000 }));
         // The same input again is not saved again.
         let again = core.calculate(&request(), &cib(off), 1_700_000_001, 0);
-        assert!(matches!(again.saving, Saving::Same));
+        assert!(matches!(again.saving, SaveDecision::Unchanged));
         assert_eq!(again.transition, 1);
     }
 
@@ -272,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_upgraded_is_answered_with_nothing_to_do() {
+    fn a_failed_upgrade_gives_an_empty_graph() {
         let mut core = Core::default();
         for name in ["pacemaker-1.2", "pacemaker-9.9"] {
             let mut wrong = cib("");
@@ -292,7 +293,7 @@ mod tests {
                     "<transition_graph transition_id=\"0\" cluster-delay=\"0\"/>"
                 );
                 assert_eq!(answer.reply.get("config-errors"), Some("1"));
-                assert!(matches!(answer.saving, Saving::Save { series: Series::Input, .. }));
+                assert!(matches!(answer.saving, SaveDecision::Save { series: Series::Input, .. }));
                 assert!(answer.messages[0].text.starts_with("Cannot upgrade configuration"));
             }
         }
@@ -308,10 +309,10 @@ mod tests {
     }
 
     #[test]
-    fn a_row_of_no_length_is_not_written() {
+    fn a_series_with_limit_zero_is_not_saved() {
         let none = "<nvpair id='p' name='pe-input-series-max' value='0'/>\
                     <nvpair id='s' name='stonith-enabled' value='false'/>";
         let answer = Core::default().calculate(&request(), &cib(none), 1, 0);
-        assert!(matches!(answer.saving, Saving::Nothing));
+        assert!(matches!(answer.saving, SaveDecision::Skip));
     }
 }

@@ -28,7 +28,7 @@ impl Queue {
     }
 
     /// Drops the request of a disconnected client.
-    pub(super) fn forget(&mut self, client: u64) {
+    pub(super) fn remove_client(&mut self, client: u64) {
         self.waiting.retain(|(waiting, _)| *waiting != client);
     }
 
@@ -65,7 +65,7 @@ mod tests {
         queue.done();
         assert_eq!(queue.next(), Some((1, request("c"))));
         queue.done();
-        queue.forget(2);
+        queue.remove_client(2);
         assert_eq!(queue.next(), None);
     }
 }

@@ -84,11 +84,11 @@ impl Shell {
         while let Some(event) = self.service.next() {
             match event {
                 Event::Connected(_) => {}
-                Event::Disconnected(client) => self.queue.forget(client),
+                Event::Disconnected(client) => self.queue.remove_client(client),
                 Event::Request(client, request) => self.on_request(client, request),
             }
         }
-        self.work();
+        self.dispatch();
     }
 
     fn on_request(&mut self, client: u64, request: Request) {
@@ -116,7 +116,7 @@ impl Shell {
     }
 
     /// Passes the next request to the worker if it is idle.
-    fn work(&mut self) {
+    fn dispatch(&mut self) {
         if let Some((client, request)) = self.queue.next() {
             self.worker.begin(client, request);
         }
@@ -127,6 +127,6 @@ impl Shell {
             self.service.event(client, &reply);
             self.queue.done();
         }
-        self.work();
+        self.dispatch();
     }
 }

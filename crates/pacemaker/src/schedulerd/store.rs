@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_wrap() {
+    fn series_numbers_wrap() {
         let dir = std::env::temp_dir().join(format!("quorate-pengine-{}", std::process::id()));
         fs::create_dir_all(&dir).unwrap();
         let cib = Element::new("cib");

@@ -11,13 +11,13 @@ use scheduler::model::{Message, Severity};
 use xml::Element;
 
 use super::shell::local_offset;
-use super::{Answer, Core, Saving, Series, store};
+use super::{Answer, Core, SaveDecision, Series, store};
 
 /// Ends the process if the worker panics. Otherwise the daemon would accept requests and never
 /// answer them.
-struct EndsTogether;
+struct PanicGuard;
 
-impl Drop for EndsTogether {
+impl Drop for PanicGuard {
     fn drop(&mut self) {
         if std::thread::panicking() {
             std::process::abort();
@@ -37,12 +37,12 @@ impl Worker {
     pub(super) fn start() -> io::Result<Worker> {
         let wake = rustix::event::eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         let waker = wake.try_clone()?;
-        let (requests, asked) = channel::<(u64, Element)>();
+        let (requests, incoming) = channel::<(u64, Element)>();
         let (answered, replies) = channel();
         std::thread::Builder::new().name("schedule".into()).spawn(move || {
-            let _guard = EndsTogether;
+            let _guard = PanicGuard;
             let mut planner = Planner::default();
-            for (client, request) in asked {
+            for (client, request) in incoming {
                 let (reply, input) = planner.plan(&request);
                 if answered.send((client, reply)).is_err() {
                     return;
@@ -101,8 +101,8 @@ impl Planner {
     }
 
     fn plan(&mut self, request: &Element) -> (Element, Option<Input>) {
-        let nothing = Element::new("cib");
-        let cib = data(request).unwrap_or(&nothing);
+        let empty = Element::new("cib");
+        let cib = data(request).unwrap_or(&empty);
         let now = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .map_or(0, |since| i64::try_from(since.as_secs()).unwrap_or(i64::MAX));
@@ -120,9 +120,9 @@ impl Planner {
         let Answer { mut reply, saving, transition, .. } = answer;
         let mut input = None;
         match saving {
-            Saving::Same => {}
-            Saving::Nothing => self.last_file = None,
-            Saving::Save { series, wrap } => {
+            SaveDecision::Unchanged => {}
+            SaveDecision::Skip => self.last_file = None,
+            SaveDecision::Save { series, wrap } => {
                 let file = store::next_file(store::DIR.path(), series);
                 self.last_file = Some(file.to_string_lossy().into_owned());
                 input = Some(Input { series, wrap, now });

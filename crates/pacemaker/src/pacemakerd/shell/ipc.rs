@@ -10,7 +10,7 @@ impl Shell {
                 service::Event::Disconnected(client) => {
                     if self.sbd_client == Some(client) {
                         // sbd has seen that shutdown is complete.
-                        self.sbd.on_told();
+                        self.sbd.on_shutdown_seen();
                     }
                 }
                 service::Event::Request(client, request) => self.on_request(client, &request),
@@ -62,7 +62,7 @@ impl Shell {
             if state == State::ShutdownComplete {
                 self.sbd_client = Some(client);
             }
-            self.sbd.on_question(qb::mainloop::now());
+            self.sbd.on_ping(qb::mainloop::now());
             self.input(Input::SbdPing);
         }
     }

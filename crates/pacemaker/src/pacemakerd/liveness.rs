@@ -13,20 +13,20 @@ const IDLE_MAX: Duration = Duration::from_secs(40);
 /// A daemon is also hung after using the CPU for this time without making progress.
 const SPIN_MAX: Duration = Duration::from_secs(240);
 /// Delay before an unresponsive daemon is first logged.
-const TELL_AFTER: Duration = Duration::from_secs(5);
+const LOG_DELAY: Duration = Duration::from_secs(5);
 /// Minimum interval between further log messages.
-const TELL_EVERY: Duration = Duration::from_secs(30);
+const LOG_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Cumulative activity counters of a process.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct Work {
+pub struct Activity {
     /// The progress counter ([`qb::progress`]). Upstream's daemons have none.
     pub steps: Option<u64>,
     pub cpu: Duration,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Verdict {
+pub enum Liveness {
     Busy,
     Hung,
 }
@@ -34,7 +34,7 @@ pub enum Verdict {
 /// How long a daemon has been unresponsive, and its activity during that time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Report {
-    pub silent: Duration,
+    pub duration: Duration,
     /// `None` if the daemon has no progress counter.
     pub steps: Option<u64>,
     pub cpu: Duration,
@@ -42,57 +42,57 @@ pub struct Report {
 
 /// Tracks a daemon from its first unanswered health check.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Silence {
+pub(super) struct Unresponsive {
     since: Time,
-    before: Work,
-    last: Work,
+    before: Activity,
+    last: Activity,
     /// When the progress counter (`stepped`) and the CPU time (`ran`) last increased.
     stepped: Time,
     ran: Time,
-    tell_at: Time,
+    log_at: Time,
 }
 
-impl Silence {
-    pub(super) fn new(now: Time, work: Work) -> Silence {
-        Silence {
+impl Unresponsive {
+    pub(super) fn new(now: Time, activity: Activity) -> Unresponsive {
+        Unresponsive {
             since: now,
-            before: work,
-            last: work,
+            before: activity,
+            last: activity,
             stepped: now,
             ran: now,
-            tell_at: now + TELL_AFTER,
+            log_at: now + LOG_DELAY,
         }
     }
 
     /// Records another unanswered health check.
-    pub(super) fn look(&mut self, now: Time, work: Work) -> Verdict {
-        if work.steps > self.last.steps {
+    pub(super) fn check(&mut self, now: Time, activity: Activity) -> Liveness {
+        if activity.steps > self.last.steps {
             self.stepped = now;
         }
-        if work.steps > self.last.steps || work.cpu > self.last.cpu {
+        if activity.steps > self.last.steps || activity.cpu > self.last.cpu {
             self.ran = now;
         }
-        self.last = work;
+        self.last = activity;
         if now.since(self.ran) >= IDLE_MAX || now.since(self.stepped) >= SPIN_MAX {
-            Verdict::Hung
+            Liveness::Hung
         } else {
-            Verdict::Busy
+            Liveness::Busy
         }
     }
 
     pub(super) fn report(&self, now: Time) -> Report {
-        let steps = |work: Work| work.steps.unwrap_or(0);
+        let steps = |activity: Activity| activity.steps.unwrap_or(0);
         Report {
-            silent: now.since(self.since),
+            duration: now.since(self.since),
             steps: self.last.steps.map(|_| steps(self.last).saturating_sub(steps(self.before))),
             cpu: self.last.cpu.saturating_sub(self.before.cpu),
         }
     }
 
-    pub(super) fn is_worth_telling(&mut self, now: Time) -> bool {
-        let is_due = self.tell_at <= now;
+    pub(super) fn should_log(&mut self, now: Time) -> bool {
+        let is_due = self.log_at <= now;
         if is_due {
-            self.tell_at = now + TELL_EVERY;
+            self.log_at = now + LOG_INTERVAL;
         }
         is_due
     }
@@ -100,7 +100,7 @@ impl Silence {
 
 impl std::fmt::Display for Report {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "no answer for {} s; meanwhile it ", self.silent.as_secs())?;
+        write!(f, "no answer for {} s; meanwhile it ", self.duration.as_secs())?;
         if let Some(steps) = self.steps {
             write!(f, "made {steps} steps and ")?;
         }

@@ -16,42 +16,42 @@ use xml::Element;
 use super::options::Options;
 
 /// The first id for network clients, far above those of local clients.
-const FIRST: u64 = 1 << 48;
+const FIRST_CLIENT_ID: u64 = 1 << 48;
 /// Time allowed for the TLS handshake and registration.
-const ADMISSION: Duration = Duration::from_secs(10);
+const REGISTER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit on connections that have not registered yet.
-const STRANGERS_MAX: usize = 32;
+const UNREGISTERED_MAX: usize = 32;
 /// The backlog for listen(2).
 const BACKLOG: i32 = 10;
 /// Delay before accepting again after running out of descriptors.
-const PAUSE: Duration = Duration::from_secs(1);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub enum Event {
     /// A peer passed authentication.
-    Came(u64),
-    Said(u64, Element),
-    Went(u64),
+    Connected(u64),
+    Message(u64, Element),
+    Disconnected(u64),
 }
 
 #[derive(Debug)]
-struct Line {
+struct Connection {
     link: Link,
     peer: SocketAddr,
     interest: Interest,
     /// The deadline for registration; `None` once registered.
-    admit_by: Option<Time>,
+    register_by: Option<Time>,
     /// Whether [`Event::Connected`] has been emitted.
     is_client: bool,
 }
 
 /// The listening socket and its connections.
 #[derive(Debug)]
-pub struct Lines {
+pub struct ControllerConnections {
     options: Options,
     listener: Option<TcpListener>,
     paused_until: Option<Time>,
-    lines: BTreeMap<u64, Line>,
+    connections: BTreeMap<u64, Connection>,
     next: u64,
     lp: Loop,
 }
@@ -93,24 +93,24 @@ fn listen_at(address: SocketAddr) -> io::Result<TcpListener> {
     Ok(socket.into())
 }
 
-impl Lines {
+impl ControllerConnections {
     /// Opens the port.
     ///
     /// # Errors
     /// The port cannot be opened. The message names it.
-    pub fn open(options: Options) -> io::Result<Lines> {
+    pub fn open(options: Options) -> io::Result<ControllerConnections> {
         let listener = listen(&options).map_err(|error| {
             let host = options.address.as_deref().unwrap_or("all addresses");
             io::Error::new(error.kind(), format!("port {} of {host}: {error}", options.port))
         })?;
         let lp = Loop::new()?;
         lp.add(&listener, LISTENER, Interest::READ)?;
-        Ok(Lines {
+        Ok(ControllerConnections {
             options,
             listener: Some(listener),
             paused_until: None,
-            lines: BTreeMap::new(),
-            next: FIRST,
+            connections: BTreeMap::new(),
+            next: FIRST_CLIENT_ID,
             lp,
         })
     }
@@ -122,35 +122,35 @@ impl Lines {
 
     /// When to call [`handle_ready`](Self::handle_ready) even if nothing is readable.
     pub fn next_deadline(&self) -> Option<Time> {
-        let admissions = self.lines.values().filter_map(|line| line.admit_by);
-        admissions.chain(self.paused_until).min()
+        let deadlines = self.connections.values().filter_map(|connection| connection.register_by);
+        deadlines.chain(self.paused_until).min()
     }
 
     /// Stops accepting connections.
-    pub fn close_port(&mut self) {
+    pub fn stop_listening(&mut self) {
         self.listener = None;
         self.paused_until = None;
     }
 
     /// Whether a client came over the network.
-    pub fn is_one(client: u64) -> bool {
-        client >= FIRST
+    pub fn is_network_client(client: u64) -> bool {
+        client >= FIRST_CLIENT_ID
     }
 
     /// Cancels the registration timeout of a client.
-    pub fn admit(&mut self, client: u64) {
-        if let Some(line) = self.lines.get_mut(&client) {
-            line.admit_by = None;
+    pub fn mark_registered(&mut self, client: u64) {
+        if let Some(connection) = self.connections.get_mut(&client) {
+            connection.register_by = None;
         }
     }
 
     /// Sends a message. [`handle_ready`](Self::handle_ready) reports a broken connection.
     pub fn send(&mut self, client: u64, message: &Element) {
-        if let Some(line) = self.lines.get_mut(&client) {
-            line.link.send(message);
+        if let Some(connection) = self.connections.get_mut(&client) {
+            connection.link.send(message);
             // An error will recur when the connection is next polled.
-            let _ = line.link.advance();
-            follow(&self.lp, client, line);
+            let _ = connection.link.advance();
+            update_interest(&self.lp, client, connection);
         }
     }
 
@@ -165,7 +165,7 @@ impl Lines {
         for event in ready {
             match event.token {
                 LISTENER => self.accept(now),
-                Token(client) => self.go_on(client, &mut events),
+                Token(client) => self.on_ready(client, &mut events),
             }
         }
         if self.paused_until.is_some_and(|until| until <= now)
@@ -175,13 +175,13 @@ impl Lines {
             self.lp.modify(listener, LISTENER, Interest::READ)?;
         }
         let late: Vec<u64> = self
-            .lines
+            .connections
             .iter()
-            .filter(|(_, line)| line.admit_by.is_some_and(|limit| limit <= now))
+            .filter(|(_, connection)| connection.register_by.is_some_and(|limit| limit <= now))
             .map(|(client, _)| *client)
             .collect();
         for client in late {
-            self.drop_line(client, &"it did not register in time", &mut events);
+            self.disconnect(client, &"it did not register in time", &mut events);
         }
         Ok(events)
     }
@@ -198,21 +198,25 @@ impl Lines {
                         base::error!("Cannot take a connection: {error}");
                         // The listener stays readable, so pause it to avoid a busy loop.
                         if self.lp.modify(listener, LISTENER, Interest::NONE).is_ok() {
-                            self.paused_until = Some(now + PAUSE);
+                            self.paused_until = Some(now + ACCEPT_RETRY_DELAY);
                         }
                         return;
                     }
                 },
             };
-            let strangers = self.lines.values().filter(|line| line.admit_by.is_some()).count();
-            if strangers >= STRANGERS_MAX {
+            let unregistered = self
+                .connections
+                .values()
+                .filter(|connection| connection.register_by.is_some())
+                .count();
+            if unregistered >= UNREGISTERED_MAX {
                 base::warning!(
-                    "Refusing {}: {strangers} others have not registered yet",
+                    "Refusing {}: {unregistered} others have not registered yet",
                     peer.ip()
                 );
                 continue;
             }
-            match self.secure(stream) {
+            match self.start_tls(stream) {
                 Ok(link) => {
                     let client = self.next;
                     self.next += 1;
@@ -221,38 +225,39 @@ impl Lines {
                         base::error!("Cannot watch a connection: {error}");
                         continue;
                     }
-                    let admit_by = Some(now + ADMISSION);
-                    let line = Line { link, peer, interest, admit_by, is_client: false };
-                    self.lines.insert(client, line);
+                    let register_by = Some(now + REGISTER_TIMEOUT);
+                    let connection =
+                        Connection { link, peer, interest, register_by, is_client: false };
+                    self.connections.insert(client, connection);
                 }
                 Err(error) => base::error!("Refusing {}: {error}", peer.ip()),
             }
         }
     }
 
-    fn secure(&self, stream: TcpStream) -> io::Result<Link> {
+    fn start_tls(&self, stream: TcpStream) -> io::Result<Link> {
         stream.set_nodelay(true)?;
-        SockRef::from(&stream).set_tcp_user_timeout(self.options.silence)?;
+        SockRef::from(&stream).set_tcp_user_timeout(self.options.tcp_user_timeout)?;
         let identity = self.options.identity().map_err(io::Error::other)?;
         let credentials = identity.credentials(Side::Server, self.options.min_bits)?;
         Ok(Link::new(Channel::Tls(Session::new(Side::Server, stream, &credentials)?)))
     }
 
-    fn go_on(&mut self, client: u64, events: &mut Vec<Event>) {
-        let Some(line) = self.lines.get_mut(&client) else { return };
-        if let Err(error) = read(client, line, events) {
-            return self.drop_line(client, &error, events);
+    fn on_ready(&mut self, client: u64, events: &mut Vec<Event>) {
+        let Some(connection) = self.connections.get_mut(&client) else { return };
+        if let Err(error) = read(client, connection, events) {
+            return self.disconnect(client, &error, events);
         }
-        follow(&self.lp, client, line);
+        update_interest(&self.lp, client, connection);
     }
 
-    fn drop_line(&mut self, client: u64, why: &dyn std::fmt::Display, events: &mut Vec<Event>) {
-        let Some(mut line) = self.lines.remove(&client) else { return };
-        line.link.bye();
-        let ip = line.peer.ip().to_canonical();
-        if line.is_client {
+    fn disconnect(&mut self, client: u64, why: &dyn std::fmt::Display, events: &mut Vec<Event>) {
+        let Some(mut connection) = self.connections.remove(&client) else { return };
+        connection.link.bye();
+        let ip = connection.peer.ip().to_canonical();
+        if connection.is_client {
             base::notice!("The controller at {ip} is disconnected: {why}");
-            events.push(Event::Went(client));
+            events.push(Event::Disconnected(client));
         } else {
             let requirement = self.options.identity().map_or("", |identity| identity.requirement());
             base::warning!("Refused {ip}: {why} ({requirement})");
@@ -260,25 +265,32 @@ impl Lines {
     }
 }
 
-fn read(client: u64, line: &mut Line, events: &mut Vec<Event>) -> Result<(), LinkError> {
-    line.link.advance()?;
-    if line.link.is_open() && !line.is_client {
-        line.is_client = true;
-        base::notice!("Remote client connection accepted from {}", line.peer.ip().to_canonical());
-        events.push(Event::Came(client));
+fn read(
+    client: u64,
+    connection: &mut Connection,
+    events: &mut Vec<Event>,
+) -> Result<(), LinkError> {
+    connection.link.advance()?;
+    if connection.link.is_open() && !connection.is_client {
+        connection.is_client = true;
+        base::notice!(
+            "Remote client connection accepted from {}",
+            connection.peer.ip().to_canonical()
+        );
+        events.push(Event::Connected(client));
     }
-    while let Some(message) = line.link.next()? {
-        events.push(Event::Said(client, message));
+    while let Some(message) = connection.link.next()? {
+        events.push(Event::Message(client, message));
     }
     Ok(())
 }
 
 /// Updates the epoll registration to what the connection is waiting for.
-fn follow(lp: &Loop, client: u64, line: &mut Line) {
-    let wish = line.link.interest();
-    if wish != line.interest {
-        match lp.modify(&line.link, Token(client), wish) {
-            Ok(()) => line.interest = wish,
+fn update_interest(lp: &Loop, client: u64, connection: &mut Connection) {
+    let wanted = connection.link.interest();
+    if wanted != connection.interest {
+        match lp.modify(&connection.link, Token(client), wanted) {
+            Ok(()) => connection.interest = wanted,
             Err(error) => base::error!("Cannot watch a connection: {error}"),
         }
     }
@@ -293,7 +305,7 @@ mod tests {
     use pacemaker_client::remote::key::Key;
     use qb::mainloop::now;
 
-    fn open(name: &str) -> (Lines, u16) {
+    fn open(name: &str) -> (ControllerConnections, u16) {
         let file = format!("quorate-lines-{name}-{}", std::process::id());
         let file = std::env::temp_dir().join(file);
         std::fs::write(&file, "the key").unwrap();
@@ -302,23 +314,23 @@ mod tests {
         listen_with(Options { address, key, ..Options::default() })
     }
 
-    fn listen_with(options: Options) -> (Lines, u16) {
-        let lines = Lines::open(options).unwrap();
-        let port = lines.listener.as_ref().unwrap().local_addr().unwrap().port();
-        (lines, port)
+    fn listen_with(options: Options) -> (ControllerConnections, u16) {
+        let connections = ControllerConnections::open(options).unwrap();
+        let port = connections.listener.as_ref().unwrap().local_addr().unwrap().port();
+        (connections, port)
     }
 
     /// Drives both ends until the controller has a result. Also returns the server's events.
-    fn meet(
-        lines: &mut Lines,
+    fn connect(
+        connections: &mut ControllerConnections,
         port: u16,
         key: &str,
     ) -> (Vec<Event>, Result<RemoteExecutor, Failure>) {
-        meet_as(lines, port, Key::new(key.as_bytes().to_vec()).unwrap().into())
+        connect_as(connections, port, Key::new(key.as_bytes().to_vec()).unwrap().into())
     }
 
-    fn meet_as(
-        lines: &mut Lines,
+    fn connect_as(
+        connections: &mut ControllerConnections,
         port: u16,
         identity: Identity,
     ) -> (Vec<Event>, Result<RemoteExecutor, Failure>) {
@@ -326,16 +338,16 @@ mod tests {
         let mut controller = RemoteExecutor::begin_as(identity, "127.0.0.1", port, end).unwrap();
         let mut events = Vec::new();
         while now() < end {
-            for event in lines.handle_ready(now()).unwrap() {
-                if let Event::Said(client, hello) = &event {
+            for event in connections.handle_ready(now()).unwrap() {
+                if let Event::Message(client, hello) = &event {
                     let number = hello.get("lrmd_remote_msg_id").unwrap();
                     let reply = Element::new("lrmd_reply")
                         .with("lrmd_rc", "0")
                         .with("lrmd_clientid", "x")
                         .with("lrmd_remote_msg_id", number)
                         .with("lrmd_remote_msg_type", "reply");
-                    lines.admit(*client);
-                    lines.send(*client, &reply);
+                    connections.mark_registered(*client);
+                    connections.send(*client, &reply);
                 }
                 events.push(event);
             }
@@ -352,25 +364,37 @@ mod tests {
     }
 
     #[test]
-    fn controllers_come_and_go() {
-        let (mut lines, port) = open("come");
-        let (events, controller) = meet(&mut lines, port, "the key");
-        assert!(matches!(events[..], [Event::Came(FIRST), Event::Said(FIRST, _)]), "{events:?}");
-        assert!(Lines::is_one(FIRST) && !Lines::is_one(7));
-        assert_eq!(lines.next_deadline(), None);
+    fn controllers_connect_and_disconnect() {
+        let (mut connections, port) = open("come");
+        let (events, controller) = connect(&mut connections, port, "the key");
+        assert!(
+            matches!(
+                events[..],
+                [Event::Connected(FIRST_CLIENT_ID), Event::Message(FIRST_CLIENT_ID, _)]
+            ),
+            "{events:?}"
+        );
+        assert!(
+            ControllerConnections::is_network_client(FIRST_CLIENT_ID)
+                && !ControllerConnections::is_network_client(7)
+        );
+        assert_eq!(connections.next_deadline(), None);
         drop(controller.unwrap());
         let end = now() + Duration::from_secs(60);
         loop {
-            let events = lines.handle_ready(now()).unwrap();
+            let events = connections.handle_ready(now()).unwrap();
             if !events.is_empty() {
-                break assert!(matches!(events[..], [Event::Went(FIRST)]), "{events:?}");
+                break assert!(
+                    matches!(events[..], [Event::Disconnected(FIRST_CLIENT_ID)]),
+                    "{events:?}"
+                );
             }
             assert!(now() < end);
         }
         // The key is read each time.
-        std::fs::write(lines.options.key.as_ref().unwrap(), "a new one").unwrap();
-        assert!(meet(&mut lines, port, "a new one").1.is_ok());
-        std::fs::remove_file(lines.options.key.as_ref().unwrap()).unwrap();
+        std::fs::write(connections.options.key.as_ref().unwrap(), "a new one").unwrap();
+        assert!(connect(&mut connections, port, "a new one").1.is_ok());
+        std::fs::remove_file(connections.options.key.as_ref().unwrap()).unwrap();
     }
 
     /// An authority, and a certificate that it signed.
@@ -393,33 +417,36 @@ mod tests {
         let folder = std::env::temp_dir().join(format!("quorate-lines-tls-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let (ours, theirs) = (certificate(&folder, "ours"), certificate(&folder, "theirs"));
-        let (mut lines, port) = listen_with(Options {
+        let (mut connections, port) = listen_with(Options {
             address: Some("127.0.0.1".to_owned()),
             certificates: Some(ours.clone()),
             ..Options::default()
         });
-        assert!(meet_as(&mut lines, port, Identity::Certificate(ours)).1.is_ok());
-        let (_, refused) = meet_as(&mut lines, port, Identity::Certificate(theirs));
+        assert!(connect_as(&mut connections, port, Identity::Certificate(ours)).1.is_ok());
+        let (_, refused) = connect_as(&mut connections, port, Identity::Certificate(theirs));
         assert!(refused.unwrap_err().to_string().contains("PCMK_ca_file"));
         // A server with certificates does not accept the key.
-        assert!(matches!(meet(&mut lines, port, "the key").1, Err(Failure::Tls { .. })));
+        assert!(matches!(connect(&mut connections, port, "the key").1, Err(Failure::Tls { .. })));
         std::fs::remove_dir_all(&folder).unwrap();
     }
 
     #[test]
-    fn nobody_hears_of_who_has_no_key_or_no_manners() {
-        let (mut lines, port) = open("strangers");
-        let (events, refused) = meet(&mut lines, port, "another key");
+    fn unauthenticated_peers_produce_no_events() {
+        let (mut connections, port) = open("strangers");
+        let (events, refused) = connect(&mut connections, port, "another key");
         assert!(events.is_empty() && matches!(refused, Err(Failure::Tls { .. })), "{events:?}");
         let silent = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        while lines.lines.is_empty() {
-            assert!(lines.handle_ready(now()).unwrap().is_empty());
+        while connections.connections.is_empty() {
+            assert!(connections.handle_ready(now()).unwrap().is_empty());
         }
-        let limit = lines.next_deadline().unwrap();
-        assert!(lines.handle_ready(limit).unwrap().is_empty() && lines.lines.is_empty());
+        let limit = connections.next_deadline().unwrap();
+        assert!(
+            connections.handle_ready(limit).unwrap().is_empty()
+                && connections.connections.is_empty()
+        );
         drop(silent);
-        lines.close_port();
+        connections.stop_listening();
         assert!(TcpStream::connect(("127.0.0.1", port)).is_err());
-        std::fs::remove_file(lines.options.key.as_ref().unwrap()).unwrap();
+        std::fs::remove_file(connections.options.key.as_ref().unwrap()).unwrap();
     }
 }

@@ -17,20 +17,20 @@ const FILE_MAX: usize = 1 << 20;
 
 /// Which tasks of PID 1 this process performs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Duties {
+pub struct Pid1Tasks {
     /// Load the container's environment file.
     pub variables: bool,
     /// Run the daemon as a child, and reap orphans.
     pub parent: bool,
 }
 
-impl Duties {
+impl Pid1Tasks {
     /// PID 1 performs all tasks. For any other process, `PCMK_remote_pid1` selects them.
-    pub fn of(pid: u32, wanted: Option<&str>) -> Duties {
+    pub fn of(pid: u32, wanted: Option<&str>) -> Pid1Tasks {
         match (pid, wanted.unwrap_or_default().trim()) {
-            (1, _) | (_, "full") => Duties { variables: true, parent: true },
-            (_, "vars") => Duties { variables: true, parent: false },
-            _ => Duties { variables: false, parent: false },
+            (1, _) | (_, "full") => Pid1Tasks { variables: true, parent: true },
+            (_, "vars") => Pid1Tasks { variables: true, parent: false },
+            _ => Pid1Tasks { variables: false, parent: false },
         }
     }
 }
@@ -75,8 +75,8 @@ fn variables_of_host() -> BTreeMap<String, String> {
 /// continue as the daemon. Call before any thread is started.
 pub fn serve(args: &[String]) -> Option<i32> {
     let wanted = std::env::var("PCMK_remote_pid1").ok();
-    let duties = Duties::of(std::process::id(), wanted.as_deref());
-    if !duties.variables {
+    let tasks = Pid1Tasks::of(std::process::id(), wanted.as_deref());
+    if !tasks.variables {
         return None;
     }
     let mut daemon = Command::new("/proc/self/exe");
@@ -84,12 +84,12 @@ pub fn serve(args: &[String]) -> Option<i32> {
     daemon.arg0(name).args(args.iter().skip(1)).envs(variables_of_host());
     // Keeps the new process from repeating these tasks.
     daemon.env("PCMK_remote_pid1", "default");
-    if !duties.parent {
+    if !tasks.parent {
         let error = daemon.exec();
         eprintln!("pacemaker-remoted cannot start itself: {error}");
         return Some(71);
     }
-    Some(match be_parent(daemon) {
+    Some(match supervise(daemon) {
         Ok(status) => status,
         Err(error) => {
             eprintln!("pacemaker-remoted cannot serve as process 1: {error}");
@@ -99,7 +99,7 @@ pub fn serve(args: &[String]) -> Option<i32> {
 }
 
 /// Runs the daemon as a child and returns its exit status.
-fn be_parent(mut daemon: Command) -> io::Result<i32> {
+fn supervise(mut daemon: Command) -> io::Result<i32> {
     // An empty host directory is mounted over `/var/log`.
     if let Err(error) = std::fs::create_dir_all(&LOGS) {
         eprintln!("{LOGS}: {error}");
@@ -132,21 +132,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn duties_are_those_of_process_1_or_asked_for() {
-        let duties = |pid, wanted| {
-            let Duties { variables, parent } = Duties::of(pid, wanted);
+    fn tasks_depend_on_pid_and_environment() {
+        let tasks = |pid, wanted| {
+            let Pid1Tasks { variables, parent } = Pid1Tasks::of(pid, wanted);
             (variables, parent)
         };
-        assert_eq!(duties(1, None), (true, true));
-        assert_eq!(duties(1, Some("default")), (true, true));
-        assert_eq!(duties(7, None), (false, false));
-        assert_eq!(duties(7, Some("full")), (true, true));
-        assert_eq!(duties(7, Some("vars")), (true, false));
-        assert_eq!(duties(7, Some("odd")), (false, false));
+        assert_eq!(tasks(1, None), (true, true));
+        assert_eq!(tasks(1, Some("default")), (true, true));
+        assert_eq!(tasks(7, None), (false, false));
+        assert_eq!(tasks(7, Some("full")), (true, true));
+        assert_eq!(tasks(7, Some("vars")), (true, false));
+        assert_eq!(tasks(7, Some("odd")), (false, false));
     }
 
     #[test]
-    fn variables_are_read_as_people_write_them() {
+    fn the_environment_file_is_parsed_leniently() {
         let text = "\u{feff}# comment\r\nPCMK_debug=yes\r\n  A = b c \nB='x # y' # said\nC=\"\"\n\
                     1X=no\n=no\nexport D=\"1\"\nnothing\nE=a=b\nF=\"open";
         let found = variables(text);
