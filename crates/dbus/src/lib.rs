@@ -565,8 +565,9 @@ impl Bus {
     }
 
     fn read(&mut self) -> io::Result<Message> {
-        read_message(&mut self.stream)?
-            .ok_or_else(|| io::Error::new(io::ErrorKind::NotConnected, "the bus has gone"))
+        read_message(&mut self.stream)?.ok_or_else(|| {
+            io::Error::new(io::ErrorKind::NotConnected, "the bus closed the connection")
+        })
     }
 }
 
@@ -586,7 +587,7 @@ pub fn say_who(bus: &mut (impl Read + Write), uid: u32) -> io::Result<()> {
     }
     if !(answer.starts_with(b"OK ") && answer.ends_with(b"\r\n")) {
         let answer = answer.trim_ascii().escape_ascii();
-        return Err(io::Error::other(format!("the bus does not let us in: {answer}")));
+        return Err(io::Error::other(format!("D-Bus authentication failed: {answer}")));
     }
     bus.write_all(b"BEGIN\r\n")
 }
@@ -689,16 +690,16 @@ mod tests {
             (answer, daemon.received, daemon.reply.len())
         };
         let (answer, received, left) = greet(b"OK 1234deadbeef\r\nl\x02");
-        assert_eq!((answer, left), (Ok(()), 2), "the bytes behind are a message");
+        assert_eq!((answer, left), (Ok(()), 2), "the following bytes belong to a message");
         assert_eq!(received, b"\0AUTH EXTERNAL 3130\r\nBEGIN\r\n");
         let endless = [b"OK ".as_slice(), &[b'x'; 600]].concat();
         for (reply, words) in [
-            (b"REJECTED EXTERNAL\r\n".as_slice(), "the bus does not let us in: REJECTED EXTERNAL"),
-            (b"OKAY\r\n", "the bus does not let us in: OKAY"),
-            (b"\xff\x1b[2J\r\n", "the bus does not let us in: \\xff\\x1b[2J"),
+            (b"REJECTED EXTERNAL\r\n".as_slice(), "D-Bus authentication failed: REJECTED EXTERNAL"),
+            (b"OKAY\r\n", "D-Bus authentication failed: OKAY"),
+            (b"\xff\x1b[2J\r\n", "D-Bus authentication failed: \\xff\\x1b[2J"),
             (b"OK 12", "failed to fill whole buffer"),
             (b"", "failed to fill whole buffer"),
-            (&endless, "the bus does not let us in: OK xxx"),
+            (&endless, "D-Bus authentication failed: OK xxx"),
         ] {
             let (answer, received, _) = greet(reply);
             assert!(answer.unwrap_err().starts_with(words));
