@@ -250,7 +250,7 @@ mod tests {
         assert_eq!(run("systemd:x", "promote"), None);
         assert_eq!(run("nagios:x", "start"), None);
         let Plan::Done(refused) = call("stonith:null", "monitor").plan(&places) else {
-            panic!("fence agents are the fencer's");
+            panic!("only the fencer runs fence agents");
         };
         assert_eq!((refused.rc, refused.status), (ocf::UNIMPLEMENTED, ExecStatus::Error));
     }

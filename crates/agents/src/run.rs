@@ -130,7 +130,7 @@ pub enum FetchError {
     #[error("agent {0} not found")]
     NotFound(AgentName),
     /// It could not be run, or failed.
-    #[error("agent {agent} failed to give its metadata: {why}")]
+    #[error("agent {agent} failed to return its metadata: {why}")]
     Failed { agent: AgentName, why: String },
     /// The output exceeded the size limit.
     #[error(
@@ -213,7 +213,7 @@ pub fn metadata_text(agent: &AgentName, places: &Places) -> Result<String, Fetch
             }
             if let FenceProgram::Plugin { kind, .. } = &program {
                 return crate::plugin::metadata(kind, &ran.stdout)
-                    .ok_or_else(|| failed("what it printed is no description".into()));
+                    .ok_or_else(|| failed("its output is not valid metadata".into()));
             }
             crate::fence::patched_metadata(&ran.stdout)
                 .map_err(|source| FetchError::Unreadable { agent: agent.clone(), source })

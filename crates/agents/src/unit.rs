@@ -87,7 +87,7 @@ fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str) -> Exit {
             Err(error) if !is_unavailable(&error) => return failure(&error),
             // The executor retries until the operation times out.
             Err(error) if matches!(action, "monitor" | "status") => {
-                return (PENDING, format!("systemd does not answer now: {error}"));
+                return (PENDING, format!("systemd is temporarily unavailable: {error}"));
             }
             Err(error) if tries == 0 => return failure(&error),
             // Start and stop are idempotent, so retrying is safe.
@@ -230,11 +230,11 @@ impl Systemd<'_> {
             self.bus = (self.connect)()?;
             self.subscribe()?;
             if !self.has_job(&job, path)? {
-                break "its end was not heard".to_owned();
+                break "no job result received".to_owned();
             }
         };
         if result == "timeout" {
-            return Ok((TIMED_OUT, format!("systemd gave up on {unit}")));
+            return Ok((TIMED_OUT, format!("the systemd job for {unit} timed out")));
         }
         self.bus.set_patience(REPLY_TIMEOUT)?;
         let (code, state) = self.state(path)?;

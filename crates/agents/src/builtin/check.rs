@@ -17,12 +17,12 @@ pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="Check" version="1.0">
 <version>1.1</version>
 <longdesc lang="en">
-Runs a command at the interval of the monitor operation, and keeps the answer in a node attribute: 1 is good, 0 is bad. Clone it, and rules of location constraints can keep resources away from nodes where the command fails: "location web-check web rule -inf: NAME eq 0". The agent itself never fails: the answer is the attribute.
+Runs a command at the interval of the monitor operation, and stores the result in a node attribute: 1 for success, 0 for failure. Clone it, and use a location rule to keep resources away from nodes where the command fails: "location web-check web rule -inf: NAME eq 0". The agent itself does not fail when the command does; only the attribute changes.
 </longdesc>
-<shortdesc lang="en">Keeps the answer of a command in a node attribute</shortdesc>
+<shortdesc lang="en">Stores the result of a command in a node attribute</shortdesc>
 <parameters>
 <parameter name="command" required="1">
-<longdesc lang="en">The command, for "sh -c". Exit status 0 is good, any other is bad.</longdesc>
+<longdesc lang="en">The command, for "sh -c". Exit status 0 is success, any other is failure.</longdesc>
 <shortdesc lang="en">Command</shortdesc>
 <content type="string"/>
 </parameter>
@@ -32,18 +32,18 @@ Runs a command at the interval of the monitor operation, and keeps the answer in
 <content type="string"/>
 </parameter>
 <parameter name="fall">
-<longdesc lang="en">Bad answers in a row that change the attribute to 0.</longdesc>
-<shortdesc lang="en">Bad answers that count</shortdesc>
+<longdesc lang="en">Number of consecutive failures that set the attribute to 0.</longdesc>
+<shortdesc lang="en">Failure threshold</shortdesc>
 <content type="integer" default="1"/>
 </parameter>
 <parameter name="rise">
-<longdesc lang="en">Good answers in a row that change the attribute to 1.</longdesc>
-<shortdesc lang="en">Good answers that count</shortdesc>
+<longdesc lang="en">Number of consecutive successes that set the attribute to 1.</longdesc>
+<shortdesc lang="en">Success threshold</shortdesc>
 <content type="integer" default="1"/>
 </parameter>
 <parameter name="timeout">
-<longdesc lang="en">A command that takes longer is ended, and its answer is bad. By default it has the time until the next one.</longdesc>
-<shortdesc lang="en">Time for the command</shortdesc>
+<longdesc lang="en">A command that takes longer is killed and counts as failed. The default is the monitor interval.</longdesc>
+<shortdesc lang="en">Command timeout</shortdesc>
 <content type="time"/>
 </parameter>
 <parameter name="user">
@@ -52,8 +52,8 @@ Runs a command at the interval of the monitor operation, and keeps the answer in
 <content type="string" default="root"/>
 </parameter>
 <parameter name="init_fail">
-<longdesc lang="en">Whether the attribute is 0 after the start until there are enough good answers. By default it is 1 until there are enough bad ones.</longdesc>
-<shortdesc lang="en">Bad at first</shortdesc>
+<longdesc lang="en">Whether the attribute starts at 0, until the success threshold is reached. By default it starts at 1.</longdesc>
+<shortdesc lang="en">Start as failed</shortdesc>
 <content type="boolean" default="false"/>
 </parameter>
 </parameters>

@@ -18,9 +18,9 @@ pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="IPaddr" version="1.0">
 <version>1.1</version>
 <longdesc lang="en">
-Adds an IPv4 or IPv6 address to an interface of the node it runs on, and tells the neighbours that the address lives there now. Needs no other program: it speaks to the kernel itself.
+Adds an IPv4 or IPv6 address to an interface of the node it runs on, and announces an IPv4 address with gratuitous ARP. Uses netlink and needs no other program.
 
-A node that shares its machine with others (QUORATE_ROOT) may have a loopback address, such as 127.0.0.100: every process can use it without it being added, so the agent only notes on which node it is active.
+A node that shares its machine with others (QUORATE_ROOT) may have a loopback address, such as 127.0.0.100: every process can use it without it being added, so the agent only records on which node it is active.
 </longdesc>
 <shortdesc lang="en">Floating IP address, built in</shortdesc>
 <parameters>
@@ -110,7 +110,7 @@ fn remove_marker(marker: &Path) -> io::Result<i32> {
 
 fn settings() -> Result<Settings, String> {
     let ip = param("ip").ok_or("parameter ip is not set")?;
-    let address: IpAddr = ip.parse().map_err(|_| format!("`{ip}` is no IP address"))?;
+    let address: IpAddr = ip.parse().map_err(|_| format!("`{ip}` is not a valid IP address"))?;
     let longest = if address.is_ipv4() { 32 } else { 128 };
     let prefix = match param("cidr_netmask") {
         None => None,

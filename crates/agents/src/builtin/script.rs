@@ -14,7 +14,7 @@ pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="Script" version="1.0">
 <version>1.1</version>
 <longdesc lang="en">
-A resource out of commands: one to start it, one to stop it, and perhaps one that says whether it is active. For programs that have no agent and no service, and for what is only to be done at each start and stop.
+A resource defined by a start command, a stop command and an optional status command. Use it for programs that have no agent or service, and for one-off tasks at each start and stop.
 </longdesc>
 <shortdesc lang="en">Runs commands to start and stop something</shortdesc>
 <parameters>
@@ -29,13 +29,13 @@ A resource out of commands: one to start it, one to stop it, and perhaps one tha
 <content type="string"/>
 </parameter>
 <parameter name="status">
-<longdesc lang="en">The command that says whether it is active; see the parameter says. Without it, it is active from a start until the next stop, or until the machine restarts.</longdesc>
-<shortdesc lang="en">Command for the status</shortdesc>
+<longdesc lang="en">The command that checks whether the resource is active; see the parameter "says". Without it, the resource counts as active from a start until the next stop, or until the machine restarts.</longdesc>
+<shortdesc lang="en">Status command</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="says">
-<longdesc lang="en">How the command for the status answers. exit: by exit status 0 when it is active, any other when it is not. text: by the word "OK" or "running" in what it prints, in any letter case, as scripts of Heartbeat do.</longdesc>
-<shortdesc lang="en">How the status answers</shortdesc>
+<longdesc lang="en">How the status command reports its result. exit: by exit status 0 when it is active, any other when it is not. text: by the word "OK" or "running" in its output, in any letter case, like Heartbeat scripts.</longdesc>
+<shortdesc lang="en">Status result format</shortdesc>
 <content type="select" default="exit"><option value="exit"/><option value="text"/></content>
 </parameter>
 <parameter name="user">

@@ -31,7 +31,7 @@ pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="Web" version="1.0">
 <version>1.1</version>
 <longdesc lang="en">
-A web server in a few lines that answers every request with one page, which by default names the node. For demonstrations and tests.
+A minimal web server that answers every request with one page, which by default names the node. For demonstrations and tests.
 </longdesc>
 <shortdesc lang="en">Tiny web server, built in</shortdesc>
 <parameters>
