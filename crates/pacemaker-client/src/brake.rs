@@ -63,7 +63,7 @@ impl Notice {
     /// Describes the repetition, as a sentence fragment for logs and status output.
     pub fn story(&self) -> String {
         let Notice { times, node, key, .. } = self;
-        let how = if self.fails { "fails again and again" } else { "is wanted again and again" };
+        let how = if self.fails { "fails again and again" } else { "is scheduled again and again" };
         format!("{key} {how} on {node} ({times} times)")
     }
 }

@@ -35,7 +35,7 @@ pub enum ClientError {
     #[error(transparent)]
     Io(#[from] io::Error),
     /// The server is not a cluster daemon.
-    #[error("the server behind `{service}` runs as user {uid}, which is not trusted")]
+    #[error("the server of `{service}` runs as user {uid}, which is not trusted")]
     Untrusted {
         /// The service connected to.
         service: String,

@@ -117,10 +117,10 @@ pub enum FrameError {
     #[error("announced text length {0} is not acceptable")]
     Length(usize),
     /// The compressed body is corrupt, or its length differs from the header's.
-    #[error("compressed body is broken")]
+    #[error("compressed body is corrupt")]
     Compressed,
     /// The text is not NUL-terminated or not valid UTF-8.
-    #[error("body is no NUL-terminated UTF-8 text")]
+    #[error("body is not NUL-terminated UTF-8 text")]
     Text,
     /// A part does not follow the one before it.
     #[error("part {0} of a message came out of order")]

@@ -44,7 +44,7 @@ impl Password {
         Password(text.into())
     }
 
-    /// The text itself.
+    /// Returns the plain text.
     pub fn reveal(&self) -> &str {
         &self.0
     }
@@ -189,7 +189,7 @@ impl Remote {
                     self.wait(flags, deadline)?;
                 }
                 Err(error) => {
-                    base::error!("No secure connection: {error}");
+                    base::error!("TLS handshake failed: {error}");
                     return Err(ClientError::Rc(cib::Rc::EPERM));
                 }
             }

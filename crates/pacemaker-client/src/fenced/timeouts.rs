@@ -77,7 +77,7 @@ mod tests {
         .unwrap();
         timeouts.handle_event(at(1), &update);
         assert_eq!(timeouts.given_up(at(119)), []);
-        assert_eq!(timeouts.given_up(at(120)), [8], "nobody told anything of this one");
+        assert_eq!(timeouts.given_up(at(120)), [8], "this call got no timeout update");
         assert_eq!(timeouts.next_deadline(), Some(at(421)));
         let answer = xml::parse("<st-reply t='stonith-ng' st_callid='7' op-status='0'/>").unwrap();
         timeouts.handle_event(at(200), &answer);

@@ -17,7 +17,7 @@ const KEEPALIVE: Duration = Duration::from_secs(10);
 #[derive(Debug, thiserror::Error)]
 pub enum DialError {
     /// The host name cannot be resolved.
-    #[error("the host's address is not known: {0}")]
+    #[error("cannot resolve the host name: {0}")]
     Lookup(io::Error),
     /// No address answers.
     #[error(transparent)]
@@ -146,7 +146,7 @@ mod tests {
             let lp = Loop::new().unwrap();
             lp.add(&dial, Token(0), dial.interest()).unwrap();
             lp.wait(Some(end), &mut Vec::new()).unwrap();
-            assert!(now() < end, "nothing happens");
+            assert!(now() < end, "timed out");
             match dial.advance()? {
                 Ok(stream) => return Ok(stream),
                 Err(rest) => dial = rest,

@@ -71,7 +71,7 @@ pub enum Failure {
         requirement: &'static str,
     },
     /// The host name cannot be resolved.
-    #[error("the host's address is not known: {0}")]
+    #[error("cannot resolve the host name: {0}")]
     Lookup(io::Error),
     /// The host is unreachable. Retrying may help.
     #[error(transparent)]

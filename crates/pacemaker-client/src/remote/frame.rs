@@ -24,7 +24,7 @@ pub enum RemoteFrameError {
     #[error("this is not Pacemaker's remote protocol")]
     Magic,
     /// The lengths in the header contradict each other.
-    #[error("a message's header contradicts itself")]
+    #[error("a message header has inconsistent lengths")]
     Header,
     /// A message that is larger than this connection may send.
     #[error("a message of {len} bytes is larger than {limit}")]
@@ -35,10 +35,10 @@ pub enum RemoteFrameError {
         limit: usize,
     },
     /// The compressed body is corrupt.
-    #[error("a packed message is broken")]
+    #[error("a compressed message is corrupt")]
     Packed,
     /// The body is not NUL-terminated UTF-8.
-    #[error("a message is no NUL-terminated UTF-8 text")]
+    #[error("a message is not NUL-terminated UTF-8 text")]
     Text,
 }
 

@@ -145,7 +145,7 @@ impl Session {
                 code => return Err(failure(self.f, code)),
             }
         }
-        Err(io::Error::other("TLS: the peer sends nothing but warnings"))
+        Err(io::Error::other("TLS: too many warning alerts from the peer"))
     }
 
     /// After `WouldBlock`: whether the session is waiting to write rather than to read.
@@ -174,7 +174,7 @@ impl Session {
                 code => return Err(failure(self.f, code)),
             }
         }
-        Err(io::Error::other("TLS: the peer sends nothing but warnings"))
+        Err(io::Error::other("TLS: too many warning alerts from the peer"))
     }
 
     /// Writes some of the bytes and returns how many. After `WouldBlock` the next call must offer

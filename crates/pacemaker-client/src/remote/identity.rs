@@ -50,7 +50,7 @@ impl Identity {
         match self {
             Identity::Certificate(_) => {
                 "both hosts need PCMK_ca_file, PCMK_cert_file and PCMK_key_file, with certificates that \
-                 the other one's authority signed"
+                 the other host's CA signed"
             }
             Identity::Key(_) => "the same key has to be on both hosts",
         }

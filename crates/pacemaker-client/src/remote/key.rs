@@ -38,7 +38,7 @@ impl Key {
         match bytes.len() {
             0 => Err(io::Error::other("the file is empty")),
             1..=LEN_MAX => Ok(Key(bytes)),
-            _ => Err(io::Error::other(format!("more than {LEN_MAX} bytes are no key"))),
+            _ => Err(io::Error::other(format!("the key is longer than {LEN_MAX} bytes"))),
         }
     }
 

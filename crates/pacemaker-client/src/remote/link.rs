@@ -31,7 +31,7 @@ pub enum LinkError {
     #[error("unreadable message: {0}")]
     Xml(#[from] xml::ParseError),
     /// The peer has stopped reading.
-    #[error("the other end does not read what it is sent")]
+    #[error("the peer has stopped reading")]
     Stuck,
 }
 

@@ -61,7 +61,7 @@ fn server(script: Vec<Vec<&'static str>>) -> (Target, JoinHandle<Vec<Element>>) 
                     break text;
                 }
                 let n = stream.read(&mut buffer).unwrap();
-                assert_ne!(n, 0, "the client went too early");
+                assert_ne!(n, 0, "the client disconnected too early");
                 decoder.push(&buffer[..n]);
             };
             received.push(xml::parse(&message).unwrap());

@@ -84,7 +84,7 @@ fn next(
         outer.add(controller.fd(), Token(1), Interest::READ).unwrap();
         outer.wait(Some(now() + Duration::from_millis(5)), &mut events).unwrap();
     }
-    panic!("nothing happens");
+    panic!("timed out");
 }
 
 fn registered(text: &str) -> (RemoteExecutor, Node) {
