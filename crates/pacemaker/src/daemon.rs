@@ -152,7 +152,7 @@ pub fn start(name: &str, args: &[String]) -> Result<Options, i32> {
     }
     crate::logging::open(name, &options, &|name| std::env::var(name).ok());
     if let Err(error) = qb::progress::open() {
-        base::info!("pacemakerd cannot see how busy this daemon is: {error}");
+        base::info!("Cannot publish the progress counter for pacemakerd's health checks: {error}");
     }
     let cores = base::paths::CORES.path();
     if let Err(error) = std::env::set_current_dir(cores) {

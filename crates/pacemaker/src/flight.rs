@@ -22,7 +22,7 @@ pub(crate) fn start(daemon: &str, logger: &Logger, is_enabled: bool) {
         recorder.turn_on();
     }
     if let Err(error) = recorder.listen() {
-        base::warning!("Signals do not work the flight recorder: {error}");
+        base::warning!("Cannot set up signal handling for the flight recorder: {error}");
     }
 }
 

@@ -143,7 +143,7 @@ fn recurring_actions_report_only_changes() {
     let mut harness = Harness::new();
     let more = "lrmd_rsc_interval='10000' lrmd_timeout='20000'";
     assert_eq!(harness.exec(0, "monitor", more, 4)[1], "start 1 monitor");
-    assert_eq!(harness.end(500, 1, 0).len(), 2, "the first result is told");
+    assert_eq!(harness.end(500, 1, 0).len(), 2, "the first result is reported");
     assert_eq!(harness.deadline(), Some(10_500), "counted from completion");
     assert_eq!(harness.time(10_499).len(), 0);
     assert_eq!(harness.time(10_500), ["start 2 monitor"]);
@@ -192,7 +192,7 @@ fn cancelling_in_every_state() {
         harness.request(ms, 1, &rsc_command("lrmd_rsc_cancel", "R", data, ""))
     };
     let out = cancel(&mut harness, 0);
-    assert_eq!(attr(&out[0], "lrmd_rc"), "-95", "nothing there");
+    assert_eq!(attr(&out[0], "lrmd_rc"), "-95", "no such action");
     // Waiting for its next run.
     harness.exec(0, "monitor", monitor, 4);
     harness.end(100, 1, 0);

@@ -204,7 +204,7 @@ impl Runner {
                         .into_iter()
                         .try_for_each(|fd| self.lp.add(fd, token, Interest::READ));
                     if let Err(error) = watched {
-                        base::error!("Cannot watch an agent: {error}");
+                        base::error!("Killing an agent whose process cannot be polled: {error}");
                         job.kill(true);
                     }
                 }

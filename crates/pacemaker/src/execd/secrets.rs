@@ -52,7 +52,7 @@ fn read(file: &Path, resource: &str, name: &str) -> Result<String, String> {
     // Ids come from the configuration, so guard against path traversal.
     let escapes_dir = |part: &&str| part.contains('/') || matches!(*part, "" | "." | "..");
     if [resource, name].iter().any(escapes_dir) {
-        return Err("no file may have this name".into());
+        return Err("not a valid file name".into());
     }
     let secret = first_line(file)?;
     let sign = file.with_file_name(format!("{name}.sign"));

@@ -32,7 +32,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            base::error!("Cannot go on: {error}");
+            base::error!("Fatal error: {error}");
             CrmExit::Fatal.code()
         }
     }
@@ -96,7 +96,7 @@ impl Shell {
             return;
         };
         if !request.wants_response() {
-            base::warning!("Ignoring a request that waits for no answer");
+            base::warning!("Ignoring a request without the IPC response flag");
             return;
         }
         self.runner.handle_input(Input::Request { client, request: message });
@@ -111,7 +111,7 @@ impl Shell {
                     self.service.respond(client, request.id, request.flags, &reply);
                 }
                 (Output::Notify { client, event }, _) => self.service.event(client, &event),
-                (other, _) => base::error!("Nobody asked for this: {other:?}"),
+                (other, _) => base::error!("Dropping unexpected executor output: {other:?}"),
             }
         }
     }

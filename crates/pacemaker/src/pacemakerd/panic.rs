@@ -79,7 +79,7 @@ pub fn panic(action: Action) -> CrmExit {
     if !in_container()
         && let Err(error) = trigger(action)
     {
-        base::error!("Could not use the kernel's trigger: {error}");
+        base::error!("Could not trigger SysRq: {error}");
     }
     let command = match action.end {
         ResetMode::Off => RebootCommand::PowerOff,

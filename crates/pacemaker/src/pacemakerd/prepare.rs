@@ -69,7 +69,7 @@ pub(super) fn wait_for_engine(signals: &Signals) -> Result<Option<Cmap>, (CrmExi
 pub(super) fn allow_cluster_group(cmap: &mut Cmap, user: Option<(u32, u32)>) {
     let Some((_, gid)) = user else { return };
     if let Err(error) = cmap.set(&format!("uidgid.gid.{gid}"), &Value::U8(1)) {
-        base::warning!("Could not let group {gid} use Corosync: {error}");
+        base::warning!("Could not grant group {gid} access to Corosync: {error}");
     }
 }
 

@@ -78,7 +78,9 @@ impl Prober {
             Ok(_) => {
                 self.pending.insert(daemon, pid);
             }
-            Err(error) => base::warning!("Cannot look at {}: {error}", daemon.name()),
+            Err(error) => {
+                base::warning!("Cannot start a health check of {}: {error}", daemon.name())
+            }
         }
         None
     }

@@ -200,7 +200,7 @@ fn request_shutdown() -> i32 {
     let requested = Pacemakerd::connect("pacemakerd")
         .and_then(|mut running| running.shutdown(Duration::from_secs(30)));
     if let Err(error) = requested {
-        eprintln!("pacemakerd: the running instance could not be asked to stop: {error}");
+        eprintln!("pacemakerd: cannot request shutdown of the running instance: {error}");
         return CrmExit::Error.code();
     }
     if let (Ok(gone), Ok(lp)) = (gone, Loop::new())
@@ -237,7 +237,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     // The log directory may have only just been created.
     logger.reopen();
     let Some(mut cmap) = wait_for_engine(&signals)? else {
-        base::notice!("Told to end before Corosync answered");
+        base::notice!("Shutdown requested before Corosync responded");
         return Ok(CrmExit::Ok);
     };
     prepare_env(&mut env, &mut cmap);
@@ -250,7 +250,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     let service =
         Service::bind(Door::Launcher).map_err(fail(CrmExit::Oserr, "Cannot serve IPC"))?;
     let prober = Prober::new().map_err(fail(CrmExit::Oserr, "Cannot start a thread"))?;
-    let lp = Loop::new().map_err(fail(CrmExit::Oserr, "Cannot make an event loop"))?;
+    let lp = Loop::new().map_err(fail(CrmExit::Oserr, "Cannot create an event loop"))?;
     let watch = || {
         lp.add(service.fd(), IPC, Interest::READ)?;
         lp.add(&signals, SIGNALS, Interest::READ)?;
@@ -280,7 +280,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     shell.connect_cfg();
     let adopted = shell.adopt();
     shell.input(Input::Begin { adopted, wait_for_sbd });
-    let exit = shell.run().map_err(fail(CrmExit::Oserr, "Cannot go on"))?;
+    let exit = shell.run().map_err(fail(CrmExit::Oserr, "Fatal error"))?;
     if let Some(delay) = env::option(&shell.env, "shutdown_delay")
         && let Ok(delay) = base::interval::parse(delay)
     {
@@ -525,7 +525,9 @@ fn stop_engine() {
 fn log(event: Event) {
     match event {
         Event::AwaitingSbd => {
-            base::notice!("Waiting for startup trigger from SBD: nothing starts before it asks");
+            base::notice!(
+                "Waiting for startup trigger from SBD: no daemon starts until sbd pings pacemakerd"
+            );
         }
         Event::Adopted(daemon, pid) => {
             base::notice!("Tracking existing {} process (pid={pid})", daemon.name());

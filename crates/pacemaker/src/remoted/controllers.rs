@@ -195,7 +195,7 @@ impl ControllerConnections {
                     io::ErrorKind::WouldBlock => return,
                     io::ErrorKind::Interrupted | io::ErrorKind::ConnectionAborted => continue,
                     _ => {
-                        base::error!("Cannot take a connection: {error}");
+                        base::error!("Cannot accept a connection: {error}");
                         // The listener stays readable, so pause it to avoid a busy loop.
                         if self.lp.modify(listener, LISTENER, Interest::NONE).is_ok() {
                             self.paused_until = Some(now + ACCEPT_RETRY_DELAY);
@@ -211,7 +211,7 @@ impl ControllerConnections {
                 .count();
             if unregistered >= UNREGISTERED_MAX {
                 base::warning!(
-                    "Refusing {}: {unregistered} others have not registered yet",
+                    "Refusing {}: {unregistered} other connections have not registered yet",
                     peer.ip()
                 );
                 continue;
@@ -360,7 +360,7 @@ mod tests {
                 Err(failure) => return (events, Err(failure)),
             }
         }
-        panic!("nothing happens");
+        panic!("timed out");
     }
 
     #[test]

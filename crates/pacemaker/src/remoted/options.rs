@@ -21,7 +21,7 @@ pub const OWN: [HelpEntry; 1] = [("-p, --port=value", "Port to listen on")];
 /// The environment variables specific to this daemon.
 pub const VARIABLES: [HelpEntry; 13] = [
     ("PCMK_remote_port", "port to listen on (default: 3121)"),
-    ("PCMK_remote_address", "name or address of this host to listen at (default: all of them)"),
+    ("PCMK_remote_address", "name or address of this host to listen on (default: all addresses)"),
     (
         "PCMK_authkey_location",
         "file with the cluster's key (default: /etc/pacemaker/authkey, else /etc/corosync/authkey)",
@@ -34,24 +34,21 @@ pub const VARIABLES: [HelpEntry; 13] = [
     ("PCMK_cert_file", "this host's certificate"),
     ("PCMK_key_file", "the certificate's private key"),
     ("PCMK_crl_file", "certificates that were revoked (optional)"),
-    (
-        "PCMK_node_start_state",
-        "online or standby: the state in which the cluster takes this node up",
-    ),
+    ("PCMK_node_start_state", "online or standby: the state in which this node joins the cluster"),
     (
         "PCMK_remote_schema_directory",
-        "folder for schemas that the cluster has and this host lacks (default: /var/lib/pacemaker/schemas)",
+        "directory for schemas downloaded from the cluster (default: /var/lib/pacemaker/schemas)",
     ),
-    ("PCMK_tls_priorities", "ciphers, as GnuTLS writes them (default: NORMAL)"),
-    ("PCMK_dh_min_bits", "least length of the prime for a Diffie-Hellman exchange"),
+    ("PCMK_tls_priorities", "GnuTLS priority string (default: NORMAL)"),
+    ("PCMK_dh_min_bits", "minimum size of the Diffie-Hellman prime, in bits"),
     (
         "PCMK_remote_pid1",
-        "what to do of the duties of process 1: full (read /etc/pacemaker/pcmk-init.env and bury dead \
-         processes), vars (read the file), default (nothing). As process 1 it always does all",
+        "which tasks of PID 1 to perform: full (read /etc/pacemaker/pcmk-init.env and reap orphaned \
+         processes), vars (read the file), default (nothing). PID 1 always uses full",
     ),
     (
         "SBD_WATCHDOG_TIMEOUT",
-        "a time (5, 30s); a controller that is silent for half of it is disconnected",
+        "a duration (5, 30s); a controller that is unreachable for half of it is disconnected",
     ),
 ];
 
@@ -87,7 +84,8 @@ pub fn take_port(args: &[String]) -> Result<(Option<u16>, Vec<String>), String> 
     let mut found = None;
     for item in parsed.items {
         let text = item.value.unwrap_or_default();
-        found = Some(port(&text).ok_or_else(|| format!("'{text}' is no port (1 to 65535)"))?);
+        found =
+            Some(port(&text).ok_or_else(|| format!("'{text}' is not a valid port (1 to 65535)"))?);
     }
     Ok((found, rest))
 }
@@ -99,7 +97,7 @@ impl Options {
         let of_variable = || {
             let text = filled("PCMK_remote_port")?;
             if port(&text).is_none() {
-                base::warning!("PCMK_remote_port: '{text}' is no port, so it is {PORT}");
+                base::warning!("PCMK_remote_port: '{text}' is not a valid port; using {PORT}");
             }
             port(&text)
         };
@@ -114,7 +112,7 @@ impl Options {
                 SbdTimeout::Ms(ms) if ms > 0 => Some(Duration::from_millis(ms.unsigned_abs()) / 2),
                 SbdTimeout::Unreadable(text) => {
                     base::warning!(
-                        "SBD_WATCHDOG_TIMEOUT: '{text}' is not a time, so it is ignored"
+                        "SBD_WATCHDOG_TIMEOUT: '{text}' is not a valid duration and is ignored"
                     );
                     None
                 }
@@ -156,7 +154,7 @@ mod tests {
         }
         assert_eq!(take_port(&words("d -V")), Ok((None, words("d -V"))));
         for text in ["d -p", "d -p 0", "d -p 65536", "d --port=ssh"] {
-            assert!(take_port(&words(text)).unwrap_err().contains("is no port"), "{text}");
+            assert!(take_port(&words(text)).unwrap_err().contains("is not a valid port"), "{text}");
         }
     }
 

@@ -60,7 +60,7 @@ fn variables_of_host() -> BTreeMap<String, String> {
     match std::fs::read(&VARIABLES) {
         Ok(bytes) if bytes.len() <= FILE_MAX => variables(&String::from_utf8_lossy(&bytes)),
         Ok(_) => {
-            eprintln!("{VARIABLES} is too large to be a list of variables: ignored");
+            eprintln!("{VARIABLES} is ignored because it is larger than 1 MiB");
             BTreeMap::new()
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => BTreeMap::new(),
@@ -86,13 +86,13 @@ pub fn serve(args: &[String]) -> Option<i32> {
     daemon.env("PCMK_remote_pid1", "default");
     if !tasks.parent {
         let error = daemon.exec();
-        eprintln!("pacemaker-remoted cannot start itself: {error}");
+        eprintln!("pacemaker-remoted cannot re-execute itself: {error}");
         return Some(71);
     }
     Some(match supervise(daemon) {
         Ok(status) => status,
         Err(error) => {
-            eprintln!("pacemaker-remoted cannot serve as process 1: {error}");
+            eprintln!("pacemaker-remoted cannot run as PID 1: {error}");
             71
         }
     })

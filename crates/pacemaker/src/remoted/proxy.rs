@@ -187,7 +187,7 @@ impl ProxySessions {
         if matches!(self.shutdown, Shutdown::Requested(limit) if limit <= now) {
             self.log(
                 Priority::Warning,
-                "The cluster does not say whether it stops this host's resources",
+                "Timed out waiting for the cluster to answer the shutdown request; exiting",
             );
             self.outputs.push_back(Output::Exit);
         }
@@ -262,7 +262,7 @@ impl ProxySessions {
             Some(ToRemote::ShutdownNack) => return self.on_shutdown_reply(false),
             None => {
                 return self
-                    .log(Priority::Warning, "Ignoring an unreadable message of the cluster");
+                    .log(Priority::Warning, "Ignoring an invalid proxy message from the cluster");
             }
         };
         if let Some((provider, mut fetch)) =
@@ -321,15 +321,18 @@ impl ProxySessions {
             Shutdown::Requested(_) if will_stop => {
                 self.log(
                     Priority::Notice,
-                    "The cluster stops this host's resources, then disconnects",
+                    "The cluster will stop this host's resources and then disconnect",
                 );
                 self.shutdown = Shutdown::Acknowledged;
             }
             Shutdown::Requested(_) => {
-                self.log(Priority::Notice, "The cluster leaves this host's resources as they are");
+                self.log(
+                    Priority::Notice,
+                    "The cluster will not stop this host's resources; exiting",
+                );
                 self.outputs.push_back(Output::Exit);
             }
-            _ => self.log(Priority::Debug, "Nobody asked the cluster about a shutdown"),
+            _ => self.log(Priority::Debug, "Ignoring an unsolicited shutdown reply"),
         }
     }
 }

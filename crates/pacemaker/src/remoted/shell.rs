@@ -83,7 +83,7 @@ pub fn main(args: &[String]) -> i32 {
     match run(Options::read(port, |name| std::env::var(name).ok())) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            base::crit!("Cannot go on: {error}");
+            base::crit!("Fatal error: {error}");
             CrmExit::Error.code()
         }
     }
@@ -92,7 +92,7 @@ pub fn main(args: &[String]) -> i32 {
 fn bind(endpoint: Door) -> io::Result<Service> {
     Service::bind(endpoint).map_err(|error| {
         let hint = match error.kind() {
-            io::ErrorKind::AddrInUse => " (does this host run Pacemaker itself?)",
+            io::ErrorKind::AddrInUse => " (is Pacemaker already running on this host?)",
             _ => "",
         };
         io::Error::new(error.kind(), format!("{}: {error}{hint}", endpoint.service()))
@@ -107,7 +107,7 @@ fn run(options: Options) -> io::Result<()> {
     let identity = options.identity().map_err(io::Error::other);
     if let Err(error) = identity.and_then(|identity| identity.credentials(Side::Server, 0)) {
         // The files may be put there later: they are read for each connection.
-        base::error!("No controller will be let in: {error}");
+        base::error!("Cannot accept controller connections: {error}");
     }
     let port = options.port;
     let start_state = options.start_state.clone();
@@ -221,7 +221,7 @@ impl Shell {
                 Event::Request(client, request) => match &request.xml {
                     None => self.executor.acknowledge(client, &request, "lrmd_ipc_dispatch", 76),
                     Some(_) if !request.wants_response() => {
-                        base::warning!("Ignoring a request that waits for no answer");
+                        base::warning!("Ignoring a request without the IPC response flag");
                     }
                     Some(message) => {
                         self.runner.handle_input(ToExecutor::Request { client, request: message });
@@ -253,7 +253,10 @@ impl Shell {
                             .with("lrmd_remote_msg_type", "reply");
                         self.controllers.send(client, &reply);
                     }
-                    ReplyTo::NoRequest => base::error!("Nobody asked for {}", reply.to_text()),
+                    ReplyTo::NoRequest => base::error!(
+                        "Dropping a reply that matches no request: {}",
+                        reply.to_text()
+                    ),
                 },
                 FromExecutor::Notify { client, event }
                     if ControllerConnections::is_network_client(client) =>

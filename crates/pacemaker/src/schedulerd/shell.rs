@@ -36,7 +36,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            base::error!("Cannot go on: {error}");
+            base::error!("Fatal error: {error}");
             CrmExit::Fatal.code()
         }
     }
@@ -106,11 +106,11 @@ impl Shell {
         self.service.acknowledge(client, &request, "pe_ipc_dispatch", status);
         if for_us && message.get("crm_task") == Some("pe_calc") {
             if data(message).is_none() {
-                base::error!("Ignoring a request to schedule nothing");
+                base::error!("Ignoring a scheduling request without a CIB");
             } else if let Some(request) = request.xml
                 && self.queue.put(client, request)
             {
-                base::info!("A newer document came: the one that waited is not scheduled");
+                base::info!("Replacing a queued scheduling request with a newer one");
             }
         }
     }
