@@ -6,7 +6,7 @@ use pacemaker_client::frame::{Inbox, Layout};
 
 fuzz_target!(|data: &[u8]| {
     let _ = Layout::of(data);
-    // The first byte says how long the parts of a message are.
+    // The first byte gives the length of each part.
     let Some((length, data)) = data.split_first() else { return };
     for layout in [Layout::Whole, Layout::Parts] {
         let mut inbox = Inbox::new(layout);
