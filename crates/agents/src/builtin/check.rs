@@ -1,5 +1,5 @@
-//! `ocf:quorate:Check`: runs a command regularly and keeps its answer in a node attribute, so that
-//! rules can keep resources away from nodes where it fails.
+//! `ocf:quorate:Check`: runs a command periodically and stores the result in a node attribute, so
+//! that rules can keep resources away from nodes where it fails.
 
 use std::fs;
 use std::os::unix::process::CommandExt;
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use base::{interval, paths};
 
-use super::shell::{self, Answer};
+use super::shell::{self, Completion};
 use super::{failed, instance, meta, number, param, usage};
 use crate::judge::ocf;
 
@@ -17,12 +17,12 @@ pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="Check" version="1.0">
 <version>1.1</version>
 <longdesc lang="en">
-Runs a command at the interval of the monitor operation, and keeps the answer in a node attribute: 1 is good, 0 is bad. Clone it, and rules of location constraints can keep resources away from nodes where the command fails: "location web-check web rule -inf: NAME eq 0". The agent itself never fails: the answer is the attribute.
+Runs a command at the interval of the monitor operation, and stores the result in a node attribute: 1 for success, 0 for failure. Clone it, and use a location rule to keep resources away from nodes where the command fails: "location web-check web rule -inf: NAME eq 0". The agent itself does not fail when the command does; only the attribute changes.
 </longdesc>
-<shortdesc lang="en">Keeps the answer of a command in a node attribute</shortdesc>
+<shortdesc lang="en">Stores the result of a command in a node attribute</shortdesc>
 <parameters>
 <parameter name="command" required="1">
-<longdesc lang="en">The command, for "sh -c". Exit status 0 is good, any other is bad.</longdesc>
+<longdesc lang="en">The command, for "sh -c". Exit status 0 is success, any other is failure.</longdesc>
 <shortdesc lang="en">Command</shortdesc>
 <content type="string"/>
 </parameter>
@@ -32,18 +32,18 @@ Runs a command at the interval of the monitor operation, and keeps the answer in
 <content type="string"/>
 </parameter>
 <parameter name="fall">
-<longdesc lang="en">Bad answers in a row that change the attribute to 0.</longdesc>
-<shortdesc lang="en">Bad answers that count</shortdesc>
+<longdesc lang="en">Number of consecutive failures that set the attribute to 0.</longdesc>
+<shortdesc lang="en">Failure threshold</shortdesc>
 <content type="integer" default="1"/>
 </parameter>
 <parameter name="rise">
-<longdesc lang="en">Good answers in a row that change the attribute to 1.</longdesc>
-<shortdesc lang="en">Good answers that count</shortdesc>
+<longdesc lang="en">Number of consecutive successes that set the attribute to 1.</longdesc>
+<shortdesc lang="en">Success threshold</shortdesc>
 <content type="integer" default="1"/>
 </parameter>
 <parameter name="timeout">
-<longdesc lang="en">A command that takes longer is ended, and its answer is bad. By default it has the time until the next one.</longdesc>
-<shortdesc lang="en">Time for the command</shortdesc>
+<longdesc lang="en">A command that takes longer is killed and counts as failed. The default is the monitor interval.</longdesc>
+<shortdesc lang="en">Command timeout</shortdesc>
 <content type="time"/>
 </parameter>
 <parameter name="user">
@@ -52,8 +52,8 @@ Runs a command at the interval of the monitor operation, and keeps the answer in
 <content type="string" default="root"/>
 </parameter>
 <parameter name="init_fail">
-<longdesc lang="en">Whether the attribute is 0 after the start until there are enough good answers. By default it is 1 until there are enough bad ones.</longdesc>
-<shortdesc lang="en">Bad at first</shortdesc>
+<longdesc lang="en">Whether the attribute starts at 0, until the success threshold is reached. By default it starts at 1.</longdesc>
+<shortdesc lang="en">Start as failed</shortdesc>
 <content type="boolean" default="false"/>
 </parameter>
 </parameters>
@@ -67,7 +67,7 @@ Runs a command at the interval of the monitor operation, and keeps the answer in
 </resource-agent>
 "#;
 
-/// Time that the agent needs besides the command's.
+/// The part of the operation's timeout that is reserved for the agent itself.
 const MARGIN: Duration = Duration::from_secs(2);
 
 struct Settings {
@@ -109,7 +109,7 @@ fn settings() -> Result<Settings, String> {
     })
 }
 
-/// What is remembered between two runs: the attribute, and how many answers in a row say otherwise.
+/// Kept between runs: the attribute's value, and the number of consecutive results that differ.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct State {
     is_good: bool,
@@ -126,7 +126,7 @@ impl State {
         format!("{} {}\n", u8::from(self.is_good), self.others)
     }
 
-    /// The state after one more answer.
+    /// The state after one more result.
     fn after(self, is_good: bool, fall: u32, rise: u32) -> State {
         if is_good == self.is_good {
             return State { others: 0, ..self };
@@ -137,7 +137,6 @@ impl State {
     }
 }
 
-/// The agent.
 pub(super) fn main(args: &[String]) -> i32 {
     let action = args.get(1).map(String::as_str);
     match action {
@@ -151,7 +150,7 @@ pub(super) fn main(args: &[String]) -> i32 {
     let file = paths::RUN.path().join(format!("quorate-Check-{}", instance()));
     let settings = match settings() {
         Ok(settings) => settings,
-        // What was started with other settings can still be stopped.
+        // A stop must succeed even if the parameters have become invalid.
         Err(_) if action == Some("stop") => {
             let _ = fs::remove_file(&file);
             return ocf::OK;
@@ -167,11 +166,11 @@ pub(super) fn main(args: &[String]) -> i32 {
                     &format!("cannot write {}: {error}", file.display()),
                 );
             }
-            tell(&["-n", &settings.attribute, "-U", value(state)]);
+            attrd_updater(&["-n", &settings.attribute, "-U", value(state)]);
             ocf::OK
         }
         Some("stop") => {
-            tell(&["-n", &settings.attribute, "-D"]);
+            attrd_updater(&["-n", &settings.attribute, "-D"]);
             match fs::remove_file(&file) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => failed(
                     ocf::UNKNOWN_ERROR,
@@ -197,22 +196,22 @@ fn monitor(settings: &Settings, file: &Path) -> i32 {
     }
     let state =
         State::parse(&text).unwrap_or(State { is_good: !settings.is_bad_at_first, others: 0 });
-    // The answer must be there before the operation itself counts as failed.
+    // The command must finish before the monitor operation times out.
     let most = meta("timeout").map_or(interval, |time| time.saturating_sub(MARGIN).max(time / 2));
     let timeout = settings.timeout.unwrap_or(interval).min(most);
     let answer =
         shell::run(&settings.command, settings.user.as_deref(), Some(timeout), Stdio::null);
-    let is_good = matches!(answer, Ok(Answer::Ended(0)));
+    let is_good = matches!(answer, Ok(Completion::Ended(0)));
     let after = state.after(is_good, settings.fall, settings.rise);
-    // Without a place for it every answer counts by itself.
+    // If the state cannot be saved, consecutive results are not accumulated.
     let _ = fs::write(file, after.text());
-    // Also when nothing changed: the attribute is gone after the node was out of the cluster.
-    tell(&["-n", &settings.attribute, "-U", value(after)]);
+    // Update even without a change: the attribute is lost when the node leaves the cluster.
+    attrd_updater(&["-n", &settings.attribute, "-U", value(after)]);
     ocf::OK
 }
 
-/// Calls `attrd_updater`. When no cluster runs, there is no attribute, which is no failure.
-fn tell(args: &[&str]) {
+/// Runs `attrd_updater`. Errors are ignored, because the cluster may not be running.
+fn attrd_updater(args: &[&str]) {
     let exe = std::env::current_exe().ok().filter(|path| path.exists());
     let mut command = Command::new(exe.unwrap_or_else(|| PathBuf::from("/proc/self/exe")));
     command.arg0("attrd_updater").args(args).stdin(Stdio::null()).stdout(Stdio::null());
@@ -224,7 +223,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_in_a_row_change_the_attribute() {
+    fn consecutive_results_change_the_attribute() {
         let mut state = State { is_good: true, others: 0 };
         let mut seen = String::new();
         for answer in "0100110111".chars() {

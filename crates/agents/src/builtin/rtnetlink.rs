@@ -1,4 +1,4 @@
-//! The little of rtnetlink an address needs: list, add, remove.
+//! Lists, adds and removes IP addresses through rtnetlink.
 //!
 //! Source: rtnetlink(7), `linux/rtnetlink.h`, `linux/if_addr.h`.
 
@@ -20,10 +20,9 @@ const IFLA_ADDRESS: u16 = 1;
 const IFLA_IFNAME: u16 = 3;
 const AF_INET: u8 = 2;
 const AF_INET6: u8 = 10;
-/// `IFA_F_NODAD`: an address that moves must be usable at once.
+/// Skips duplicate address detection, so that a moved address is usable at once.
 const IFA_F_NODAD: u8 = 2;
 
-/// A network interface.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Interface {
     pub(super) index: u32,
@@ -57,7 +56,6 @@ impl Address {
     }
 }
 
-/// The kernel, asked about addresses.
 pub(super) struct Rtnetlink(Netlink);
 
 impl Rtnetlink {
@@ -76,11 +74,11 @@ impl Rtnetlink {
     }
 
     pub(super) fn add(&mut self, address: &Address, label: Option<&str>) -> io::Result<()> {
-        self.0.request(about(RTM_NEWADDR, Deed::MakeNew, address, label)).map(drop)
+        self.0.request(address_message(RTM_NEWADDR, Deed::MakeNew, address, label)).map(drop)
     }
 
     pub(super) fn remove(&mut self, address: &Address) -> io::Result<()> {
-        self.0.request(about(RTM_DELADDR, Deed::Change, address, None)).map(drop)
+        self.0.request(address_message(RTM_DELADDR, Deed::Change, address, None)).map(drop)
     }
 }
 
@@ -123,14 +121,15 @@ fn address(kind: u16, body: &[u8]) -> Option<Address> {
     Some(Address { interface: u32_at(body, 4)?, address, prefix: *body.get(1)? })
 }
 
-fn about(kind: u16, deed: Deed, address: &Address, label: Option<&str>) -> Message {
+fn address_message(kind: u16, operation: Deed, address: &Address, label: Option<&str>) -> Message {
     let (family, bytes) = match address.address {
         IpAddr::V4(v4) => (AF_INET, v4.octets().to_vec()),
         IpAddr::V6(v6) => (AF_INET6, v6.octets().to_vec()),
     };
     let flags = if family == AF_INET6 { IFA_F_NODAD } else { 0 };
     let [a, b, c, d] = address.interface.to_ne_bytes();
-    let mut message = Message::new(kind, deed, &[family, address.prefix, flags, 0, a, b, c, d]);
+    let mut message =
+        Message::new(kind, operation, &[family, address.prefix, flags, 0, a, b, c, d]);
     message.attribute(IFA_LOCAL, &bytes);
     message.attribute(IFA_ADDRESS, &bytes);
     if let (IpAddr::V4(v4), true) = (address.address, address.prefix < 31) {
@@ -145,6 +144,9 @@ fn about(kind: u16, deed: Deed, address: &Address, label: Option<&str>) -> Messa
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     #[test]
@@ -179,15 +181,10 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_survived() {
-        let mut state = 7u64;
+    fn random_bytes_never_panic() {
+        let mut rng = StdRng::seed_from_u64(1);
         for length in 0..200 {
-            let bytes: Vec<u8> = (0..length)
-                .map(|_| {
-                    state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-                    (state >> 56) as u8 & 0x1f
-                })
-                .collect();
+            let bytes: Vec<u8> = (0..length).map(|_| rng.random_range(0..32)).collect();
             let _ = link(RTM_NEWLINK, &bytes);
             let _ = address(RTM_NEWADDR, &bytes);
         }

@@ -1,7 +1,7 @@
-//! How actions on fence devices are passed on: `start` registers the device with the fencer and
-//! has it monitored once, `stop` unregisters it, `monitor` asks the fencer to run the agent.
+//! Passes actions on fence devices to the fencer. `start` registers the device and monitors it
+//! once, `stop` unregisters it, and `monitor` makes the fencer run the agent.
 //!
-//! Requests are asynchronous: answers come as events and carry the request's number.
+//! Requests are asynchronous: replies arrive as events that carry the request's call id.
 //!
 //! Source: `spec/pacemaker-ipc.md` §9, `spec/pacemaker-cluster.md` §16.5.
 
@@ -19,43 +19,41 @@ use xml::Element;
 use super::command::JobId;
 use super::wire;
 
-/// How long the fencer may take to let us register.
 const REGISTER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What an answer is waited for.
+/// A request that is waiting for its reply.
 #[derive(Debug)]
-enum Awaited {
+enum Pending {
     /// The device's registration; monitor it next.
     Registration(JobId, Call),
-    /// The end of the job.
+    /// The job's final request.
     Last(JobId, String),
 }
 
-/// What follows from an answer.
+/// What to do after a reply.
 #[derive(Debug)]
 pub enum Next {
     /// A job has ended.
     Ended(JobId, Outcome),
-    /// The next request of a job.
+    /// Send the job's next request.
     Ask(Element),
 }
 
-/// What the fencer was asked and has not answered yet; without a connection, so that the simulator
-/// asks as the daemon does.
+/// Outstanding requests to the fencer. Does no I/O, so the simulator can use it too.
 #[derive(Debug)]
 pub struct Requests {
     last_call: u32,
-    awaited: BTreeMap<u32, Awaited>,
+    pending: BTreeMap<u32, Pending>,
 }
 
 impl Default for Requests {
     fn default() -> Requests {
-        Requests { last_call: 1, awaited: BTreeMap::new() }
+        Requests { last_call: 1, pending: BTreeMap::new() }
     }
 }
 
 impl Requests {
-    /// The request that introduces the executor.
+    /// The request that registers the executor as a client.
     pub fn registration() -> Element {
         Element::new("stonith_command")
             .with("t", "stonith-ng")
@@ -66,7 +64,7 @@ impl Requests {
     /// The first request of a job.
     ///
     /// # Errors
-    /// The verdict, when there is nothing to ask.
+    /// The job's outcome, if the action needs no request.
     pub fn start(&mut self, job: JobId, call: Call) -> Result<Element, Outcome> {
         match call.action.as_str() {
             "start" => {
@@ -78,25 +76,35 @@ impl Requests {
                     device.set("rsc_provides", provides.as_str());
                 }
                 device.push(wire::params_to(&call.params));
-                Ok(self.ask("st_device_register", device, 0, Awaited::Registration(job, call)))
+                Ok(self.build_request(
+                    "st_device_register",
+                    device,
+                    0,
+                    Pending::Registration(job, call),
+                ))
             }
             "stop" => {
                 let device = Element::new("st_device_id")
                     .with("st_origin", "stonith_api_remove_device")
                     .with("id", call.resource.as_str());
-                Ok(self.ask("st_device_remove", device, 0, Awaited::Last(job, call.action)))
+                Ok(self.build_request(
+                    "st_device_remove",
+                    device,
+                    0,
+                    Pending::Last(job, call.action),
+                ))
             }
             "monitor" | "status" => Ok(self.monitor(job, call)),
             _ => Err(Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::NotSupported)),
         }
     }
 
-    /// Takes an answer; `None` if nobody waits for it.
+    /// Handles a reply. Returns `None` if it matches no outstanding request.
     pub fn answered(&mut self, reply: &Element) -> Option<Next> {
-        match self.awaited.remove(&wire::number(reply, "st_callid"))? {
-            Awaited::Last(job, action) => Some(Next::Ended(job, verdict(reply, &action))),
-            Awaited::Registration(job, call) => {
-                let outcome = verdict(reply, "start");
+        match self.pending.remove(&wire::number(reply, "st_callid"))? {
+            Pending::Last(job, action) => Some(Next::Ended(job, outcome_of(reply, &action))),
+            Pending::Registration(job, call) => {
+                let outcome = outcome_of(reply, "start");
                 if outcome.rc == ocf::OK && outcome.status == ExecStatus::Done {
                     Some(Next::Ask(self.monitor(job, call)))
                 } else {
@@ -106,14 +114,14 @@ impl Requests {
         }
     }
 
-    /// Forgets a request that could not be sent, and names its job.
-    fn unsent(&mut self, request: &Element) -> Option<JobId> {
-        self.awaited.remove(&wire::number(request, "st_callid")).map(Awaited::job)
+    /// Drops a request that could not be sent, and returns its job.
+    fn discard(&mut self, request: &Element) -> Option<JobId> {
+        self.pending.remove(&wire::number(request, "st_callid")).map(Pending::job)
     }
 
-    /// The jobs whose answers will not come any more.
+    /// The jobs that were still waiting for a reply.
     pub fn abandoned(self) -> Vec<JobId> {
-        self.awaited.into_values().map(Awaited::job).collect()
+        self.pending.into_values().map(Pending::job).collect()
     }
 
     fn monitor(&mut self, job: JobId, call: Call) -> Element {
@@ -122,12 +130,18 @@ impl Requests {
             .with("st_device_id", call.resource.as_str())
             .with("st_device_action", "monitor");
         let seconds = call.timeout.as_secs().clamp(1, 24 * 3600);
-        self.ask("st_execute", data, seconds, Awaited::Last(job, call.action))
+        self.build_request("st_execute", data, seconds, Pending::Last(job, call.action))
     }
 
-    fn ask(&mut self, op: &str, data: Element, timeout: u64, awaited: Awaited) -> Element {
+    fn build_request(
+        &mut self,
+        op: &str,
+        data: Element,
+        timeout: u64,
+        pending: Pending,
+    ) -> Element {
         self.last_call += 1;
-        self.awaited.insert(self.last_call, awaited);
+        self.pending.insert(self.last_call, pending);
         Element::new("stonith_command")
             .with("__name__", "stonith_command")
             .with("t", "stonith-ng")
@@ -140,15 +154,15 @@ impl Requests {
     }
 }
 
-impl Awaited {
+impl Pending {
     fn job(self) -> JobId {
         match self {
-            Awaited::Registration(job, _) | Awaited::Last(job, _) => job,
+            Pending::Registration(job, _) | Pending::Last(job, _) => job,
         }
     }
 }
 
-/// A connection to the fencer and what was asked over it.
+/// A connection to the fencer, with its outstanding requests.
 #[derive(Debug)]
 pub struct Fencer {
     client: ipc::Client,
@@ -157,7 +171,7 @@ pub struct Fencer {
 }
 
 impl Fencer {
-    /// Connects and introduces itself.
+    /// Connects and registers.
     pub fn connect() -> io::Result<Fencer> {
         let size = u32::try_from(frame::DEFAULT_BUFFER).unwrap_or(u32::MAX);
         let mut client = ipc::Client::connect("stonith-ng", size)?;
@@ -178,7 +192,7 @@ impl Fencer {
         self.client.fd()
     }
 
-    /// Passes a job on. An immediate verdict is returned when there is nothing to ask.
+    /// Sends a job to the fencer. Returns the outcome if the job ends immediately.
     pub fn start(&mut self, job: JobId, call: Call) -> Option<Outcome> {
         match self.requests.start(job, call) {
             Err(outcome) => Some(outcome),
@@ -186,7 +200,7 @@ impl Fencer {
         }
     }
 
-    /// Takes what has come in: jobs that ended. An error means that the connection is lost.
+    /// Reads replies and returns the jobs that ended. An error means that the connection is lost.
     pub fn advance(&mut self) -> io::Result<Vec<(JobId, Outcome)>> {
         let mut ended = Vec::new();
         let mut bytes = Vec::new();
@@ -207,17 +221,17 @@ impl Fencer {
         Ok(ended)
     }
 
-    /// The jobs whose answers will not come any more.
+    /// The jobs that were still waiting for a reply.
     pub fn abandoned(self) -> Vec<JobId> {
         self.requests.abandoned()
     }
 
-    /// Sends a request; gives its job and the verdict when that cannot be done.
+    /// Sends a request. On failure, returns its job and the job's outcome.
     fn send(&mut self, request: &Element) -> Option<(JobId, Outcome)> {
         self.last_id = self.last_id.wrapping_add(1).max(1);
         let sent = encode(self.last_id, 0, request).and_then(|bytes| self.client.send(&[&bytes]));
         let error = sent.err()?;
-        Some((self.requests.unsent(request)?, not_connected(&error)))
+        Some((self.requests.discard(request)?, not_connected(&error)))
     }
 }
 
@@ -225,14 +239,14 @@ fn encode(id: i32, flags: u32, message: &Element) -> io::Result<Vec<u8>> {
     frame::encode(id, flags, &message.to_text(), frame::DEFAULT_BUFFER).map_err(io::Error::other)
 }
 
-/// The verdict when the fencer cannot be reached.
+/// The outcome of an action when the fencer cannot be reached.
 pub fn not_connected(error: &io::Error) -> Outcome {
     Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected)
         .because(format!("Could not reach the fencer: {error}"))
 }
 
-/// What a reply of the fencer means for an action of the executor.
-fn verdict(reply: &Element, action: &str) -> Outcome {
+/// Converts a fencer reply into the outcome of an action.
+fn outcome_of(reply: &Element, action: &str) -> Outcome {
     let legacy = reply.get("st_rc").and_then(|rc| rc.parse::<i32>().ok());
     let exit = reply.get("rc-code").and_then(|rc| rc.parse::<i32>().ok());
     let status = reply.get("op-status").and_then(|code| code.parse::<i32>().ok());
@@ -272,7 +286,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn replies_are_judged() {
+    fn replies_map_to_outcomes() {
         for (text, action, rc, status) in [
             ("<r rc-code='0' op-status='0'/>", "monitor", 0, ExecStatus::Done),
             ("<r rc-code='1' op-status='10'/>", "monitor", 7, ExecStatus::Error),
@@ -283,7 +297,7 @@ mod tests {
             ("<r st_rc='0'/>", "start", 0, ExecStatus::Done),
             ("<r/>", "stop", 0, ExecStatus::Done),
         ] {
-            let outcome = verdict(&xml::parse(text).unwrap(), action);
+            let outcome = outcome_of(&xml::parse(text).unwrap(), action);
             assert_eq!((outcome.rc, outcome.status), (rc, status), "{text} {action}");
         }
     }

@@ -1,4 +1,4 @@
-//! A plan being carried out: its steps one after the other, one process at a time.
+//! Executes the steps of an agent's [`Plan`] in order, one process at a time.
 
 use std::collections::VecDeque;
 use std::os::fd::BorrowedFd;
@@ -12,24 +12,22 @@ use agents::{Call, Places, Plan};
 
 /// How a job ended.
 #[derive(Debug)]
-pub struct JobEnd {
-    /// The verdict.
+pub struct JobResult {
     pub outcome: Outcome,
-    /// Standard output of the judged process.
+    /// Output of the main process.
     pub stdout: String,
-    /// Its error output.
     pub stderr: String,
 }
 
-/// An action on its way.
+/// An action in progress.
 #[derive(Debug)]
 pub struct Job {
     plan: Plan,
     timeout: Duration,
     steps: VecDeque<Step>,
-    /// The running process, and whether it is the one that is judged.
+    /// The running process, and whether it is the main one, which determines the outcome.
     process: Option<(Process, bool)>,
-    judged: Option<Finished>,
+    main_result: Option<Finished>,
     failed: Option<Outcome>,
     killed: bool,
 }
@@ -40,16 +38,15 @@ impl Job {
         Job::of_plan(call.plan(places), call.timeout)
     }
 
-    /// Carries out a plan that was made elsewhere.
     pub fn of_plan(plan: Plan, timeout: Duration) -> Job {
         let (steps, failed) = match &plan {
             Plan::Steps(steps, _) => (steps.iter().cloned().collect(), None),
             Plan::Done(outcome) => (VecDeque::new(), Some(outcome.clone())),
         };
-        Job { plan, timeout, steps, process: None, judged: None, failed, killed: false }
+        Job { plan, timeout, steps, process: None, main_result: None, failed, killed: false }
     }
 
-    /// The process id of what runs now.
+    /// The id of the running process.
     pub fn pid(&self) -> Option<u32> {
         self.process.as_ref().map(|(process, _)| process.pid())
     }
@@ -60,7 +57,6 @@ impl Job {
         self.process.as_ref().map(|(process, _)| process.wakers()).unwrap_or_default()
     }
 
-    /// Ends it by force.
     pub fn kill(&mut self, group: bool) {
         self.killed = true;
         if let Some((process, _)) = &mut self.process {
@@ -68,13 +64,13 @@ impl Job {
         }
     }
 
-    /// Goes on as far as possible. Returns the end, once.
-    pub fn advance(&mut self) -> Option<JobEnd> {
+    /// Makes as much progress as possible without blocking. Returns the result once, at the end.
+    pub fn advance(&mut self) -> Option<JobResult> {
         loop {
-            if let Some((process, judged)) = &mut self.process {
+            if let Some((process, main_result)) = &mut self.process {
                 let finished = process.advance()?;
-                if *judged || self.killed {
-                    self.judged = Some(finished);
+                if *main_result || self.killed {
+                    self.main_result = Some(finished);
                 }
                 self.process = None;
             }
@@ -84,9 +80,9 @@ impl Job {
                 None => return Some(self.end()),
                 Some(Step::Run(command)) => match Process::start(&command) {
                     Ok(process) => self.process = Some((process, true)),
-                    Err(ended) => self.judged = Some(silent(ended)),
+                    Err(ended) => self.main_result = Some(without_output(ended)),
                 },
-                // A preparation that cannot even start shows in the step it prepares for.
+                // A preparation that cannot start is ignored. If it mattered, the main step fails.
                 Some(Step::Prepare(command)) => {
                     self.process = Process::start(&command).ok().map(|process| (process, false));
                 }
@@ -97,8 +93,8 @@ impl Job {
         }
     }
 
-    fn end(&mut self) -> JobEnd {
-        let finished = self.judged.take();
+    fn end(&mut self) -> JobResult {
+        let finished = self.main_result.take();
         let outcome = match (self.failed.take(), &finished) {
             (Some(outcome), _) => outcome,
             (None, _) if self.killed => self.plan.judge(&Ended::TimedOut, "", self.timeout),
@@ -109,11 +105,11 @@ impl Job {
         };
         let (stdout, stderr) =
             finished.map(|finished| (finished.stdout, finished.stderr)).unwrap_or_default();
-        JobEnd { outcome, stdout, stderr }
+        JobResult { outcome, stdout, stderr }
     }
 }
 
-fn silent(ended: Ended) -> Finished {
+fn without_output(ended: Ended) -> Finished {
     Finished { ended, stdout: String::new(), stderr: String::new() }
 }
 
@@ -123,7 +119,7 @@ mod tests {
     use agents::call::Command;
     use agents::judge::Rules;
 
-    fn finish(job: &mut Job) -> JobEnd {
+    fn finish(job: &mut Job) -> JobResult {
         for _ in 0..1000 {
             if let Some(end) = job.advance() {
                 return end;
@@ -138,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_run_in_order_and_only_the_main_one_is_judged() {
+    fn steps_run_in_order_and_the_main_one_sets_the_outcome() {
         let file = std::env::temp_dir().join(format!("execd-job-{}/deep/file", std::process::id()));
         let cat = format!("cat {}; exit 7", file.display());
         let plan = Plan::Steps(
@@ -158,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_killed_job_is_late_whichever_step_it_was_in() {
+    fn a_job_killed_in_any_step_reports_a_timeout() {
         for steps in [
             vec![Step::Run(shell("sleep 30"))],
             vec![Step::Prepare(shell("sleep 30")), Step::Run(shell("exit 0"))],

@@ -1,7 +1,7 @@
-//! The resources an executor knows, and which of them wants attention when.
+//! The executor's registered resources, indexed by deadline.
 //!
-//! With thousands of them nobody can look through all for the one whose time has come: whoever
-//! changes a resource has its next time noted anew.
+//! Scanning thousands of resources for the next deadline would be too slow. Instead, mutable access
+//! marks a resource as dirty, and only dirty resources are re-indexed.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -18,7 +18,7 @@ pub(super) enum DeviceState {
     Inactive,
     /// Started here.
     Active,
-    /// The fencer that had it is gone.
+    /// The connection to the fencer was lost after the device was started.
     Unknown,
 }
 
@@ -29,11 +29,11 @@ pub(super) struct Resource {
     pub(super) drop_recurring: bool,
     pub(super) active: Option<Cmd>,
     pub(super) pending: VecDeque<Cmd>,
-    /// Recurring actions that wait for their next time.
+    /// Recurring actions that are waiting for their next run.
     pub(super) recurring: Vec<Cmd>,
     pub(super) device: DeviceState,
-    /// Where it stands in the agenda.
-    noted: Option<Time>,
+    /// The resource's current key in the deadline index.
+    indexed_at: Option<Time>,
 }
 
 impl Resource {
@@ -45,11 +45,11 @@ impl Resource {
             pending: VecDeque::new(),
             recurring: Vec::new(),
             device: DeviceState::Inactive,
-            noted: None,
+            indexed_at: None,
         }
     }
 
-    /// When something is to be done: an action that runs is late, or the next one may run.
+    /// When the running action times out or the next action may start.
     fn due(&self) -> Option<Time> {
         let waiting = self.recurring.iter().map(|cmd| cmd.not_before.unwrap_or_default());
         let (late, first) = match &self.active {
@@ -65,9 +65,9 @@ impl Resource {
 #[derive(Debug, Default)]
 pub(super) struct Resources {
     all: BTreeMap<String, Resource>,
-    agenda: BTreeSet<(Time, String)>,
-    /// Those that may have changed since they were noted.
-    touched: BTreeSet<String>,
+    by_deadline: BTreeSet<(Time, String)>,
+    /// Resources that may have changed since they were indexed.
+    dirty: BTreeSet<String>,
 }
 
 impl Resources {
@@ -81,8 +81,8 @@ impl Resources {
 
     pub(super) fn get_mut(&mut self, id: &str) -> Option<&mut Resource> {
         let found = self.all.get_mut(id)?;
-        if !self.touched.contains(id) {
-            self.touched.insert(id.to_owned());
+        if !self.dirty.contains(id) {
+            self.dirty.insert(id.to_owned());
         }
         Some(found)
     }
@@ -98,40 +98,39 @@ impl Resources {
 
     pub(super) fn remove(&mut self, id: &str) -> Option<Resource> {
         let resource = self.all.remove(id)?;
-        if let Some(time) = resource.noted {
-            self.agenda.remove(&(time, id.to_owned()));
+        if let Some(time) = resource.indexed_at {
+            self.by_deadline.remove(&(time, id.to_owned()));
         }
         Some(resource)
     }
 
-    /// What a device was known to be is unknown where `is_so`.
-    pub(super) fn doubt_devices(&mut self, is_so: impl Fn(&Resource) -> bool) {
-        for resource in self.all.values_mut().filter(|resource| is_so(resource)) {
+    /// Sets the device state of the matching resources to unknown.
+    pub(super) fn mark_devices_unknown(&mut self, matches: impl Fn(&Resource) -> bool) {
+        for resource in self.all.values_mut().filter(|resource| matches(resource)) {
             resource.device = DeviceState::Unknown;
         }
     }
 
-    /// When the first of them wants attention.
-    pub(super) fn next_time(&self) -> Option<Time> {
-        let touched = self.touched.iter().filter_map(|id| self.all.get(id)?.due());
-        let noted = self.agenda.iter().find(|(_, id)| !self.touched.contains(id));
-        touched.chain(noted.map(|(time, _)| *time)).min()
+    pub(super) fn next_deadline(&self) -> Option<Time> {
+        let dirty = self.dirty.iter().filter_map(|id| self.all.get(id)?.due());
+        let indexed_at = self.by_deadline.iter().find(|(_, id)| !self.dirty.contains(id));
+        dirty.chain(indexed_at.map(|(time, _)| *time)).min()
     }
 
-    /// Those that want attention now.
+    /// The resources whose deadline has passed.
     pub(super) fn due(&mut self, now: Time) -> Vec<String> {
-        for id in std::mem::take(&mut self.touched) {
+        for id in std::mem::take(&mut self.dirty) {
             let Some(resource) = self.all.get_mut(&id) else { continue };
             let due = resource.due();
-            if due == resource.noted {
+            if due == resource.indexed_at {
                 continue;
             }
-            if let Some(time) = std::mem::replace(&mut resource.noted, due) {
-                self.agenda.remove(&(time, id.clone()));
+            if let Some(time) = std::mem::replace(&mut resource.indexed_at, due) {
+                self.by_deadline.remove(&(time, id.clone()));
             }
-            self.agenda.extend(due.map(|time| (time, id)));
+            self.by_deadline.extend(due.map(|time| (time, id)));
         }
-        let due = self.agenda.iter().take_while(|(time, _)| *time <= now);
+        let due = self.by_deadline.iter().take_while(|(time, _)| *time <= now);
         due.map(|(_, id)| id.clone()).collect()
     }
 }

@@ -1,7 +1,7 @@
-//! An executor with the agents that it runs: the core, and the processes that it wants.
+//! Drives the executor's core and runs the agent processes that it requests.
 //!
-//! Descriptors in its loop: the fencer's connection, and for each running agent its pidfd and its
-//! outputs. The daemon around it watches the loop as one descriptor.
+//! The runner has its own epoll loop for the fencer connection and for the pidfd and pipes of each
+//! running agent. The daemon watches that loop as a single descriptor.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -18,52 +18,43 @@ use qb::mainloop::{Interest, Loop, Token};
 use xml::Element;
 
 use super::command::JobId;
-use super::core::{Core, Input, Output};
+use super::core::{Core, Input, Output as CoreOutput};
 use super::fencer::{self, Fencer};
 use super::job::Job;
 use super::secrets;
 use crate::watchdog;
 
 const FENCER: Token = Token(1);
-/// Tokens of jobs and alerts: from here on, one for each.
+/// The first token for jobs and alerts, which get one each.
 const JOBS: u64 = 1000;
 /// Alerts share the tokens with jobs; their numbers start here.
 const ALERTS: u64 = 1 << 48;
 
-/// What an executor has to say to its clients.
+/// The outputs of the core that concern clients. The daemon delivers them.
 #[derive(Debug, PartialEq)]
-pub enum Told {
-    /// The answer to the request that was handed in last.
-    Reply {
-        /// To whom.
+pub enum Output {
+    /// The response to the most recent request.
+    Respond {
         client: u64,
-        /// The answer.
         reply: Element,
     },
-    /// Something happened.
-    Event {
-        /// Whom to tell.
+    Notify {
         client: u64,
-        /// What.
         event: Element,
     },
-    /// A controller connects tools of this host with the cluster from now on.
-    Provides {
-        /// Which.
+    /// This controller now proxies IPC between local tools and the cluster.
+    ProviderRegistered {
         client: u64,
-        /// Its cluster gives schemas to remote nodes.
+        /// The cluster serves schemas to remote nodes.
         has_schemas: bool,
     },
-    /// The cluster says something to a tool of this host.
+    /// A proxied message from the cluster to a local tool.
     Forward {
-        /// Who says it.
         client: u64,
-        /// What.
         message: Element,
     },
 }
 
-/// An executor that runs its agents.
 pub struct Runner {
     lp: Loop,
     core: Core,
@@ -73,17 +64,17 @@ pub struct Runner {
     labels: BTreeMap<u64, String>,
     alert_deadlines: BTreeMap<u64, Time>,
     last_alert: u64,
-    /// Whether this host has a fencer at all.
-    may_fence: bool,
+    /// False on remote nodes, which have no fencer.
+    has_fencer: bool,
     fencer: Option<Fencer>,
-    told: VecDeque<Told>,
+    outputs: VecDeque<Output>,
 }
 
 impl Runner {
     /// The executor of a cluster node.
     ///
     /// # Errors
-    /// There are no descriptors left.
+    /// Out of file descriptors.
     pub fn of_cluster_node() -> io::Result<Runner> {
         Runner::new(Core::new(), true)
     }
@@ -91,12 +82,12 @@ impl Runner {
     /// The executor of a remote node.
     ///
     /// # Errors
-    /// There are no descriptors left.
+    /// Out of file descriptors.
     pub fn of_remote_node(start_state: Option<String>) -> io::Result<Runner> {
         Runner::new(Core::of_remote_node(qb::mainloop::now(), start_state), false)
     }
 
-    fn new(core: Core, may_fence: bool) -> io::Result<Runner> {
+    fn new(core: Core, has_fencer: bool) -> io::Result<Runner> {
         make_agents_directory();
         Ok(Runner {
             lp: Loop::new()?,
@@ -106,35 +97,33 @@ impl Runner {
             labels: BTreeMap::new(),
             alert_deadlines: BTreeMap::new(),
             last_alert: ALERTS,
-            may_fence,
+            has_fencer,
             fencer: None,
-            told: VecDeque::new(),
+            outputs: VecDeque::new(),
         })
     }
 
-    /// When [`advance`](Self::advance) is to be called although nothing happened.
+    /// When to call [`handle_ready`](Self::handle_ready) even if the descriptor is not readable.
     pub fn next_deadline(&self) -> Option<Time> {
         let alerts = self.alert_deadlines.values().min().copied();
         self.core.next_deadline().into_iter().chain(alerts).min()
     }
 
-    /// Takes in what clients do. Then look at [`next`](Self::next).
-    pub fn input(&mut self, input: Input<'_>) {
+    /// Handles a client event. Drain [`poll_output`](Self::poll_output) afterwards.
+    pub fn handle_input(&mut self, input: Input<'_>) {
         self.core.handle_input(now(), input);
         self.drain();
     }
 
-    /// The next thing to tell somebody.
-    #[allow(clippy::should_implement_trait)]
-    pub fn next(&mut self) -> Option<Told> {
-        self.told.pop_front()
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
     }
 
-    /// Goes on with what runs. To be called when the descriptor is readable or the deadline there.
+    /// Services the running jobs. Call when the descriptor is readable or the deadline has passed.
     ///
     /// # Errors
-    /// The loop is broken.
-    pub fn advance(&mut self) -> io::Result<()> {
+    /// Polling failed.
+    pub fn handle_ready(&mut self) -> io::Result<()> {
         let mut events = Vec::new();
         self.lp.wait(Some(Time::ZERO), &mut events)?;
         for event in &events {
@@ -153,29 +142,29 @@ impl Runner {
     fn drain(&mut self) {
         while let Some(output) = self.core.poll_output() {
             match output {
-                Output::Reply { client, reply } => {
-                    self.told.push_back(Told::Reply { client, reply })
+                CoreOutput::Reply { client, reply } => {
+                    self.outputs.push_back(Output::Respond { client, reply })
                 }
-                Output::Event { client, event } => {
-                    self.told.push_back(Told::Event { client, event })
+                CoreOutput::Event { client, event } => {
+                    self.outputs.push_back(Output::Notify { client, event })
                 }
-                Output::Provides { client, has_schemas } => {
-                    self.told.push_back(Told::Provides { client, has_schemas });
+                CoreOutput::Provides { client, has_schemas } => {
+                    self.outputs.push_back(Output::ProviderRegistered { client, has_schemas });
                 }
-                Output::Forward { client, message } => {
-                    self.told.push_back(Told::Forward { client, message });
+                CoreOutput::Forward { client, message } => {
+                    self.outputs.push_back(Output::Forward { client, message });
                 }
-                Output::Start { job, call } => self.start(job, call),
-                Output::Fence { job, call } => self.fence(job, call),
-                Output::Kill { job, group } => {
+                CoreOutput::Start { job, call } => self.start(job, call),
+                CoreOutput::Fence { job, call } => self.fence(job, call),
+                CoreOutput::Kill { job, group } => {
                     if let Some(running) = self.jobs.get_mut(&job.0) {
                         let label = self.labels.get(&job.0).map_or("?", String::as_str);
                         base::warning!("{label} is being killed");
                         running.kill(group);
                     }
                 }
-                Output::Alert { id, path, env, timeout } => self.alert(&id, path, env, timeout),
-                Output::CheckWatchdog { value } => check_watchdog(&value),
+                CoreOutput::Alert { id, path, env, timeout } => self.alert(&id, path, env, timeout),
+                CoreOutput::CheckWatchdog { value } => check_watchdog(&value),
             }
         }
     }
@@ -188,7 +177,7 @@ impl Runner {
         base::log!(priority, "executing - rsc:{} action:{}", call.resource, call.action);
         let dir = secrets::SECRETS_DIR.path();
         if let Err(error) = secrets::substitute(dir, &call.resource, &mut call.params) {
-            // A stop must be tried whatever is missing.
+            // A stop is attempted even without its secrets.
             if call.action != "stop" {
                 base::error!("{label}: {error}");
                 let outcome = Outcome::new(ocf::INVALID_PARAM, ExecStatus::Done)
@@ -202,7 +191,7 @@ impl Runner {
         self.on_job(job.0);
     }
 
-    /// Something happened to a job, or it is new.
+    /// Advances a job that is new or has a readable descriptor.
     fn on_job(&mut self, number: u64) {
         let Some(job) = self.jobs.get_mut(&number) else { return };
         let before = job.pid();
@@ -215,7 +204,7 @@ impl Runner {
                         .into_iter()
                         .try_for_each(|fd| self.lp.add(fd, token, Interest::READ));
                     if let Err(error) = watched {
-                        base::error!("Cannot watch an agent: {error}");
+                        base::error!("Killing an agent whose process cannot be polled: {error}");
                         job.kill(true);
                     }
                 }
@@ -243,7 +232,7 @@ impl Runner {
                 }
                 let output = if end.stderr.is_empty() { end.stdout } else { end.stderr };
                 let input = Input::Ended { job: JobId(number), outcome: end.outcome, output };
-                self.input(input);
+                self.handle_input(input);
             }
         }
     }
@@ -252,11 +241,11 @@ impl Runner {
 
     fn alert(&mut self, id: &str, path: String, env: BTreeMap<String, String>, timeout: Duration) {
         let mut command = Command::new(path, &[]);
-        // What execve cannot carry, no program can read.
-        let can_be_told = |(name, value): &(String, String)| {
+        // Skip variables that execve cannot pass.
+        let is_exportable = |(name, value): &(String, String)| {
             !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0')
         };
-        command.env = env.into_iter().filter(can_be_told).collect();
+        command.env = env.into_iter().filter(is_exportable).collect();
         command.run_as = pacemaker_client::account::daemon_ids();
         self.last_alert += 1;
         let number = self.last_alert;
@@ -267,10 +256,10 @@ impl Runner {
         self.on_job(number);
     }
 
-    /// What is being told is told to its end; each alert has its own limit.
+    /// Waits until every running alert has finished or timed out.
     ///
     /// # Errors
-    /// The loop is broken.
+    /// Polling failed.
     pub fn finish_alerts(&mut self) -> io::Result<()> {
         if let Some(fencer) = self.fencer.take() {
             self.lp.remove(fencer.fd())?;
@@ -306,17 +295,17 @@ impl Runner {
     // --- fence devices ----------------------------------------------------------------------
 
     fn fence(&mut self, job: JobId, call: Call) {
-        let verdict = match self.fencer() {
+        let immediate = match self.fencer() {
             Ok(fencer) => fencer.start(job, call),
             Err(error) => Some(fencer::not_connected(&error)),
         };
-        if let Some(outcome) = verdict {
+        if let Some(outcome) = immediate {
             self.core.handle_input(now(), Input::Ended { job, outcome, output: String::new() });
         }
     }
 
     fn fencer(&mut self) -> io::Result<&mut Fencer> {
-        if !self.may_fence {
+        if !self.has_fencer {
             return Err(io::Error::other("remote nodes have no fencer"));
         }
         if self.fencer.is_none() {
@@ -332,16 +321,16 @@ impl Runner {
         match fencer.advance() {
             Ok(ended) => {
                 for (job, outcome) in ended {
-                    self.input(Input::Ended { job, outcome, output: String::new() });
+                    self.handle_input(Input::Ended { job, outcome, output: String::new() });
                 }
             }
             Err(error) => {
                 base::warning!("Lost connection to the fencer");
                 let abandoned = self.fencer.take().map(Fencer::abandoned).unwrap_or_default();
-                self.input(Input::FencerLost);
+                self.handle_input(Input::FencerLost);
                 for job in abandoned {
                     let outcome = fencer::not_connected(&error);
-                    self.input(Input::Ended { job, outcome, output: String::new() });
+                    self.handle_input(Input::Ended { job, outcome, output: String::new() });
                 }
             }
         }
@@ -365,18 +354,18 @@ fn make_agents_directory() {
     }
 }
 
-/// Monitors run all the time: they are of interest only to who looks for something.
+/// Monitors are frequent, so they are logged only at debug priority.
 fn priority_of(action: &str) -> Priority {
     if matches!(action, "monitor" | "status") { Priority::Debug } else { Priority::Info }
 }
 
-/// The time on both clocks.
+/// The current monotonic and wall-clock time.
 fn now() -> Now {
     let epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_secs();
     Now { mono: qb::mainloop::now(), epoch: i64::try_from(epoch).unwrap_or(i64::MAX) }
 }
 
-/// Ends the executor if the watchdog cannot be relied on (`spec/pacemaker-cluster.md` §19).
+/// Exits if the watchdog cannot be relied on (`spec/pacemaker-cluster.md` §19).
 fn check_watchdog(value: &str) {
     let configured = match value.trim().strip_prefix('-') {
         Some(_) => -1,

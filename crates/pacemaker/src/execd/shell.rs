@@ -1,5 +1,4 @@
-//! The executor's daemon on a cluster node: one loop around the [`runner`](super::runner), the IPC
-//! endpoint and signals.
+//! `pacemaker-execd`: the event loop for the [`runner`](super::runner), IPC and signals.
 
 use std::io;
 
@@ -8,12 +7,12 @@ use qb::access::Door;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 
 use super::core::Input;
-use super::runner::{Runner, Told};
+use super::runner::{Output, Runner};
 use crate::daemon;
 use crate::service::{Event, Request, Service};
 
-/// Events that the controller may leave unread. A clean-up of everything makes it send a command for
-/// each resource before it reads what the first ones came to.
+/// How many events the controller may leave unread. During a full cleanup it sends a command for
+/// every resource before it reads any result.
 pub(crate) const BACKLOG: usize = 50_000;
 
 const IPC: Token = Token(1);
@@ -33,7 +32,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            base::error!("Cannot go on: {error}");
+            base::error!("Fatal error: {error}");
             CrmExit::Fatal.code()
         }
     }
@@ -65,8 +64,8 @@ fn run() -> io::Result<()> {
                 Token(_) => {}
             }
         }
-        shell.runner.advance()?;
-        shell.tell(None);
+        shell.runner.handle_ready()?;
+        shell.drain_runner(None);
     }
 }
 
@@ -80,12 +79,14 @@ impl Shell {
                     if privileged {
                         self.service.set_backlog_limit(client, BACKLOG);
                     }
-                    self.runner.input(Input::Connected { client, uuid, privileged });
+                    self.runner.handle_input(Input::Connected { client, uuid, privileged });
                 }
-                Event::Disconnected(client) => self.runner.input(Input::Disconnected { client }),
+                Event::Disconnected(client) => {
+                    self.runner.handle_input(Input::Disconnected { client })
+                }
                 Event::Request(client, request) => self.on_request(client, &request),
             }
-            self.tell(None);
+            self.drain_runner(None);
         }
     }
 
@@ -95,22 +96,22 @@ impl Shell {
             return;
         };
         if !request.wants_response() {
-            base::warning!("Ignoring a request that waits for no answer");
+            base::warning!("Ignoring a request without the IPC response flag");
             return;
         }
-        self.runner.input(Input::Request { client, request: message });
-        self.tell(Some(request));
+        self.runner.handle_input(Input::Request { client, request: message });
+        self.drain_runner(Some(request));
     }
 
-    /// Passes on what the executor says; a reply is one to the request.
-    fn tell(&mut self, asked: Option<&Request>) {
-        while let Some(told) = self.runner.next() {
-            match (told, asked) {
-                (Told::Reply { client, reply }, Some(request)) => {
+    /// Sends the runner's outputs to clients. A response belongs to the given request.
+    fn drain_runner(&mut self, request: Option<&Request>) {
+        while let Some(output) = self.runner.poll_output() {
+            match (output, request) {
+                (Output::Respond { client, reply }, Some(request)) => {
                     self.service.respond(client, request.id, request.flags, &reply);
                 }
-                (Told::Event { client, event }, _) => self.service.event(client, &event),
-                (other, _) => base::error!("Nobody asked for this: {other:?}"),
+                (Output::Notify { client, event }, _) => self.service.event(client, &event),
+                (other, _) => base::error!("Dropping unexpected executor output: {other:?}"),
             }
         }
     }

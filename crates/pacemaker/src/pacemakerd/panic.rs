@@ -1,4 +1,4 @@
-//! Resetting the host: the last resort when it may run what it must not.
+//! Resets the host. This is the last resort when its resources can no longer be controlled.
 //!
 //! Source: `spec/pacemaker-cluster.md` §19.
 
@@ -14,18 +14,14 @@ use crate::watchdog;
 /// What `PCMK_panic_action` asks for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Action {
-    /// Write out what is in memory first.
+    /// Flush the file systems first.
     pub sync: bool,
-    /// What then.
-    pub end: Ending,
+    pub end: ResetMode,
 }
 
-/// How the host ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Ending {
-    /// Start again.
+pub enum ResetMode {
     Reboot,
-    /// Switch off.
     Off,
     /// Crash, for a kernel dump.
     Crash,
@@ -35,36 +31,35 @@ impl Action {
     /// Reads the option; anything unknown means `reboot`.
     pub fn parse(text: Option<&str>) -> Action {
         let (sync, end) = match text.unwrap_or_default().trim() {
-            "crash" => (false, Ending::Crash),
-            "sync-crash" => (true, Ending::Crash),
-            "sync-reboot" => (true, Ending::Reboot),
-            "off" => (false, Ending::Off),
-            "sync-off" => (true, Ending::Off),
-            _ => (false, Ending::Reboot),
+            "crash" => (false, ResetMode::Crash),
+            "sync-crash" => (true, ResetMode::Crash),
+            "sync-reboot" => (true, ResetMode::Reboot),
+            "off" => (false, ResetMode::Off),
+            "sync-off" => (true, ResetMode::Off),
+            _ => (false, ResetMode::Reboot),
         };
         Action { sync, end }
     }
 
     const fn sysrq(self) -> &'static str {
         match self.end {
-            Ending::Reboot => "b",
-            Ending::Off => "o",
-            Ending::Crash => "c",
+            ResetMode::Reboot => "b",
+            ResetMode::Off => "o",
+            ResetMode::Crash => "c",
         }
     }
 }
 
-/// The inode of the host's own process namespace (a constant of the kernel's interface).
+/// The inode of the initial PID namespace, a constant of the kernel ABI.
 const INITIAL_PID_NAMESPACE: &str = "pid:[4026531836]";
 
-/// Whether this is a container. There, the kernel's trigger would reset somebody else's host;
-/// rebooting ends the container alone.
+/// In a container, SysRq would reset the whole host, whereas reboot(2) ends only the container.
 fn in_container() -> bool {
     fs::read_link("/proc/self/ns/pid")
         .map_or(true, |link| link.to_string_lossy() != INITIAL_PID_NAMESPACE)
 }
 
-/// Resets the host. Returns the exit status to end with if it is still alive.
+/// Resets the host. If this process survives, returns the status that it should exit with.
 pub fn panic(action: Action) -> CrmExit {
     if let Some(pid) = watchdog::sbd_pid().and_then(|pid| i32::try_from(pid).ok())
         && let Some(pid) = Pid::from_raw(pid)
@@ -76,7 +71,7 @@ pub fn panic(action: Action) -> CrmExit {
         }
     }
     base::crit!("Resetting this host ({:?})", action.end);
-    // One of several hosts on a machine: only its own processes end.
+    // If this is one of several simulated hosts on a machine, kill only its processes.
     base::processes::switch_off();
     if action.sync {
         rustix::fs::sync();
@@ -84,11 +79,11 @@ pub fn panic(action: Action) -> CrmExit {
     if !in_container()
         && let Err(error) = trigger(action)
     {
-        base::error!("Could not use the kernel's trigger: {error}");
+        base::error!("Could not trigger SysRq: {error}");
     }
     let command = match action.end {
-        Ending::Off => RebootCommand::PowerOff,
-        Ending::Reboot | Ending::Crash => RebootCommand::Restart,
+        ResetMode::Off => RebootCommand::PowerOff,
+        ResetMode::Reboot | ResetMode::Crash => RebootCommand::Restart,
     };
     if let Err(error) = rustix::system::reboot(command) {
         base::crit!("Could not reset this host: {error}");
@@ -108,10 +103,10 @@ mod tests {
     #[test]
     fn actions_are_read() {
         for (text, sync, end) in [
-            (None, false, Ending::Reboot),
-            (Some("crash"), false, Ending::Crash),
-            (Some("sync-off"), true, Ending::Off),
-            (Some("nonsense"), false, Ending::Reboot),
+            (None, false, ResetMode::Reboot),
+            (Some("crash"), false, ResetMode::Crash),
+            (Some("sync-off"), true, ResetMode::Off),
+            (Some("nonsense"), false, ResetMode::Reboot),
         ] {
             assert_eq!(Action::parse(text), Action { sync, end });
         }

@@ -1,6 +1,6 @@
-//! Signs of life: connecting to a daemon's IPC service, in a thread for each look because a busy
-//! daemon keeps whoever connects waiting. Who has not answered by the next look is judged by what
-//! the kernel and the daemon's own count ([`qb::progress`]) show of its work.
+//! Checks a daemon's health by connecting to its IPC service. Each check runs in its own thread,
+//! because connecting to a busy daemon blocks. If a check is still pending when the next is due,
+//! the daemon's CPU time and progress counter ([`qb::progress`]) are reported instead.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,94 +13,93 @@ use qb::{ipc, progress};
 use rustix::event::EventfdFlags;
 
 use super::Daemon;
-use super::core::{Look, Work};
+use super::core::{Activity, HealthCheck};
 
-/// Who answers for a daemon.
+/// The process that serves a daemon's IPC endpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Answer {
-    /// A process that may: its id.
-    Own(u32),
-    /// A process that must not.
-    Impostor,
-    /// Nobody.
-    Nobody,
+pub enum Listener {
+    /// A trusted process, with its pid.
+    Trusted(u32),
+    /// An untrusted process.
+    Untrusted,
+    Absent,
 }
 
-/// Connects to a daemon's service and looks who answers. May block for long.
-pub fn ask(service: &str) -> Answer {
-    let Ok(client) = ipc::Client::connect(service, 0) else { return Answer::Nobody };
+/// Connects to a service and identifies its server. May block for a long time.
+pub fn find_listener(service: &str) -> Listener {
+    let Ok(client) = ipc::Client::connect(service, 0) else { return Listener::Absent };
     let server = client.server();
     if account::is_trusted_server(server.uid, server.gid) {
-        Answer::Own(server.pid)
+        Listener::Trusted(server.pid)
     } else {
-        Answer::Impostor
+        Listener::Untrusted
     }
 }
 
-/// What a process has done so far.
-fn work_of(pid: u32) -> Work {
-    Work { steps: progress::steps_of(pid), cpu: progress::cpu_time_of(pid) }
+fn activity_of(pid: u32) -> Activity {
+    Activity { steps: progress::steps_of(pid), cpu: progress::cpu_time_of(pid) }
 }
 
-/// Who is being asked, and who answered.
+/// Runs health checks in the background.
 #[derive(Debug)]
 pub struct Prober {
-    answered: Sender<(Daemon, Answer)>,
-    answers: Receiver<(Daemon, Answer)>,
+    answered: Sender<(Daemon, Listener)>,
+    answers: Receiver<(Daemon, Listener)>,
     wake: Arc<OwnedFd>,
-    /// Whose answer is awaited, with the process that was there when it was asked.
-    asking: BTreeMap<Daemon, u32>,
+    /// Pending checks, with the daemon's pid at the start of each.
+    pending: BTreeMap<Daemon, u32>,
 }
 
 impl Prober {
-    /// Nobody is asked yet.
+    /// Creates a prober with no pending checks.
     ///
     /// # Errors
     /// The system has no descriptors left.
     pub fn new() -> io::Result<Prober> {
         let wake = rustix::event::eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         let (answered, answers) = channel();
-        Ok(Prober { answered, answers, wake: Arc::new(wake), asking: BTreeMap::new() })
+        Ok(Prober { answered, answers, wake: Arc::new(wake), pending: BTreeMap::new() })
     }
 
-    /// Asks for a daemon. If its answer to the last question has not come yet, says what it does
-    /// instead.
-    pub fn look(&mut self, daemon: Daemon, pid: u32) -> Option<Look> {
-        if self.asking.contains_key(&daemon) {
-            return Some(Look::Silent(work_of(pid)));
+    /// Starts a check. If the previous one is still pending, returns the daemon's activity instead.
+    pub fn check(&mut self, daemon: Daemon, pid: u32) -> Option<HealthCheck> {
+        if self.pending.contains_key(&daemon) {
+            return Some(HealthCheck::Unresponsive(activity_of(pid)));
         }
         let (answered, wake) = (self.answered.clone(), Arc::clone(&self.wake));
         let thread = std::thread::Builder::new().name("probe".into()).spawn(move || {
-            // Fails only once pacemakerd ends.
-            if answered.send((daemon, ask(daemon.service()))).is_ok() {
-                // The counter cannot overflow: the reader takes all at once.
+            // Fails only when pacemakerd is exiting.
+            if answered.send((daemon, find_listener(daemon.service()))).is_ok() {
+                // The eventfd counter cannot overflow: each read resets it.
                 let _ = rustix::io::write(&*wake, &1u64.to_ne_bytes());
             }
         });
         match thread {
             Ok(_) => {
-                self.asking.insert(daemon, pid);
+                self.pending.insert(daemon, pid);
             }
-            Err(error) => base::warning!("Cannot look at {}: {error}", daemon.name()),
+            Err(error) => {
+                base::warning!("Cannot start a health check of {}: {error}", daemon.name())
+            }
         }
         None
     }
 
-    /// Takes the answers that came.
-    pub fn take(&mut self) -> Vec<(Daemon, Look)> {
+    /// Returns the results of completed checks.
+    pub fn take(&mut self) -> Vec<(Daemon, HealthCheck)> {
         let mut count = [0; 8];
         let _ = rustix::io::read(&*self.wake, &mut count);
-        let mut looks = Vec::new();
+        let mut checks = Vec::new();
         while let Ok((daemon, answer)) = self.answers.try_recv() {
-            let Some(pid) = self.asking.remove(&daemon) else { continue };
-            let look = match answer {
-                Answer::Own(_) => Look::Well,
-                Answer::Impostor => Look::Impostor,
-                Answer::Nobody => Look::Silent(work_of(pid)),
+            let Some(pid) = self.pending.remove(&daemon) else { continue };
+            let check = match answer {
+                Listener::Trusted(_) => HealthCheck::Healthy,
+                Listener::Untrusted => HealthCheck::Untrusted,
+                Listener::Absent => HealthCheck::Unresponsive(activity_of(pid)),
             };
-            looks.push((daemon, look));
+            checks.push((daemon, check));
         }
-        looks
+        checks
     }
 }
 

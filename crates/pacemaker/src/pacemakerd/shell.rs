@@ -1,5 +1,5 @@
-//! The daemon around the core: options, environment, directories, the cluster engine's control
-//! service, the children, and the IPC endpoint that tells how we are.
+//! pacemakerd's command line and event loop. Connects the core to the child processes, the cluster
+//! engine's cfg service and IPC clients.
 
 mod ipc;
 
@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use base::options::{Arg, Opt, VERSION, flag, old, value};
 use base::{CrmExit, Time};
 use corosync_client::cfg::{Cfg, Shutdown};
 use corosync_client::cmap::Cmap;
@@ -17,26 +18,26 @@ use qb::mainloop::{ChildExit, ChildWatch, Interest, Loop, Signals, Token};
 use rustix::process::Signal;
 use xml::Element;
 
-use super::core::{Core, End, Event, Input, Output, State};
+use super::core::{Core, Event, ExitStatus, Input, Output, State};
 use super::panic::{self, Action};
 use super::prepare::{allow_cluster_group, prepare_dirs, prepare_env, wait_for_engine};
-use super::probe::{Answer, Prober};
-use super::sbd::Agreement;
+use super::probe::{Listener, Prober};
+use super::sbd::SbdSync;
 use super::{Daemon, env, probe, spawn};
 use crate::cluster::envelope;
-use crate::daemon::{self, BUILD, FEATURE_SET, VERSION};
+use crate::daemon::{self, BUILD, FEATURE_SET};
 use crate::service::{self, Request, Service};
 use crate::watchdog;
 
-/// What this build can do, in upstream's words (tools and shells look for some of them).
+/// Supported features under their upstream names. Tools and shells check for some of them.
 const FEATURES: &str = "agent-manpages cibsecrets corosync-ge-2 generated-manpages monotonic \
                         ncurses remote systemd";
 
-/// How often a lost engine is looked for.
+/// Interval between attempts to reconnect to the engine.
 const RECONNECT: Duration = Duration::from_secs(1);
 
-/// How often to look whether sbd is still there, when all is stopped and only it is waited for.
-const SBD_LOOK: Duration = Duration::from_secs(1);
+/// How often to check that sbd is still running while the exit waits for it.
+const SBD_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 const IPC: Token = Token(1);
 const SIGNALS: Token = Token(2);
@@ -46,54 +47,49 @@ const CHILDREN: u64 = 100;
 
 type Env = BTreeMap<String, String>;
 
+/// The options specific to pacemakerd. Their help texts are in [`OPTIONS`].
+const OPTION_TABLE: &[Opt] = &[
+    flag("features", 'F', "", ""),
+    flag("shutdown", 'S', "", ""),
+    flag("standby", 's', "", ""),
+    flag("help", 'h', "", ""),
+    flag("help", '?', "", ""),
+    flag("help-all", ' ', "", ""),
+    old("help-output", ' ', "help-all", Arg::No),
+    value("output-as", ' ', "FORMAT", "", ""),
+    value("output-to", ' ', "DEST", "", ""),
+    // Accepted for compatibility, and ignored.
+    flag("foreground", 'f', "", ""),
+    flag("text-fancy", ' ', "", ""),
+    value("pid-file", 'p', "FILE", "", ""),
+];
+
 /// `pacemakerd`.
 pub fn main(args: &[String]) -> i32 {
-    let mut rest = Vec::new();
-    let (mut stop, mut standby, mut features) = (false, false, false);
-    let mut output: (Option<String>, Option<String>) = (None, None);
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        match word.as_str() {
-            "-F" | "--features" => features = true,
-            "-f" | "--foreground" => {}
-            "-p" | "--pid-file" => drop(words.next()),
-            "-S" | "--shutdown" => stop = true,
-            "-s" | "--standby" => standby = true,
-            "-?" | "-h" | "--help" => return help(false),
-            "--help-all" | "--help-output" => return help(true),
-            // What is printed is the same in all styles of text.
-            "--text-fancy" => {}
-            "--output-as" => output.0 = words.next().cloned(),
-            "--output-to" => output.1 = words.next().cloned(),
-            other if other.starts_with("--pid-file=") => {}
-            other if other.starts_with("--output-as=") => {
-                output.0 = other.split_once('=').map(|(_, value)| value.to_owned());
-            }
-            other if other.starts_with("--output-to=") => {
-                output.1 = other.split_once('=').map(|(_, value)| value.to_owned());
-            }
-            _ => rest.push(word.clone()),
-        }
+    let (parsed, rest) = daemon::extract_options(OPTION_TABLE, args);
+    if let Some(item) = parsed.items.iter().find(|item| matches!(item.name, "help" | "help-all")) {
+        return help(item.name == "help-all");
     }
-    if let Some(format) = output.0.as_deref().filter(|format| !matches!(*format, "text" | "xml")) {
+    let format = parsed.value("output-as");
+    if let Some(format) = format.filter(|format| !matches!(*format, "text" | "xml")) {
         eprintln!(
             "pacemakerd: Invalid value for \"--output-as\": \"{format}\". Allowed values: text, xml"
         );
         return CrmExit::Usage.code();
     }
-    if features {
-        return show_features(args, output.0.as_deref() == Some("xml"), output.1.as_deref());
+    if parsed.has("features") {
+        return show_features(args, format == Some("xml"), parsed.value("output-to"));
     }
     let options = match daemon::parse_options("pacemakerd", &rest) {
         Ok(options) => options,
         Err(exit) => return exit,
     };
-    if stop {
-        return ask_to_stop();
+    if parsed.has("shutdown") {
+        return request_shutdown();
     }
     let mut env = env::load();
     env.insert("LC_ALL".into(), "C".into());
-    if standby {
+    if parsed.has("standby") {
         env::set_option(&mut env, "node_start_state", "standby");
     }
     daemon::restrict_files();
@@ -109,7 +105,7 @@ pub fn main(args: &[String]) -> i32 {
     }
 }
 
-/// `--features`: the version, and what was built into it.
+/// `--features`: prints the version and the supported features.
 fn show_features(args: &[String], as_xml: bool, to: Option<&str>) -> i32 {
     let text = if as_xml {
         let mut features = Element::new("pacemakerd")
@@ -144,14 +140,14 @@ fn show_features(args: &[String], as_xml: bool, to: Option<&str>) -> i32 {
     CrmExit::Ok.code()
 }
 
-/// What it is.
+/// The summary for `--help` and the manual page.
 pub const ABOUT: &str =
     "primary Pacemaker daemon that launches and monitors all subsidiary Pacemaker daemons";
 
 /// A group of options: its title, and each option with what it does.
 type Group = (&'static str, &'static [(&'static str, &'static str)]);
 
-/// The options, as `--help` and the manual page tell them.
+/// The options as listed in `--help` and the manual page.
 pub const OPTIONS: [Group; 3] = [
     (
         "Help Options",
@@ -194,17 +190,17 @@ fn help(all: bool) -> i32 {
     CrmExit::Ok.code()
 }
 
-/// `pacemakerd -S`: asks the running one to stop and waits until it has.
-fn ask_to_stop() -> i32 {
-    let Answer::Own(pid) = probe::ask("pacemakerd") else {
+/// `pacemakerd -S`: asks the running instance to stop and waits until it has.
+fn request_shutdown() -> i32 {
+    let Listener::Trusted(pid) = probe::find_listener("pacemakerd") else {
         eprintln!("pacemakerd: no instance is running");
         return CrmExit::Disconnect.code();
     };
     let gone = ChildWatch::new(pid);
-    let asked = Pacemakerd::connect("pacemakerd")
+    let requested = Pacemakerd::connect("pacemakerd")
         .and_then(|mut running| running.shutdown(Duration::from_secs(30)));
-    if let Err(error) = asked {
-        eprintln!("pacemakerd: the running instance could not be asked to stop: {error}");
+    if let Err(error) = requested {
+        eprintln!("pacemakerd: cannot request shutdown of the running instance: {error}");
         return CrmExit::Error.code();
     }
     if let (Ok(gone), Ok(lp)) = (gone, Loop::new())
@@ -222,7 +218,7 @@ fn fail<E: std::fmt::Display>(exit: CrmExit, what: &'static str) -> impl FnOnce(
 }
 
 fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
-    if let Answer::Own(pid) = probe::ask("pacemakerd") {
+    if let Listener::Trusted(pid) = probe::find_listener("pacemakerd") {
         return Err((
             CrmExit::Fatal,
             format!("Aborting start-up because active Pacemaker instance found (process {pid})"),
@@ -238,10 +234,10 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
         return Err((CrmExit::Fatal, text));
     }
     prepare_dirs(user);
-    // The directory of the log may not have been there before.
+    // The log directory may have only just been created.
     logger.reopen();
     let Some(mut cmap) = wait_for_engine(&signals)? else {
-        base::notice!("Told to end before Corosync answered");
+        base::notice!("Shutdown requested before Corosync responded");
         return Ok(CrmExit::Ok);
     };
     prepare_env(&mut env, &mut cmap);
@@ -254,7 +250,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     let service =
         Service::bind(Door::Launcher).map_err(fail(CrmExit::Oserr, "Cannot serve IPC"))?;
     let prober = Prober::new().map_err(fail(CrmExit::Oserr, "Cannot start a thread"))?;
-    let lp = Loop::new().map_err(fail(CrmExit::Oserr, "Cannot make an event loop"))?;
+    let lp = Loop::new().map_err(fail(CrmExit::Oserr, "Cannot create an event loop"))?;
     let watch = || {
         lp.add(service.fd(), IPC, Interest::READ)?;
         lp.add(&signals, SIGNALS, Interest::READ)?;
@@ -263,8 +259,8 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     watch().map_err(fail(CrmExit::Oserr, "Cannot watch descriptors"))?;
     let fail_fast = env::option(&env, "fail_fast").is_some_and(env::is_true);
     let setting = env.get("SBD_SYNC_RESOURCE_STARTUP").map(|word| env::is_true(word));
-    let sbd = Agreement::new(watchdog::sbd_pid().is_some(), setting);
-    let wait_for_sbd = sbd.waits_for_question();
+    let sbd = SbdSync::new(watchdog::sbd_pid().is_some(), setting);
+    let wait_for_sbd = sbd.waits_for_ping();
     let mut shell = Shell {
         lp,
         signals,
@@ -284,7 +280,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     shell.connect_cfg();
     let adopted = shell.adopt();
     shell.input(Input::Begin { adopted, wait_for_sbd });
-    let exit = shell.run().map_err(fail(CrmExit::Oserr, "Cannot go on"))?;
+    let exit = shell.run().map_err(fail(CrmExit::Oserr, "Fatal error"))?;
     if let Some(delay) = env::option(&shell.env, "shutdown_delay")
         && let Ok(delay) = base::interval::parse(delay)
     {
@@ -309,11 +305,11 @@ struct Shell {
     cfg: Option<Cfg>,
     reconnect_at: Option<Time>,
     children: BTreeMap<Daemon, ChildWatch>,
-    sbd: Agreement,
-    /// The client to whom sbd's last question belongs, once everything is stopped.
+    sbd: SbdSync,
+    /// The connection on which sbd was sent `shutdown_complete`.
     sbd_client: Option<u64>,
     exit: Option<CrmExit>,
-    /// The last good look, on the wall clock.
+    /// Wall-clock time of the last passed health check.
     last_good_epoch: u64,
 }
 
@@ -322,15 +318,15 @@ impl Shell {
         let mut events = Vec::new();
         loop {
             let now = qb::mainloop::now();
-            let may_end = || self.sbd.may_end(now, || watchdog::sbd_pid().is_some());
+            let may_exit = || self.sbd.may_exit(now, || watchdog::sbd_pid().is_some());
             if let Some(exit) = self.exit
-                && (exit != CrmExit::Ok || may_end())
+                && (exit != CrmExit::Ok || may_exit())
             {
                 return Ok(exit);
             }
-            let look_again = self.exit.map(|_| now + SBD_LOOK);
+            let recheck_at = self.exit.map(|_| now + SBD_CHECK_INTERVAL);
             let deadline = self.core.next_deadline().into_iter();
-            let deadline = deadline.chain(self.reconnect_at).chain(look_again).min();
+            let deadline = deadline.chain(self.reconnect_at).chain(recheck_at).min();
             self.lp.wait(deadline, &mut events)?;
             for event in &events {
                 match event.token {
@@ -338,8 +334,8 @@ impl Shell {
                     SIGNALS => self.on_signal(),
                     CFG => self.on_cfg(),
                     PROBES => {
-                        for (daemon, look) in self.prober.take() {
-                            self.input(Input::Looked(daemon, look));
+                        for (daemon, check) in self.prober.take() {
+                            self.input(Input::HealthChecked(daemon, check));
                         }
                     }
                     Token(token) => self.on_child(token),
@@ -370,11 +366,11 @@ impl Shell {
                 Output::Terminate(daemon) => self.signal(daemon, Signal::TERM),
                 Output::Kill(daemon) => self.signal(daemon, Signal::KILL),
                 Output::Abort(daemon) => self.signal(daemon, Signal::SEGV),
-                Output::Look(daemon) => {
+                Output::CheckHealth(daemon) => {
                     if let Some(pid) = self.core.pid(daemon)
-                        && let Some(look) = self.prober.look(daemon, pid)
+                        && let Some(check) = self.prober.check(daemon, pid)
                     {
-                        self.input(Input::Looked(daemon, look));
+                        self.input(Input::HealthChecked(daemon, check));
                     }
                 }
                 Output::FirstStartDone => env::set_option(&mut self.env, "respawned", "true"),
@@ -415,7 +411,7 @@ impl Shell {
     fn adopt(&mut self) -> Vec<(Daemon, u32)> {
         let mut found = Vec::new();
         for daemon in Daemon::ALL {
-            let Answer::Own(pid) = probe::ask(daemon.service()) else { continue };
+            let Listener::Trusted(pid) = probe::find_listener(daemon.service()) else { continue };
             let watched = ChildWatch::new(pid).and_then(|watch| {
                 self.lp.add(&watch, token_of(daemon), Interest::READ)?;
                 Ok(watch)
@@ -439,10 +435,10 @@ impl Shell {
         let Some(watch) = self.children.get(&daemon) else { return };
         let end = match watch.try_reap() {
             Ok(None) => return,
-            Ok(Some(ChildExit::Code(code))) => End::Code(code),
-            Ok(Some(ChildExit::Signal(signal))) => End::Signal(signal),
-            // Not a child of ours: adopted.
-            Err(_) => End::Gone,
+            Ok(Some(ChildExit::Code(code))) => ExitStatus::Code(code),
+            Ok(Some(ChildExit::Signal(signal))) => ExitStatus::Signal(signal),
+            // An adopted daemon is not our child, so its exit status is unavailable.
+            Err(_) => ExitStatus::Gone,
         };
         self.children.remove(&daemon);
         self.input(Input::Ended(daemon, end));
@@ -496,8 +492,8 @@ impl Shell {
         let Some(cfg) = &mut self.cfg else { return };
         loop {
             match cfg.dispatch() {
-                Ok(Some(question)) if question.asking => {
-                    // Not while resources may run on top of it.
+                Ok(Some(request)) if request.asking => {
+                    // Veto Corosync's shutdown while resources may be running.
                     if let Err(error) = cfg.reply_to_shutdown(false) {
                         base::warning!("Could not refuse Corosync's shutdown: {error}");
                     }
@@ -518,7 +514,7 @@ fn token_of(daemon: Daemon) -> Token {
     Token(CHILDREN + daemon as u64)
 }
 
-/// After a failure that must not be survived: the engine has to go, too.
+/// Stops the cluster engine after a fatal failure of a daemon.
 fn stop_engine() {
     let stopped = Cfg::connect().and_then(|mut cfg| cfg.try_shutdown(Shutdown::Immediate));
     if let Err(error) = stopped {
@@ -529,24 +525,26 @@ fn stop_engine() {
 fn log(event: Event) {
     match event {
         Event::AwaitingSbd => {
-            base::notice!("Waiting for startup trigger from SBD: nothing starts before it asks");
+            base::notice!(
+                "Waiting for startup trigger from SBD: no daemon starts until sbd pings pacemakerd"
+            );
         }
         Event::Adopted(daemon, pid) => {
             base::notice!("Tracking existing {} process (pid={pid})", daemon.name());
         }
         Event::Died(daemon, end) => match end {
-            End::Code(0) => base::info!("{} exited with status 0 (OK)", daemon.name()),
-            End::Code(code) => {
+            ExitStatus::Code(0) => base::info!("{} exited with status 0 (OK)", daemon.name()),
+            ExitStatus::Code(code) => {
                 let text =
                     CrmExit::from_code(code).map_or("Unknown exit status", CrmExit::description);
                 base::error!("{} exited with status {code} ({text})", daemon.name());
             }
-            End::Signal(signal) => base::error!(
+            ExitStatus::Signal(signal) => base::error!(
                 "{} terminated with signal {signal} ({})",
                 daemon.name(),
                 agents::judge::signal_name(signal)
             ),
-            End::Gone => base::error!("{} is gone", daemon.name()),
+            ExitStatus::Gone => base::error!("{} is gone", daemon.name()),
         },
         Event::Respawning(daemon) => {
             base::notice!("Respawning {} subdaemon after unexpected exit", daemon.name());

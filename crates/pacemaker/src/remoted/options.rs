@@ -1,26 +1,27 @@
-//! What can be set about a remote node's daemon: on its command line, or by variables.
+//! The command line options and environment variables of `pacemaker-remoted`.
 //!
 //! Source: `spec/remote-and-fencing.md` §8, and `/etc/default/pacemaker`, which explains them.
 
 use std::time::Duration;
 
-use crate::daemon::Told;
+use crate::daemon::{self, HelpEntry};
 use crate::watchdog::SbdTimeout;
+use base::options::value;
 use pacemaker_client::remote::executor::PORT;
 use pacemaker_client::remote::gnutls::Files;
 use pacemaker_client::remote::identity::Identity;
 use pacemaker_client::remote::key::{Key, KeyError};
 
-/// What this daemon is.
+/// The summary for the manual page.
 pub const ABOUT: &str = "resource agent executor daemon for Pacemaker Remote nodes";
 
 /// The options that other daemons do not have.
-pub const OWN: [Told; 1] = [("-p, --port=value", "Port to listen on")];
+pub const OWN: [HelpEntry; 1] = [("-p, --port=value", "Port to listen on")];
 
-/// The variables that it reads, beside those of all daemons.
-pub const VARIABLES: [Told; 13] = [
+/// The environment variables specific to this daemon.
+pub const VARIABLES: [HelpEntry; 13] = [
     ("PCMK_remote_port", "port to listen on (default: 3121)"),
-    ("PCMK_remote_address", "name or address of this host to listen at (default: all of them)"),
+    ("PCMK_remote_address", "name or address of this host to listen on (default: all addresses)"),
     (
         "PCMK_authkey_location",
         "file with the cluster's key (default: /etc/pacemaker/authkey, else /etc/corosync/authkey)",
@@ -33,44 +34,40 @@ pub const VARIABLES: [Told; 13] = [
     ("PCMK_cert_file", "this host's certificate"),
     ("PCMK_key_file", "the certificate's private key"),
     ("PCMK_crl_file", "certificates that were revoked (optional)"),
-    (
-        "PCMK_node_start_state",
-        "online or standby: the state in which the cluster takes this node up",
-    ),
+    ("PCMK_node_start_state", "online or standby: the state in which this node joins the cluster"),
     (
         "PCMK_remote_schema_directory",
-        "folder for schemas that the cluster has and this host lacks (default: /var/lib/pacemaker/schemas)",
+        "directory for schemas downloaded from the cluster (default: /var/lib/pacemaker/schemas)",
     ),
-    ("PCMK_tls_priorities", "ciphers, as GnuTLS writes them (default: NORMAL)"),
-    ("PCMK_dh_min_bits", "least length of the prime for a Diffie-Hellman exchange"),
+    ("PCMK_tls_priorities", "GnuTLS priority string (default: NORMAL)"),
+    ("PCMK_dh_min_bits", "minimum size of the Diffie-Hellman prime, in bits"),
     (
         "PCMK_remote_pid1",
-        "what to do of the duties of process 1: full (read /etc/pacemaker/pcmk-init.env and bury dead \
-         processes), vars (read the file), default (nothing). As process 1 it always does all",
+        "which tasks of PID 1 to perform: full (read /etc/pacemaker/pcmk-init.env and reap orphaned \
+         processes), vars (read the file), default (nothing). PID 1 always uses full",
     ),
     (
         "SBD_WATCHDOG_TIMEOUT",
-        "a time (5, 30s); a controller that is silent for half of it is disconnected",
+        "a duration (5, 30s); a controller that is unreachable for half of it is disconnected",
     ),
 ];
 
-/// Where to listen, and for how long to believe in a silent controller.
+/// The settings in effect.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Options {
-    /// The port.
     pub port: u16,
-    /// A name or address of this host; all of them if there is none.
+    /// The name or address to listen on; `None` for all addresses.
     pub address: Option<String>,
-    /// The file with the cluster's key, if it is not the usual one.
+    /// Overrides the default path of the key file.
     pub key: Option<String>,
     /// Certificates, which replace the key.
     pub certificates: Option<Files>,
-    /// The state in which the cluster takes this node up.
+    /// The state in which this node joins the cluster.
     pub start_state: Option<String>,
-    /// A connection that takes nothing for this long is broken: the watchdog must not have fired by
-    /// then.
-    pub silence: Option<Duration>,
-    /// At least this many bits for a Diffie-Hellman exchange.
+    /// Drop a connection whose data stays unacknowledged for this time. Must be shorter than the
+    /// watchdog timeout.
+    pub tcp_user_timeout: Option<Duration>,
+    /// Minimum size of the Diffie-Hellman prime.
     pub min_bits: u32,
 }
 
@@ -78,44 +75,29 @@ fn port(text: &str) -> Option<u16> {
     text.trim().parse().ok().filter(|port| *port != 0)
 }
 
-/// Takes the daemon's own options from the command line; the others are common to all daemons.
+/// Extracts `--port` from the command line, and returns it with the remaining words.
 ///
 /// # Errors
-/// What was given as port is none.
+/// The port is missing or invalid.
 pub fn take_port(args: &[String]) -> Result<(Option<u16>, Vec<String>), String> {
+    let (parsed, rest) = daemon::extract_options(&[value("port", 'p', "PORT", "", "")], args);
     let mut found = None;
-    let mut rest = Vec::new();
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        let value = match word.as_str() {
-            "-p" | "--port" => words.next().map_or("", String::as_str),
-            other => match other.strip_prefix("--port=").or_else(|| short(other)) {
-                Some(value) => value,
-                None => {
-                    rest.push(word.clone());
-                    continue;
-                }
-            },
-        };
-        let number = port(value);
-        found = Some(number.ok_or_else(|| format!("'{value}' is no port (1 to 65535)"))?);
+    for item in parsed.items {
+        let text = item.value.unwrap_or_default();
+        found =
+            Some(port(&text).ok_or_else(|| format!("'{text}' is not a valid port (1 to 65535)"))?);
     }
     Ok((found, rest))
 }
 
-/// `-p3121`.
-fn short(word: &str) -> Option<&str> {
-    word.strip_prefix("-p").filter(|value| value.starts_with(|c: char| c.is_ascii_digit()))
-}
-
 impl Options {
-    /// Reads the variables; a port on the command line comes first.
+    /// Reads the environment. A port from the command line takes precedence.
     pub fn read(given: Option<u16>, get: impl Fn(&str) -> Option<String>) -> Options {
         let filled = |name: &str| get(name).filter(|text| !text.trim().is_empty());
         let of_variable = || {
             let text = filled("PCMK_remote_port")?;
             if port(&text).is_none() {
-                base::warning!("PCMK_remote_port: '{text}' is no port, so it is {PORT}");
+                base::warning!("PCMK_remote_port: '{text}' is not a valid port; using {PORT}");
             }
             port(&text)
         };
@@ -126,11 +108,11 @@ impl Options {
             key: filled("PCMK_authkey_location"),
             certificates: Files::from_environment("PCMK", &get),
             start_state: filled("PCMK_node_start_state").map(|text| text.trim().to_owned()),
-            silence: match SbdTimeout::read(filled("SBD_WATCHDOG_TIMEOUT").as_deref()) {
+            tcp_user_timeout: match SbdTimeout::read(filled("SBD_WATCHDOG_TIMEOUT").as_deref()) {
                 SbdTimeout::Ms(ms) if ms > 0 => Some(Duration::from_millis(ms.unsigned_abs()) / 2),
                 SbdTimeout::Unreadable(text) => {
                     base::warning!(
-                        "SBD_WATCHDOG_TIMEOUT: '{text}' is not a time, so it is ignored"
+                        "SBD_WATCHDOG_TIMEOUT: '{text}' is not a valid duration and is ignored"
                     );
                     None
                 }
@@ -139,13 +121,11 @@ impl Options {
             min_bits: number("PCMK_dh_min_bits").unwrap_or(0),
         }
     }
-}
 
-impl Options {
-    /// What this host proves itself with. A key is read anew each time: a new one needs no restart.
+    /// This host's TLS identity. The key is read on each call, so replacing it needs no restart.
     ///
     /// # Errors
-    /// There is none; the text says where it was looked for.
+    /// No key was found. The message lists the paths tried.
     pub fn identity(&self) -> Result<Identity, KeyError> {
         match &self.certificates {
             Some(files) => Ok(Identity::Certificate(files.clone())),
@@ -174,12 +154,12 @@ mod tests {
         }
         assert_eq!(take_port(&words("d -V")), Ok((None, words("d -V"))));
         for text in ["d -p", "d -p 0", "d -p 65536", "d --port=ssh"] {
-            assert!(take_port(&words(text)).unwrap_err().contains("is no port"), "{text}");
+            assert!(take_port(&words(text)).unwrap_err().contains("is not a valid port"), "{text}");
         }
     }
 
     #[test]
-    fn variables_say_the_rest() {
+    fn settings_are_read_from_the_environment() {
         let none = Options { port: 3121, ..Options::default() };
         assert_eq!(Options::read(None, |_| None), none);
         assert_eq!(Options::read(None, |_| Some(String::new())), none);
@@ -209,17 +189,18 @@ mod tests {
                 crl: None,
             }),
             start_state: Some("standby".into()),
-            silence: Some(Duration::from_millis(2500)),
+            tcp_user_timeout: Some(Duration::from_millis(2500)),
             min_bits: 3072,
         };
         assert_eq!(Options::read(None, get), all);
         assert_eq!(Options::read(Some(1), get).port, 1);
-        for (text, silence) in [("30s", Some(15)), ("1min", Some(30)), ("soon", None), ("0", None)]
+        for (text, tcp_user_timeout) in
+            [("30s", Some(15)), ("1min", Some(30)), ("soon", None), ("0", None)]
         {
             let get = |name: &str| (name == "SBD_WATCHDOG_TIMEOUT").then(|| text.to_owned());
             assert_eq!(
-                Options::read(None, get).silence,
-                silence.map(Duration::from_secs),
+                Options::read(None, get).tcp_user_timeout,
+                tcp_user_timeout.map(Duration::from_secs),
                 "{text}"
             );
         }

@@ -1,5 +1,4 @@
-//! What process 1 of a container has to do: bury the dead, and pass signals on. The daemon itself is
-//! its child.
+//! Acts as PID 1 of a container: reaps orphans and forwards signals. The daemon runs as a child.
 //!
 //! Source: `spec/pacemaker-cluster.md` §17.4; Pacemaker's documentation of `PCMK_remote_pid1`.
 
@@ -13,30 +12,30 @@ use base::paths::{CONTAINER_VARIABLES as VARIABLES, PACEMAKER_LOGS as LOGS};
 use qb::mainloop::{Interest, Loop, Signals, Token};
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};
 
-/// Larger than any such file that somebody wrote.
+/// Size limit for the environment file.
 const FILE_MAX: usize = 1 << 20;
 
-/// Which of these duties are ours.
+/// Which tasks of PID 1 this process performs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Duties {
-    /// Read the image's variables.
+pub struct Pid1Tasks {
+    /// Load the container's environment file.
     pub variables: bool,
-    /// Be the parent of the daemon, and of all whose parent died.
+    /// Run the daemon as a child, and reap orphans.
     pub parent: bool,
 }
 
-impl Duties {
-    /// Process 1 has all duties, others have those that `PCMK_remote_pid1` gives them.
-    pub fn of(pid: u32, wanted: Option<&str>) -> Duties {
+impl Pid1Tasks {
+    /// PID 1 performs all tasks. For any other process, `PCMK_remote_pid1` selects them.
+    pub fn of(pid: u32, wanted: Option<&str>) -> Pid1Tasks {
         match (pid, wanted.unwrap_or_default().trim()) {
-            (1, _) | (_, "full") => Duties { variables: true, parent: true },
-            (_, "vars") => Duties { variables: true, parent: false },
-            _ => Duties { variables: false, parent: false },
+            (1, _) | (_, "full") => Pid1Tasks { variables: true, parent: true },
+            (_, "vars") => Pid1Tasks { variables: true, parent: false },
+            _ => Pid1Tasks { variables: false, parent: false },
         }
     }
 }
 
-/// Reads `NAME=VALUE` lines. Values may stand in quotes; comments and what has no name are skipped.
+/// Parses `NAME=VALUE` lines. Values may be quoted. Comments and lines without a name are skipped.
 pub fn variables(text: &str) -> BTreeMap<String, String> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let read = |line: &str| {
@@ -56,12 +55,12 @@ pub fn variables(text: &str) -> BTreeMap<String, String> {
     text.lines().filter_map(read).collect()
 }
 
-/// The variables of this host's file; none if there is none.
+/// Loads the environment file, if it exists.
 fn variables_of_host() -> BTreeMap<String, String> {
     match std::fs::read(&VARIABLES) {
         Ok(bytes) if bytes.len() <= FILE_MAX => variables(&String::from_utf8_lossy(&bytes)),
         Ok(_) => {
-            eprintln!("{VARIABLES} is too large to be a list of variables: ignored");
+            eprintln!("{VARIABLES} is ignored because it is larger than 1 MiB");
             BTreeMap::new()
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => BTreeMap::new(),
@@ -72,36 +71,36 @@ fn variables_of_host() -> BTreeMap<String, String> {
     }
 }
 
-/// Does what is to be done before the daemon. `Some` is the exit status to end with; `None`: this
-/// process is to be the daemon. To be called before anything starts a thread.
+/// Performs the tasks of PID 1. Returns the status to exit with, or `None` if this process should
+/// continue as the daemon. Call before any thread is started.
 pub fn serve(args: &[String]) -> Option<i32> {
     let wanted = std::env::var("PCMK_remote_pid1").ok();
-    let duties = Duties::of(std::process::id(), wanted.as_deref());
-    if !duties.variables {
+    let tasks = Pid1Tasks::of(std::process::id(), wanted.as_deref());
+    if !tasks.variables {
         return None;
     }
     let mut daemon = Command::new("/proc/self/exe");
     let name = args.first().map_or_else(|| "pacemaker-remoted".into(), OsString::from);
     daemon.arg0(name).args(args.iter().skip(1)).envs(variables_of_host());
-    // The daemon is told that all of this is done.
+    // Keeps the new process from repeating these tasks.
     daemon.env("PCMK_remote_pid1", "default");
-    if !duties.parent {
+    if !tasks.parent {
         let error = daemon.exec();
-        eprintln!("pacemaker-remoted cannot start itself: {error}");
+        eprintln!("pacemaker-remoted cannot re-execute itself: {error}");
         return Some(71);
     }
-    Some(match be_parent(daemon) {
+    Some(match supervise(daemon) {
         Ok(status) => status,
         Err(error) => {
-            eprintln!("pacemaker-remoted cannot serve as process 1: {error}");
+            eprintln!("pacemaker-remoted cannot run as PID 1: {error}");
             71
         }
     })
 }
 
-/// Starts the daemon, and ends when it does, with its status.
-fn be_parent(mut daemon: Command) -> io::Result<i32> {
-    // The host's folder lies over `/var/log`, and it is empty.
+/// Runs the daemon as a child and returns its exit status.
+fn supervise(mut daemon: Command) -> io::Result<i32> {
+    // An empty host directory is mounted over `/var/log`.
     if let Err(error) = std::fs::create_dir_all(&LOGS) {
         eprintln!("{LOGS}: {error}");
     }
@@ -115,7 +114,7 @@ fn be_parent(mut daemon: Command) -> io::Result<i32> {
         lp.wait(None, &mut events)?;
         while let Some((signal, _)) = signals.read() {
             if let (libc::SIGTERM | libc::SIGINT, Some(daemon)) = (signal, daemon) {
-                // The daemon asks the cluster first; when it is done, we are.
+                // Keep running until the daemon has completed its shutdown handshake.
                 let _ = kill_process(daemon, Signal::TERM);
             }
         }
@@ -133,21 +132,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn duties_are_those_of_process_1_or_asked_for() {
-        let duties = |pid, wanted| {
-            let Duties { variables, parent } = Duties::of(pid, wanted);
+    fn tasks_depend_on_pid_and_environment() {
+        let tasks = |pid, wanted| {
+            let Pid1Tasks { variables, parent } = Pid1Tasks::of(pid, wanted);
             (variables, parent)
         };
-        assert_eq!(duties(1, None), (true, true));
-        assert_eq!(duties(1, Some("default")), (true, true));
-        assert_eq!(duties(7, None), (false, false));
-        assert_eq!(duties(7, Some("full")), (true, true));
-        assert_eq!(duties(7, Some("vars")), (true, false));
-        assert_eq!(duties(7, Some("odd")), (false, false));
+        assert_eq!(tasks(1, None), (true, true));
+        assert_eq!(tasks(1, Some("default")), (true, true));
+        assert_eq!(tasks(7, None), (false, false));
+        assert_eq!(tasks(7, Some("full")), (true, true));
+        assert_eq!(tasks(7, Some("vars")), (true, false));
+        assert_eq!(tasks(7, Some("odd")), (false, false));
     }
 
     #[test]
-    fn variables_are_read_as_people_write_them() {
+    fn the_environment_file_is_parsed_leniently() {
         let text = "\u{feff}# comment\r\nPCMK_debug=yes\r\n  A = b c \nB='x # y' # said\nC=\"\"\n\
                     1X=no\n=no\nexport D=\"1\"\nnothing\nE=a=b\nF=\"open";
         let found = variables(text);
