@@ -3,8 +3,7 @@
 //! Source: `spec/pacemaker-cluster.md` §20, `spec/cli-pacemaker.md` §5, §10.3.
 
 use base::CrmExit;
-pub(crate) use base::options::VERSION;
-use base::options::{self, Opt, Parsed, UsageError, flag, value};
+use base::options::{self, VERSION, Opt, Parsed, UsageError, flag, value};
 use cib::settings::{self, Daemon};
 use rustix::fs::Mode;
 

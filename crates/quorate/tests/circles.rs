@@ -10,7 +10,7 @@ use syn::visit::{self, Visit};
 /// Each circle: the crate, and the files in it below `src`.
 const KNOWN: &[(&str, &[&str])] = &[
     ("admin", &["file_cib", "source"]),
-    ("agents", &["judge", "systemd", "unit"]),
+    ("agents", &["exit_status", "systemd", "unit"]),
     ("agents", &["plugin", "run"]),
     (
         "corosync",

@@ -79,7 +79,7 @@ pub fn main(args: &[String]) -> i32 {
         return CrmExit::Ok.code();
     }
     if args.get(1).is_some_and(|word| word == "version") {
-        println!("CRM Version: {} ({})", daemon::VERSION, daemon::BUILD);
+        println!("CRM Version: {} ({})", base::options::VERSION, daemon::BUILD);
         return CrmExit::Ok.code();
     }
     if let Err(exit) = daemon::start("pacemaker-controld", args) {
@@ -99,7 +99,7 @@ fn setup() -> Setup {
     let env = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     Setup {
         te_uuid: service::uuid(),
-        version: format!("{}-{}", daemon::VERSION, daemon::BUILD),
+        version: format!("{}-{}", base::options::VERSION, daemon::BUILD),
         cluster_name: list.cluster_name,
         n_configured: list.n_configured,
         have_watchdog: watchdog::sbd_pid().is_some(),

@@ -34,7 +34,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
 fn tools_alone(walk: &mut Walk) -> io::Result<()> {
     walk.step("a port that is none is refused", FAR, &format!("{DAEMON} -p 99999"))
         .fails()
-        .has(&["'99999' is no port"])
+        .has(&["'99999' is not a valid port"])
         .check();
     start_far(walk, DAEMON)?;
     let line = "crm_node -n";
