@@ -67,11 +67,13 @@ machines_begin() {
     for i in $(seq "$2"); do
         name=m$i
         mkdir -p "$MACHINES/$name"/{upper,work,root}
+        # volatile: fsync does nothing, which makes dpkg several times faster.
         mount -t overlay "$name" "$MACHINES/$name/root" \
-            -o "lowerdir=$1,upperdir=$MACHINES/$name/upper,workdir=$MACHINES/$name/work" || return
+            -o "volatile,lowerdir=$1,upperdir=$MACHINES/$name/upper,workdir=$MACHINES/$name/work" || return
         # A disk that all of them share.
         mkdir -p "$MACHINES/shared" && mount --bind "$MACHINES/shared" "$MACHINES/$name/root/srv" || return
-        echo force-unsafe-io >"$MACHINES/$name/root/etc/dpkg/dpkg.cfg.d/no-fsync"
+        # The fence agents recommend several hundred packages.
+        echo 'APT::Install-Recommends "false";' >"$MACHINES/$name/root/etc/apt/apt.conf.d/50no-recommends"
         echo "$name" >"$MACHINES/$name/root/etc/hostname"
         { echo 127.0.0.1 localhost; seq "$2" | sed 's/.*/10.0.0.& m&/'; } >"$MACHINES/$name/root/etc/hosts"
         printf '[Match]\nName=host0\n[Network]\nAddress=10.0.0.%s/24\n' "$i" \
