@@ -412,6 +412,12 @@ impl Attrd {
                 let lost = Lost { name: name.clone(), until: None };
                 self.lost.insert(name.to_ascii_lowercase(), lost);
                 if self.is_writer() {
+                    // The controller deletes these too, but a write that we sent before this event
+                    // may restore them. Our own deletion follows all such writes, and precedes
+                    // those for the node's next boot.
+                    if change.peer.went_down {
+                        self.outputs.push_back(Output::Erase { node: name.clone() });
+                    }
                     self.erase_lost(ctx);
                 }
                 self.election.remove_voter(&name);
