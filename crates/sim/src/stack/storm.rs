@@ -213,8 +213,9 @@ impl Cluster {
         if self.has_fencing && self.random.random_bool(0.4) {
             return self.fault_of_fencing(pick, number);
         }
-        match self.random.random_range(0..16) {
+        match self.random.random_range(0..17) {
             0 | 1 => self.crash(pick),
+            16 => self.reset(pick),
             2 | 3 => (0..count).for_each(|at| self.switch_on(at)),
             4 => self.switch_on(pick),
             5..=7 => {

@@ -33,3 +33,27 @@ fn a_change_of_something_else_touches_no_resource() {
         assert_eq!(stage.deeds(), [], "seed {seed}");
     }
 }
+
+#[test]
+fn attributes_end_with_a_reset_that_the_ring_did_not_notice() {
+    for seed in 0..5 {
+        let mut stage = stage(seed);
+        let dc = stage.dc().expect("a healthy cluster has a DC");
+        for host in [(dc + 1) % 3, dc] {
+            for at in 0..3 {
+                stage.set_attribute(at, "note", "old");
+            }
+            stage.run_for(Duration::from_secs(5));
+            assert_eq!(stage.attribute(0, "note").len(), 3);
+            stage.reset(host);
+            let wrong = stage.settle();
+            assert!(wrong.is_empty(), "{wrong:#?}");
+            let name = format!("n{}", host + 1);
+            for at in 0..3 {
+                let left = stage.attribute(at, "note");
+                assert!(!left.contains_key(&name), "seed {seed}: n{} has {left:?}", at + 1);
+                assert_eq!(left.len(), 2, "the others keep theirs: {left:?}");
+            }
+        }
+    }
+}
