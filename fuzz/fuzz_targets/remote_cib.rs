@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use base::Time;
 use libfuzzer_sys::fuzz_target;
-use pacemaker::based::remote::gate::{Gate, Output, Verdict};
+use pacemaker::based::remote::gate::{Gate, Input, Output, Verdict};
 use pacemaker_client::remote::frame::encode;
 
 // The first byte says how large the pieces are that the rest comes in, and its lowest bit whether
@@ -18,11 +18,11 @@ fuzz_target!(|data: &[u8]| {
     let is_client = first & 1 == 1;
     if is_client {
         let login = "<cib_command op='authenticate' user='u' password='p'/>";
-        gate.bytes(now, 1, &encode(1, login));
-        gate.checked(now, 1, Verdict::Right);
+        gate.handle_input(now, Input::Received(1, &encode(1, login)));
+        gate.handle_input(now, Input::Checked(1, Verdict::Right));
     }
     for piece in bytes.chunks(1 + usize::from(first >> 1)) {
-        gate.bytes(now, 1, piece);
+        gate.handle_input(now, Input::Received(1, piece));
         while gate.next_request().is_some() {
             assert!(is_client, "a stranger's request was heard");
         }

@@ -12,8 +12,9 @@ mod peers;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use base::{NodeId, Time};
+use base::{NodeId, Now, Time};
 use cib::FeatureSet;
+use pacemaker_client::frame::flags::CLIENT_RESPONSE;
 use regex_lite::Regex;
 use xml::Element;
 
@@ -41,24 +42,50 @@ const DONE: i32 = 112;
 /// Exit status of an update that not all nodes confirmed in time.
 const TIMED_OUT: i32 = 124;
 
-/// What the shell knows at the moment of a call.
+/// Identifies the IPC request that a response belongs to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Caller {
+    pub client: u64,
+    pub id: i32,
+    pub flags: u32,
+}
+
+/// An event for the attribute manager.
 #[derive(Clone, Copy, Debug)]
-pub struct Ctx<'a> {
-    /// Monotonic time.
-    pub now: Time,
-    /// Wall clock, seconds.
-    pub epoch: u64,
-    /// CPU time used.
-    pub age: Age,
-    /// The peers.
-    pub peers: &'a PeerCache,
+pub enum Input<'a> {
+    /// The daemon has joined its group.
+    Started,
+    /// The daemon was respawned and found these `<transient_attributes>` of its node in the CIB.
+    Restore(&'a Element),
+    /// A client's request. The shell has set `attr_user`.
+    Request(Caller, &'a Element),
+    /// A group message; `src` names its sender.
+    Peer(&'a Element),
+    /// The current peer cache. Must precede the group events that changed it.
+    Peers(&'a PeerCache),
+    PeerChanged(&'a PeerChange),
+    /// The CPU time that this process has used, which elections compare.
+    CpuTime(Age),
+    /// The `<alerts>` section of the CIB, if it exists.
+    Alerts(Option<&'a Element>),
+    /// The result of [`Output::Write`].
+    Written {
+        tag: u64,
+        rc: i32,
+    },
+    /// The attributes of the node with this id were deleted from the CIB.
+    Erased(&'a str),
+    CibReplaced,
+    CibLost,
+    CibReconnected,
+    Shutdown,
 }
 
 /// What the shell has to do.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Output {
     /// Send to one peer (by name) or to all.
-    Peer {
+    Send {
         /// Destination; `None` is everybody.
         to: Option<String>,
         /// The message.
@@ -78,33 +105,11 @@ pub enum Output {
         /// The node's name.
         node: String,
     },
-    /// A client that waits ([`Answer::Later`]) gets its acknowledgement.
-    Acknowledge {
-        /// The number of its update.
-        call: u32,
-        /// Exit status.
-        status: i32,
-    },
+    Respond(Caller, Element),
     /// Have the executor run an alert; nobody waits for it.
     Alert(alerts::Call),
     /// Something worth a log line.
-    Note(base::log::Priority, String),
-}
-
-/// What a client gets on its request.
-#[derive(Clone, PartialEq, Debug)]
-pub enum Answer {
-    /// An acknowledgement with this status. `always`: even if the client did not ask for one.
-    Ack {
-        /// Exit status.
-        status: i32,
-        /// Not only on demand.
-        always: bool,
-    },
-    /// Nothing before [`Output::Acknowledge`] with this number.
-    Later(u32),
-    /// A full reply.
-    Reply(Element),
+    Log(base::log::Priority, String),
 }
 
 /// A node that was lost and not seen since.
@@ -127,6 +132,10 @@ pub struct Attrd {
     /// What each node speaks, by name in lower case.
     protocols: BTreeMap<String, u32>,
     waiting: Waiting,
+    /// The requests in `waiting`, by call number.
+    callers: BTreeMap<u32, Caller>,
+    pub(super) peers: PeerCache,
+    age: Age,
     pub(super) lost: BTreeMap<String, Lost>,
     pub(super) alerts: Alerts,
     requesting_shutdown: bool,
@@ -149,6 +158,9 @@ impl Attrd {
             minimum_protocol: None,
             protocols: BTreeMap::new(),
             waiting: Waiting::default(),
+            callers: BTreeMap::new(),
+            peers: PeerCache::new(true),
+            age: (0, 0),
             lost: BTreeMap::new(),
             alerts: Alerts::default(),
             requesting_shutdown: false,
@@ -159,12 +171,32 @@ impl Attrd {
         }
     }
 
-    /// The next thing to do.
+    pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
+        match input {
+            Input::Started => self.announce_protocol(None),
+            Input::Restore(attributes) => self.on_restore(attributes),
+            Input::Request(caller, request) => self.on_request(now, caller, request),
+            Input::Peer(message) => self.on_peer_message(now, message),
+            Input::Peers(peers) => self.peers.clone_from(peers),
+            Input::PeerChanged(change) => self.on_peer_changed(now, change),
+            Input::CpuTime(age) => self.age = age,
+            Input::Alerts(alerts) => {
+                self.alerts = alerts.map(|xml| Alerts::read(xml, now.epoch)).unwrap_or_default();
+            }
+            Input::Written { tag, rc } => self.on_written(now, tag, rc),
+            Input::Erased(node) => self.on_erased(node),
+            Input::CibReplaced => self.on_cib_replaced(),
+            Input::CibLost => self.on_cib_lost(),
+            Input::CibReconnected => self.on_cib_reconnected(),
+            Input::Shutdown => self.on_shutdown(),
+        }
+    }
+
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// When [`timed_out`](Self::timed_out) is wanted.
+    /// When [`handle_timeout`](Self::handle_timeout) is wanted.
     pub fn next_deadline(&self) -> Option<Time> {
         self.attributes
             .values()
@@ -180,8 +212,8 @@ impl Attrd {
         self.election.phase() == Phase::Won
     }
 
-    pub(super) fn note(&mut self, priority: base::log::Priority, text: String) {
-        self.outputs.push_back(Output::Note(priority, text));
+    pub(super) fn log(&mut self, priority: base::log::Priority, text: String) {
+        self.outputs.push_back(Output::Log(priority, text));
     }
 
     pub(super) fn send(&mut self, to: Option<&str>, mut xml: Element) {
@@ -191,12 +223,7 @@ impl Attrd {
             xml.set("confirm", "false");
         }
         xml.set("attr_writer", (self.election.phase() as u8).to_string());
-        self.outputs.push_back(Output::Peer { to: to.map(str::to_owned), xml });
-    }
-
-    /// The group is joined: tell everybody which protocol we speak.
-    pub fn started(&mut self) {
-        self.announce_protocol(None);
+        self.outputs.push_back(Output::Send { to: to.map(str::to_owned), xml });
     }
 
     fn announce_protocol(&mut self, to: Option<&str>) {
@@ -215,7 +242,7 @@ impl Attrd {
     /// Takes up what the CIB knows of our node's attributes: a manager that was killed knows
     /// nothing, but its node's fail counts and promotion scores are as true as before. `found` is
     /// our `<transient_attributes>`. (Upstream's manager forgets them.)
-    pub fn restore(&mut self, found: &Element) {
+    fn on_restore(&mut self, found: &Element) {
         let default_set = format!("status-{}", self.own_id);
         for set in found.children_named("instance_attributes") {
             for nvpair in set.children_named("nvpair") {
@@ -239,38 +266,56 @@ impl Attrd {
     }
 
     /// No more elections: the process is about to end.
-    pub fn shutting_down(&mut self) {
+    fn on_shutdown(&mut self) {
         self.shutting_down = true;
         self.election.reset();
     }
 
     // --- clients ----------------------------------------------------------------------------
 
-    /// A client's request, stamped with its user (`attr_user`).
-    pub fn client(&mut self, ctx: Ctx<'_>, request: &Element) -> Answer {
-        match request.get("task").unwrap_or("") {
+    fn on_request(&mut self, now: Now, caller: Caller, request: &Element) {
+        let mut needs_ack = caller.flags & CLIENT_RESPONSE != 0;
+        let mut status = DONE;
+        let pending = match request.get("task").unwrap_or("") {
             "update" | "update-both" | "update-delay" => {
+                needs_ack = true;
                 let messages = self.updates(request.clone());
-                self.spread(ctx, messages, SyncPoint::of(request))
-                    .map_or(Answer::Ack { status: DONE, always: true }, Answer::Later)
+                self.spread(now, messages, SyncPoint::of(request))
             }
-            "query" => Answer::Reply(self.query(request)),
+            "query" => return self.outputs.push_back(Output::Respond(caller, self.query(request))),
             "refresh" => {
-                self.write_all(ctx, true);
-                Answer::Ack { status: DONE, always: false }
+                self.write_all(true);
+                None
             }
-            "clear-failure" => self
-                .spread(ctx, vec![request.clone()], SyncPoint::of(request))
-                .map_or(Answer::Ack { status: DONE, always: false }, Answer::Later),
+            "clear-failure" => self.spread(now, vec![request.clone()], SyncPoint::of(request)),
             "peer-remove" => {
-                self.client_peer_remove(ctx, request.clone());
-                Answer::Ack { status: DONE, always: false }
+                self.client_peer_remove(request.clone());
+                None
             }
             task => {
                 let text = format!("Unknown request {task:?} from a client");
-                self.note(base::log::Priority::Warning, text);
-                Answer::Ack { status: 2, always: false }
+                self.log(base::log::Priority::Warning, text);
+                status = 2;
+                None
             }
+        };
+        if let Some(call) = pending {
+            self.callers.insert(call, caller);
+        } else if needs_ack {
+            self.acknowledge(caller, status);
+        }
+    }
+
+    fn acknowledge(&mut self, caller: Caller, status: i32) {
+        let ack = crate::service::acknowledgement("ack", "attrd_ipc_dispatch", status)
+            .with("ipc-protocol-version", PROTOCOL.to_string());
+        self.outputs.push_back(Output::Respond(caller, ack));
+    }
+
+    /// Acknowledges a request that waited for a sync point.
+    fn finish_call(&mut self, call: u32, status: i32) {
+        if let Some(caller) = self.callers.remove(&call) {
+            self.acknowledge(caller, status);
         }
     }
 
@@ -303,12 +348,12 @@ impl Attrd {
         }
         if request.get("attr_name").is_none() {
             let Some(pattern) = request.get("attr_regex") else {
-                self.note(base::log::Priority::Warning, "Update without attribute name".into());
+                self.log(base::log::Priority::Warning, "Update without attribute name".into());
                 return Vec::new();
             };
             let Ok(expression) = Regex::new(pattern) else {
                 let text = format!("Invalid regular expression {pattern:?} in an update");
-                self.note(base::log::Priority::Warning, text);
+                self.log(base::log::Priority::Warning, text);
                 return Vec::new();
             };
             let names: Vec<String> =
@@ -335,7 +380,7 @@ impl Attrd {
     /// Sends what a client wants to all. Returns the number of its update if it is to wait.
     fn spread(
         &mut self,
-        ctx: Ctx<'_>,
+        now: Now,
         mut messages: Vec<Element>,
         point: Option<SyncPoint>,
     ) -> Option<u32> {
@@ -345,11 +390,11 @@ impl Attrd {
                 let protocol = self.protocols.get(&name.to_ascii_lowercase());
                 protocol.is_some_and(|protocol| *protocol >= HAS_CONFIRMATIONS)
             };
-            let peers = ctx.peers.iter().filter(|peer| peer.is_active());
+            let peers = self.peers.iter().filter(|peer| peer.is_active());
             let peers = peers.filter_map(|peer| peer.name.clone()).filter(speaks);
             let peers = peers.filter(|_| point == SyncPoint::Cluster);
             let nodes: Vec<String> = peers.chain([self.own_name.clone()]).collect();
-            let number = self.waiting.begin(ctx.now, nodes.into_iter());
+            let number = self.waiting.begin(now.mono, nodes.into_iter());
             message.set("call-id", number.to_string());
             message.set("confirm", if point == SyncPoint::Cluster { "true" } else { "false" });
             call = Some(number);
@@ -377,15 +422,15 @@ impl Attrd {
         request.set("attr_value", expanded);
     }
 
-    fn client_peer_remove(&mut self, ctx: Ctx<'_>, mut request: Element) {
+    fn client_peer_remove(&mut self, mut request: Element) {
         if request.get("attr_host").is_none() {
             let by_id = request
                 .get("attr_host_id")
                 .and_then(|id| id.parse::<NodeId>().ok())
-                .and_then(|id| ctx.peers.get(id))
+                .and_then(|id| self.peers.get(id))
                 .and_then(|peer| peer.name.clone());
             let Some(name) = by_id else {
-                self.note(base::log::Priority::Error, "Cannot remove a peer without name".into());
+                self.log(base::log::Priority::Error, "Cannot remove a peer without name".into());
                 return;
             };
             request.set("attr_host", name);
@@ -486,13 +531,13 @@ fn add_value(attribute: &Attribute, host: &str) -> Element {
 }
 
 impl Attrd {
-    pub(super) fn uuid_of(&self, ctx: Ctx<'_>, value: &super::values::Value) -> Option<String> {
+    pub(super) fn uuid_of(&self, value: &super::values::Value) -> Option<String> {
         if value.is_remote || self.remotes.contains_key(&value.host.to_ascii_lowercase()) {
             return Some(value.host.clone());
         }
         if value.node_id != 0 {
             return Some(value.node_id.to_string());
         }
-        ctx.peers.by_name(&value.host).map(|peer| peer.uuid())
+        self.peers.by_name(&value.host).map(|peer| peer.uuid())
     }
 }

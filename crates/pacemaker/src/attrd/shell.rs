@@ -6,11 +6,11 @@
 //! A lost CIB manager is waited for and told everything anew: the attributes live here, so its
 //! respawn costs nothing. (Upstream's manager exits, and its node's attributes with it.)
 
-use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use base::{CrmExit, Time};
+use base::CrmExit;
+use base::log::Priority;
 use pacemaker_client::cib::{self, Live, Op};
 use pacemaker_client::client::ClientError;
 use pacemaker_client::execd::Execd;
@@ -18,14 +18,15 @@ use qb::access::Door;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
 
-use super::core::{Answer, Attrd, Ctx, Output};
+use super::core::{Attrd, Caller, Input, Output};
 use super::update::Update;
 use crate::alerts;
+use crate::cluster::cib_link::CibLink;
 use crate::cluster::group::{Event as GroupEvent, Group};
-use crate::cluster::message::{Kind, To};
-use crate::cluster::wire::{Wire, cpu_time, epoch};
+use crate::cluster::message::Kind;
+use crate::cluster::wire::{Wire, cpu_time, now};
 use crate::daemon;
-use crate::service::{self, Event, Request, Service};
+use crate::service::{Event, Request, Service};
 
 const IPC: Token = Token(1);
 const CLUSTER: Token = Token(2);
@@ -45,23 +46,13 @@ struct Shell {
     wire: Wire,
     group: Group,
     core: Attrd,
-    cib: Option<Live>,
-    cib_retry: Option<Time>,
+    cib: CibLink,
     /// Names of writes in flight: the CIB manager's call number and ours.
     writes: Vec<(u32, u64)>,
     /// The query for the alerts, while it is on its way.
     alerts_query: Option<u32>,
     /// Connected when there is an alert to be run.
     executor: Option<Execd>,
-    /// Clients that wait until their updates are known: the request, by the update's number.
-    waiting: BTreeMap<u32, Asked>,
-}
-
-/// What a response needs of its request.
-struct Asked {
-    client: u64,
-    id: i32,
-    flags: u32,
 }
 
 /// `pacemaker-attrd`.
@@ -123,6 +114,11 @@ pub fn erased_nodes(patch: &Element) -> Vec<String> {
         .collect()
 }
 
+/// Election messages have the controller's message type.
+pub fn message_kind(xml: &Element) -> Kind {
+    if xml.has("crm_task") { Kind::Crmd } else { Kind::Attrd }
+}
+
 fn run() -> io::Result<CrmExit> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
     let mut cib = None;
@@ -162,10 +158,11 @@ fn run() -> io::Result<CrmExit> {
     lp.add(cib.fd(), CIB, Interest::READ)?;
     lp.add(&signals, SIGNALS, Interest::READ)?;
     let mut core = Attrd::new(&own, group.own_id());
-    core.started();
+    core.handle_input(now(), Input::Peers(group.peers()));
+    core.handle_input(now(), Input::Started);
     if let Some(known) = known {
         base::notice!("Taking up our node's attributes where a killed manager left them");
-        core.restore(&known);
+        core.handle_input(now(), Input::Restore(&known));
     }
     let mut shell = Shell {
         lp,
@@ -173,12 +170,10 @@ fn run() -> io::Result<CrmExit> {
         wire,
         group,
         core,
-        cib: Some(cib),
-        cib_retry: None,
+        cib: CibLink::new(Some(cib), CIB_RETRY),
         writes: Vec::new(),
         alerts_query: None,
         executor: None,
-        waiting: BTreeMap::new(),
     };
     shell.read_alerts();
     shell.drain();
@@ -192,7 +187,7 @@ fn run() -> io::Result<CrmExit> {
             .next_deadline()
             .into_iter()
             .chain(shell.group.next_deadline())
-            .chain(shell.cib_retry)
+            .chain(shell.cib.next_deadline())
             .min();
         shell.lp.wait(deadline, &mut events)?;
         for event in &events {
@@ -205,7 +200,7 @@ fn run() -> io::Result<CrmExit> {
                     while let Some((signal, _)) = signals.read() {
                         if matches!(signal, libc::SIGTERM | libc::SIGINT) {
                             base::notice!("Shutting down");
-                            shell.core.shutting_down();
+                            shell.core.handle_input(now(), Input::Shutdown);
                             shell.service.refuse_new_clients();
                             shell.wire.leave();
                             return Ok(CrmExit::Ok);
@@ -220,59 +215,47 @@ fn run() -> io::Result<CrmExit> {
             return Ok(CrmExit::Disconnect);
         }
         shell.look_for_cib();
-        shell.with_core(Attrd::timed_out);
+        shell.handle_timeout();
     }
 }
 
 impl Shell {
-    fn with_core<T>(&mut self, call: impl FnOnce(&mut Attrd, Ctx<'_>) -> T) -> T {
-        let ctx = Ctx {
-            now: qb::mainloop::now(),
-            epoch: epoch(),
-            age: cpu_time(),
-            peers: self.group.peers(),
-        };
-        let result = call(&mut self.core, ctx);
+    fn handle_input(&mut self, input: Input<'_>) {
+        self.core.handle_input(now(), Input::CpuTime(cpu_time()));
+        self.core.handle_input(now(), input);
         self.drain();
-        result
+    }
+
+    fn handle_timeout(&mut self) {
+        self.core.handle_input(now(), Input::CpuTime(cpu_time()));
+        self.core.handle_timeout(now());
+        self.drain();
     }
 
     fn drain(&mut self) {
         while let Some(output) = self.core.poll_output() {
             match output {
-                Output::Peer { to, xml } => self.send(to.as_deref(), &xml),
+                Output::Send { to, xml } => {
+                    self.group.send_to(to.as_deref(), message_kind(&xml), &xml)
+                }
                 Output::Write { tag, user, update } => self.write(tag, user.as_deref(), update),
                 Output::Erase { node } => self.erase(&node),
-                Output::Acknowledge { call, status } => {
-                    if let Some(asked) = self.waiting.remove(&call) {
-                        self.acknowledge(&asked, status);
-                    }
+                Output::Respond(caller, xml) => {
+                    // Send an update to the group before acknowledging it.
+                    self.wire.flush(&mut self.group);
+                    self.service.respond(caller.client, caller.id, caller.flags, &xml);
                 }
                 Output::Alert(call) => self.run_alert(&call),
-                Output::Note(priority, text) => base::log!(priority, "{text}"),
+                Output::Log(priority, text) => base::log!(priority, "{text}"),
             }
         }
         self.wire.flush(&mut self.group);
     }
 
-    fn send(&mut self, to: Option<&str>, xml: &Element) {
-        let kind = if xml.has("crm_task") { Kind::Crmd } else { Kind::Attrd };
-        let to = match to {
-            None => To::All,
-            Some(name) => match self.group.peers().by_name(name) {
-                Some(peer) => To::Node { id: peer.id, name: name.to_owned() },
-                // Its id is not known before its daemon has spoken: id 0 on the wire leaves it to
-                // the name, which every receiver compares with its own.
-                None => To::Node { id: base::NodeId(0), name: name.to_owned() },
-            },
-        };
-        self.group.send(&to, kind, xml);
-    }
-
     fn write(&mut self, tag: u64, user: Option<&str>, update: Update) {
         let (op, section, data, options) = update.request();
         let request = cib::Request { section, data: Some(data), options, user, host: None };
-        let sent = self.cib.as_mut().map(|cib| cib.send(op, &request));
+        let sent = self.cib.connection().map(|cib| cib.send(op, &request));
         match sent {
             Some(Ok(call)) => self.writes.push((call, tag)),
             Some(Err(error)) => {
@@ -292,7 +275,7 @@ impl Shell {
             options: cib::call::XPATH | cib::call::MULTIPLE | cib::call::DISCARD_REPLY,
             ..cib::Request::default()
         };
-        if let Some(Err(error)) = self.cib.as_mut().map(|cib| cib.send(Op::Delete, &request)) {
+        if let Some(Err(error)) = self.cib.connection().map(|cib| cib.send(Op::Delete, &request)) {
             base::warning!("Could not erase the attributes of {node}: {error}");
         }
     }
@@ -305,7 +288,7 @@ impl Shell {
             options: cib::call::XPATH | cib::call::SCOPE_LOCAL,
             ..cib::Request::default()
         };
-        match self.cib.as_mut().map(|cib| cib.send(Op::Query, &query)) {
+        match self.cib.connection().map(|cib| cib.send(Op::Query, &query)) {
             Some(Ok(call)) => self.alerts_query = Some(call),
             Some(Err(error)) => base::warning!("Could not ask for the alerts: {error}"),
             None => {}
@@ -357,63 +340,48 @@ impl Shell {
     // --- the CIB manager ----------------------------------------------------------------------
 
     fn lose_cib(&mut self) {
-        if let Some(cib) = self.cib.take() {
-            base::error!("Lost connection to the CIB manager, reconnecting");
-            if let Err(error) = self.lp.remove(cib.fd()) {
-                base::debug!("Closing the connection: {error}");
-            }
-        }
+        self.cib.close(&self.lp, Priority::Error);
         self.writes.clear();
         self.alerts_query = None;
-        self.core.cib_lost();
-        self.cib_retry = Some(qb::mainloop::now() + CIB_RETRY);
+        self.core.handle_input(now(), Input::CibLost);
     }
 
     fn look_for_cib(&mut self) {
-        if self.cib_retry.is_none_or(|at| qb::mainloop::now() < at) {
-            return;
+        if self.cib.reconnect(&self.lp, CIB, connect_cib) {
+            base::notice!("Connected to the CIB manager again");
+            self.read_alerts();
+            self.handle_input(Input::CibReconnected);
         }
-        self.cib_retry = Some(qb::mainloop::now() + CIB_RETRY);
-        let Some(cib) = connect_cib() else { return };
-        if let Err(error) = self.lp.add(cib.fd(), CIB, Interest::READ) {
-            base::error!("Cannot watch the CIB manager: {error}");
-            return;
-        }
-        base::notice!("Connected to the CIB manager again");
-        self.cib = Some(cib);
-        self.cib_retry = None;
-        self.read_alerts();
-        self.with_core(Attrd::cib_back);
     }
 
     fn on_cib(&mut self) {
         loop {
-            let Some(cib) = self.cib.as_mut() else { return };
+            let Some(cib) = self.cib.connection() else { return };
             match cib.try_event() {
                 Ok(Some(cib::Event::Reply { call, output, .. }))
                     if self.alerts_query == Some(call) =>
                 {
                     self.alerts_query = None;
-                    self.with_core(|core, ctx| core.configured(ctx, output.as_ref()));
+                    self.handle_input(Input::Alerts(output.as_ref()));
                 }
                 Ok(Some(cib::Event::Reply { call, rc, .. })) => {
                     let Some(at) = self.writes.iter().position(|(known, _)| *known == call) else {
                         continue;
                     };
                     let (_, tag) = self.writes.swap_remove(at);
-                    self.with_core(|core, ctx| core.written(ctx, tag, rc.wire()));
+                    self.handle_input(Input::Written { tag, rc: rc.wire() });
                 }
                 Ok(Some(cib::Event::Diff { rc, patch: Some(patch), .. })) if rc.is_ok() => {
                     if crate::controld::diff::touches(&patch, "alerts") {
                         self.read_alerts();
                     }
                     for node in erased_nodes(&patch) {
-                        self.with_core(|core, ctx| core.erased(ctx, &node));
+                        self.handle_input(Input::Erased(&node));
                     }
                 }
                 Ok(Some(cib::Event::Refresh { .. })) => {
                     self.read_alerts();
-                    self.with_core(Attrd::cib_refreshed);
+                    self.handle_input(Input::CibReplaced);
                 }
                 Ok(Some(_)) => {}
                 Ok(None) => return,
@@ -433,13 +401,14 @@ impl Shell {
                 return;
             }
         };
+        self.core.handle_input(now(), Input::Peers(self.group.peers()));
         for event in events {
             match event {
                 GroupEvent::Message { xml, .. } => {
-                    self.with_core(|core, ctx| core.peer_message(ctx, &xml));
+                    self.handle_input(Input::Peer(&xml));
                 }
                 GroupEvent::Peer(change) => {
-                    self.with_core(|core, ctx| core.peer_changed(ctx, &change));
+                    self.handle_input(Input::PeerChanged(&change));
                 }
                 GroupEvent::Membership { .. } => {}
                 GroupEvent::Refused { from, why } => {
@@ -469,25 +438,7 @@ impl Shell {
         let Some(known) = self.service.client(client) else { return };
         let user = known.acting_user(message, "attr_user");
         let message = message.clone().with("attr_user", user.as_str()).with("acl_target", user);
-        let asked = Asked { client, id: request.id, flags: request.flags };
-        match self.with_core(|core, ctx| core.client(ctx, &message)) {
-            Answer::Ack { status, always } => {
-                if always || request.wants_response() {
-                    self.acknowledge(&asked, status);
-                }
-            }
-            Answer::Later(call) => {
-                self.waiting.insert(call, asked);
-            }
-            Answer::Reply(reply) => {
-                self.service.respond(client, request.id, request.flags, &reply);
-            }
-        }
-    }
-
-    fn acknowledge(&mut self, asked: &Asked, status: i32) {
-        let ack = service::acknowledgement("ack", "attrd_ipc_dispatch", status)
-            .with("ipc-protocol-version", super::core::PROTOCOL.to_string());
-        self.service.respond(asked.client, asked.id, asked.flags, &ack);
+        let caller = Caller { client, id: request.id, flags: request.flags };
+        self.handle_input(Input::Request(caller, &message));
     }
 }

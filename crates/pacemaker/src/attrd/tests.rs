@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use base::{NodeId, Time};
+use base::{NodeId, Now, Time};
 use xml::Element;
 
-use super::core::{Answer, Attrd, Ctx, Output};
+use super::core::{Attrd, Caller, Input, Output};
 use crate::cluster::peers::{PeerCache, State};
 
 struct Node {
@@ -21,17 +21,19 @@ struct Room {
     wire: VecDeque<(usize, Option<String>, Element)>,
     writes: Vec<(usize, u64, Element)>,
     told: Vec<(usize, crate::alerts::Call)>,
-    acknowledged: Vec<(usize, u32, i32)>,
+    responses: Vec<Element>,
     erased: Vec<(usize, String)>,
     now: Time,
     /// Messages delivered.
     spoken: usize,
 }
 
-macro_rules! ctx {
-    ($room:ident, $node:expr) => {
-        Ctx { now: $room.now, epoch: 1000, age: ($node.age, 0), peers: &$node.peers }
-    };
+impl Node {
+    fn input(&mut self, mono: Time, input: Input<'_>) {
+        for input in [Input::Peers(&self.peers), Input::CpuTime((self.age, 0)), input] {
+            self.attrd.handle_input(Now { mono, epoch: 1000 }, input);
+        }
+    }
 }
 
 impl Room {
@@ -57,13 +59,13 @@ impl Room {
             wire: VecDeque::new(),
             writes: Vec::new(),
             told: Vec::new(),
-            acknowledged: Vec::new(),
+            responses: Vec::new(),
             erased: Vec::new(),
             now: Time::from_millis(10_000),
             spoken: 0,
         };
         for at in 0..room.nodes.len() {
-            room.nodes[at].attrd.started();
+            room.nodes[at].input(room.now, Input::Started);
         }
         room.run();
         room
@@ -72,14 +74,14 @@ impl Room {
     fn drain(&mut self, at: usize) {
         while let Some(output) = self.nodes[at].attrd.poll_output() {
             match output {
-                Output::Peer { to, xml } => self.wire.push_back((at, to, xml)),
+                Output::Send { to, xml } => self.wire.push_back((at, to, xml)),
                 Output::Write { tag, update, .. } => {
                     self.writes.push((at, tag, update.request().2))
                 }
                 Output::Alert(call) => self.told.push((at, call)),
-                Output::Acknowledge { call, status } => self.acknowledged.push((at, call, status)),
+                Output::Respond(_, xml) => self.responses.push(xml),
                 Output::Erase { node } => self.erased.push((at, node)),
-                Output::Note(..) => {}
+                Output::Log(..) => {}
             }
         }
     }
@@ -103,26 +105,25 @@ impl Room {
                 {
                     continue;
                 }
-                let ctx = ctx!(self, node);
-                node.attrd.peer_message(ctx, &xml);
+                node.input(self.now, Input::Peer(&xml));
                 self.drain(at);
             }
         }
     }
 
-    fn ask(&mut self, at: usize, text: &str) -> Answer {
-        let node = &mut self.nodes[at];
-        let ctx = ctx!(self, node);
-        let answer = node.attrd.client(ctx, &xml::parse(text).unwrap());
+    /// Sends a request, delivers all messages, and returns the response if there is one yet.
+    fn ask(&mut self, at: usize, text: &str) -> Option<Element> {
+        self.responses.clear();
+        self.nodes[at]
+            .input(self.now, Input::Request(Caller::default(), &xml::parse(text).unwrap()));
         self.run();
-        answer
+        self.responses.pop()
     }
 
     fn finish_writes(&mut self) {
         for (at, tag, _) in self.writes.clone() {
             let node = &mut self.nodes[at];
-            let ctx = ctx!(self, node);
-            node.attrd.written(ctx, tag, 0);
+            node.input(self.now, Input::Written { tag, rc: 0 });
         }
         self.writes.clear();
         self.run();
@@ -130,7 +131,7 @@ impl Room {
 
     fn value(&mut self, at: usize, name: &str, host: &str) -> Option<String> {
         let query = format!("<q task='query' attr_name='{name}' attr_host='{host}'/>");
-        let Answer::Reply(reply) = self.ask(at, &query) else { panic!("no reply") };
+        let Some(reply) = self.ask(at, &query) else { panic!("no reply") };
         reply.children().next()?.get("attr_value").map(str::to_owned)
     }
 }
@@ -159,8 +160,7 @@ fn the_writer_tells_the_alerts_that_selected_an_attribute() {
                   name='pingd'/></select_attributes></select></alert></alerts>";
     for at in 0..2 {
         let node = &mut room.nodes[at];
-        let ctx = ctx!(room, node);
-        node.attrd.configured(ctx, Some(&xml::parse(config).unwrap()));
+        node.input(room.now, Input::Alerts(Some(&xml::parse(config).unwrap())));
     }
     room.ask(1, "<u task='update' attr_name='pingd' attr_value='100'/>");
     room.ask(1, "<u task='update' attr_name='other' attr_value='1'/>");
@@ -203,8 +203,7 @@ fn dampening_waits_for_more() {
     assert_eq!(deadline, room.now + Duration::from_secs(5));
     room.now = deadline;
     let node = &mut room.nodes[0];
-    let ctx = ctx!(room, node);
-    node.attrd.timed_out(ctx);
+    node.attrd.handle_timeout(Now { mono: room.now, epoch: 1000 });
     room.run();
     assert!(room.writes[0].2.to_text().contains("value=\"2\""));
 }
@@ -227,8 +226,7 @@ fn the_next_writer_takes_over() {
     let node = &mut room.nodes[1];
     node.peers.set_online(NodeId(1), false);
     for change in node.peers.take_changes() {
-        let ctx = ctx!(room, node);
-        node.attrd.peer_changed(ctx, &change);
+        node.input(room.now, Input::PeerChanged(&change));
     }
     room.nodes.swap(0, 1);
     room.nodes.pop();
@@ -246,7 +244,7 @@ fn a_newcomer_learns_everything_and_keeps_its_own() {
     let node = &mut room.nodes[1];
     node.attrd = Attrd::new("n2", NodeId(2));
     node.peers.set_state(NodeId(1), State::Member);
-    node.attrd.started();
+    node.input(room.now, Input::Started);
     room.run();
     room.ask(1, "<u task='update' attr_name='own' attr_value='7'/>");
     let node = &mut room.nodes[0];
@@ -255,8 +253,7 @@ fn a_newcomer_learns_everything_and_keeps_its_own() {
     node.peers.ensure(NodeId(2), Some("n2"));
     node.peers.set_online(NodeId(2), true);
     for change in node.peers.take_changes() {
-        let ctx = ctx!(room, node);
-        node.attrd.peer_changed(ctx, &change);
+        node.input(room.now, Input::PeerChanged(&change));
     }
     room.run();
     assert_eq!(room.value(1, "a", "n1").as_deref(), Some("1"));
@@ -278,8 +275,7 @@ fn nonsense_is_refused_politely() {
     }
     for text in ["<m src='n1' task='dance'/>", "<m src='n1' task='sync-response'><x/></m>"] {
         let node = &mut room.nodes[0];
-        let ctx = ctx!(room, node);
-        node.attrd.peer_message(ctx, &xml::parse(text).unwrap());
+        node.input(room.now, Input::Peer(&xml::parse(text).unwrap()));
         room.run();
     }
 }
@@ -359,20 +355,18 @@ fn random_messages_are_survived() {
         }
         message.set("task", VALUES[roll(10)]);
         let node = &mut room.nodes[0];
-        let ctx = ctx!(room, node);
         if roll(2) == 0 {
-            node.attrd.client(ctx, &message);
+            node.input(room.now, Input::Request(Caller::default(), &message));
         } else {
             message.set("src", ["n1", "n2", "stranger"][roll(3)]);
-            node.attrd.peer_message(ctx, &message);
+            node.input(room.now, Input::Peer(&message));
         }
         room.run();
         if roll(10) == 0 {
             room.now = room.now + Duration::from_secs(roll(200) as u64);
             for at in 0..room.nodes.len() {
                 let node = &mut room.nodes[at];
-                let ctx = ctx!(room, node);
-                node.attrd.timed_out(ctx);
+                node.attrd.handle_timeout(Now { mono: room.now, epoch: 1000 });
             }
             room.finish_writes();
         }
@@ -390,8 +384,7 @@ fn a_killed_managers_successor_takes_up_its_attributes() {
     let node = &mut room.nodes[0];
     node.peers.set_online(NodeId(2), false);
     for change in node.peers.take_changes() {
-        let ctx = ctx!(room, node);
-        node.attrd.peer_changed(ctx, &change);
+        node.input(room.now, Input::PeerChanged(&change));
     }
     assert_eq!(room.value(0, "master-s", "n2"), None);
     let node = &mut room.nodes[0];
@@ -399,14 +392,17 @@ fn a_killed_managers_successor_takes_up_its_attributes() {
     node.peers.set_online(NodeId(2), true);
     let node = &mut room.nodes[1];
     node.attrd = Attrd::new("n2", NodeId(2));
-    node.attrd.started();
-    node.attrd.restore(
-        &xml::parse(
-            "<transient_attributes id='2'><instance_attributes id='status-2'><nvpair \
+    node.input(room.now, Input::Started);
+    node.input(
+        room.now,
+        Input::Restore(
+            &xml::parse(
+                "<transient_attributes id='2'><instance_attributes id='status-2'><nvpair \
              id='status-2-master-s' name='master-s' value='10'/></instance_attributes>\
              </transient_attributes>",
-        )
-        .unwrap(),
+            )
+            .unwrap(),
+        ),
     );
     room.run();
     assert_eq!(room.value(0, "master-s", "n2").as_deref(), Some("10"));
@@ -418,16 +414,14 @@ fn erased_attributes_are_written_again_unless_their_node_leaves() {
     room.ask(1, "<u task='update' attr_name='a' attr_value='1'/>");
     room.finish_writes();
     let node = &mut room.nodes[0];
-    let ctx = ctx!(room, node);
-    node.attrd.erased(ctx, "2");
+    node.input(room.now, Input::Erased("2"));
     room.run();
     assert_eq!(room.writes.len(), 1);
     room.finish_writes();
     room.ask(1, "<u task='update' attr_name='shutdown' attr_value='1234'/>");
     room.finish_writes();
     let node = &mut room.nodes[0];
-    let ctx = ctx!(room, node);
-    node.attrd.erased(ctx, "2");
+    node.input(room.now, Input::Erased("2"));
     room.run();
     assert!(room.writes.is_empty());
 }
@@ -449,8 +443,7 @@ fn many_managers_that_start_together_do_not_drown_in_votes() {
 /// A message of a peer that is no Quorate.
 fn hear(room: &mut Room, at: usize, text: &str) {
     let node = &mut room.nodes[at];
-    let ctx = ctx!(room, node);
-    node.attrd.peer_message(ctx, &xml::parse(text).unwrap());
+    node.input(room.now, Input::Peer(&xml::parse(text).unwrap()));
     room.run();
 }
 
@@ -460,28 +453,25 @@ fn a_client_may_wait_until_all_nodes_know() {
     let ask = |point: &str| {
         format!("<u task='update' attr_name='a' attr_value='{point}' attr_sync_point='{point}'/>")
     };
-    for (point, call) in [("local", 1), ("cluster", 2)] {
-        assert_eq!(room.ask(1, &ask(point)), Answer::Later(call));
-        assert_eq!(room.acknowledged.pop(), Some((1, call, 112)), "{point}");
+    let status = |ack: Option<Element>| ack?.get("status")?.parse::<i32>().ok();
+    for point in ["local", "cluster"] {
+        assert_eq!(status(room.ask(1, &ask(point))), Some(112), "{point}");
     }
     // Pacemaker 2.1.5 does not confirm.
     hear(&mut room, 1, "<p src='n3' task='update' attr_name='#attrd-protocol' attr_value='4'/>");
     room.nodes[2].peers = PeerCache::new(true);
-    assert_eq!(room.ask(1, &ask("cluster")), Answer::Later(3));
-    assert_eq!(room.acknowledged.pop(), Some((1, 3, 112)));
+    assert_eq!(status(room.ask(1, &ask("cluster"))), Some(112));
     // Who should and does not is waited for, but not for ever, nor once it is gone.
     room.nodes[0].peers = PeerCache::new(true);
-    assert_eq!(room.ask(1, &ask("cluster")), Answer::Later(4));
-    assert_eq!(room.acknowledged, []);
+    assert_eq!(room.ask(1, &ask("cluster")), None);
     room.now = room.now + Duration::from_secs(15);
     let node = &mut room.nodes[1];
-    let ctx = ctx!(room, node);
-    node.attrd.timed_out(ctx);
+    node.attrd.handle_timeout(Now { mono: room.now, epoch: 1000 });
     room.run();
-    assert_eq!(room.acknowledged.pop(), Some((1, 4, 124)));
-    assert_eq!(room.ask(1, &ask("cluster")), Answer::Later(5));
+    assert_eq!(status(room.responses.pop()), Some(124));
+    assert_eq!(room.ask(1, &ask("cluster")), None);
     leaves(&mut room, 1, 1);
-    assert_eq!(room.acknowledged.pop(), Some((1, 5, 112)));
+    assert_eq!(status(room.responses.pop()), Some(112));
 }
 
 /// A node sees another one leave.
@@ -489,8 +479,7 @@ fn leaves(room: &mut Room, at: usize, id: u32) {
     let node = &mut room.nodes[at];
     node.peers.set_online(NodeId(id), false);
     for change in node.peers.take_changes() {
-        let ctx = ctx!(room, node);
-        node.attrd.peer_changed(ctx, &change);
+        node.input(room.now, Input::PeerChanged(&change));
     }
     room.run();
 }
@@ -539,8 +528,7 @@ fn the_writer_erases_the_attributes_of_lost_nodes_where_that_is_its_duty() {
         assert_eq!(room.erased, [], "it may only have been killed");
         room.now = room.now + Duration::from_secs(3);
         let node = &mut room.nodes[0];
-        let ctx = ctx!(room, node);
-        node.attrd.timed_out(ctx);
+        node.attrd.handle_timeout(Now { mono: room.now, epoch: 1000 });
         room.run();
         assert_eq!(room.erased.len(), erased, "{set}");
     }

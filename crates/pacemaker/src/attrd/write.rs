@@ -4,12 +4,12 @@
 
 use std::time::Duration;
 
+use base::Now;
 use base::log::Priority;
-use xml::Element;
 
-use crate::alerts::{Alerts, Event};
+use crate::alerts::Event;
 
-use super::core::{Attrd, Ctx, Lost, Output, WRITE_RETRY};
+use super::core::{Attrd, Lost, Output, WRITE_RETRY};
 use super::update::{Entry, modification, transaction};
 use super::values::sanitize_id;
 
@@ -18,7 +18,7 @@ const RETURN: Duration = Duration::from_secs(2);
 
 impl Attrd {
     /// Writes every attribute; `force` also those that did not change.
-    pub(super) fn write_all(&mut self, ctx: Ctx<'_>, force: bool) {
+    pub(super) fn write_all(&mut self, force: bool) {
         let names: Vec<String> = self
             .attributes
             .values()
@@ -26,12 +26,12 @@ impl Attrd {
             .map(|attribute| attribute.name.clone())
             .collect();
         for name in names {
-            self.write(ctx, &name, force);
+            self.write(&name, force);
         }
     }
 
     /// Writes the attributes that waited for a node's id.
-    pub(super) fn write_unknown(&mut self, ctx: Ctx<'_>) {
+    pub(super) fn write_unknown(&mut self) {
         let names: Vec<String> = self
             .attributes
             .values()
@@ -39,13 +39,13 @@ impl Attrd {
             .map(|attribute| attribute.name.clone())
             .collect();
         for name in names {
-            self.write(ctx, &name, false);
+            self.write(&name, false);
         }
     }
 
     /// Writes one attribute unless it is private, on its way already or still waits for more
     /// changes (`ignore_delay` ends that wait).
-    pub(super) fn write(&mut self, ctx: Ctx<'_>, name: &str, ignore_delay: bool) {
+    pub(super) fn write(&mut self, name: &str, ignore_delay: bool) {
         let Some(attribute) = self.attributes.get(name) else { return };
         if attribute.is_private || attribute.in_flight.is_some() {
             return;
@@ -57,7 +57,7 @@ impl Attrd {
         let mut unknown_peer = false;
         let mut written = Vec::new();
         for (key, value) in &attribute.values {
-            let Some(uuid) = self.uuid_of(ctx, value) else {
+            let Some(uuid) = self.uuid_of(value) else {
                 unknown_peer = true;
                 continue;
             };
@@ -77,7 +77,7 @@ impl Attrd {
         let tag = self.next_tag;
         let user = attribute.user.clone();
         if !written.is_empty() {
-            self.tell_written(ctx, name, &written);
+            self.tell_written(name, &written);
         }
         let Some(attribute) = self.attributes.get_mut(name) else { return };
         attribute.unknown_peer = unknown_peer;
@@ -97,18 +97,18 @@ impl Attrd {
         let has_transactions = self.election.feature_set().has_transactions();
         let update = if has_transactions { transaction(&entries) } else { modification(&entries) };
         let text = format!("Sent CIB request {tag} with {} values for {name}", written.len());
-        self.note(Priority::Info, text);
+        self.log(Priority::Info, text);
         self.outputs.push_back(Output::Write { tag, user, update });
     }
 
     /// Tells the alerts of the values that are being written.
-    fn tell_written(&mut self, ctx: Ctx<'_>, name: &str, written: &[String]) {
+    fn tell_written(&mut self, name: &str, written: &[String]) {
         let Some(attribute) = self.attributes.get(name).filter(|_| !self.alerts.is_empty()) else {
             return;
         };
         let mut calls = Vec::new();
         for value in written.iter().filter_map(|key| attribute.values.get(key)) {
-            let Some(id) = self.uuid_of(ctx, value) else { continue };
+            let Some(id) = self.uuid_of(value) else { continue };
             calls.extend(self.alerts.calls(&Event::Attribute {
                 node: &value.host,
                 id: &id,
@@ -119,14 +119,8 @@ impl Attrd {
         self.outputs.extend(calls.into_iter().map(Output::Alert));
     }
 
-    /// The alerts that are configured now: an element of the CIB that has them in it, if any.
-    pub fn configured(&mut self, ctx: Ctx<'_>, found: Option<&Element>) {
-        let now = i64::try_from(ctx.epoch).unwrap_or(i64::MAX);
-        self.alerts = found.map(|found| Alerts::read(found, now)).unwrap_or_default();
-    }
-
     /// The CIB answered a write.
-    pub fn written(&mut self, ctx: Ctx<'_>, tag: u64, rc: i32) {
+    pub(super) fn on_written(&mut self, now: Now, tag: u64, rc: i32) {
         let Some(attribute) =
             self.attributes.values_mut().find(|attribute| attribute.in_flight == Some(tag))
         else {
@@ -141,14 +135,14 @@ impl Attrd {
         let dampening = attribute.dampening;
         if rc != 0 {
             let text = format!("CIB update {tag} for {name}: error {rc}");
-            self.note(Priority::Warning, text);
+            self.log(Priority::Warning, text);
         }
         if again && self.is_writer() {
             if rc == 0 {
-                self.write(ctx, &name, false);
+                self.write(&name, false);
             } else if let Some(attribute) = self.attributes.get_mut(&name) {
                 let wait = if dampening.is_zero() { WRITE_RETRY } else { dampening };
-                attribute.timer = Some(ctx.now + wait);
+                attribute.timer = Some(now.mono + wait);
             }
         }
     }
@@ -156,14 +150,14 @@ impl Attrd {
     /// Somebody erased a node's attributes from the CIB. That is right when the node left; but when
     /// only its controller died (the new DC cannot tell), its attributes are as true as before and
     /// nobody else would write them again.
-    pub fn erased(&mut self, ctx: Ctx<'_>, node: &str) {
+    pub(super) fn on_erased(&mut self, node: &str) {
         let leaving = |host: &str| {
             self.attributes
                 .get("shutdown")
                 .and_then(|attribute| attribute.value(host))
                 .is_some_and(|value| !value.is_empty() && value != "0")
         };
-        let host = ctx.peers.iter().find(|peer| peer.uuid() == node && peer.is_active());
+        let host = self.peers.iter().find(|peer| peer.uuid() == node && peer.is_active());
         let Some(host) = host.and_then(|peer| peer.name.clone()) else { return };
         if leaving(&host) || !self.is_writer() {
             return;
@@ -176,24 +170,24 @@ impl Attrd {
             }
         }
         for name in names {
-            self.write(ctx, &name, true);
+            self.write(&name, true);
         }
     }
 
     /// We are the writer: where controllers do not erase the attributes of lost nodes, that is our
     /// duty. A manager that was only killed finds its node's attributes in the CIB when it comes back,
     /// so it gets a moment.
-    pub(super) fn erase_lost(&mut self, ctx: Ctx<'_>) {
+    pub(super) fn erase_lost(&mut self, now: Now) {
         if self.election.feature_set().has_attributes_erased_by_writer() {
             for lost in self.lost.values_mut() {
-                lost.until.get_or_insert(ctx.now + RETURN);
+                lost.until.get_or_insert(now.mono + RETURN);
             }
         }
     }
 
     /// The moment is over for some.
-    pub(super) fn erase_due(&mut self, ctx: Ctx<'_>) {
-        let is_late = |lost: &mut Lost| lost.until.is_some_and(|until| until <= ctx.now);
+    pub(super) fn erase_due(&mut self, now: Now) {
+        let is_late = |lost: &mut Lost| lost.until.is_some_and(|until| until <= now.mono);
         let late = self.lost.extract_if(.., |_, lost| is_late(lost));
         let late: Vec<String> = late.map(|(_, lost)| lost.name).collect();
         if self.is_writer() {
@@ -202,7 +196,7 @@ impl Attrd {
     }
 
     /// The connection to the CIB is gone: nothing in flight will be answered.
-    pub fn cib_lost(&mut self) {
+    pub(super) fn on_cib_lost(&mut self) {
         for attribute in self.attributes.values_mut() {
             if attribute.in_flight.take().is_some() {
                 attribute.changed = true;

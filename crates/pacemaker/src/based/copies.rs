@@ -8,11 +8,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use base::Time;
+use base::{Now, Time};
 use cib::{CibVersion, Op, diff, digest};
 use xml::{Element, Node};
 
-use super::core::{Based, Ctx};
+use super::core::Based;
 use super::messages;
 
 /// A copy that takes longer does not come.
@@ -85,7 +85,7 @@ impl Based {
     }
 
     /// A copy came; `answer` says whether one of our clients asked for it.
-    pub(super) fn take_copy(&mut self, ctx: Ctx<'_>, mut message: Element, answer: bool) {
+    pub(super) fn take_copy(&mut self, now: Now, mut message: Element, answer: bool) {
         let node = message.get("cib_isreplyto").unwrap_or("");
         let question = Question::new(node, &message);
         let awaited = self.copies.0.iter().position(|copy| copy.question == question);
@@ -102,7 +102,7 @@ impl Based {
             } else {
                 awaited.changes.iter().fold(copy, |document, (op, change)| {
                     let input = messages::field(change, "cib_calldata");
-                    let outcome = self.outcome(ctx, *op, change, input, &document, false);
+                    let outcome = self.outcome(now, *op, change, input, &document, false);
                     outcome.document.unwrap_or(document)
                 })
             };
@@ -112,7 +112,7 @@ impl Based {
                 *data.nodes_mut() = vec![Node::Element(document)];
             }
         }
-        self.copies.note(ctx.now, Op::Replace, &message);
-        self.execute(ctx, Op::Replace, &message, answer);
+        self.copies.note(now.mono, Op::Replace, &message);
+        self.execute(now, Op::Replace, &message, answer);
     }
 }

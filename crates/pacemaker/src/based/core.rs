@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use base::Time;
 use base::log::Priority;
+use base::{Now, Time};
 use cib::operation::call;
 use cib::request::{Outcome, Request, perform};
 use cib::settings::{CLUSTER_IPC_LIMIT, Values};
@@ -37,15 +37,30 @@ pub(super) fn event_limit(options: &Values<'_>) -> usize {
     limit.and_then(|limit| limit.0.try_into().ok()).unwrap_or(IPC_LIMIT)
 }
 
-/// The time and what else the core may not know by itself.
-#[derive(Debug, Clone, Copy)]
-pub struct Ctx<'a> {
-    /// Monotonic time.
-    pub now: Time,
-    /// Local wall-clock time in ctime's form.
-    pub date: &'a str,
-    /// Number of nodes in the group, this one included.
-    pub n_active: usize,
+/// An event for the CIB manager.
+#[derive(Debug)]
+pub enum Input<'a> {
+    Connected(u64, NewClient),
+    Disconnected(u64),
+    /// A client's request; `xml` is `None` if it could not be parsed.
+    Request {
+        client: u64,
+        id: i32,
+        flags: u32,
+        xml: Option<Element>,
+    },
+    /// A group message from the named node, which may be the local node.
+    Peer(&'a str, Element),
+    /// The number of nodes in the group, including the local node.
+    ActivePeers(usize),
+    /// The result of [`Output::ReadHistory`].
+    HistoryRead {
+        to: Option<String>,
+        request: Element,
+        result: Result<Element, Rc>,
+    },
+    /// The daemon received SIGTERM or SIGINT.
+    Shutdown,
 }
 
 /// What the core wants done.
@@ -63,7 +78,7 @@ pub enum Output {
         xml: Element,
     },
     /// Send an event to clients.
-    Event {
+    Notify {
         /// The clients.
         clients: Vec<u64>,
         /// The event.
@@ -79,7 +94,7 @@ pub enum Output {
     /// Close a client's connection.
     Disconnect(u64),
     /// Send a message to the group or one node of it.
-    Peer {
+    Send {
         /// The node; `None` is everybody, ourselves included.
         to: Option<String>,
         /// The message.
@@ -88,7 +103,7 @@ pub enum Output {
     /// Write the document to disk.
     Persist(Arc<Element>),
     /// Look up what this node kept of its past; then [`Based::kept`].
-    Kept {
+    ReadHistory {
         /// The node that asks; `None`: a client of our own.
         to: Option<String>,
         /// Its request.
@@ -97,7 +112,7 @@ pub enum Output {
     /// End the daemon.
     Exit(i32),
     /// Something to log.
-    Note(Priority, String),
+    Log(Priority, String),
 }
 
 /// A client.
@@ -143,6 +158,9 @@ pub struct Based {
     pub(super) clients: BTreeMap<u64, Client>,
     /// Groups of a user, for access control.
     groups_of: fn(&str) -> Vec<String>,
+    /// Formats seconds since 1970 for `cib-last-written`.
+    format_date: fn(i64) -> String,
+    pub(super) n_active: usize,
     pub(super) ping: super::peers::Ping,
     /// A full copy was asked for and has not come yet; this many patches were refused meanwhile.
     pub(super) waiting_for_copy: Option<u32>,
@@ -155,7 +173,12 @@ pub struct Based {
 
 impl Based {
     /// The manager of a node with the document it starts from.
-    pub fn new(node: &str, document: Element, groups_of: fn(&str) -> Vec<String>) -> Based {
+    pub fn new(
+        node: &str,
+        document: Element,
+        groups_of: fn(&str) -> Vec<String>,
+        format_date: fn(i64) -> String,
+    ) -> Based {
         let status = cib::store::usable(&document).err().unwrap_or(Rc::OK);
         let mut based = Based {
             node: node.to_owned(),
@@ -165,6 +188,8 @@ impl Based {
             stand_alone: false,
             clients: BTreeMap::new(),
             groups_of,
+            format_date,
+            n_active: 1,
             ping: super::peers::Ping::default(),
             waiting_for_copy: None,
             copies: Copies::default(),
@@ -174,7 +199,7 @@ impl Based {
             out: VecDeque::new(),
         };
         if !status.is_ok() {
-            based.note(Priority::Error, format!("The loaded configuration is unusable: {status}"));
+            based.log(Priority::Error, format!("The loaded configuration is unusable: {status}"));
         }
         based
     }
@@ -190,7 +215,22 @@ impl Based {
         &self.cib
     }
 
-    /// What is to be done next.
+    pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
+        match input {
+            Input::Connected(client, new) => self.on_connected(client, new),
+            Input::Disconnected(client) => self.on_disconnected(now, client),
+            Input::Request { client, id, flags, xml } => {
+                self.on_request(now, client, id, flags, xml)
+            }
+            Input::Peer(from, message) => self.on_peer_message(now, from, message),
+            Input::ActivePeers(count) => self.n_active = count,
+            Input::HistoryRead { to, request, result } => {
+                self.on_history_read(to.as_deref(), &request, result)
+            }
+            Input::Shutdown => self.on_shutdown(now),
+        }
+    }
+
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
@@ -199,14 +239,14 @@ impl Based {
         self.out.push_back(output);
     }
 
-    pub(super) fn note(&mut self, priority: Priority, text: impl Into<String>) {
-        self.out.push_back(Output::Note(priority, text.into()));
+    pub(super) fn log(&mut self, priority: Priority, text: impl Into<String>) {
+        self.out.push_back(Output::Log(priority, text.into()));
     }
 
     // --- clients ------------------------------------------------------------------------------
 
     /// A client connected.
-    pub fn client_connected(&mut self, client: u64, new: NewClient) {
+    fn on_connected(&mut self, client: u64, new: NewClient) {
         let client_state = Client {
             uuid: new.uuid,
             name: None,
@@ -222,22 +262,15 @@ impl Based {
     }
 
     /// A client is gone.
-    pub fn client_gone(&mut self, ctx: Ctx<'_>, client: u64) {
+    fn on_disconnected(&mut self, now: Now, client: u64) {
         self.clients.remove(&client);
         if self.stopping {
-            self.leave_if_alone(ctx);
+            self.leave_if_alone(now);
         }
     }
 
     /// A client's request; `xml` is `None` if it could not be read.
-    pub fn client_request(
-        &mut self,
-        ctx: Ctx<'_>,
-        client: u64,
-        id: i32,
-        flags: u32,
-        xml: Option<Element>,
-    ) {
+    fn on_request(&mut self, now: Now, client: u64, id: i32, flags: u32, xml: Option<Element>) {
         let wants_response = flags & pacemaker_client::frame::flags::CLIENT_RESPONSE != 0;
         let Some(state) = self.clients.get_mut(&client) else { return };
         let Some(request) = xml else {
@@ -271,7 +304,7 @@ impl Based {
                     self.push(Output::Respond { client, id, flags, xml: ack });
                 }
             }
-            _ => self.command(ctx, client, id, flags, request),
+            _ => self.command(now, client, id, flags, request),
         }
     }
 
@@ -323,14 +356,14 @@ impl Based {
         wants.map(|(client, _)| *client).collect()
     }
 
-    fn command(&mut self, ctx: Ctx<'_>, client: u64, id: i32, flags: u32, mut request: Element) {
+    fn command(&mut self, now: Now, client: u64, id: i32, flags: u32, mut request: Element) {
         let Some(op) = request.get("cib_op").and_then(Op::parse) else {
             let op = request.get("cib_op").unwrap_or("").to_owned();
-            return self.note(Priority::Error, format!("Ignoring unknown operation `{op}`"));
+            return self.log(Priority::Error, format!("Ignoring unknown operation `{op}`"));
         };
         if messages::number(&request, "cib_callopt") & call::TRANSACTION != 0 {
             let text = format!("Ignoring a {} that belongs into a transaction", op.as_str());
-            return self.note(Priority::Error, text);
+            return self.log(Priority::Error, text);
         }
         let Some(state) = self.clients.get_mut(&client) else { return };
         if state.is_remote {
@@ -356,18 +389,18 @@ impl Based {
         let local = host.as_deref().is_none_or(|host| host.eq_ignore_ascii_case(&self.node));
         let changes = op.modifies() && op != Op::Primary;
         if self.stand_alone {
-            return self.execute(ctx, op, &request, true);
+            return self.execute(now, op, &request, true);
         }
         if op == Op::Sync {
             // All see when it was asked for, and so which changes the copy has (`copies`).
             request.set("cib_host", host.as_deref().unwrap_or(&self.node));
             request.set("cib_delegated_from", self.node.as_str());
-            return self.push(Output::Peer { to: None, xml: request });
+            return self.push(Output::Send { to: None, xml: request });
         }
         if changes || !local {
             request.set("cib_delegated_from", self.node.as_str());
-            return self.push(Output::Peer { to: host, xml: request });
+            return self.push(Output::Send { to: host, xml: request });
         }
-        self.execute(ctx, op, &request, true);
+        self.execute(now, op, &request, true);
     }
 }

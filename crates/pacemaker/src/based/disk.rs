@@ -124,7 +124,7 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chron
             continue;
         }
         chronicle.write(store);
-        match store.write(&document, &super::shell::date()) {
+        match store.write(&document, &format_date(jiff::Timestamp::now().as_second())) {
             Ok(()) => base::info!(
                 "Wrote version {} of the CIB to disk (digest: {})",
                 cib::CibVersion::of(&document),
@@ -170,6 +170,12 @@ fn newest_after(
             Err(RecvTimeoutError::Disconnected) => return (newest, true),
         }
     }
+}
+
+/// Formats seconds since 1970 as local time, for `cib-last-written`.
+pub(super) fn format_date(epoch: i64) -> String {
+    let time = jiff::Timestamp::from_second(epoch).unwrap_or_default();
+    time.to_zoned(jiff::tz::TimeZone::system()).strftime("%a %b %e %H:%M:%S %Y").to_string()
 }
 
 #[cfg(test)]

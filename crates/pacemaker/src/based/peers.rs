@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use base::log::Priority;
-use base::{CrmExit, Time};
+use base::{CrmExit, Now, Time};
 use cib::{FeatureSet, Op, Rc, digest, schema};
 use xml::Element;
 
-use super::core::{Based, Ctx, Output};
+use super::core::{Based, Output};
 use super::messages;
 
 /// How long the document must be quiet before copies are compared.
@@ -41,11 +41,11 @@ impl Ping {
 
 impl Based {
     /// A message of the group, from the node of that name (ourselves too).
-    pub fn peer_message(&mut self, ctx: Ctx<'_>, from: &str, mut message: Element) {
+    pub(super) fn on_peer_message(&mut self, now: Now, from: &str, mut message: Element) {
         let Some(op) = message.get("cib_op").and_then(Op::parse) else {
             let op = message.get("cib_op").unwrap_or("").to_owned();
             let text = format!("Ignoring unknown operation `{op}` from {from}");
-            return self.note(Priority::Error, text);
+            return self.log(Priority::Error, text);
         };
         message.set("src", from);
         if !message.has("cib_clientname") {
@@ -62,24 +62,24 @@ impl Based {
                 let ours = if message.has("cib_isreplyto") { is_reply } else { delegated };
                 self.waiting_for_copy = None;
                 if message.get("cib_update") == Some("true") {
-                    return self.take_copy(ctx, message, ours);
+                    return self.take_copy(now, message, ours);
                 }
-                self.copies.note(ctx.now, op, &message);
-                self.execute(ctx, op, &message, ours);
+                self.copies.note(now.mono, op, &message);
+                self.execute(now, op, &message, ours);
             }
             Op::Sync => {
                 let answers = host.is_none() || for_us;
                 self.await_copy(
-                    ctx.now,
+                    now.mono,
                     message.get("cib_delegated_from").unwrap_or(from),
                     &message,
                 );
                 if answers {
-                    self.execute(ctx, op, &message, false);
+                    self.execute(now, op, &message, false);
                 }
             }
             Op::Ping if is_reply => self.ping_answered(from, &message),
-            Op::Upgrade => self.upgrade(ctx, message, delegated, is_reply),
+            Op::Upgrade => self.upgrade(now, message, delegated, is_reply),
             _ if message.get("cib_update") == Some("true") => self.ask_for_copy(None),
             _ if is_reply && op.modifies() => {}
             Op::Shutdown if message.has("cib_isreplyto") => {
@@ -88,36 +88,36 @@ impl Based {
                 }
             }
             Op::Shutdown => {
-                self.note(Priority::Info, format!("Peer {from} is shutting down"));
+                self.log(Priority::Info, format!("Peer {from} is shutting down"));
                 self.answer_peer(from, &message, Rc::OK, None);
             }
             _ if is_reply => self.deliver(message),
             _ if host.is_some() && !for_us => {}
-            _ => self.of_peer(ctx, op, from, &message, delegated),
+            _ => self.of_peer(now, op, from, &message, delegated),
         }
     }
 
-    fn of_peer(&mut self, ctx: Ctx<'_>, op: Op, from: &str, message: &Element, delegated: bool) {
+    fn of_peer(&mut self, now: Now, op: Op, from: &str, message: &Element, delegated: bool) {
         if op.modifies() {
-            self.copies.note(ctx.now, op, message);
+            self.copies.note(now.mono, op, message);
         }
         match op {
             _ if op == Op::Patch => {
-                let rc = self.patch(ctx, message, delegated);
+                let rc = self.patch(now, message, delegated);
                 if matches!(rc, Rc::DIFF_FAILED | Rc::DIFF_RESYNC) && !self.primary {
                     self.ask_for_copy(None);
                 }
             }
-            Op::Transaction => self.transaction(ctx, message, delegated),
-            _ if op.modifies() => self.execute(ctx, op, message, delegated),
+            Op::Transaction => self.transaction(now, message, delegated),
+            _ if op.modifies() => self.execute(now, op, message, delegated),
             // Only its own controller tells an instance what it is.
             Op::Secondary | Op::AllSecondary | Op::Noop => {}
             Op::SyncOne => {
                 let asker = message.get("cib_delegated_from").unwrap_or(from);
                 if asker.eq_ignore_ascii_case(&self.node) {
-                    self.await_copy(ctx.now, asker, message);
+                    self.await_copy(now.mono, asker, message);
                 } else {
-                    self.execute(ctx, op, message, false);
+                    self.execute(now, op, message, false);
                 }
             }
             Op::Ping => {
@@ -130,14 +130,14 @@ impl Based {
                 self.answer_peer(from, message, rc, None);
             }
             _ => {
-                let (rc, output) = self.perform(ctx, op, message);
+                let (rc, output) = self.perform(now, op, message);
                 self.answer_peer(from, message, rc, output);
             }
         }
     }
 
     /// A patch, which is refused while we wait for a full copy.
-    fn patch(&mut self, ctx: Ctx<'_>, message: &Element, answer: bool) -> Rc {
+    fn patch(&mut self, now: Now, message: &Element, answer: bool) -> Rc {
         let waits = self.waiting_for_copy.filter(|refused| !self.primary && *refused < REFUSED_MAX);
         let (rc, output) = match waits {
             Some(refused) => {
@@ -146,7 +146,7 @@ impl Based {
             }
             None => {
                 self.waiting_for_copy = None;
-                self.perform(ctx, Op::Patch, message)
+                self.perform(now, Op::Patch, message)
             }
         };
         if answer {
@@ -157,9 +157,9 @@ impl Based {
 
     /// A transaction. Members that do not know transactions get its result as a full copy, from the
     /// node of the client.
-    fn transaction(&mut self, ctx: Ctx<'_>, message: &Element, delegated: bool) {
+    fn transaction(&mut self, now: Now, message: &Element, delegated: bool) {
         let before = Arc::clone(&self.cib);
-        self.execute(ctx, Op::Transaction, message, delegated);
+        self.execute(now, Op::Transaction, message, delegated);
         let all_know_it = messages::spoken_set(&self.cib).has_transactions();
         if delegated && !all_know_it && !Arc::ptr_eq(&before, &self.cib) {
             let request = Element::new("copy").with("cib_op", Op::Transaction.as_str());
@@ -175,7 +175,7 @@ impl Based {
         output: Option<Arc<Element>>,
     ) {
         let reply = messages::reply(request, rc, output, Some(to));
-        self.push(Output::Peer { to: Some(to.to_owned()), xml: reply });
+        self.push(Output::Send { to: Some(to.to_owned()), xml: reply });
     }
 
     // --- full copies --------------------------------------------------------------------------
@@ -187,13 +187,13 @@ impl Based {
             .or_else(|| request.get("src"))
             .unwrap_or(&self.node)
             .to_owned();
-        self.note(
+        self.log(
             Priority::Info,
             format!("Syncing CIB to {}", if to_all { "all peers" } else { &requester }),
         );
         let copy = messages::full_copy(request, &requester, &self.cib);
         let to = (!to_all).then_some(requester);
-        self.push(Output::Peer { to, xml: copy });
+        self.push(Output::Send { to, xml: copy });
     }
 
     fn ask_for_copy(&mut self, from: Option<&str>) {
@@ -203,16 +203,15 @@ impl Based {
         // Since 3.0.2 managers do not know this request. The primary's next comparison finds the
         // difference.
         if messages::spoken_set(&self.cib) >= FeatureSet::new(3, 20, 5) {
-            return self
-                .note(Priority::Notice, "Waiting for the DC to send a full copy of the CIB");
+            return self.log(Priority::Notice, "Waiting for the DC to send a full copy of the CIB");
         }
         self.waiting_for_copy = Some(0);
-        self.note(Priority::Notice, "Requesting a full copy of the CIB from peers");
+        self.log(Priority::Notice, "Requesting a full copy of the CIB from peers");
         let request = Element::new("sync-me")
             .with("t", "cib")
             .with("cib_op", Op::SyncOne.as_str())
             .with("cib_delegated_from", self.node.as_str());
-        self.push(Output::Peer { to: from.map(str::to_owned), xml: request });
+        self.push(Output::Send { to: from.map(str::to_owned), xml: request });
     }
 
     // --- comparing copies ---------------------------------------------------------------------
@@ -229,7 +228,7 @@ impl Based {
             .with("cib_op", Op::Ping.as_str())
             .with("cib_ping_id", self.ping.sequence.to_string())
             .with("crm_feature_set", messages::spoken_set(&self.cib).to_string());
-        self.push(Output::Peer { to: None, xml: ping });
+        self.push(Output::Send { to: None, xml: ping });
     }
 
     fn ping_answered(&mut self, from: &str, reply: &Element) {
@@ -247,7 +246,7 @@ impl Based {
         }
         let ours = digest::for_feature_set(&self.cib, set);
         let version = cib::CibVersion::of(&self.cib);
-        self.note(
+        self.log(
             Priority::Notice,
             format!("Local CIB {version}.{ours} differs from {from}: {theirs}"),
         );
@@ -266,24 +265,24 @@ impl Based {
             let num_updates = theirs.num_updates.saturating_add(1);
             cib::CibVersion { num_updates, ..version }.store(&mut document);
             let copy = messages::full_copy(&request, &self.node, &Arc::new(document));
-            self.push(Output::Peer { to: None, xml: copy });
+            self.push(Output::Send { to: None, xml: copy });
             return;
         }
         let copy = messages::full_copy(&request, from, &self.cib);
-        self.push(Output::Peer { to: Some(from.to_owned()), xml: copy });
+        self.push(Output::Send { to: Some(from.to_owned()), xml: copy });
     }
 
     // --- upgrades -----------------------------------------------------------------------------
 
-    fn upgrade(&mut self, ctx: Ctx<'_>, mut message: Element, delegated: bool, is_reply: bool) {
+    fn upgrade(&mut self, now: Now, mut message: Element, delegated: bool, is_reply: bool) {
         if let Some(rc) = message.get("cib_upgrade_rc").map(str::to_owned) {
             if is_reply || delegated {
                 message.set("cib_rc", rc);
                 self.deliver(message);
             }
         } else if message.has("cib_schema_max") {
-            self.copies.note(ctx.now, Op::Upgrade, &message);
-            self.execute(ctx, Op::Upgrade, &message, delegated);
+            self.copies.note(now.mono, Op::Upgrade, &message);
+            self.execute(now, Op::Upgrade, &message, delegated);
         } else if self.primary {
             self.decide_upgrade(&message);
         }
@@ -314,37 +313,37 @@ impl Based {
         match result {
             Ok(new) => {
                 message.set("cib_schema_max", new.get("validate-with").unwrap_or(""));
-                self.push(Output::Peer { to: None, xml: message });
+                self.push(Output::Send { to: None, xml: message });
             }
             Err(rc) => {
                 message.set("cib_isreplyto", origin.as_str());
                 message.set("cib_upgrade_rc", rc.wire().to_string());
-                self.push(Output::Peer { to: Some(origin), xml: message });
+                self.push(Output::Send { to: Some(origin), xml: message });
             }
         }
     }
 
     // --- time and the end ---------------------------------------------------------------------
 
-    /// When [`timed_out`](Self::timed_out) is wanted.
+    /// When [`handle_timeout`](Self::handle_timeout) is wanted.
     pub fn next_deadline(&self) -> Option<Time> {
         self.ping.due.into_iter().chain(self.exit_at).min()
     }
 
     /// Lets time pass.
-    pub fn timed_out(&mut self, ctx: Ctx<'_>) {
-        if self.ping.due.is_some_and(|due| due <= ctx.now) {
+    pub fn handle_timeout(&mut self, now: Now) {
+        if self.ping.due.is_some_and(|due| due <= now.mono) {
             self.send_ping();
         }
-        if self.exit_at.is_some_and(|at| at <= ctx.now) {
+        if self.exit_at.is_some_and(|at| at <= now.mono) {
             self.exit_at = None;
-            self.note(Priority::Warning, "Exiting without a peer's goodbye");
+            self.log(Priority::Warning, "Exiting without a peer's goodbye");
             self.push(Output::Exit(CrmExit::Error.code()));
         }
     }
 
     /// SIGTERM: clients are sent away, then peers are told.
-    pub fn shut_down(&mut self, ctx: Ctx<'_>) {
+    pub(super) fn on_shutdown(&mut self, now: Now) {
         if self.stopping {
             return;
         }
@@ -353,21 +352,21 @@ impl Based {
         for client in clients {
             self.push(Output::Disconnect(client));
         }
-        self.leave_if_alone(ctx);
+        self.leave_if_alone(now);
     }
 
     /// Once no client is left: goodbye.
-    pub(super) fn leave_if_alone(&mut self, ctx: Ctx<'_>) {
+    pub(super) fn leave_if_alone(&mut self, now: Now) {
         if !self.clients.is_empty() || self.exit_at.is_some() {
             return;
         }
-        if self.stand_alone || ctx.n_active < 2 {
+        if self.stand_alone || self.n_active < 2 {
             return self.push(Output::Exit(CrmExit::Ok.code()));
         }
-        self.exit_at = Some(ctx.now + EXIT_AFTER);
+        self.exit_at = Some(now.mono + EXIT_AFTER);
         let goodbye = Element::new("exit-notification")
             .with("t", "cib")
             .with("cib_op", Op::Shutdown.as_str());
-        self.push(Output::Peer { to: None, xml: goodbye });
+        self.push(Output::Send { to: None, xml: goodbye });
     }
 }

@@ -6,6 +6,7 @@
 use std::io;
 use std::sync::Arc;
 
+use base::options::{self, Opt, Parsed, UsageError, flag, value};
 use base::{CrmExit, Time};
 use cib::store::{DIRECTORY, Source, Store};
 use cib::{CibVersion, Rc};
@@ -14,14 +15,14 @@ use pacemaker_client::cib::kept::Question;
 use qb::access::Door;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 
-use super::core::{Based, Ctx, NewClient, Output};
-use super::disk::Disk;
+use super::core::{Based, Input, NewClient, Output};
+use super::disk::{Disk, format_date};
 use super::messages;
 use super::remote::doors::{Change, Doors, FIRST_TOKEN};
 use super::remote::login;
 use crate::cluster::group::{Event as GroupEvent, Group};
-use crate::cluster::message::{Kind, To};
-use crate::cluster::wire::{Wire, host_name};
+use crate::cluster::message::Kind;
+use crate::cluster::wire::{self, Wire, host_name};
 use crate::daemon;
 use crate::service::{Event, Service};
 use cib::settings::Daemon;
@@ -36,13 +37,8 @@ const REMOTE_TURNS: usize = 64;
 const CLUSTER: Token = Token(10);
 const SIGNALS: Token = Token(11);
 
-/// Local time as `cib-last-written` has it.
-pub fn date() -> String {
-    jiff::Zoned::now().strftime("%a %b %e %H:%M:%S %Y").to_string()
-}
-
 /// What this node kept of its past, as a request asks for it.
-fn kept(request: &xml::Element) -> Result<xml::Element, Rc> {
+fn read_history(request: &xml::Element) -> Result<xml::Element, Rc> {
     let question = messages::field(request, "cib_calldata").and_then(|data| Question::read(data));
     let log = std::env::var("PCMK_logfile").ok().map(|log| base::paths::named(&log));
     let answer = question.ok_or(Rc::EINVAL)?.answer(base::paths::root(), log.as_deref());
@@ -52,52 +48,58 @@ fn kept(request: &xml::Element) -> Result<xml::Element, Rc> {
     })
 }
 
-/// What the command line asks for beside what all daemons know.
-struct Wishes {
+const OPTIONS: &[Opt] = &[
+    flag("stand-alone", 's', "", "Run without a cluster"),
+    flag("disk-writes", 'w', "", "Write the CIB to disk (the default)"),
+    value("cib-root", 'r', "DIR", "", "Directory of the CIB"),
+    flag("verbose", 'V', "common", ""),
+    value("logfile", 'l', "FILE", "common", ""),
+];
+
+struct Args {
     stand_alone: bool,
     directory: String,
+    /// The remaining command line, for [`daemon::start`].
     rest: Vec<String>,
 }
 
-fn wishes(args: &[String]) -> Wishes {
-    let mut wishes =
-        Wishes { stand_alone: false, directory: DIRECTORY.to_owned(), rest: Vec::new() };
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        match word.as_str() {
-            "-s" | "--stand-alone" => wishes.stand_alone = true,
-            // Writes are on unless the disk refuses.
-            "-w" | "--disk-writes" => {}
-            "-r" | "--cib-root" => {
-                if let Some(directory) = words.next() {
-                    wishes.directory.clone_from(directory);
-                }
-            }
-            other => match other.strip_prefix("--cib-root=") {
-                Some(directory) => wishes.directory = directory.to_owned(),
-                None => wishes.rest.push(other.to_owned()),
-            },
+fn parse_args(args: &[String]) -> Args {
+    let words = args.get(1..).unwrap_or_default();
+    let parsed = match options::parse(OPTIONS, words) {
+        Ok(parsed) => parsed,
+        // A final option that lacks its value is ignored.
+        Err(UsageError::MissingArgument(_)) => return parse_args(&args[..words.len()]),
+        // `daemon::start` handles `--help` and `--version`, and rejects other options.
+        Err(UsageError::Unknown(option) | UsageError::UnexpectedArgument(option)) => {
+            let command = words.first().filter(|word| !word.starts_with('-')).cloned();
+            let typed = words.iter().find(|word| word.starts_with(&format!("{option}=")));
+            let rest = command.into_iter().chain([typed.cloned().unwrap_or(option)]).collect();
+            Parsed { items: Vec::new(), rest }
         }
-    }
-    wishes
+    };
+    let mut rest: Vec<String> = args.iter().take(1).chain(&parsed.rest).cloned().collect();
+    rest.extend(std::iter::repeat_n("-V".to_owned(), parsed.count("verbose")));
+    rest.extend(parsed.value("logfile").map(|file| format!("--logfile={file}")));
+    let directory = parsed.value("cib-root").map_or_else(|| DIRECTORY.to_owned(), str::to_owned);
+    Args { stand_alone: parsed.has("stand-alone"), directory, rest }
 }
 
 /// `pacemaker-based`.
 pub fn main(args: &[String]) -> i32 {
-    let wishes = wishes(args);
-    if wishes.rest.get(1).is_some_and(|word| word == "metadata") {
+    let args = parse_args(args);
+    if args.rest.get(1).is_some_and(|word| word == "metadata") {
         print!("{}", daemon::metadata(Daemon::Based));
         return CrmExit::Ok.code();
     }
     // Not for people: the daemon runs itself so, to have a password judged.
-    if wishes.rest.get(1).is_some_and(|word| word == login::WORD) {
+    if args.rest.get(1).is_some_and(|word| word == login::WORD) {
         return login::main();
     }
-    if let Err(exit) = daemon::start("pacemaker-based", &wishes.rest) {
+    if let Err(exit) = daemon::start("pacemaker-based", &args.rest) {
         return exit;
     }
     base::notice!("Starting Pacemaker CIB manager");
-    match run(&wishes) {
+    match run(&args) {
         Ok(exit) => exit,
         Err(error) => {
             base::crit!("Cannot go on: {error}");
@@ -141,9 +143,9 @@ impl Length {
     }
 }
 
-fn run(wishes: &Wishes) -> io::Result<i32> {
+fn run(args: &Args) -> io::Result<i32> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
-    let store = Store::new(&wishes.directory, account::daemon_ids());
+    let store = Store::new(&args.directory, account::daemon_ids());
     let loaded = store.load().map_err(|error| {
         io::Error::new(error.kind(), format!("{}: {error}", store.path().display()))
     })?;
@@ -157,7 +159,7 @@ fn run(wishes: &Wishes) -> io::Result<i32> {
         Source::Backup(path) => base::warning!("Using the backup {}", path.display()),
         Source::Nothing => base::warning!("Continuing with an empty configuration."),
     }
-    let cluster = if wishes.stand_alone {
+    let cluster = if args.stand_alone {
         None
     } else {
         let connected = Wire::connect("cib", true);
@@ -165,8 +167,8 @@ fn run(wishes: &Wishes) -> io::Result<i32> {
     };
     let node = cluster.as_ref().map_or_else(host_name, |(_, group)| group.own_name().to_owned());
     let disk = Disk::new(store, Arc::new(loaded.document.clone()))?;
-    let mut core = Based::new(&node, loaded.document, account::groups_of_user);
-    if wishes.stand_alone {
+    let mut core = Based::new(&node, loaded.document, account::groups_of_user, format_date);
+    if args.stand_alone {
         core.set_stand_alone();
     }
     let lp = Loop::new()?;
@@ -213,7 +215,8 @@ impl Shell {
                     Token(at) => self.on_ipc(at as usize),
                 }
             }
-            self.with_core(Based::timed_out);
+            self.core.handle_timeout(wire::now());
+            self.drain();
             self.on_remote();
             if let Some(exit) = self.exit {
                 if let Some((wire, _)) = &mut self.cluster {
@@ -236,7 +239,7 @@ impl Shell {
                     service.refuse_new_clients();
                 }
                 self.doors.shut(&self.lp);
-                self.with_core(Based::shut_down);
+                self.handle_input(Input::Shutdown);
             }
         }
     }
@@ -246,7 +249,7 @@ impl Shell {
         let number = |conn: u64| conn * N_WAYS + REMOTE;
         let now = qb::mainloop::now();
         self.doors.follow(&self.lp, now, self.core.document());
-        self.doors.timed_out(&self.lp, now);
+        self.doors.handle_timeout(&self.lp, now);
         let mut turns = REMOTE_TURNS;
         loop {
             let changes = self.doors.changes();
@@ -256,10 +259,10 @@ impl Shell {
                     Change::Came { conn, uuid, user } => {
                         let privileged = account::is_privileged(&user);
                         let new = NewClient { uuid, user, pid: 0, privileged, is_remote: true };
-                        self.core.client_connected(number(conn), new);
+                        self.handle_input(Input::Connected(number(conn), new));
                     }
                     Change::Went(conn) => {
-                        self.with_core(|core, ctx| core.client_gone(ctx, number(conn)));
+                        self.handle_input(Input::Disconnected(number(conn)));
                     }
                 }
             }
@@ -272,7 +275,12 @@ impl Shell {
                 continue;
             };
             turns -= 1;
-            self.with_core(|core, ctx| core.client_request(ctx, number(conn), 0, 0, Some(xml)));
+            self.handle_input(Input::Request {
+                client: number(conn),
+                id: 0,
+                flags: 0,
+                xml: Some(xml),
+            });
         }
     }
 
@@ -295,14 +303,17 @@ impl Shell {
                             privileged: client.privileged,
                             is_remote: false,
                         };
-                        self.core.client_connected(number(conn), new);
+                        self.handle_input(Input::Connected(number(conn), new));
                     }
                 }
-                Event::Request(conn, request) => self.with_core(|core, ctx| {
-                    core.client_request(ctx, number(conn), request.id, request.flags, request.xml);
+                Event::Request(conn, request) => self.handle_input(Input::Request {
+                    client: number(conn),
+                    id: request.id,
+                    flags: request.flags,
+                    xml: request.xml,
                 }),
                 Event::Disconnected(conn) => {
-                    self.with_core(|core, ctx| core.client_gone(ctx, number(conn)));
+                    self.handle_input(Input::Disconnected(number(conn)));
                 }
             }
         }
@@ -317,10 +328,11 @@ impl Shell {
                 return;
             }
         };
+        self.core.handle_input(wire::now(), Input::ActivePeers(group.peers().n_active()));
         for event in events {
             match event {
                 GroupEvent::Message { name, xml, .. } => {
-                    self.with_core(|core, ctx| core.peer_message(ctx, &name, xml));
+                    self.handle_input(Input::Peer(&name, xml));
                 }
                 GroupEvent::Refused { from, why } => {
                     base::error!("Dropping a message of node {from}: {why}");
@@ -336,11 +348,8 @@ impl Shell {
         self.drain();
     }
 
-    fn with_core(&mut self, call: impl FnOnce(&mut Based, Ctx<'_>)) {
-        let date = date();
-        let n_active = self.cluster.as_ref().map_or(1, |(_, group)| group.peers().n_active());
-        let ctx = Ctx { now: qb::mainloop::now(), date: &date, n_active };
-        call(&mut self.core, ctx);
+    fn handle_input(&mut self, input: Input<'_>) {
+        self.core.handle_input(wire::now(), input);
         self.drain();
     }
 
@@ -362,7 +371,7 @@ impl Shell {
                         service.respond(conn, id, flags, &messages::shortened(&xml));
                     }
                 }
-                Output::Event { clients, xml } => {
+                Output::Notify { clients, xml } => {
                     for client in clients.iter().filter(|client| **client % N_WAYS == REMOTE) {
                         self.doors.send(client / N_WAYS, &xml);
                     }
@@ -394,32 +403,39 @@ impl Shell {
                         service.disconnect(conn);
                     }
                 }
-                Output::Peer { to, xml } => self.send(to.as_deref(), &xml),
+                Output::Send { to, xml } => {
+                    if let Some((_, group)) = &mut self.cluster {
+                        group.send_to(to.as_deref(), Kind::Cib, &xml);
+                    }
+                }
                 Output::Persist(document) => self.disk.write(document),
-                Output::Kept { to, request } => {
-                    let found = kept(&request);
-                    self.core.kept(to.as_deref(), &request, found);
+                Output::ReadHistory { to, request } => {
+                    let result = read_history(&request);
+                    self.core.handle_input(wire::now(), Input::HistoryRead { to, request, result });
                 }
                 Output::Exit(code) => self.exit = Some(code),
-                Output::Note(priority, text) => base::log!(priority, "{text}"),
+                Output::Log(priority, text) => base::log!(priority, "{text}"),
             }
         }
         if let Some((wire, group)) = &mut self.cluster {
             wire.flush(group);
         }
     }
+}
 
-    fn send(&mut self, to: Option<&str>, xml: &xml::Element) {
-        let Some((_, group)) = &mut self.cluster else { return };
-        let to = match to {
-            None => To::All,
-            Some(name) => match group.peers().by_name(name) {
-                Some(peer) => To::Node { id: peer.id, name: name.to_owned() },
-                // Its id is not known before its daemon has spoken: id 0 on the wire leaves it to
-                // the name, which every receiver compares with its own.
-                None => To::Node { id: base::NodeId(0), name: name.to_owned() },
-            },
-        };
-        group.send(&to, Kind::Cib, xml);
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn common_options_are_passed_on() {
+        for (line, rest) in [
+            ("d -s -VV -r x -l y", "d -V -V --logfile=y"),
+            ("d -w metadata", "d metadata"),
+            ("d -s --help", "d --help"),
+            ("d --verbose=1", "d --verbose=1"),
+            ("d -r", "d"),
+        ] {
+            let args: Vec<String> = line.split(' ').map(str::to_owned).collect();
+            assert_eq!(super::parse_args(&args).rest.join(" "), rest);
+        }
     }
 }

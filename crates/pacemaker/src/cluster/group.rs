@@ -224,6 +224,16 @@ impl Group {
         self.queue.push_back(bytes);
     }
 
+    /// Queues a message for the named node, or for all nodes.
+    pub fn send_to(&mut self, node: Option<&str>, kind: Kind, xml: &Element) {
+        let to = node.map_or(To::All, |name| {
+            // The id is unknown until the peer's daemon is seen. With id 0, receivers match by name.
+            let id = self.peers.by_name(name).map_or(NodeId(0), |peer| peer.id);
+            To::Node { id, name: name.to_owned() }
+        });
+        self.send(&to, kind, xml);
+    }
+
     /// Sends what waits, as much as the engine takes. `send` returns false for "try again".
     pub fn flush(&mut self, now: Time, mut send: impl FnMut(&[u8]) -> bool) {
         if self.hold_until.is_some_and(|until| now < until) {

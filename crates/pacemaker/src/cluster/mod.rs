@@ -4,6 +4,7 @@
 //! Start with [`group::Group`] (the core) and [`message`] (the bytes). Source:
 //! `spec/pacemaker-cluster.md` §1–3.
 
+pub mod cib_link;
 pub mod election;
 pub mod envelope;
 pub mod group;

@@ -103,7 +103,7 @@ pub enum Change {
 }
 
 /// All peers, ourselves included.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct PeerCache {
     peers: BTreeMap<NodeId, Peer>,
     autoreap: bool,

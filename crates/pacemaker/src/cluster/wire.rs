@@ -254,6 +254,11 @@ pub fn cpu_time() -> Age {
     (u64::try_from(spent.tv_sec).unwrap_or(0), u64::try_from(spent.tv_nsec / 1000).unwrap_or(0))
 }
 
+/// Reads the monotonic clock and the wall clock.
+pub fn now() -> base::Now {
+    base::Now { mono: qb::mainloop::now(), epoch: i64::try_from(epoch()).unwrap_or(i64::MAX) }
+}
+
 /// Seconds since 1970.
 pub fn epoch() -> u64 {
     std::time::SystemTime::now()

@@ -99,14 +99,14 @@ pub enum Output {
         message: Element,
     },
     /// Tell a client.
-    Event {
+    Notify {
         /// Whom.
         client: u64,
         /// What.
         message: Element,
     },
     /// Tell a peer, or all.
-    Peer {
+    Send {
         /// Whom; `None`: all.
         to: Option<String>,
         /// What.
@@ -133,7 +133,7 @@ pub enum Output {
     /// Reset this host at once: it is the target, and nothing but its watchdog can do it.
     Panic(&'static str),
     /// Something for the log.
-    Note(Priority, String),
+    Log(Priority, String),
 }
 
 /// To whom an answer goes.
@@ -325,12 +325,12 @@ impl Core {
         !self.jobs.is_empty() || self.operations.values().any(Operation::is_ours)
     }
 
-    pub(super) fn note(&mut self, priority: Priority, text: impl Into<String>) {
-        self.outputs.push_back(Output::Note(priority, text.into()));
+    pub(super) fn log(&mut self, priority: Priority, text: impl Into<String>) {
+        self.outputs.push_back(Output::Log(priority, text.into()));
     }
 
     pub(super) fn peer(&mut self, to: Option<&str>, message: Element) {
-        self.outputs.push_back(Output::Peer { to: to.map(str::to_owned), message });
+        self.outputs.push_back(Output::Send { to: to.map(str::to_owned), message });
     }
 
     /// Sends an answer to whoever asked.
@@ -341,7 +341,7 @@ impl Core {
                     self.outputs.push_back(Output::Respond { ticket: *ticket, message });
                 }
                 None if self.clients.contains_key(client) => {
-                    self.outputs.push_back(Output::Event { client: *client, message });
+                    self.outputs.push_back(Output::Notify { client: *client, message });
                 }
                 None => {}
             },
@@ -369,7 +369,7 @@ impl Core {
         for (client, known) in &self.clients {
             if known.wants.contains(kind) {
                 let message = message.clone();
-                self.outputs.push_back(Output::Event { client: *client, message });
+                self.outputs.push_back(Output::Notify { client: *client, message });
             }
         }
     }

@@ -90,7 +90,7 @@ impl Net {
             }
             for (from, output) in outputs {
                 match output {
-                    Output::Peer { to, message } => {
+                    Output::Send { to, message } => {
                         for (name, node) in &mut self.nodes {
                             if to.as_ref().is_none_or(|to| to == name) {
                                 let fresh_id = "relayed".to_owned();
@@ -105,7 +105,7 @@ impl Net {
                     Output::Respond { ticket, message } => {
                         self.said.push((from, format!("ticket {ticket}"), message));
                     }
-                    Output::Event { client, message } => {
+                    Output::Notify { client, message } => {
                         self.said.push((from, format!("client {client}"), message));
                     }
                     Output::Run { job, call, .. } => {
@@ -120,7 +120,7 @@ impl Net {
                         let input = Input::Learned { agent, abilities };
                         self.nodes.get_mut(&from).unwrap().handle_input(now, input);
                     }
-                    Output::Panic(_) | Output::Note(..) => {}
+                    Output::Panic(_) | Output::Log(..) => {}
                 }
             }
         }

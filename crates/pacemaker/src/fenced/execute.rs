@@ -178,7 +178,7 @@ impl Core {
         };
         if !pause.is_zero() {
             let text = format!("Delaying '{action}' using {id} for {}s", pause.as_secs());
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
         }
         self.jobs.insert(self.last_job, job);
         self.start_waiting_jobs(now);
@@ -277,7 +277,7 @@ impl Core {
         let outcome = fence::judge(ended, stderr);
         let good = is_good(&outcome);
         for line in stderr.lines().filter(|line| !line.trim().is_empty()) {
-            self.note(Priority::Warning, format!("{}[{number}] stderr: [ {line} ]", job.device));
+            self.log(Priority::Warning, format!("{}[{number}] stderr: [ {line} ]", job.device));
         }
         // 2 from `status` says that the target is off: an answer, no failure.
         let answered = good || (job.action == "status" && matches!(outcome.rc, 0 | 2));
@@ -389,7 +389,7 @@ impl Core {
                     outcome.rc,
                     outcome.status.description()
                 );
-                self.note(Priority::Notice, text);
+                self.log(Priority::Notice, text);
             }
         } else if let Some(target) = wire::attr(request, "st_target") {
             reply.set("st_target", target);

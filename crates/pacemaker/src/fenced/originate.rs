@@ -102,7 +102,7 @@ impl Core {
                 )
             }
         };
-        self.note(Priority::Notice, text);
+        self.log(Priority::Notice, text);
         let mut op = Operation::new(id.clone(), target, action, &self.own, asker);
         if wish.options & options::MANUAL_ACK != 0 {
             op.action = "off".into();
@@ -119,7 +119,7 @@ impl Core {
                 "Target {target} was fenced ({action}) less than {}s ago",
                 wish.tolerance_s
             );
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
             return self.answer(to, request, &wire::done(), None);
         }
         if self.is_news_to(to, request, &op) {
@@ -127,7 +127,7 @@ impl Core {
                 "{target} was fenced ({action}) just now: {} has yet to hear it",
                 op.asker.client_name
             );
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
             return self.answer(to, request, &wire::done(), None);
         }
         let twin = self.twin_of(now, &op);
@@ -175,7 +175,7 @@ impl Core {
         let text = format!(
             "Forwarding complex self fencing request to peer {peer} | id={id}, target={own}"
         );
-        self.note(Priority::Notice, text);
+        self.log(Priority::Notice, text);
         self.tell("st_notify_history", &wire::done(), None);
         self.peer(Some(&peer), relay);
         true
@@ -221,7 +221,7 @@ impl Core {
         op.state = State::Duplicate;
         op.role = Role::Twin { of: twin, request: request.clone() };
         let is_remote = op.asker.node != self.own;
-        self.note(Priority::Notice, text);
+        self.log(Priority::Notice, text);
         match told_s {
             Some(seconds) if is_remote => self.spread_patience(id, seconds),
             Some(seconds) => self.tell_patience(id, seconds),
@@ -274,7 +274,7 @@ impl Core {
             "Requesting peer fencing ({}) targeting {} | id={id}",
             wish.action, wish.target
         );
-        self.note(Priority::Notice, text);
+        self.log(Priority::Notice, text);
         self.tell("st_notify_history", &wire::done(), None);
         self.peer(None, query);
         self.advance(now, id);

@@ -94,7 +94,7 @@ impl Core {
                     self.relearn.get(agent).map_or(Duration::from_secs(10), |(_, last)| *last);
                 let next = (wait * 2).min(Duration::from_secs(160));
                 self.relearn.insert(agent.to_owned(), (now.mono + wait, next));
-                self.note(
+                self.log(
                     Priority::Warning,
                     format!("Could not get metadata of fence agent {agent}"),
                 );
@@ -124,7 +124,7 @@ impl Core {
             .collect();
         for id in gone {
             self.remove_device(&id, false);
-            self.note(Priority::Info, format!("Removed '{id}' from device list"));
+            self.log(Priority::Info, format!("Removed '{id}' from device list"));
         }
         for (id, device) in config.devices {
             let same = self.devices.get(&id).is_some_and(|known| {
@@ -135,14 +135,14 @@ impl Core {
                     && known.provides_unfencing == device.provides_unfencing
             });
             if !same {
-                self.note(Priority::Info, format!("Added '{id}' to device list"));
+                self.log(Priority::Info, format!("Added '{id}' to device list"));
                 if device.host_check() == HostCheck::Unknown {
                     let word = device.params.get("pcmk_host_check").map_or("", String::as_str);
                     let text = format!(
                         "{id} fences nobody: pcmk_host_check is '{word}', expected dynamic-list, \
                          static-list, status or none"
                     );
-                    self.note(Priority::Error, text);
+                    self.log(Priority::Error, text);
                 }
                 self.insert_device(device);
             }
@@ -232,7 +232,7 @@ mod tests {
     fn notes(core: &mut Core) -> Vec<String> {
         std::iter::from_fn(|| core.poll_output())
             .filter_map(|output| match output {
-                Output::Note(_, text) => Some(text),
+                Output::Log(_, text) => Some(text),
                 _ => None,
             })
             .collect()

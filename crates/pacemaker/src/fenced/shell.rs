@@ -13,7 +13,6 @@ use agents::fence::{Abilities, FenceCall};
 use agents::judge::Ended;
 use agents::process::Process;
 use agents::{Metadata, Places};
-use base::Now;
 use base::log::Priority;
 use base::{CrmExit, Time};
 use pacemaker_client::cib::{self, Live};
@@ -24,10 +23,11 @@ use xml::Element;
 use super::config;
 use super::core::{Core, Input, Output};
 use super::watchdog::{Settings, Watchdog};
+use crate::cluster::cib_link::CibLink;
 use crate::cluster::group::{Event as GroupEvent, Group};
 use crate::cluster::message::{Kind, To};
 use crate::cluster::peers::Change;
-use crate::cluster::wire::{Wire, epoch};
+use crate::cluster::wire::{Wire, now};
 use crate::daemon;
 use crate::execd::secrets::{self, SECRETS_DIR};
 use crate::service::{Event, Request, Service, uuid};
@@ -63,8 +63,7 @@ struct Shell {
     last_lesson: u64,
     tickets: BTreeMap<u64, (u64, i32, u32)>,
     last_ticket: u64,
-    cib: Option<Live>,
-    cib_retry: Option<Time>,
+    cib: CibLink,
     /// The configuration has changed since it was read.
     stale: bool,
     /// The daemon ends with this status.
@@ -121,8 +120,7 @@ fn run() -> io::Result<CrmExit> {
         last_lesson: LESSONS,
         tickets: BTreeMap::new(),
         last_ticket: 0,
-        cib: None,
-        cib_retry: Some(qb::mainloop::now()),
+        cib: CibLink::new(None, CIB_RETRY),
         stale: false,
         exit: None,
         stale_at: None,
@@ -156,7 +154,7 @@ fn run() -> io::Result<CrmExit> {
             base::crit!("Lost connection to cluster layer, shutting down");
             return Ok(CrmExit::Disconnect);
         }
-        shell.look_for_cib();
+        shell.stale |= shell.cib.reconnect(&shell.lp, CIB, connect_cib);
         shell.read_config();
         shell.expire();
         shell.core.handle_timeout(now());
@@ -167,8 +165,14 @@ fn run() -> io::Result<CrmExit> {
     }
 }
 
-fn now() -> Now {
-    Now { mono: qb::mainloop::now(), epoch: i64::try_from(epoch()).unwrap_or(i64::MAX) }
+fn connect_cib() -> Option<Live> {
+    let connected = Live::connect("cib_rw", "stonith-ng").and_then(|mut cib| {
+        cib.keep_copy()?;
+        Ok(cib)
+    });
+    connected
+        .inspect_err(|error| base::debug!("The CIB manager cannot be reached yet: {error}"))
+        .ok()
 }
 
 impl Shell {
@@ -178,7 +182,7 @@ impl Shell {
             .next_deadline()
             .into_iter()
             .chain(self.group.next_deadline())
-            .chain(self.cib_retry)
+            .chain(self.cib.next_deadline())
             .chain(self.stale_at)
             .chain(runs)
             .min()
@@ -197,8 +201,10 @@ impl Shell {
                         self.service.respond(client, id, flags, &message);
                     }
                 }
-                Output::Event { client, message } => self.service.event(client, &message),
-                Output::Peer { to, message } => self.send(to.as_deref(), &message),
+                Output::Notify { client, message } => self.service.event(client, &message),
+                Output::Send { to, message } => {
+                    self.group.send_to(to.as_deref(), Kind::StonithNg, &message)
+                }
                 Output::Run { job, device, agent, call, timeout } => {
                     self.start(job, &device, &agent, call, timeout);
                 }
@@ -207,7 +213,7 @@ impl Shell {
                     base::log!(Priority::Emerg, "Signaling parent to panic: {why}");
                     self.exit = Some(CrmExit::Panic);
                 }
-                Output::Note(priority, text) => base::log!(priority, "{text}"),
+                Output::Log(priority, text) => base::log!(priority, "{text}"),
             }
         }
         self.wire.flush(&mut self.group);
@@ -250,19 +256,6 @@ impl Shell {
     }
 
     // --- peers ----------------------------------------------------------------------------------
-
-    fn send(&mut self, to: Option<&str>, message: &Element) {
-        let to = match to {
-            None => To::All,
-            Some(name) => match self.group.peers().by_name(name) {
-                Some(peer) => To::Node { id: peer.id, name: name.to_owned() },
-                // Its id is not known before its daemon has spoken: id 0 on the wire leaves it to
-                // the name, which every receiver compares with its own.
-                None => To::Node { id: base::NodeId(0), name: name.to_owned() },
-            },
-        };
-        self.group.send(&to, Kind::StonithNg, message);
-    }
 
     fn on_cluster(&mut self) {
         let events = match self.wire.dispatch(&mut self.group) {
@@ -407,45 +400,15 @@ impl Shell {
 
     // --- the CIB --------------------------------------------------------------------------------
 
-    fn look_for_cib(&mut self) {
-        if self.cib_retry.is_none_or(|at| qb::mainloop::now() < at) {
-            return;
-        }
-        self.cib_retry = Some(qb::mainloop::now() + CIB_RETRY);
-        let connected = Live::connect("cib_rw", "stonith-ng").and_then(|mut cib| {
-            cib.keep_copy()?;
-            Ok(cib)
-        });
-        match connected {
-            Ok(cib) if self.lp.add(cib.fd(), CIB, Interest::READ).is_ok() => {
-                self.cib = Some(cib);
-                self.cib_retry = None;
-                self.stale = true;
-            }
-            Ok(_) => base::error!("Cannot watch the CIB manager"),
-            Err(error) => base::debug!("The CIB manager cannot be reached yet: {error}"),
-        }
-    }
-
-    fn lose_cib(&mut self) {
-        if let Some(cib) = self.cib.take() {
-            base::warning!("Lost connection to the CIB manager, reconnecting");
-            if let Err(error) = self.lp.remove(cib.fd()) {
-                base::debug!("Closing the connection: {error}");
-            }
-        }
-        self.cib_retry = Some(qb::mainloop::now() + CIB_RETRY);
-    }
-
     fn on_cib(&mut self) {
         loop {
-            let Some(cib) = self.cib.as_mut() else { return };
+            let Some(cib) = self.cib.connection() else { return };
             match cib.try_event() {
                 Ok(Some(event)) => self.stale |= touches_fencing(&event),
                 Ok(None) => return,
                 Err(error) => {
                     base::debug!("Reading from the CIB manager: {error}");
-                    return self.lose_cib();
+                    return self.cib.close(&self.lp, Priority::Warning);
                 }
             }
         }
@@ -483,7 +446,7 @@ impl Shell {
         if !std::mem::take(&mut self.stale) {
             return;
         }
-        let Some(cib) = self.cib.as_mut() else { return };
+        let Some(cib) = self.cib.connection() else { return };
         match query_configuration(cib) {
             Ok(root) => {
                 let now = now();
@@ -502,7 +465,7 @@ impl Shell {
             }
             Err(failure) => {
                 base::warning!("Could not read the CIB: {}", failure.rc);
-                self.lose_cib();
+                self.cib.close(&self.lp, Priority::Warning);
             }
         }
     }

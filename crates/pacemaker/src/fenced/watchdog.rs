@@ -138,7 +138,7 @@ impl Core {
         self.watchdog = watchdog;
         if !self.watchdog.guards(&self.own) {
             if self.devices.remove(DEVICE).is_some() {
-                self.note(Priority::Notice, "This node is no longer fenced by its watchdog");
+                self.log(Priority::Notice, "This node is no longer fenced by its watchdog");
             }
         } else if !self.devices.contains_key(DEVICE) {
             let params = [("pcmk_host_list".to_owned(), self.own.clone())].into();
@@ -146,7 +146,7 @@ impl Core {
             device.abilities = Some(ABILITIES);
             device.by_cib = true;
             self.devices.insert(DEVICE.to_owned(), device);
-            self.note(Priority::Notice, "This node is fenced by its watchdog if nothing else can");
+            self.log(Priority::Notice, "This node is fenced by its watchdog if nothing else can");
         }
     }
 
@@ -199,7 +199,7 @@ impl Core {
         lead.doing = Doing::Watchdog { peer: peer.map(str::to_owned), until };
         // The end of the wait is a success, not a timeout.
         lead.total_until = lead.total_until.map(|total| total.max(until + Duration::from_secs(1)));
-        self.note(Priority::Notice, text);
+        self.log(Priority::Notice, text);
     }
 }
 

@@ -4,14 +4,18 @@
 
 use super::*;
 
+fn epoch(now: Now) -> u64 {
+    u64::try_from(now.epoch).unwrap_or(0)
+}
+
 impl Attrd {
     // --- peers ------------------------------------------------------------------------------
 
     /// A message that the group delivered; `src` is its sender.
-    pub fn peer_message(&mut self, ctx: Ctx<'_>, message: &Element) {
+    pub(super) fn on_peer_message(&mut self, now: Now, message: &Element) {
         let from = message.get("src").unwrap_or("").to_owned();
         if message.has("crm_task") {
-            self.ballot(ctx, &from, message);
+            self.ballot(now, &from, message);
             return;
         }
         let call = message.get("call-id").and_then(|call| call.parse().ok());
@@ -22,19 +26,19 @@ impl Attrd {
                     let is_protocol = message.get("attr_name") == Some(PROTOCOL_ATTRIBUTE);
                     if is_protocol && !message.has("attr_host") {
                         let message = message.clone().with("attr_host", from.as_str());
-                        self.apply(ctx, &message, false);
+                        self.apply(now, &message, false);
                     } else {
-                        self.apply(ctx, message, false);
+                        self.apply(now, message, false);
                     }
                 } else {
                     for op in message.children() {
                         let mut op = op.clone();
                         inherit(&mut op, message);
-                        self.apply(ctx, &op, false);
+                        self.apply(now, &op, false);
                     }
                 }
             }
-            Some("clear-failure") => self.clear_failure(ctx, message),
+            Some("clear-failure") => self.clear_failure(now, message),
             Some("peer-remove") => {
                 let host = message.get("attr_host").unwrap_or("").to_owned();
                 self.forget_host(&host);
@@ -44,7 +48,7 @@ impl Attrd {
                 }
             }
             Some("sync") => self.send_all(Some(&from)),
-            Some("sync-response") => self.sync_response(ctx, &from, message),
+            Some("sync-response") => self.sync_response(now, &from, message),
             Some("confirm") => {
                 if let Some(call) = call {
                     self.confirmed(call, &from);
@@ -54,7 +58,7 @@ impl Attrd {
             Some("flush") => {}
             Some(task) => {
                 let text = format!("Unknown message {task:?} from {from}");
-                self.note(base::log::Priority::Warning, text);
+                self.log(base::log::Priority::Warning, text);
             }
         }
         let Some(call) = call else { return };
@@ -72,59 +76,60 @@ impl Attrd {
     /// A node has applied an update that a client here waits for.
     fn confirmed(&mut self, call: u32, node: &str) {
         if self.waiting.confirmed(call, node) {
-            self.outputs.push_back(Output::Acknowledge { call, status: DONE });
+            self.finish_call(call, DONE);
         }
     }
 
-    pub(super) fn ballot(&mut self, ctx: Ctx<'_>, from: &str, message: &Element) {
+    pub(super) fn ballot(&mut self, now: Now, from: &str, message: &Element) {
         let before = self.election.phase();
-        let outcome = self.election.count(ctx.now, ctx.epoch, ctx.age, ctx.peers, message, true);
+        let outcome =
+            self.election.count(now.mono, epoch(now), self.age, &self.peers, message, true);
         self.vote_out(outcome);
         match self.election.phase() {
             Phase::Start => {
                 self.writer = None;
-                self.start_election(ctx);
+                self.start_election(now);
             }
             Phase::Lost => {
                 if self.writer.is_none() || before != Phase::Lost {
                     self.writer = Some(from.to_owned());
                 }
             }
-            Phase::InProgress => self.check_election(ctx),
+            Phase::InProgress => self.check_election(now),
             Phase::Won | Phase::Error => {}
         }
     }
 
     pub(super) fn vote_out(&mut self, outcome: Outcome) {
         if let Some(vote) = outcome.vote {
-            self.outputs.push_back(Output::Peer { to: None, xml: vote });
+            self.outputs.push_back(Output::Send { to: None, xml: vote });
         }
         if let Some((to, no_vote)) = outcome.no_vote {
-            self.outputs.push_back(Output::Peer { to: Some(to), xml: no_vote });
+            self.outputs.push_back(Output::Send { to: Some(to), xml: no_vote });
         }
     }
 
-    pub(super) fn start_election(&mut self, ctx: Ctx<'_>) {
+    pub(super) fn start_election(&mut self, now: Now) {
         if self.shutting_down {
             return;
         }
-        let outcome = self.election.vote(ctx.now, ctx.epoch, ctx.age, ctx.peers);
+        let outcome = self.election.vote(now.mono, epoch(now), self.age, &self.peers);
         self.vote_out(outcome);
     }
 
-    pub(super) fn check_election(&mut self, ctx: Ctx<'_>) {
-        if self.election.check(ctx.peers).won {
-            self.won(ctx);
+    pub(super) fn check_election(&mut self, now: Now) {
+        if self.election.check(&self.peers).won {
+            self.won(now);
         }
     }
 
-    pub(super) fn won(&mut self, ctx: Ctx<'_>) {
+    pub(super) fn won(&mut self, now: Now) {
         self.writer = Some(self.own_name.clone());
         let text = "Recorded local node as attribute writer (was unset)".to_owned();
-        self.note(base::log::Priority::Notice, text);
+        self.log(base::log::Priority::Notice, text);
         self.send_all(None);
-        self.write_all(ctx, false);
-        self.erase_lost(ctx);
+        self.write_all(false);
+        self.erase_lost(now);
     }
 
     pub(super) fn send_all(&mut self, to: Option<&str>) {
@@ -137,7 +142,7 @@ impl Attrd {
         self.send(to, sync);
     }
 
-    pub(super) fn clear_failure(&mut self, ctx: Ctx<'_>, message: &Element) {
+    pub(super) fn clear_failure(&mut self, now: Now, message: &Element) {
         let operation = message.get("attr_clear_operation").map(|operation| {
             let interval = message.get("attr_clear_interval").unwrap_or("0");
             (operation, base::interval::parse_ms(interval).unwrap_or(0))
@@ -148,7 +153,7 @@ impl Attrd {
         for name in names {
             let mut update = message.clone().with("task", "update").with("attr_name", name);
             update.unset("attr_value");
-            self.apply(ctx, &update, false);
+            self.apply(now, &update, false);
         }
     }
 
@@ -159,19 +164,19 @@ impl Attrd {
         }
     }
 
-    pub(super) fn sync_response(&mut self, ctx: Ctx<'_>, from: &str, message: &Element) {
+    pub(super) fn sync_response(&mut self, now: Now, from: &str, message: &Element) {
         let sender_won = message.get("attr_writer") == Some("3");
         let own = from.eq_ignore_ascii_case(&self.own_name);
         if sender_won {
             if self.is_writer() && !own {
                 let text =
                     format!("Detected another attribute writer ({from}), starting new election");
-                self.note(base::log::Priority::Notice, text);
-                self.start_election(ctx);
+                self.log(base::log::Priority::Notice, text);
+                self.start_election(now);
             } else if self.writer.as_deref() != Some(from) {
                 let was = self.writer.as_deref().unwrap_or("unset");
                 let text = format!("Recorded new attribute writer: {from} (was {was})");
-                self.note(base::log::Priority::Notice, text);
+                self.log(base::log::Priority::Notice, text);
                 self.writer = Some(from.to_owned());
             }
         }
@@ -184,7 +189,7 @@ impl Attrd {
             }
         }
         for child in message.children() {
-            self.apply(ctx, child, true);
+            self.apply(now, child, true);
         }
         if sender_won {
             self.send_unseen();
@@ -206,9 +211,9 @@ impl Attrd {
     }
 
     /// Applies one update. With `filter` (a synchronisation) the local node's values win.
-    pub(super) fn apply(&mut self, ctx: Ctx<'_>, update: &Element, filter: bool) {
+    pub(super) fn apply(&mut self, now: Now, update: &Element, filter: bool) {
         let Some(name) = update.get("attr_name").filter(|name| !name.is_empty()) else {
-            self.note(base::log::Priority::Error, "Peer update without attribute name".into());
+            self.log(base::log::Priority::Error, "Peer update without attribute name".into());
             return;
         };
         let name = name.to_owned();
@@ -239,12 +244,12 @@ impl Attrd {
                         changed
                     });
                     if changed {
-                        self.write_or_elect(ctx, &name, true);
+                        self.write_or_elect(now, &name, true);
                     }
                 }
                 _ => {
                     let text = format!("Could not update {name}: dampening missing or invalid");
-                    self.note(base::log::Priority::Error, text);
+                    self.log(base::log::Priority::Error, text);
                     return;
                 }
             }
@@ -255,7 +260,7 @@ impl Attrd {
         match update.get("attr_host") {
             Some(host) => {
                 let host = host.to_owned();
-                self.apply_value(ctx, &name, &host, update, filter);
+                self.apply_value(now, &name, &host, update, filter);
             }
             None => {
                 let hosts: Vec<String> = self
@@ -266,7 +271,7 @@ impl Attrd {
                     })
                     .unwrap_or_default();
                 for host in hosts {
-                    self.apply_value(ctx, &name, &host, update, filter);
+                    self.apply_value(now, &name, &host, update, filter);
                 }
             }
         }
@@ -284,7 +289,7 @@ impl Attrd {
 
     pub(super) fn apply_value(
         &mut self,
-        ctx: Ctx<'_>,
+        now: Now,
         name: &str,
         host: &str,
         update: &Element,
@@ -314,7 +319,7 @@ impl Attrd {
                 update.get("src").unwrap_or("the writer"),
             );
             let mine = add_value(attribute, &host.to_ascii_lowercase());
-            self.note(base::log::Priority::Notice, text);
+            self.log(base::log::Priority::Notice, text);
             let sync = Element::new("attrd_broadcast_value").with("task", "sync-response");
             self.send(None, sync.with_child(mine));
         } else if differs {
@@ -329,7 +334,7 @@ impl Attrd {
             if dampening.is_zero() {
                 write = true;
             } else {
-                attribute.timer = Some(ctx.now + dampening);
+                attribute.timer = Some(now.mono + dampening);
             }
             if is_own && name == FEATURE_SET_ATTRIBUTE {
                 let set = wanted.and_then(|text| text.parse().ok());
@@ -339,12 +344,12 @@ impl Attrd {
                 self.requesting_shutdown =
                     wanted.is_some_and(|value| !value.is_empty() && value != "0");
             }
-            self.note(base::log::Priority::Notice, text);
+            self.log(base::log::Priority::Notice, text);
         } else if is_true(update.get("attrd_is_force_write")) && attribute.timer.is_some() {
             attribute.force_write = true;
         }
         if write {
-            self.write_or_elect(ctx, name, false);
+            self.write_or_elect(now, name, false);
         }
         let Some(attribute) = self.attributes.get_mut(name) else { return };
         let value = attribute.entry(host);
@@ -353,43 +358,43 @@ impl Attrd {
         if value.node_id == 0 && told != 0 && !is_remote {
             value.node_id = told;
             if is_writer && attribute.unknown_peer {
-                self.write(ctx, name, false);
+                self.write(name, false);
             }
         }
     }
 
-    pub(super) fn write_or_elect(&mut self, ctx: Ctx<'_>, name: &str, now: bool) {
+    pub(super) fn write_or_elect(&mut self, now: Now, name: &str, ignore_delay: bool) {
         if self.is_writer() {
-            self.write(ctx, name, now);
+            self.write(name, ignore_delay);
         } else if self.writer.is_none()
             && self.election.phase() != Phase::InProgress
             && !self.shutting_down
         {
-            self.start_election(ctx);
+            self.start_election(now);
         }
     }
 
     /// The CIB manager came back. What was to be written while it was away went nowhere, and no
     /// answer will come.
-    pub fn cib_back(&mut self, ctx: Ctx<'_>) {
-        self.cib_lost();
-        self.cib_refreshed(ctx);
+    pub(super) fn on_cib_reconnected(&mut self) {
+        self.on_cib_lost();
+        self.on_cib_replaced();
     }
 
     /// The CIB was replaced, or came back: what we know may be missing in it.
-    pub fn cib_refreshed(&mut self, ctx: Ctx<'_>) {
+    pub(super) fn on_cib_replaced(&mut self) {
         if self.is_writer() && !self.requesting_shutdown {
-            self.write_all(ctx, true);
+            self.write_all(true);
         }
     }
 
     /// Something about a peer changed.
-    pub fn peer_changed(&mut self, ctx: Ctx<'_>, change: &PeerChange) {
+    pub(super) fn on_peer_changed(&mut self, now: Now, change: &PeerChange) {
         let Some(name) = change.peer.name.clone() else { return };
         match (change.what, change.peer.state) {
             (Change::Name, _) => {
                 if self.is_writer() {
-                    self.write_unknown(ctx);
+                    self.write_unknown();
                 }
             }
             (Change::State(_), Some(State::Member)) => {
@@ -407,7 +412,7 @@ impl Attrd {
                 self.forget_host(&name);
                 self.protocols.remove(&name.to_ascii_lowercase());
                 for call in self.waiting.left(&name) {
-                    self.outputs.push_back(Output::Acknowledge { call, status: DONE });
+                    self.finish_call(call, DONE);
                 }
                 let lost = Lost { name: name.clone(), until: None };
                 self.lost.insert(name.to_ascii_lowercase(), lost);
@@ -418,17 +423,17 @@ impl Attrd {
                     if change.peer.went_down {
                         self.outputs.push_back(Output::Erase { node: name.clone() });
                     }
-                    self.erase_lost(ctx);
+                    self.erase_lost(now);
                 }
                 self.election.remove_voter(&name);
                 if self.writer.as_deref().is_some_and(|writer| writer.eq_ignore_ascii_case(&name)) {
                     self.writer = None;
                     let text = format!("Lost attribute writer {name}");
-                    self.note(base::log::Priority::Notice, text);
+                    self.log(base::log::Priority::Notice, text);
                     self.election.clear_dampening();
-                    self.start_election(ctx);
+                    self.start_election(now);
                 } else {
-                    self.check_election(ctx);
+                    self.check_election(now);
                 }
             }
             (Change::Online(_), _) => {}
@@ -436,25 +441,25 @@ impl Attrd {
     }
 
     /// A deadline has passed.
-    pub fn timed_out(&mut self, ctx: Ctx<'_>) {
-        if self.election.timed_out(ctx.now).won {
-            self.won(ctx);
+    pub fn handle_timeout(&mut self, now: Now) {
+        if self.election.timed_out(now.mono).won {
+            self.won(now);
         }
-        for call in self.waiting.expired(ctx.now) {
-            self.outputs.push_back(Output::Acknowledge { call, status: TIMED_OUT });
+        for call in self.waiting.expired(now.mono) {
+            self.finish_call(call, TIMED_OUT);
         }
-        self.erase_due(ctx);
+        self.erase_due(now);
         let due: Vec<String> = self
             .attributes
             .values()
-            .filter(|attribute| attribute.timer.is_some_and(|timer| timer <= ctx.now))
+            .filter(|attribute| attribute.timer.is_some_and(|timer| timer <= now.mono))
             .map(|attribute| attribute.name.clone())
             .collect();
         for name in due {
             if let Some(attribute) = self.attributes.get_mut(&name) {
                 attribute.timer = None;
             }
-            self.write_or_elect(ctx, &name, false);
+            self.write_or_elect(now, &name, false);
         }
     }
 }

@@ -4,13 +4,7 @@ use super::*;
 
 impl Based {
     /// Performs an operation here; `answer` says whether one of our clients gets the result.
-    pub(in crate::based) fn execute(
-        &mut self,
-        ctx: Ctx<'_>,
-        op: Op,
-        request: &Element,
-        answer: bool,
-    ) {
+    pub(in crate::based) fn execute(&mut self, now: Now, op: Op, request: &Element, answer: bool) {
         let (rc, output) = match op {
             Op::Primary => {
                 self.set_primary(true);
@@ -32,7 +26,7 @@ impl Based {
             }
             Op::Sync | Op::SyncOne | Op::Shutdown | Op::Noop => (Rc::OK, None),
             Op::Kept => return self.look_up_kept(None, request),
-            _ => self.perform(ctx, op, request),
+            _ => self.perform(now, op, request),
         };
         if answer {
             self.answer_client(request, rc, output);
@@ -47,13 +41,18 @@ impl Based {
         let is_remote = to.is_none()
             && self.clients.values().any(|state| state.uuid == client && state.is_remote);
         if is_remote || cib::acl::applies(&self.cib, user) {
-            return self.kept(to, request, Err(Rc::EACCES));
+            return self.on_history_read(to, request, Err(Rc::EACCES));
         }
-        self.push(Output::Kept { to: to.map(str::to_owned), request: request.clone() });
+        self.push(Output::ReadHistory { to: to.map(str::to_owned), request: request.clone() });
     }
 
-    /// What [`Output::Kept`] asked for.
-    pub fn kept(&mut self, to: Option<&str>, request: &Element, found: Result<Element, Rc>) {
+    /// What [`Output::ReadHistory`] asked for.
+    pub(super) fn on_history_read(
+        &mut self,
+        to: Option<&str>,
+        request: &Element,
+        found: Result<Element, Rc>,
+    ) {
         let (rc, output) = match found {
             Ok(found) => (Rc::OK, Some(Arc::new(found))),
             Err(rc) => (rc, None),
@@ -67,7 +66,7 @@ impl Based {
     pub(super) fn set_primary(&mut self, primary: bool) {
         if self.primary != primary {
             let role = if primary { "primary" } else { "secondary" };
-            self.note(Priority::Info, format!("This CIB instance is now {role}"));
+            self.log(Priority::Info, format!("This CIB instance is now {role}"));
         }
         self.primary = primary;
     }
@@ -75,7 +74,7 @@ impl Based {
     /// Performs an operation on the document, tells the world, and returns what to answer.
     pub(in crate::based) fn perform(
         &mut self,
-        ctx: Ctx<'_>,
+        now: Now,
         op: Op,
         message: &Element,
     ) -> (Rc, Option<Arc<Element>>) {
@@ -84,11 +83,11 @@ impl Based {
             return (self.status, Some(Arc::clone(&self.cib)));
         }
         let input = messages::field(message, "cib_calldata").cloned();
-        let want_digest = self.last_digest.is_none_or(|last| ctx.now.since(last) >= DIGEST_EVERY);
-        let outcome = self.outcome(ctx, op, message, input.as_ref(), &self.cib, want_digest);
+        let want_digest = self.last_digest.is_none_or(|last| now.mono.since(last) >= DIGEST_EVERY);
+        let outcome = self.outcome(now, op, message, input.as_ref(), &self.cib, want_digest);
         let (rc, output) = (outcome.rc, outcome.output.clone());
         if op.modifies() {
-            self.settle(ctx, op, message, input, outcome, want_digest);
+            self.settle(now, op, message, input, outcome, want_digest);
         }
         let is_dry = messages::number(message, "cib_callopt") & call::DRYRUN != 0;
         if rc.is_ok() && is_dry && output.is_none() { (rc, None) } else { (rc, output) }
@@ -97,13 +96,14 @@ impl Based {
     /// What an operation makes of a document.
     pub(in crate::based) fn outcome(
         &self,
-        ctx: Ctx<'_>,
+        now: Now,
         op: Op,
         message: &Element,
         input: Option<&Arc<Element>>,
         document: &Arc<Element>,
         want_digest: bool,
     ) -> Outcome {
+        let date = (self.format_date)(now.epoch);
         // What another manager sends to make documents equal is nobody's change, whoever asked.
         let is_copy = op == Op::Replace && message.get("cib_update") == Some("true");
         let user = if is_copy { "" } else { message.get("cib_user").unwrap_or("") };
@@ -119,7 +119,7 @@ impl Based {
             as_in: Some(messages::spoken_set(document)),
             origin: message.get("src"),
             client: message.get("cib_clientname"),
-            now: ctx.date,
+            now: &date,
             want_digest,
         };
         perform(document, op, &request)
@@ -128,7 +128,7 @@ impl Based {
     /// Takes over a new document, writes it, notifies.
     pub(super) fn settle(
         &mut self,
-        ctx: Ctx<'_>,
+        now: Now,
         op: Op,
         message: &Element,
         input: Option<Arc<Element>>,
@@ -148,13 +148,13 @@ impl Based {
             if outcome.persist {
                 self.push(Output::Persist(Arc::clone(&self.cib)));
             }
-            self.ping.document_changed(ctx.now);
+            self.ping.document_changed(now.mono);
         }
         if outcome.diff.is_some() && had_digest {
-            self.last_digest = Some(ctx.now);
+            self.last_digest = Some(now.mono);
         }
         for problem in outcome.problems.iter().take(PROBLEMS_MAX) {
-            self.note(Priority::Error, format!("The update is refused: {problem}"));
+            self.log(Priority::Error, format!("The update is refused: {problem}"));
         }
         for message in outcome.upgrade_steps.iter().flat_map(|step| &step.messages) {
             let priority = match message.level {
@@ -162,7 +162,7 @@ impl Based {
                 cib::upgrade::Level::Info => Priority::Info,
                 cib::upgrade::Level::Debug => Priority::Debug,
             };
-            self.note(priority, format!("CIB upgrade: {}", message.text));
+            self.log(priority, format!("CIB upgrade: {}", message.text));
         }
         let section = message.get("cib_section").filter(|section| !section.is_empty());
         let priority = if outcome.rc.is_ok() || outcome.rc == Rc::SCHEMA_UNCHANGED {
@@ -170,7 +170,7 @@ impl Based {
         } else {
             Priority::Warning
         };
-        self.note(
+        self.log(
             priority,
             format!(
                 "Completed {} operation for section {}: {} (rc={}, origin={origin}/{client}/{}, \
@@ -191,7 +191,7 @@ impl Based {
                 clients.into_iter().partition(|client| self.sees_little(*client, &before));
             if !veiled.is_empty() {
                 let xml = messages::veiled_notification(op.as_str(), outcome.rc, &self.cib);
-                self.push(Output::Event { clients: veiled, xml });
+                self.push(Output::Notify { clients: veiled, xml });
             }
             if !clients.is_empty() {
                 // A transaction's parts say less than what they led to.
@@ -204,7 +204,7 @@ impl Based {
                     &self.cib,
                     diff,
                 );
-                self.push(Output::Event { clients, xml });
+                self.push(Output::Notify { clients, xml });
             }
         }
         let replaced = matches!(op, Op::Replace | Op::Erase) && outcome.rc.is_ok();
@@ -214,7 +214,7 @@ impl Based {
             if !clients.is_empty() && (sections != 0 || op == Op::Erase) {
                 let sections = if op == Op::Erase { 7 } else { sections };
                 let xml = messages::refresh_notification(&self.cib, sections);
-                self.push(Output::Event { clients, xml });
+                self.push(Output::Notify { clients, xml });
             }
         }
     }
@@ -253,9 +253,9 @@ impl Based {
         match pending {
             Some((id, flags)) => self.push(Output::Respond { client, id, flags, xml: reply }),
             None if sync && !is_remote => {
-                self.note(Priority::Debug, "No request waits for this answer".to_owned());
+                self.log(Priority::Debug, "No request waits for this answer".to_owned());
             }
-            None => self.push(Output::Event { clients: vec![client], xml: reply }),
+            None => self.push(Output::Notify { clients: vec![client], xml: reply }),
         }
     }
 }

@@ -16,7 +16,7 @@ use pacemaker_client::remote::key::Key;
 use qb::mainloop::{Event, Interest, Loop, Token};
 use xml::Element;
 
-use super::gate::{Gate, Output, Verdict};
+use super::gate::{Gate, Input, Output, Verdict};
 use super::login::Check;
 
 /// Tokens from here on are ours.
@@ -170,7 +170,7 @@ impl Doors {
         }
     }
 
-    /// When [`timed_out`](Self::timed_out) is to be called.
+    /// When [`handle_timeout`](Self::handle_timeout) is to be called.
     pub fn next_deadline(&self, now: Time) -> Option<Time> {
         let more = self.again.iter().any(|number| self.gate.wants_bytes(*number));
         let again = (more || self.gate.has_request()).then_some(now);
@@ -179,8 +179,8 @@ impl Doors {
     }
 
     /// What time brings: strangers who took too long, and reading on where others had a turn.
-    pub fn timed_out(&mut self, lp: &Loop, now: Time) {
-        self.gate.timed_out(now);
+    pub fn handle_timeout(&mut self, lp: &Loop, now: Time) {
+        self.gate.handle_timeout(now);
         let more: Vec<u64> =
             self.again.iter().copied().filter(|number| self.gate.wants_bytes(*number)).collect();
         for number in more {
@@ -203,7 +203,7 @@ impl Doors {
                 } else if is_deaf && (event.hangup || event.error) {
                     // This is told whatever is waited for, again and again: the end of who is not
                     // read from right now must not be left for later.
-                    self.gate.lost(now, number);
+                    self.gate.handle_input(now, Input::Disconnected(number));
                 } else {
                     self.go_on(now, number);
                 }
@@ -262,7 +262,9 @@ impl Doors {
                     let conn = Conn { channel, shaking: is_tls, interest: Interest::READ };
                     self.conns.insert(number, conn);
                 }
-                Err(error) => self.gate.failed(now, number, &error.to_string()),
+                Err(error) => {
+                    self.gate.handle_input(now, Input::Failed(number, &error.to_string()))
+                }
             }
         }
     }
@@ -277,7 +279,7 @@ impl Doors {
             // Closing the descriptor with the value would do as well.
             let _ = lp.remove(check.watch());
         }
-        self.gate.checked(now, number, verdict);
+        self.gate.handle_input(now, Input::Checked(number, verdict));
     }
 
     /// Goes on with a connection's handshake, or reads.
@@ -287,7 +289,9 @@ impl Doors {
             match conn.channel.handshake() {
                 Ok(()) => conn.shaking = false,
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
-                Err(error) => return self.gate.failed(now, number, &error.to_string()),
+                Err(error) => {
+                    return self.gate.handle_input(now, Input::Failed(number, &error.to_string()));
+                }
             }
         }
         let mut buffer = vec![0; CHUNK];
@@ -296,10 +300,14 @@ impl Doors {
                 break;
             }
             match conn.channel.read(&mut buffer) {
-                Ok(0) => return self.gate.lost(now, number),
-                Ok(n) => self.gate.bytes(now, number, buffer.get(..n).unwrap_or(&[])),
+                Ok(0) => return self.gate.handle_input(now, Input::Disconnected(number)),
+                Ok(n) => self
+                    .gate
+                    .handle_input(now, Input::Received(number, buffer.get(..n).unwrap_or(&[]))),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
-                Err(error) => return self.gate.failed(now, number, &error.to_string()),
+                Err(error) => {
+                    return self.gate.handle_input(now, Input::Failed(number, &error.to_string()));
+                }
             }
         }
         // What TLS read ahead does not make the descriptor readable.
@@ -325,7 +333,7 @@ impl Doors {
                         }
                         Err(error) => {
                             base::error!("Cannot judge a password: {error}");
-                            self.gate.checked(now, conn, Verdict::Unable);
+                            self.gate.handle_input(now, Input::Checked(conn, Verdict::Unable));
                         }
                     }
                 }
@@ -343,7 +351,7 @@ impl Doors {
                         self.changes.push(Change::Went(conn));
                     }
                 }
-                Output::Note(priority, text) => base::log!(priority, "{text}"),
+                Output::Log(priority, text) => base::log!(priority, "{text}"),
             }
         }
         for number in numbers {
@@ -361,7 +369,9 @@ impl Doors {
                 Ok(0) => break,
                 Ok(n) => self.gate.wrote(number, n),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
-                Err(error) => return self.gate.failed(now, number, &error.to_string()),
+                Err(error) => {
+                    return self.gate.handle_input(now, Input::Failed(number, &error.to_string()));
+                }
             }
         }
     }

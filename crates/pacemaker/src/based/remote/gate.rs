@@ -40,6 +40,17 @@ const UNREAD_HIGH: usize = 1024 * 1024;
 /// Unread bytes with which a client is sent away: it follows changes and does not read of them.
 const UNREAD_MAX: usize = 64 * 1024 * 1024;
 
+/// An event on the connection with the given number.
+#[derive(Clone, Copy)]
+pub enum Input<'a> {
+    Received(u64, &'a [u8]),
+    /// The result of [`Output::Check`].
+    Checked(u64, Verdict),
+    /// An I/O or TLS error, with its text.
+    Failed(u64, &'a str),
+    Disconnected(u64),
+}
+
 /// What the gate wants done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
@@ -69,7 +80,7 @@ pub enum Output {
         was_client: bool,
     },
     /// Something to log.
-    Note(Priority, String),
+    Log(Priority, String),
 }
 
 /// How the judgement of a password ended.
@@ -191,13 +202,21 @@ impl Gate {
         }
     }
 
-    /// What is to be done next.
+    pub fn handle_input(&mut self, now: Time, input: Input<'_>) {
+        match input {
+            Input::Received(conn, bytes) => self.on_received(now, conn, bytes),
+            Input::Checked(conn, verdict) => self.on_checked(now, conn, verdict),
+            Input::Failed(conn, why) => self.on_failed(now, conn, why),
+            Input::Disconnected(conn) => self.on_disconnected(now, conn),
+        }
+    }
+
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
 
-    fn note(&mut self, priority: Priority, text: String) {
-        self.out.push_back(Output::Note(priority, text));
+    fn log(&mut self, priority: Priority, text: String) {
+        self.out.push_back(Output::Log(priority, text));
     }
 
     /// Logs something about a stranger, unless there was too much of that.
@@ -208,9 +227,9 @@ impl Gate {
         }
         let n_untold = std::mem::take(&mut self.n_untold);
         if n_untold > 0 {
-            self.note(Priority::Warning, format!("{n_untold} lines like the next were left out"));
+            self.log(Priority::Warning, format!("{n_untold} lines like the next were left out"));
         }
-        self.note(priority, text);
+        self.log(priority, text);
     }
 
     /// Somebody connected. False: there are too many already, close it.
@@ -260,7 +279,7 @@ impl Gate {
     }
 
     /// Bytes came.
-    pub fn bytes(&mut self, now: Time, number: u64, bytes: &[u8]) {
+    fn on_received(&mut self, now: Time, number: u64, bytes: &[u8]) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         conn.decoder.push(bytes);
         conn.fresh = true;
@@ -278,7 +297,7 @@ impl Gate {
                 return;
             }
             Err(error) => {
-                return self.failed(now, number, &error.to_string());
+                return self.on_failed(now, number, &error.to_string());
             }
         };
         let login = xml::parse(&text).ok().filter(|login| {
@@ -289,11 +308,11 @@ impl Gate {
             (!value.is_empty() && !value.contains('\0')).then(|| value.to_owned())
         };
         let (Some(user), Some(password)) = (given("user"), given("password")) else {
-            return self.failed(now, number, "missing auth credentials");
+            return self.on_failed(now, number, "missing auth credentials");
         };
         if !(self.may_enter)(&user) {
             let why = format!("user '{}' is not in the group haclient", printable(&user));
-            return self.failed(now, number, &why);
+            return self.on_failed(now, number, &why);
         }
         conn.state = State::Waiting { user, password: Password::new(password) };
         conn.deadline = Some(now + CHECK_TIME);
@@ -321,7 +340,7 @@ impl Gate {
     }
 
     /// A password was judged.
-    pub fn checked(&mut self, now: Time, number: u64, verdict: Verdict) {
+    fn on_checked(&mut self, now: Time, number: u64, verdict: Verdict) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         let State::Checking { user } = &conn.state else { return };
         let (user, address, uuid) = (user.clone(), conn.address, conn.uuid.clone());
@@ -333,7 +352,7 @@ impl Gate {
                 let welcome = Element::new("cib_result")
                     .with("cib_op", "register")
                     .with("cib_clientid", uuid.as_str());
-                self.note(
+                self.log(
                     Priority::Notice,
                     format!(
                         "Remote CIB client connection accepted | {address} user: {} id: {uuid}",
@@ -345,7 +364,7 @@ impl Gate {
             }
             Verdict::Wrong | Verdict::Unable => {
                 let why = format!("authentication of user '{}' failed", printable(&user));
-                self.failed(now, number, &why);
+                self.on_failed(now, number, &why);
             }
         }
         self.judge_next(now);
@@ -375,7 +394,7 @@ impl Gate {
                 Err(error) => error.to_string(),
             };
             let uuid = conn.uuid.clone();
-            self.note(Priority::Warning, format!("Remote CIB client {uuid}: {problem}"));
+            self.log(Priority::Warning, format!("Remote CIB client {uuid}: {problem}"));
             self.close(number);
         }
     }
@@ -394,7 +413,7 @@ impl Gate {
                 "Evicting remote CIB client {} due to {} bytes that it did not read",
                 conn.uuid, conn.unread
             );
-            self.note(Priority::Warning, text);
+            self.log(Priority::Warning, text);
             self.close(number);
         }
     }
@@ -425,31 +444,31 @@ impl Gate {
     }
 
     /// A connection cannot go on.
-    pub fn failed(&mut self, now: Time, number: u64, why: &str) {
+    fn on_failed(&mut self, now: Time, number: u64, why: &str) {
         if let Some(conn) = self.conns.get(&number) {
             let text = format!("Remote CIB client from {}: {why}", conn.address);
             match conn.state {
                 // That tools break off is everyday life.
-                State::Client => self.note(Priority::Info, text),
+                State::Client => self.log(Priority::Info, text),
                 _ => self.tell(now, Priority::Error, text),
             }
         }
-        self.lost(now, number);
+        self.on_disconnected(now, number);
     }
 
     /// The peer is gone.
-    pub fn lost(&mut self, now: Time, number: u64) {
+    fn on_disconnected(&mut self, now: Time, number: u64) {
         self.close(number);
         self.judge_next(now);
     }
 
-    /// When [`timed_out`](Self::timed_out) is to be called.
+    /// When [`handle_timeout`](Self::handle_timeout) is to be called.
     pub fn next_deadline(&self) -> Option<Time> {
         self.conns.values().filter_map(|conn| conn.deadline).min()
     }
 
     /// Sends those away whose time is over.
-    pub fn timed_out(&mut self, now: Time) {
+    pub fn handle_timeout(&mut self, now: Time) {
         let late: Vec<(u64, IpAddr)> = self
             .conns
             .iter()
@@ -459,7 +478,7 @@ impl Gate {
         for (number, address) in &late {
             let text = format!("Remote client authentication timed out | {address}");
             self.tell(now, Priority::Error, text);
-            self.lost(now, *number);
+            self.on_disconnected(now, *number);
         }
     }
 }

@@ -6,7 +6,7 @@ use base::Time;
 use pacemaker_client::remote::frame::{Decoder, HEADER_LEN, encode};
 use xml::Element;
 
-use super::gate::{Gate, Output, Verdict};
+use super::gate::{Gate, Input, Output, Verdict};
 
 const LOGIN: &str =
     "<cib_command op='authenticate' user='hacluster' password='geheim' hidden='password'/>";
@@ -36,7 +36,7 @@ fn outputs(gate: &mut Gate) -> Vec<String> {
                 words.push(format!("admitted {conn} {uuid} {user}"));
             }
             Output::Close { conn, was_client } => words.push(format!("close {conn} {was_client}")),
-            Output::Note(..) => {}
+            Output::Log(..) => {}
         }
     }
     words
@@ -62,8 +62,8 @@ fn written(gate: &mut Gate, conn: u64, step: usize) -> Vec<String> {
 
 fn admit(gate: &mut Gate, conn: u64) {
     accept(gate, conn);
-    gate.bytes(t(1), conn, &encode(1, LOGIN));
-    gate.checked(t(2), conn, Verdict::Right);
+    gate.handle_input(t(1), Input::Received(conn, &encode(1, LOGIN)));
+    gate.handle_input(t(2), Input::Checked(conn, Verdict::Right));
     outputs(gate);
     written(gate, conn, usize::MAX);
 }
@@ -74,12 +74,12 @@ fn a_right_password_opens() {
     accept(&mut gate, 7);
     let login = encode(1, LOGIN);
     let (first, second) = login.split_at(50);
-    gate.bytes(t(1), 7, first);
+    gate.handle_input(t(1), Input::Received(7, first));
     assert_eq!(outputs(&mut gate), [""; 0]);
-    gate.bytes(t(2), 7, second);
+    gate.handle_input(t(2), Input::Received(7, second));
     assert_eq!(outputs(&mut gate), ["check 7 hacluster geheim"]);
     assert!(!gate.wants_bytes(7) && gate.to_write(7).is_none());
-    gate.checked(t(3), 7, Verdict::Right);
+    gate.handle_input(t(3), Input::Checked(7, Verdict::Right));
     assert_eq!(outputs(&mut gate), ["admitted 7 uuid7 hacluster"]);
     // The header is a piece of its own.
     assert_eq!(gate.to_write(7).unwrap().len(), HEADER_LEN);
@@ -87,7 +87,7 @@ fn a_right_password_opens() {
     assert_eq!(hello, ["<cib_result cib_op=\"register\" cib_clientid=\"uuid7\"/>"]);
     assert!(gate.next_request().is_none());
     assert!(gate.wants_bytes(7) && gate.next_deadline().is_none());
-    gate.lost(t(9), 7);
+    gate.handle_input(t(9), Input::Disconnected(7));
     assert_eq!(outputs(&mut gate), ["close 7 true"]);
 }
 
@@ -106,23 +106,23 @@ fn everything_else_does_not() {
     for message in messages {
         let mut gate = gate();
         accept(&mut gate, 1);
-        gate.bytes(t(1), 1, &encode(1, message));
+        gate.handle_input(t(1), Input::Received(1, &encode(1, message)));
         assert_eq!(outputs(&mut gate), ["close 1 false"], "{message}");
         assert!(gate.next_request().is_none() && gate.to_write(1).is_none());
     }
     for verdict in [Verdict::Wrong, Verdict::Unable] {
         let mut gate = gate();
         accept(&mut gate, 1);
-        gate.bytes(t(1), 1, &encode(1, LOGIN));
+        gate.handle_input(t(1), Input::Received(1, &encode(1, LOGIN)));
         outputs(&mut gate);
-        gate.checked(t(2), 1, verdict);
+        gate.handle_input(t(2), Input::Checked(1, verdict));
         assert_eq!(outputs(&mut gate), ["close 1 false"]);
     }
     // Too long for a stranger, noticed at its header.
     let mut gate = gate();
     accept(&mut gate, 1);
     let long = encode(1, &LOGIN.replace("geheim", &"x".repeat(5000)));
-    gate.bytes(t(1), 1, &long[..HEADER_LEN]);
+    gate.handle_input(t(1), Input::Received(1, &long[..HEADER_LEN]));
     assert_eq!(outputs(&mut gate), ["close 1 false"]);
 }
 
@@ -132,15 +132,15 @@ fn requests_sent_ahead_of_the_answer_wait_for_it() {
     accept(&mut gate, 1);
     let mut ahead = encode(1, LOGIN);
     ahead.extend(encode(2, "<cib_command cib_op='cib_erase'/>"));
-    gate.bytes(t(1), 1, &ahead);
+    gate.handle_input(t(1), Input::Received(1, &ahead));
     assert!(gate.next_request().is_none());
     outputs(&mut gate);
-    gate.checked(t(2), 1, Verdict::Wrong);
+    gate.handle_input(t(2), Input::Checked(1, Verdict::Wrong));
     assert!(gate.next_request().is_none());
     accept(&mut gate, 2);
-    gate.bytes(t(3), 2, &ahead);
+    gate.handle_input(t(3), Input::Received(2, &ahead));
     outputs(&mut gate);
-    gate.checked(t(4), 2, Verdict::Right);
+    gate.handle_input(t(4), Input::Checked(2, Verdict::Right));
     assert_eq!(gate.next_request().unwrap().1.get("cib_op"), Some("cib_erase"));
 }
 
@@ -150,21 +150,24 @@ fn strangers_have_ten_seconds_and_judges_thirty() {
     accept(&mut gate, 1);
     // A byte now and then does not help.
     for second in 1..10 {
-        gate.bytes(t(second * 1000), 1, &encode(1, LOGIN)[second as usize..=second as usize][..0]);
+        gate.handle_input(
+            t(second * 1000),
+            Input::Received(1, &encode(1, LOGIN)[second as usize..=second as usize][..0]),
+        );
     }
     assert_eq!(gate.next_deadline(), Some(t(10_000)));
-    gate.timed_out(t(9_999));
+    gate.handle_timeout(t(9_999));
     assert_eq!(outputs(&mut gate), [""; 0]);
-    gate.timed_out(t(10_000));
+    gate.handle_timeout(t(10_000));
     assert_eq!(outputs(&mut gate), ["close 1 false"]);
     accept(&mut gate, 2);
-    gate.bytes(t(5_000), 2, &encode(1, LOGIN));
+    gate.handle_input(t(5_000), Input::Received(2, &encode(1, LOGIN)));
     outputs(&mut gate);
     assert_eq!(gate.next_deadline(), Some(t(35_000)));
-    gate.timed_out(t(35_000));
+    gate.handle_timeout(t(35_000));
     assert_eq!(outputs(&mut gate), ["close 2 false"]);
     // A judgement that comes too late is for nobody.
-    gate.checked(t(36_000), 2, Verdict::Right);
+    gate.handle_input(t(36_000), Input::Checked(2, Verdict::Right));
     assert_eq!(outputs(&mut gate), [""; 0]);
 }
 
@@ -181,14 +184,14 @@ fn strangers_are_few_and_few_are_judged_at_a_time() {
     assert!(!gate.accept(t(0), 200, "u".into(), address(200)), "too many");
     outputs(&mut gate);
     for conn in 0..6 {
-        gate.bytes(t(1), conn, &encode(1, LOGIN));
+        gate.handle_input(t(1), Input::Received(conn, &encode(1, LOGIN)));
     }
     let judged = |gate: &mut Gate| outputs(gate).len();
     assert_eq!(judged(&mut gate), 4);
-    gate.checked(t(2), 0, Verdict::Right);
+    gate.handle_input(t(2), Input::Checked(0, Verdict::Right));
     // That one is a client now, which makes room; the fifth is judged.
     assert_eq!(judged(&mut gate), 2);
-    gate.lost(t(3), 1);
+    gate.handle_input(t(3), Input::Disconnected(1));
     assert_eq!(judged(&mut gate), 2);
     assert!(gate.accept(t(4000), 300, "u".into(), address(1)));
 }
@@ -201,10 +204,10 @@ fn a_flood_is_neither_let_in_nor_logged() {
     for millis in 0..10_000 {
         if gate.accept(t(millis), millis, "u".into(), address(1)) {
             n_in += 1;
-            gate.failed(t(millis), millis, "no TLS");
+            gate.handle_input(t(millis), Input::Failed(millis, "no TLS"));
         }
         while let Some(output) = gate.poll_output() {
-            n_lines += usize::from(matches!(output, Output::Note(..)));
+            n_lines += usize::from(matches!(output, Output::Log(..)));
         }
     }
     assert!((64 + 315..=64 + 320).contains(&n_in), "{n_in}");
@@ -219,8 +222,8 @@ fn clients_take_turns_and_wait_while_they_do_not_read() {
     admit(&mut gate, 1);
     admit(&mut gate, 2);
     let request = |id: u32| encode(1, &format!("<r id='{id}'/>"));
-    gate.bytes(t(5), 1, &[request(1), request(2), request(3)].concat());
-    gate.bytes(t(5), 2, &request(4));
+    gate.handle_input(t(5), Input::Received(1, &[request(1), request(2), request(3)].concat()));
+    gate.handle_input(t(5), Input::Received(2, &request(4)));
     assert!(!gate.wants_bytes(1), "what is held comes first");
     let mut order = Vec::new();
     while let Some((conn, request)) = gate.next_request() {
@@ -257,8 +260,8 @@ fn noise_never_opens_and_never_panics() {
         let mut gate = gate();
         accept(&mut gate, 1);
         if round % 3 == 0 {
-            gate.bytes(t(1), 1, &encode(1, LOGIN));
-            gate.checked(t(1), 1, Verdict::Right);
+            gate.handle_input(t(1), Input::Received(1, &encode(1, LOGIN)));
+            gate.handle_input(t(1), Input::Checked(1, Verdict::Right));
         }
         let mut bytes = encode(2, "<cib_command t='cib' cib_op='cib_query' cib_callid='2'/>");
         let n = bytes.len() as u64;
@@ -267,11 +270,11 @@ fn noise_never_opens_and_never_panics() {
             bytes[at] = next() as u8;
         }
         for part in bytes.chunks(1 + (next() % 60) as usize) {
-            gate.bytes(t(2), 1, part);
+            gate.handle_input(t(2), Input::Received(1, part));
             while gate.next_request().is_some() {
                 assert_eq!(round % 3, 0, "a stranger was heard");
             }
         }
-        gate.timed_out(t(60_000));
+        gate.handle_timeout(t(60_000));
     }
 }

@@ -80,12 +80,12 @@ fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
             privileged: user == "hacluster",
             is_remote: true,
         };
-        world.nodes[0].based.client_connected(client, new);
+        world.input(0, Input::Connected(client, new));
     }
     world.nodes[0].responses.clear();
     let say = |world: &mut World, client: u64, text: &str| {
         let request = xml::parse(text).ok();
-        world.with(0, |based, ctx| based.client_request(ctx, client, 0, 0, request));
+        world.input(0, Input::Request { client, id: 0, flags: 0, xml: request });
         world.deliver_all();
         assert!(world.nodes[0].responses.is_empty(), "{text}");
         std::mem::take(&mut world.nodes[0].events)
@@ -103,10 +103,12 @@ fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
              <nodes><node id='{id}' uname='n{id}'/></nodes></cib_calldata></cib_command>"
         )
     };
-    world.with(0, |based, ctx| {
-        based.client_request(ctx, 7, 0, 0, xml::parse(&change(4)).ok());
-        based.client_request(ctx, 7, 0, 0, xml::parse(&change(5)).ok());
-    });
+    for call in [4, 5] {
+        world.input(
+            0,
+            Input::Request { client: 7, id: 0, flags: 0, xml: xml::parse(&change(call)).ok() },
+        );
+    }
     world.deliver_all();
     let events = std::mem::take(&mut world.nodes[0].events);
     let replies: Vec<_> = events

@@ -105,7 +105,7 @@ fn digests_are_compared_and_sent_so_that_all_releases_agree() {
             assert_eq!(response.get("digest"), Some(expected.as_str()), "{asker}");
             // The primary takes either.
             world.now = world.now + std::time::Duration::from_secs(6);
-            world.with(0, |based, ctx| based.timed_out(ctx));
+            world.timeout(0);
             let (_, _, sent) = world.group.pop_front().unwrap_or_default();
             let id =
                 xml::parse(&sent).ok().and_then(|ping| ping.get("cib_ping_id").map(str::to_owned));
@@ -115,7 +115,7 @@ fn digests_are_compared_and_sent_so_that_all_releases_agree() {
                 .with("cib_op", "ping")
                 .with("cib_isreplyto", "node1")
                 .with_child(Element::new("cib_calldata").with_child(response));
-            world.with(0, |based, ctx| based.peer_message(ctx, "node2", reply));
+            world.input(0, Input::Peer("node2", reply));
             assert!(world.group.is_empty(), "{asker}: {:?}", world.group);
         }
         let copy = messages::full_copy(&Element::new("x"), "node2", &document.into());

@@ -113,11 +113,11 @@ impl Net {
     fn drain(&mut self, node: &str) {
         while let Some(output) = self.nodes.get_mut(node).and_then(Core::poll_output) {
             match output {
-                Output::Peer { to, message } => self.wire.push_back((node.to_owned(), to, message)),
+                Output::Send { to, message } => self.wire.push_back((node.to_owned(), to, message)),
                 Output::Respond { ticket, message } => {
                     self.said.push((self.now_ms / 1000, node.to_owned(), ticket, message));
                 }
-                Output::Event { client, message } => {
+                Output::Notify { client, message } => {
                     self.said.push((self.now_ms / 1000, node.to_owned(), client, message));
                 }
                 Output::Run { job, call, timeout, .. } => {
@@ -128,7 +128,7 @@ impl Net {
                     self.input(node, Input::Learned { agent, abilities });
                 }
                 Output::Panic(_) => self.kill(node),
-                Output::Note(..) => {}
+                Output::Log(..) => {}
             }
         }
     }

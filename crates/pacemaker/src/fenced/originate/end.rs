@@ -185,7 +185,7 @@ impl Core {
             return;
         }
         let priority = if is_good(outcome) { Priority::Notice } else { Priority::Error };
-        self.note(priority, text);
+        self.log(priority, text);
         self.tell("st_notify_fence", outcome, Some(data));
         let mut has_controller = false;
         for client in self.clients.values_mut().filter(|c| c.wants.contains("st_notify_fence")) {

@@ -66,7 +66,7 @@ impl Core {
                     .with("t", "st-async-timeout-value")
                     .with("st_callid", request.get("st_callid").unwrap_or_default())
                     .with("st_timeout", seconds.to_string());
-                self.outputs.push_back(Output::Event { client: *client, message });
+                self.outputs.push_back(Output::Notify { client: *client, message });
             }
         }
     }

@@ -103,7 +103,7 @@ impl Core {
                 job.target.as_deref().unwrap_or("nobody"),
                 job.device
             );
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
         }
     }
 

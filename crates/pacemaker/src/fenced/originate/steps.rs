@@ -127,7 +127,7 @@ impl Core {
              ({timeout_s}s, {delay_s}s)",
             op.target, op.asker.client_name
         );
-        self.note(Priority::Notice, text);
+        self.log(Priority::Notice, text);
         if let Some(seconds) = total {
             self.spread_patience(
                 id,
@@ -212,7 +212,7 @@ impl Core {
                     "Target {} is reset by its watchdog by now: taken as fenced | id={id}",
                     op.target
                 );
-                self.note(Priority::Notice, text);
+                self.log(Priority::Notice, text);
                 self.step_ended(now, id, wire::done(), false);
             }
             Doing::Ordered { until, .. } if until <= now.mono => {
