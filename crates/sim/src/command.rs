@@ -7,6 +7,7 @@ use crate::cable::Links;
 use crate::stack::{StackStorm, run_stack_storm};
 use crate::storm::{Outcome, Storm, run_storm};
 use base::Applet;
+use base::options::{self, Arg, Opt, UsageError, flag, old, value};
 use knet::Policy;
 use std::ops::Range;
 use std::sync::Mutex;
@@ -14,32 +15,47 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 const USAGE: &str = "\
-Usage: quorate sim [OPTIONS]            storms for many seeds
-       quorate sim --seed SEED [...]    one storm again, exactly
+Usage: quorate sim [OPTIONS]            simulate many seeds
+       quorate sim --seed SEED [...]    replay one run exactly
 
-A storm: nodes in one process, on virtual time, over a network that loses, delays, repeats and
-reorders packets; nodes crash, leave, freeze and come back, the network parts and heals. After a
-calm all must be in one ring, and what they delivered is held against the ring's promises.
+Each run (\"storm\") simulates nodes in one process, in virtual time. The network drops, delays,
+duplicates and reorders packets, and it partitions. Nodes crash, leave, freeze and restart. After the
+last fault all nodes must form one ring, and the delivered messages must satisfy its invariants.
 
-  --seed SEED       this seed alone
-  --seeds FROM..TO  these seeds (default 0..200)
-  --seconds S       stop taking new seeds after S seconds
-  --nodes N         nodes, 1 to 64 (default: by the seed, mostly 2 to 5, some 8, 16 and 32)
-  --stack           whole clusters: the daemons above a perfect ring (2 to 5 nodes, 12 faults);
-                    the invariants are looked at after every event
-  --fencing         with --stack: fence devices, and all that goes wrong with them
-  --remotes         with --fencing: a remote node and a guest node in every storm, instead of in
-                    every third and every fourth
-  --knet            over knet: 1 to 3 links, policy and encryption by the seed
-  --faults F        faults in a storm, 50 to 1500 ms apart (default 12)
-  --talk            print what every node's ring says of itself, with the time
-  --threads T       seeds at a time (default: the cores)
-  --help            this text
+  --seed SEED       run only this seed
+  --seeds FROM..TO  run these seeds (default 0..200)
+  --seconds S       start no new runs after S seconds
+  --nodes N         number of nodes, 1 to 64 (default: chosen by the seed; 2 to 5, 8, 16 or 32)
+  --stack           simulate the Pacemaker daemons on an ideal ring (2 to 5 nodes, 12 faults),
+                    and check the invariants after every event
+  --fencing         with --stack: add fence devices and their failures
+  --remotes         with --fencing: add a remote node and a guest node to every run (default: to
+                    every third and every fourth run)
+  --knet            run over knet; the seed chooses 1 to 3 links, the policy and encryption
+  --faults F        number of faults per run, 50 to 1500 ms apart (default 12)
+  --verbose         print every node's log with time stamps (alias: --talk)
+  --threads T       number of parallel runs (default: the number of cores)
+  --help            print this help
 
-Exit status: 0 when every promise held, 1 when one broke, 64 for a wrong command line.
+Exit status: 0 if all invariants held, 1 if one was violated, 64 for an invalid command line.
 ";
 
-/// What the command line asks for.
+/// The help for these options is in [`USAGE`].
+const OPTIONS: &[Opt] = &[
+    value("seed", ' ', "SEED", "", ""),
+    value("seeds", ' ', "FROM..TO", "", ""),
+    value("seconds", ' ', "S", "", ""),
+    value("nodes", ' ', "N", "", ""),
+    value("faults", ' ', "F", "", ""),
+    value("threads", ' ', "T", "", ""),
+    flag("stack", ' ', "", ""),
+    flag("fencing", ' ', "", ""),
+    flag("remotes", ' ', "", ""),
+    flag("knet", ' ', "", ""),
+    flag("verbose", ' ', "", ""),
+    old("talk", ' ', "verbose", Arg::No),
+];
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Wish {
     seeds: Range<u64>,
@@ -95,6 +111,16 @@ fn storm_of(seed: u64, nodes: usize) -> Storm {
 
 impl Wish {
     fn parse(args: &[String]) -> Result<Option<Wish>, String> {
+        let parsed = match options::parse(OPTIONS, args) {
+            Ok(parsed) => parsed,
+            Err(UsageError::Unknown(option)) if option == "--help" || option == "-h" => {
+                return Ok(None);
+            }
+            Err(error) => return Err(format!("{error}; see --help")),
+        };
+        if let Some(word) = parsed.rest.first() {
+            return Err(format!("unexpected argument `{word}`; see --help"));
+        }
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let mut wish = Wish {
             seeds: 0..200,
@@ -102,66 +128,42 @@ impl Wish {
             nodes: None,
             faults: None,
             threads: cores,
-            talk: false,
-            knet: false,
-            stack: false,
-            fencing: false,
-            remotes: false,
+            talk: parsed.has("verbose"),
+            knet: parsed.has("knet"),
+            stack: parsed.has("stack"),
+            fencing: parsed.has("fencing"),
+            remotes: parsed.has("remotes"),
         };
-        let mut words = args.iter();
-        while let Some(word) = words.next() {
-            if matches!(word.as_str(), "--help" | "-h") {
-                return Ok(None);
-            }
-            if word == "--knet" {
-                wish.knet = true;
-                continue;
-            }
-            if word == "--stack" {
-                wish.stack = true;
-                continue;
-            }
-            if word == "--fencing" {
-                wish.fencing = true;
-                continue;
-            }
-            if word == "--remotes" {
-                wish.remotes = true;
-                continue;
-            }
-            if word == "--talk" {
-                wish.talk = true;
-                continue;
-            }
-            let value = words.next().ok_or_else(|| format!("`{word}` needs a value"))?;
-            let bad = |what: &str| format!("`{word} {value}`: expected {what}");
+        for item in &parsed.items {
+            let Some(value) = &item.value else { continue };
+            let bad = |what: &str| format!("`{} {value}`: expected {what}", item.typed);
             let number = || value.parse::<u64>().map_err(|_| bad("a number"));
-            match word.as_str() {
-                "--seed" => {
+            match item.name {
+                "seed" => {
                     let seed = number()?;
                     wish.seeds =
                         seed..seed.checked_add(1).ok_or_else(|| bad("a smaller number"))?;
                 }
-                "--seeds" => {
+                "seeds" => {
                     wish.seeds = value
                         .split_once("..")
                         .and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?))
                         .filter(|seeds: &Range<u64>| !seeds.is_empty())
                         .ok_or_else(|| bad("FROM..TO, as 0..1000"))?;
                 }
-                "--seconds" => wish.seconds = Some(number()?),
-                "--nodes" => {
+                "seconds" => wish.seconds = Some(number()?),
+                "nodes" => {
                     let nodes = usize::try_from(number()?).ok().filter(|n| (1..=64).contains(n));
                     wish.nodes = Some(nodes.ok_or_else(|| bad("1 to 64 nodes"))?);
                 }
-                "--faults" => {
+                "faults" => {
                     wish.faults = Some(usize::try_from(number()?).map_err(|_| bad("a number"))?);
                 }
-                "--threads" => {
+                "threads" => {
                     let threads = usize::try_from(number()?).ok().filter(|n| (1..=256).contains(n));
                     wish.threads = threads.ok_or_else(|| bad("1 to 256"))?;
                 }
-                _ => return Err(format!("no option `{word}`; --help lists them")),
+                _ => {}
             }
         }
         if wish.knet && wish.stack {

@@ -1,10 +1,12 @@
 //! The attribute manager of a simulated host, wired as its shell wires it.
 
+use std::time::Duration;
+
 use base::Time;
-use pacemaker::attrd::core::{Attrd, Ctx, Output};
-use pacemaker::attrd::shell::erased_nodes;
+use pacemaker::attrd::core::{Attrd, Caller, Input, Output};
+use pacemaker::attrd::shell::{erased_nodes, message_kind};
+use pacemaker::cluster::cib_link::CibLink;
 use pacemaker::cluster::group::{Event as GroupEvent, Group};
-use pacemaker::cluster::message::Kind;
 use pacemaker_client::cib::calls::{Calls, Event, read_event};
 use pacemaker_client::cib::{Op, Request, call};
 use xml::Element;
@@ -17,7 +19,7 @@ pub(super) struct AttrdSide {
     pub(super) core: Attrd,
     pub(super) group: Group,
     pid: u32,
-    cib: Option<Calls>,
+    cib: CibLink<Calls>,
     writes: Vec<(u32, u64)>,
 }
 
@@ -37,8 +39,11 @@ impl Host {
     pub(super) fn start_attrd(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
         let mut core = Attrd::new(&self.name, id_of(self.at));
         let cib = self.connect_cib(env, ATTRD, "attrd", &KINDS);
-        core.started();
+        core.handle_input(env.clocks(), Input::Peers(group.peers()));
+        core.handle_input(env.clocks(), Input::Started);
         let is_connected = cib.is_some();
+        // The random latency of the queue serves as the retry delay.
+        let cib = CibLink::new(cib, Duration::ZERO);
         let mine = format!("//node_state[@uname='{}']/transient_attributes", self.name);
         if let Some(life) = &mut self.life {
             life.attrd = Some(AttrdSide { core, group, pid, cib, writes: Vec::new() });
@@ -58,35 +63,28 @@ impl Host {
     }
 
     fn attrd_asks(&mut self, env: &mut Env<'_>, op: Op, request: &Request<'_>) -> Option<u32> {
-        let cib = self.attrd()?.cib.as_mut()?;
+        let cib = self.attrd()?.cib.connection()?;
         let (number, command) = cib.command(op, request, request.options & !call::SYNC);
         self.put(env, Port::ToCib(ATTRD), Mail::Xml(command));
         Some(number)
     }
 
-    fn with_attrd<T>(
-        &mut self,
-        env: &mut Env<'_>,
-        call: impl FnOnce(&mut Attrd, Ctx<'_>) -> T,
-    ) -> Option<T> {
+    /// Returns false if the attribute manager is not running.
+    fn attrd_input(&mut self, env: &mut Env<'_>, input: Input<'_>) -> bool {
         let age = self.age();
-        let epoch = env.epoch();
-        let now = env.now;
-        let side = self.attrd()?;
-        let ctx = Ctx { now, epoch, age, peers: side.group.peers() };
-        let result = call(&mut side.core, ctx);
+        let Some(side) = self.attrd() else { return false };
+        side.core.handle_input(env.clocks(), Input::CpuTime(age));
+        side.core.handle_input(env.clocks(), input);
         self.drain_attrd(env);
-        Some(result)
+        true
     }
 
     fn drain_attrd(&mut self, env: &mut Env<'_>) {
         while let Some(output) = self.attrd().and_then(|side| side.core.poll_output()) {
             match output {
-                Output::Peer { to, xml } => {
+                Output::Send { to, xml } => {
                     let Some(side) = self.attrd() else { return };
-                    let kind = if xml.has("crm_task") { Kind::Crmd } else { Kind::Attrd };
-                    let to = super::addressed(&side.group, to.as_deref());
-                    side.group.send(&to, kind, &xml);
+                    side.group.send_to(to.as_deref(), message_kind(&xml), &xml);
                 }
                 Output::Write { tag, user, update } => {
                     let (op, section, data, options) = update.request();
@@ -107,8 +105,8 @@ impl Host {
                     };
                     self.attrd_asks(env, Op::Delete, &erase);
                 }
-                Output::Alert(_) | Output::Acknowledge { .. } => {}
-                Output::Note(_, text) => self.say(env, format!("attrd: {text}")),
+                Output::Alert(_) | Output::Respond(..) => {}
+                Output::Log(_, text) => self.say(env, format!("attrd: {text}")),
             }
         }
         let now = env.now;
@@ -126,19 +124,21 @@ impl Host {
     /// A client's update. False if nobody takes it.
     pub(super) fn update_attribute(&mut self, env: &mut Env<'_>, update: &Element) -> bool {
         let update = update.clone().with("attr_user", "root").with("acl_target", "root");
-        self.with_attrd(env, |core, ctx| core.client(ctx, &update)).is_some()
+        self.attrd_input(env, Input::Request(Caller::default(), &update))
     }
 
     pub(super) fn attrd_hears(&mut self, env: &mut Env<'_>, told: Told) {
         let now = env.now;
         let Some(side) = self.attrd() else { return };
-        for event in super::taken_in(&mut side.group, now, told) {
+        let events = super::taken_in(&mut side.group, now, told);
+        side.core.handle_input(env.clocks(), Input::Peers(side.group.peers()));
+        for event in events {
             match event {
                 GroupEvent::Message { xml, .. } => {
-                    self.with_attrd(env, |core, ctx| core.peer_message(ctx, &xml));
+                    self.attrd_input(env, Input::Peer(&xml));
                 }
                 GroupEvent::Peer(change) => {
-                    self.with_attrd(env, |core, ctx| core.peer_changed(ctx, &change));
+                    self.attrd_input(env, Input::PeerChanged(&change));
                 }
                 GroupEvent::Refused { why, .. } => {
                     self.troubles.push(format!("{}: attrd refuses a message: {why}", self.name));
@@ -157,15 +157,15 @@ impl Host {
                     return;
                 };
                 let (_, tag) = side.writes.swap_remove(at);
-                self.with_attrd(env, |core, ctx| core.written(ctx, tag, rc.wire()));
+                self.attrd_input(env, Input::Written { tag, rc: rc.wire() });
             }
             Event::Diff { rc, patch: Some(patch), .. } if rc.is_ok() => {
                 for node in erased_nodes(&patch) {
-                    self.with_attrd(env, |core, ctx| core.erased(ctx, &node));
+                    self.attrd_input(env, Input::Erased(&node));
                 }
             }
             Event::Refresh { .. } => {
-                self.with_attrd(env, |core, ctx| core.cib_refreshed(ctx));
+                self.attrd_input(env, Input::CibReplaced);
             }
             Event::Diff { .. } | Event::Other(_) => {}
         }
@@ -173,28 +173,29 @@ impl Host {
 
     pub(super) fn attrd_lost_cib(&mut self, env: &mut Env<'_>) {
         let Some(side) = self.attrd() else { return };
-        side.cib = None;
+        side.cib.disconnect(env.now);
         side.writes.clear();
-        side.core.cib_lost();
+        side.core.handle_input(env.clocks(), Input::CibLost);
         self.put(env, Port::Look, Mail::Nothing);
     }
 
     pub(super) fn attrd_looks_for_cib(&mut self, env: &mut Env<'_>) {
-        if self.attrd().is_none_or(|side| side.cib.is_some()) {
+        if self.attrd().is_none_or(|side| !side.cib.is_retry_due(env.now)) {
             return;
         }
-        match self.connect_cib(env, ATTRD, "attrd", &KINDS) {
-            None => self.put(env, Port::Look, Mail::Nothing),
-            Some(calls) => {
-                if let Some(side) = self.attrd() {
-                    side.cib = Some(calls);
-                }
-                self.with_attrd(env, |core, ctx| core.cib_back(ctx));
-            }
+        let calls = self.connect_cib(env, ATTRD, "attrd", &KINDS);
+        if self.attrd().is_some_and(|side| side.cib.record_attempt(env.now, calls)) {
+            self.attrd_input(env, Input::CibReconnected);
+        } else {
+            self.put(env, Port::Look, Mail::Nothing);
         }
     }
 
     pub(super) fn attrd_time_passes(&mut self, env: &mut Env<'_>) {
-        self.with_attrd(env, |core, ctx| core.timed_out(ctx));
+        let age = self.age();
+        let Some(side) = self.attrd() else { return };
+        side.core.handle_input(env.clocks(), Input::CpuTime(age));
+        side.core.handle_timeout(env.clocks());
+        self.drain_attrd(env);
     }
 }

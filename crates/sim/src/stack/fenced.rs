@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agents::judge::Ended;
-use base::{Now, Time};
+use base::Time;
+use pacemaker::cluster::cib_link::CibLink;
 use pacemaker::cluster::group::{Event as GroupEvent, Group};
 use pacemaker::cluster::message::Kind;
 use pacemaker::cluster::peers::Change;
 use pacemaker::fenced::config;
 use pacemaker::fenced::core::{Core, Input, Output};
-use pacemaker_client::cib::calls::{Event, read_event};
+use pacemaker_client::cib::calls::{Calls, Event, read_event};
 use pacemaker_client::fenced::options;
 use rand::RngExt;
 use xml::Element;
@@ -27,7 +28,7 @@ pub(super) struct FencedSide {
     core: Core,
     group: Group,
     pid: u32,
-    has_cib: bool,
+    cib: CibLink<Calls>,
     last_request: u64,
 }
 
@@ -69,7 +70,8 @@ impl Host {
 
     pub(super) fn start_fenced(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
         let core = Core::new(&self.name, env.random.random()).with_life(self.fresh_id());
-        let side = FencedSide { core, group, pid, has_cib: false, last_request: 0 };
+        let side =
+            FencedSide { core, group, pid, cib: CibLink::new(None, CIB_RETRY), last_request: 0 };
         if let Some(life) = &mut self.life {
             life.fenced = Some(side);
         }
@@ -79,8 +81,8 @@ impl Host {
     }
 
     /// Calls into the fencer and does what it wants.
-    fn with_fenced(&mut self, env: &mut Env<'_>, input: Input<'_>) {
-        let now = fencer_now(env);
+    fn fenced_input(&mut self, env: &mut Env<'_>, input: Input<'_>) {
+        let now = env.clocks();
         if let Some(side) = self.fenced() {
             side.core.handle_input(now, input);
         }
@@ -94,13 +96,12 @@ impl Host {
                 Output::Respond { message, .. } => {
                     self.put(env, Port::FromFencer(ADMIN), Mail::Xml(message));
                 }
-                Output::Event { client, message } => {
+                Output::Notify { client, message } => {
                     self.put(env, Port::FromFencer(client), Mail::Xml(message));
                 }
-                Output::Peer { to, message } => {
+                Output::Send { to, message } => {
                     let Some(side) = self.fenced() else { return };
-                    let to = super::addressed(&side.group, to.as_deref());
-                    side.group.send(&to, Kind::StonithNg, &message);
+                    side.group.send_to(to.as_deref(), Kind::StonithNg, &message);
                 }
                 Output::Run { job, call, timeout, .. } => {
                     self.run_fence_agent(env, job, &call.input(), timeout);
@@ -110,7 +111,7 @@ impl Host {
                     self.say(env, format!("fenced: panic: {why}"));
                     self.panicked = true;
                 }
-                Output::Note(_, text) => self.say(env, format!("fenced: {text}")),
+                Output::Log(_, text) => self.say(env, format!("fenced: {text}")),
             }
         }
         let now = env.now;
@@ -126,7 +127,7 @@ impl Host {
     }
 
     pub(super) fn fenced_time_passes(&mut self, env: &mut Env<'_>) {
-        let now = fencer_now(env);
+        let now = env.clocks();
         if let Some(side) = self.fenced() {
             side.core.handle_timeout(now);
         }
@@ -148,7 +149,7 @@ impl Host {
             return false;
         }
         let uuid = format!("{client:08}-1000-4000-{:04}-{pid:012}", 8001 + self.at);
-        self.with_fenced(env, Input::Connected { client, uuid, pid, privileged: true });
+        self.fenced_input(env, Input::Connected { client, uuid, pid, privileged: true });
         let command =
             |op: &str| Element::new("stonith_command").with("t", "stonith-ng").with("st_op", op);
         let hello = command("register").with("st_clientname", name);
@@ -164,7 +165,7 @@ impl Host {
     }
 
     pub(super) fn fencer_client_gone(&mut self, env: &mut Env<'_>, client: u64) {
-        self.with_fenced(env, Input::Disconnected { client });
+        self.fenced_input(env, Input::Disconnected { client });
     }
 
     pub(super) fn fencer_hears_client(
@@ -179,7 +180,7 @@ impl Host {
         let is_sync = request.get("st_callopt").and_then(|text| text.parse::<u32>().ok());
         let is_sync = is_sync.is_some_and(|bits| bits & options::SYNC != 0);
         let ticket = Some(side.last_request).filter(|_| is_sync);
-        self.with_fenced(env, Input::Request { client, ticket, request, fresh_id });
+        self.fenced_input(env, Input::Request { client, ticket, request, fresh_id });
     }
 
     /// An id for an operation: unique, and equal in equal runs.
@@ -201,15 +202,14 @@ impl Host {
                         self.fenced_counts_peers(env);
                     }
                     let fresh_id = self.fresh_id();
-                    self.with_fenced(env, Input::Peer { from: &name, message: &xml, fresh_id });
+                    self.fenced_input(env, Input::Peer { from: &name, message: &xml, fresh_id });
                 }
                 GroupEvent::Peer(change) => {
                     has_changed = true;
                     if !matches!(change.what, Change::Online(_))
                         && let Some(side) = self.fenced()
                     {
-                        let to = super::addressed(&side.group, None);
-                        side.group.send(&to, Kind::StonithNg, &side.core.hello());
+                        side.group.send_to(None, Kind::StonithNg, &side.core.hello());
                     }
                 }
                 GroupEvent::Membership { .. } => has_changed = true,
@@ -233,27 +233,25 @@ impl Host {
             .filter(|peer| peer.is_active())
             .map(|peer| (peer.label().to_owned(), peer.id.0))
             .collect();
-        self.with_fenced(env, Input::Peers(active));
+        self.fenced_input(env, Input::Peers(active));
     }
 
     // --- the CIB --------------------------------------------------------------------------------
 
     pub(super) fn fenced_looks_for_cib(&mut self, env: &mut Env<'_>) {
-        if self.fenced().is_none_or(|side| side.has_cib) {
+        if self.fenced().is_none_or(|side| !side.cib.is_retry_due(env.now)) {
             return;
         }
-        if self.connect_cib(env, FENCER, "stonith-ng", &["cib_diff_notify"]).is_none() {
+        let calls = self.connect_cib(env, FENCER, "stonith-ng", &["cib_diff_notify"]);
+        if !self.fenced().is_some_and(|side| side.cib.record_attempt(env.now, calls)) {
             return self.put_after(env.now + CIB_RETRY, Port::FencerLook, Mail::Nothing);
-        }
-        if let Some(side) = self.fenced() {
-            side.has_cib = true;
         }
         self.fenced_reads_config(env);
     }
 
     pub(super) fn fenced_lost_cib(&mut self, env: &mut Env<'_>) {
         if let Some(side) = self.fenced() {
-            side.has_cib = false;
+            side.cib.disconnect(env.now);
             self.put_after(env.now + CIB_RETRY, Port::FencerLook, Mail::Nothing);
         }
     }
@@ -279,9 +277,9 @@ impl Host {
         if let Some(status) = cib.child_mut("status") {
             status.clear_children();
         }
-        let clock = scheduler::Input { now: fencer_now(env).epoch, ..scheduler::Input::default() };
+        let clock = scheduler::Input { now: env.clocks().epoch, ..scheduler::Input::default() };
         let config = config::read(&Arc::new(cib), &self.name, clock);
-        self.with_fenced(env, Input::Configured(config));
+        self.fenced_input(env, Input::Configured(config));
     }
 
     // --- agents ---------------------------------------------------------------------------------
@@ -318,16 +316,12 @@ impl Host {
         }
         if is_heard {
             let AgentEnd { job, ended, stdout, .. } = end;
-            self.with_fenced(env, Input::Ended { job, ended, stdout, stderr: String::new() });
+            self.fenced_input(env, Input::Ended { job, ended, stdout, stderr: String::new() });
         }
     }
 
     pub(super) fn fencer_learns(&mut self, env: &mut Env<'_>, agent: String) {
         let abilities = Some(power::ABILITIES);
-        self.with_fenced(env, Input::Learned { agent, abilities });
+        self.fenced_input(env, Input::Learned { agent, abilities });
     }
-}
-
-fn fencer_now(env: &Env<'_>) -> Now {
-    Now { mono: env.now, epoch: i64::try_from(env.epoch()).unwrap_or(i64::MAX) }
 }

@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agents::Call;
-use base::Time;
-use pacemaker::based::core::{Based, Ctx as BasedCtx, NewClient, Output as BasedOutput};
+use base::{Now, Time};
+use pacemaker::based::core::{Based, Input as BasedInput, NewClient, Output as BasedOutput};
 use pacemaker::cluster::group::{Address, Event as GroupEvent, Group};
 use pacemaker::controld::core::{Order, Service};
 use pacemaker::execd::command::JobId;
@@ -107,6 +107,10 @@ pub(super) struct Env<'a> {
 }
 
 impl Env<'_> {
+    pub(super) fn clocks(&self) -> Now {
+        Now { mono: self.now, epoch: i64::try_from(self.epoch()).unwrap_or(i64::MAX) }
+    }
+
     pub(super) fn epoch(&self) -> u64 {
         epoch_at(self.now)
     }
@@ -169,10 +173,6 @@ pub(super) struct Host {
     pub(super) acknowledged: Vec<u64>,
     /// What the controller wants done about remote nodes.
     pub(super) orders: Vec<(String, Order)>,
-}
-
-fn nobodys_groups(_: &str) -> Vec<String> {
-    Vec::new()
 }
 
 impl Host {
@@ -317,7 +317,8 @@ impl Host {
                 // A status belongs to a life of the cluster: none is read from a disk.
                 let mut document = self.disk.clone();
                 cib::store::settle(&mut document);
-                let core = Based::new(&self.name, document, nobodys_groups);
+                let core =
+                    Based::new(&self.name, document, |_| Vec::new(), |epoch| format!("at {epoch}"));
                 if let Some(life) = &mut self.life {
                     life.based = Some(BasedSide { core, group, pid });
                 }
@@ -393,9 +394,12 @@ impl Host {
             (Port::Group(Party::Controld), Mail::Told(told)) => self.controld_hears(env, told),
             (Port::Group(Party::Fenced), Mail::Told(told)) => self.fenced_hears(env, told),
             (Port::Quorum, Mail::Told(told)) => self.controld_counts(env, told),
-            (Port::ToCib(client), Mail::Xml(xml)) => self.with_based(env, |core, ctx| {
-                core.client_request(ctx, client, 0, 0, Some(xml));
-            }),
+            (Port::ToCib(client), Mail::Xml(xml)) => {
+                self.based_input(
+                    env,
+                    BasedInput::Request { client, id: 0, flags: 0, xml: Some(xml) },
+                );
+            }
             (Port::FromCib(CONTROLD), Mail::Xml(xml)) => self.controld_reads_cib(env, xml),
             (Port::FromCib(ATTRD), Mail::Xml(xml)) => self.attrd_reads_cib(env, xml),
             (Port::FromCib(FENCER), Mail::Xml(xml)) => self.fenced_reads_cib(env, xml),
@@ -448,7 +452,10 @@ impl Host {
 
     /// Lets time pass for every daemon.
     pub(super) fn time_passes(&mut self, env: &mut Env<'_>) {
-        self.with_based(env, |core, ctx| core.timed_out(ctx));
+        if let Some(side) = self.based() {
+            side.core.handle_timeout(env.clocks());
+        }
+        self.drain_based(env);
         self.attrd_time_passes(env);
         self.controld_time_passes(env);
         self.fenced_time_passes(env);
@@ -480,21 +487,28 @@ impl Host {
         };
         self.life.as_ref()?.based.as_ref()?;
         let response = pacemaker_client::frame::flags::CLIENT_RESPONSE;
-        let answers = self.ask_based(env, |core, ctx| {
-            core.client_connected(client, new);
-            core.client_request(ctx, client, 1, response, Some(calls::registration(name)));
-        });
+        self.based_input(env, BasedInput::Connected(client, new));
+        let answers = self.based_input(
+            env,
+            BasedInput::Request {
+                client,
+                id: 1,
+                flags: response,
+                xml: Some(calls::registration(name)),
+            },
+        );
         for kind in kinds {
             let wish = calls::subscription(kind, true);
-            self.ask_based(env, |core, ctx| {
-                core.client_request(ctx, client, 2, response, Some(wish));
-            });
+            self.based_input(
+                env,
+                BasedInput::Request { client, id: 2, flags: response, xml: Some(wish) },
+            );
         }
         answers.iter().find_map(Calls::registered)
     }
 
     pub(super) fn client_gone(&mut self, env: &mut Env<'_>, client: u64) {
-        self.with_based(env, |core, ctx| core.client_gone(ctx, client));
+        self.based_input(env, BasedInput::Disconnected(client));
     }
 
     /// An administrator who waited has an answer.
@@ -506,29 +520,28 @@ impl Host {
         }
     }
 
-    fn with_based(&mut self, env: &mut Env<'_>, call: impl FnOnce(&mut Based, BasedCtx<'_>)) {
-        self.ask_based(env, call);
+    /// Returns the responses to synchronous requests.
+    fn based_input(&mut self, env: &mut Env<'_>, input: BasedInput<'_>) -> Vec<Element> {
+        if let Some(side) = self.based() {
+            side.core.handle_input(env.clocks(), input);
+        }
+        self.drain_based(env)
     }
 
-    /// The answers are those to synchronous requests.
-    fn ask_based(
-        &mut self,
-        env: &mut Env<'_>,
-        call: impl FnOnce(&mut Based, BasedCtx<'_>),
-    ) -> Vec<Element> {
+    fn based(&mut self) -> Option<&mut BasedSide> {
+        self.life.as_mut()?.based.as_mut()
+    }
+
+    fn drain_based(&mut self, env: &mut Env<'_>) -> Vec<Element> {
         let mut answers = Vec::new();
         let Some(side) = self.life.as_mut().and_then(|life| life.based.as_mut()) else {
             return answers;
         };
-        let n_active = side.group.peers().n_active();
-        let date = format!("at {}", env.epoch());
-        call(&mut side.core, BasedCtx { now: env.now, date: &date, n_active });
         let mut outputs = Vec::new();
         while let Some(output) = side.core.poll_output() {
             match output {
-                BasedOutput::Peer { to, xml } => {
-                    let to = super::addressed(&side.group, to.as_deref());
-                    side.group.send(&to, pacemaker::cluster::message::Kind::Cib, &xml);
+                BasedOutput::Send { to, xml } => {
+                    side.group.send_to(to.as_deref(), pacemaker::cluster::message::Kind::Cib, &xml);
                 }
                 other => outputs.push(other),
             }
@@ -541,7 +554,7 @@ impl Host {
         for output in outputs {
             match output {
                 BasedOutput::Respond { xml, .. } => answers.push(xml),
-                BasedOutput::Event { clients, xml } => {
+                BasedOutput::Notify { clients, xml } => {
                     for client in clients.into_iter().filter(|client| *client != ADMIN) {
                         self.put(env, Port::FromCib(client), Mail::Xml(xml.clone()));
                     }
@@ -553,10 +566,10 @@ impl Host {
                     self.say(env, format!("the CIB manager ends with {code}"));
                     self.die(env, Party::Based);
                 }
-                BasedOutput::Note(_, text) => self.say(env, format!("based: {text}")),
+                BasedOutput::Log(_, text) => self.say(env, format!("based: {text}")),
                 // Hosts here keep no files, and no tool asks for them.
-                BasedOutput::Kept { .. }
-                | BasedOutput::Peer { .. }
+                BasedOutput::ReadHistory { .. }
+                | BasedOutput::Send { .. }
                 | BasedOutput::Limit { .. }
                 | BasedOutput::Disconnect(_) => {}
             }
@@ -566,10 +579,13 @@ impl Host {
 
     fn based_hears(&mut self, env: &mut Env<'_>, told: Told) {
         let Some(side) = self.life.as_mut().and_then(|life| life.based.as_mut()) else { return };
-        for event in super::taken_in(&mut side.group, env.now, told) {
+        let events = super::taken_in(&mut side.group, env.now, told);
+        side.core
+            .handle_input(env.clocks(), BasedInput::ActivePeers(side.group.peers().n_active()));
+        for event in events {
             match event {
                 GroupEvent::Message { name, xml, .. } => {
-                    self.with_based(env, |core, ctx| core.peer_message(ctx, &name, xml));
+                    self.based_input(env, BasedInput::Peer(&name, xml));
                 }
                 GroupEvent::Refused { why, .. } => {
                     self.troubles.push(format!("{}: based refuses a message: {why}", self.name));

@@ -38,9 +38,8 @@ pub use watch::{Rule, Violation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use base::{NodeId, Time};
+use base::Time;
 use pacemaker::cluster::group::{Event as GroupEvent, Group};
-use pacemaker::cluster::message::To;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::Element;
@@ -69,17 +68,6 @@ fn taken_in(group: &mut Group, now: Time, told: Told) -> Vec<GroupEvent> {
             group.confchg(now, &members, &left)
         }
         Told::Quorum { .. } => Vec::new(),
-    }
-}
-
-/// Where a message for a node of that name goes, as the shells address it.
-fn addressed(group: &Group, to: Option<&str>) -> To {
-    match to {
-        None => To::All,
-        Some(name) => {
-            let id = group.peers().by_name(name).map_or(NodeId(0), |peer| peer.id);
-            To::Node { id, name: name.to_owned() }
-        }
     }
 }
 
