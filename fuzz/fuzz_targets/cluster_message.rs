@@ -1,4 +1,4 @@
-//! Messages that daemons of the resource manager get from their peers.
+//! Fuzzes the decoder of CPG messages between Pacemaker daemons.
 #![no_main]
 
 use base::NodeId;

@@ -1,4 +1,4 @@
-//! What strangers, and those who logged in, send to the ports for remote administration.
+//! Fuzzes the input of remote CIB connections, before and after authentication.
 #![no_main]
 
 use std::net::{IpAddr, Ipv4Addr};
@@ -8,8 +8,8 @@ use libfuzzer_sys::fuzz_target;
 use pacemaker::based::remote::gate::{Gate, Input, Output, Verdict};
 use pacemaker_client::remote::frame::encode;
 
-// The first byte says how large the pieces are that the rest comes in, and its lowest bit whether
-// a login came first.
+// The lowest bit of the first byte selects whether to log in first. Its other bits set the
+// chunk size for the remaining input.
 fuzz_target!(|data: &[u8]| {
     let Some((first, bytes)) = data.split_first() else { return };
     let now = Time::from_millis(1);

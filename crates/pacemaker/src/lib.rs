@@ -1,4 +1,4 @@
-//! the resource manager's daemons.
+//! The Pacemaker daemons, one module each, and the code they share.
 
 pub mod alerts;
 pub mod attrd;

@@ -1,9 +1,8 @@
-//! The attribute manager's core: requests of clients and messages of peers in, messages, replies
-//! and CIB updates out.
+//! The attribute manager's state machine, and its handling of client requests.
 //!
-//! An update is not applied where it is asked for. It is broadcast, and every manager (the asked
-//! one too) applies it when the group delivers it: so all apply the same updates in the same order.
-//! One manager, elected, is the *writer*: it puts what changed into the CIB.
+//! An update is broadcast, and every manager, including the sender, applies it on delivery. All
+//! nodes therefore apply the same updates in the same order. One elected manager, the *writer*,
+//! stores the changes in the CIB.
 //!
 //! Source: `spec/pacemaker-cluster.md` §13, `spec/pacemaker-ipc.md` §5.
 
@@ -25,19 +24,18 @@ use crate::alerts::{self, Alerts};
 use crate::cluster::election::{Age, Election, Outcome, Phase};
 use crate::cluster::peers::{Change, PeerCache, PeerChange, State};
 
-/// Version of the peer protocol that we speak: Pacemaker 3's. What older peers lack is not sent to
-/// them.
+/// Our peer protocol version, that of Pacemaker 3. Older peers are only sent what they support.
 pub const PROTOCOL: u32 = 7;
 const PROTOCOL_ATTRIBUTE: &str = "#attrd-protocol";
 /// The first protocol with several updates in one message.
 const HAS_LISTS: u32 = 4;
-/// The first protocol whose speakers confirm updates.
+/// The first protocol in which peers confirm updates.
 const HAS_CONFIRMATIONS: u32 = 5;
-/// The controller sets it to the feature set that the cluster speaks.
+/// The controller sets this attribute to the cluster's feature set.
 const FEATURE_SET_ATTRIBUTE: &str = "#feature-set";
 const ELECTION_PERIOD: Duration = Duration::from_secs(120);
 pub(super) const WRITE_RETRY: Duration = Duration::from_secs(2);
-/// Exit status of an update that was taken; it may not be in the CIB yet.
+/// Exit status of an accepted update, which may not be in the CIB yet.
 const DONE: i32 = 112;
 /// Exit status of an update that not all nodes confirmed in time.
 const TIMED_OUT: i32 = 124;
@@ -81,34 +79,28 @@ pub enum Input<'a> {
     Shutdown,
 }
 
-/// What the shell has to do.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Output {
     /// Send to one peer (by name) or to all.
     Send {
-        /// Destination; `None` is everybody.
         to: Option<String>,
-        /// The message.
         xml: Element,
     },
-    /// Change the CIB's status section and report back with `tag`.
+    /// Update the CIB's status section, and report [`Input::Written`] with `tag`.
     Write {
-        /// Names this write in the report.
         tag: u64,
         /// The ACL user to act as.
         user: Option<String>,
-        /// The changes.
         update: Update,
     },
-    /// Delete a lost node's attributes from the CIB; nobody waits for it.
+    /// Delete a lost node's attributes from the CIB. No result is expected.
     Erase {
         /// The node's name.
         node: String,
     },
     Respond(Caller, Element),
-    /// Have the executor run an alert; nobody waits for it.
+    /// Run an alert through the executor. No result is expected.
     Alert(alerts::Call),
-    /// Something worth a log line.
     Log(base::log::Priority, String),
 }
 
@@ -116,20 +108,19 @@ pub enum Output {
 #[derive(Debug)]
 pub(super) struct Lost {
     pub(super) name: String,
-    /// Until then its manager may come back; then its attributes are erased.
+    /// When to erase its attributes, unless its manager rejoins first.
     pub(super) until: Option<Time>,
 }
 
-/// The core.
 pub struct Attrd {
     pub(super) own_name: String,
     pub(super) own_id: NodeId,
     pub(super) attributes: BTreeMap<String, Attribute>,
     pub(super) election: Election,
     pub(super) writer: Option<String>,
-    /// The lowest protocol ever heard. It never rises: that would not be agreed on.
+    /// The lowest protocol version seen. It never rises, since peers could not agree on when.
     minimum_protocol: Option<u32>,
-    /// What each node speaks, by name in lower case.
+    /// Protocol versions by lowercase node name.
     protocols: BTreeMap<String, u32>,
     waiting: Waiting,
     /// The requests in `waiting`, by call number.
@@ -147,7 +138,6 @@ pub struct Attrd {
 }
 
 impl Attrd {
-    /// A manager without attributes, for the node of that name and id.
     pub fn new(own_name: &str, own_id: NodeId) -> Attrd {
         Attrd {
             own_name: own_name.to_owned(),
@@ -196,7 +186,6 @@ impl Attrd {
         self.outputs.pop_front()
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted.
     pub fn next_deadline(&self) -> Option<Time> {
         self.attributes
             .values()
@@ -239,9 +228,8 @@ impl Attrd {
         self.send(to, xml);
     }
 
-    /// Takes up what the CIB knows of our node's attributes: a manager that was killed knows
-    /// nothing, but its node's fail counts and promotion scores are as true as before. `found` is
-    /// our `<transient_attributes>`. (Upstream's manager forgets them.)
+    /// Restores this node's attributes from the CIB after a respawn, since its fail counts and
+    /// promotion scores are still valid. (Upstream discards them.)
     fn on_restore(&mut self, found: &Element) {
         let default_set = format!("status-{}", self.own_id);
         for set in found.children_named("instance_attributes") {
@@ -265,7 +253,7 @@ impl Attrd {
         }
     }
 
-    /// No more elections: the process is about to end.
+    /// Withdraws from elections.
     fn on_shutdown(&mut self) {
         self.shutting_down = true;
         self.election.reset();
@@ -323,8 +311,8 @@ impl Attrd {
         self.minimum_protocol.is_some_and(|minimum| minimum >= HAS_LISTS)
     }
 
-    /// The messages that an update by a client becomes. Usually one: several only for peers that do
-    /// not know lists.
+    /// Converts a client's update into peer messages. A list is split if some peer does not support
+    /// lists.
     fn updates(&mut self, mut request: Element) -> Vec<Element> {
         if !request.is_leaf() {
             let host = request.get("attr_host").map(str::to_owned);
@@ -377,7 +365,7 @@ impl Attrd {
         vec![request]
     }
 
-    /// Sends what a client wants to all. Returns the number of its update if it is to wait.
+    /// Broadcasts a client's update. Returns a call number if the client waits for a sync point.
     fn spread(
         &mut self,
         now: Now,
@@ -471,9 +459,9 @@ impl Attrd {
 /// What a client waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum SyncPoint {
-    /// Its node knows the value.
+    /// The local node has applied the update.
     Local,
-    /// All nodes know it.
+    /// All nodes have applied it.
     Cluster,
 }
 

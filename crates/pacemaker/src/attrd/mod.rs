@@ -1,6 +1,6 @@
 //! pacemaker-attrd: the manager of transient node attributes.
 //!
-//! [`core`] is the state machine, [`values`] the data, [`write`] the way into the CIB. Source:
+//! [`core`] is the state machine, [`values`] holds the data, and [`write`] updates the CIB. Source:
 //! `spec/pacemaker-cluster.md` §13, `spec/pacemaker-ipc.md` §5.
 
 pub mod core;

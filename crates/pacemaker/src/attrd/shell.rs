@@ -1,10 +1,10 @@
-//! The attribute manager's daemon: one loop around the core.
+//! The event loop of `pacemaker-attrd`.
 //!
 //! Descriptors in the loop: the IPC endpoint `attrd`, the CPG group `attrd`, the connection to
 //! the CIB manager, signals.
 //!
-//! A lost CIB manager is waited for and told everything anew: the attributes live here, so its
-//! respawn costs nothing. (Upstream's manager exits, and its node's attributes with it.)
+//! If the CIB manager restarts, this daemon reconnects and rewrites all attributes. (Upstream's
+//! daemon exits, which loses the node's attributes.)
 
 use std::io;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -34,10 +34,10 @@ const CIB: Token = Token(3);
 const SIGNALS: Token = Token(4);
 const EXECUTOR: Token = Token(5);
 
-/// How long to wait before a lost CIB manager is looked for again.
+/// The delay between attempts to connect to the CIB manager.
 const CIB_RETRY: Duration = Duration::from_millis(20);
-/// How often it is looked for at the start: seven minutes, as long as upstream waits. It may have a
-/// large document to read, or an engine to wait for.
+/// Attempts at startup: seven minutes in total, as upstream. The CIB manager may be reading a large
+/// CIB or waiting for corosync.
 const CIB_TRIES: u32 = 21_000;
 
 struct Shell {
@@ -47,11 +47,11 @@ struct Shell {
     group: Group,
     core: Attrd,
     cib: CibLink,
-    /// Names of writes in flight: the CIB manager's call number and ours.
+    /// Writes in flight: the CIB call id and the core's tag.
     writes: Vec<(u32, u64)>,
-    /// The query for the alerts, while it is on its way.
+    /// The call id of a pending query for the alerts.
     alerts_query: Option<u32>,
-    /// Connected when there is an alert to be run.
+    /// Connected on demand, to run alerts.
     executor: Option<Execd>,
 }
 
@@ -77,7 +77,7 @@ fn connect_cib() -> Option<Live> {
             return None;
         }
     };
-    // A manager of a later release has no refresh notifications.
+    // Newer CIB managers do not support refresh notifications.
     if let Err(error) = cib.notify("cib_refresh_notify", true) {
         base::debug!("No notifications of refreshes: {error}");
     }
@@ -87,12 +87,12 @@ fn connect_cib() -> Option<Live> {
     Some(cib)
 }
 
-/// Where the CIB has a node's attributes.
+/// The XPath of a node's attributes.
 fn transient_attributes(node: &str) -> String {
     format!("//node_state[@uname='{node}']/transient_attributes")
 }
 
-/// Our node's attributes as the CIB has them.
+/// Queries this node's attributes.
 fn own_attributes(cib: &mut Live, xpath: &str) -> Option<Element> {
     let query = cib::Request {
         section: Some(xpath),
@@ -262,7 +262,7 @@ impl Shell {
                 base::warning!("Could not write to the CIB: {error}");
                 self.lose_cib();
             }
-            // It is written again once the manager is back.
+            // The core repeats the write after reconnecting.
             None => {}
         }
     }
@@ -325,7 +325,7 @@ impl Shell {
         }
     }
 
-    /// The executor tells everybody of everything; it only must not be kept waiting.
+    /// Discards the executor's notifications, so that they do not queue up.
     fn on_executor(&mut self) {
         while let Some(executor) = self.executor.as_mut() {
             match executor.try_event() {

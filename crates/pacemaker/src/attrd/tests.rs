@@ -1,4 +1,4 @@
-//! Several managers in one test, with a wire that keeps one order.
+//! Tests with several attribute managers, connected by a totally ordered queue.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -24,7 +24,6 @@ struct Room {
     responses: Vec<Element>,
     erased: Vec<(usize, String)>,
     now: Time,
-    /// Messages delivered.
     spoken: usize,
 }
 
@@ -280,8 +279,7 @@ fn nonsense_is_refused_politely() {
     }
 }
 
-/// Requests and peers' messages made of random pieces of the language: never a panic, and what is
-/// asked afterwards is known to all.
+/// Random requests and peer messages must not cause a panic or break later updates.
 #[test]
 fn random_messages_are_survived() {
     const NAMES: [&str; 17] = [
@@ -433,14 +431,14 @@ fn many_managers_that_start_together_do_not_drown_in_votes() {
         for room in [Room::with_ages(n, oldest_first), Room::with_ages(n, u64::from)] {
             let writers = room.nodes.iter().filter(|node| node.attrd.is_writer()).count();
             assert_eq!(writers, 1);
-            // Everybody answers every vote once.
+            // Each node answers each vote once.
             let (n, spoken) = (n as usize, room.spoken);
             assert!(spoken <= n * n + 4 * n, "{n} managers sent {spoken} messages");
         }
     }
 }
 
-/// A message of a peer that is no Quorate.
+/// Injects a message as an upstream peer would send it.
 fn hear(room: &mut Room, at: usize, text: &str) {
     let node = &mut room.nodes[at];
     node.input(room.now, Input::Peer(&xml::parse(text).unwrap()));
@@ -461,7 +459,7 @@ fn a_client_may_wait_until_all_nodes_know() {
     hear(&mut room, 1, "<p src='n3' task='update' attr_name='#attrd-protocol' attr_value='4'/>");
     room.nodes[2].peers = PeerCache::new(true);
     assert_eq!(status(room.ask(1, &ask("cluster"))), Some(112));
-    // Who should and does not is waited for, but not for ever, nor once it is gone.
+    // The wait for a silent peer ends with the timeout, or when the peer leaves.
     room.nodes[0].peers = PeerCache::new(true);
     assert_eq!(room.ask(1, &ask("cluster")), None);
     room.now = room.now + Duration::from_secs(15);

@@ -1,4 +1,4 @@
-//! What the CIB manager is asked for when an attribute is written.
+//! Builds the CIB requests that write attributes.
 //!
 //! Source: `spec/versions.md` §4.4, `spec/pacemaker-cluster.md` §13.6.
 
@@ -7,18 +7,17 @@ use xml::Element;
 
 use super::values::{Kind, sanitize_id};
 
-/// Changes of the status section, to be made at once.
+/// An atomic change of the status section.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Update {
-    /// One modification: a `<status>` element, and call options. In it, values that are gone are
-    /// marked.
+    /// A `<status>` element, in which deleted values are marked, and the call options.
     Modify(Element, u32),
-    /// A `<cib_transaction>`, which deletes them (2.1.7).
+    /// A `<cib_transaction>` with explicit deletions (since Pacemaker 2.1.7).
     Transaction(Element),
 }
 
 impl Update {
-    /// The operation, the section it is about, its data and call options.
+    /// Returns the operation, section, data and call options.
     pub fn request(self) -> (Op, Option<&'static str>, Element, u32) {
         match self {
             Update::Modify(status, options) => {
@@ -70,7 +69,7 @@ impl Entry {
 /// Call options of a modification that deletes values.
 const MIXED_UPDATE_LOCAL: u32 = 0x80 | call::SCOPE_LOCAL | call::QUORUM_OVERRIDE;
 
-/// One modification for all.
+/// Combines the entries into one modify request.
 pub(super) fn modification(entries: &[Entry]) -> Update {
     let is_mixed = entries.iter().any(|entry| entry.value.is_none());
     let mut status = Element::new("status");
@@ -78,7 +77,7 @@ pub(super) fn modification(entries: &[Entry]) -> Update {
     Update::Modify(status, if is_mixed { MIXED_UPDATE_LOCAL } else { call::QUORUM_OVERRIDE })
 }
 
-/// One transaction for all.
+/// Combines the entries into one transaction.
 pub(super) fn transaction(entries: &[Entry]) -> Update {
     let mut commands = Element::new("cib_transaction");
     let mut add = |op: Op, section: &str, options: u32, data: Option<Element>| {

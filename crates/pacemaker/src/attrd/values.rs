@@ -1,4 +1,4 @@
-//! The attributes themselves: a name, what it is kept under in the CIB, and a value per node.
+//! The attribute store: names, CIB ids and per-node values.
 //!
 //! Source: `spec/pacemaker-cluster.md` §13.1.
 
@@ -12,22 +12,22 @@ use base::Time;
 pub struct Value {
     /// The node's name as it was written first (look-ups ignore letter case).
     pub host: String,
-    /// The value everybody agreed on; `None` once deleted.
+    /// `None` once deleted.
     pub current: Option<String>,
     /// The value last handed to the CIB.
     pub requested: Option<String>,
-    /// The node's cluster id, 0 if nobody said.
+    /// The node's cluster id; 0 if unknown.
     pub node_id: u32,
     /// A Pacemaker Remote node.
     pub is_remote: bool,
-    /// Part of the writer's synchronisation that is being applied.
+    /// Whether the writer's latest sync included this value.
     pub seen: bool,
 }
 
-/// Under which element of a node's transient attributes the CIB has an attribute.
+/// The type of set that holds the attribute in the CIB.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Kind {
-    /// What rules and agents read.
+    /// An ordinary attribute, read by rules and agents.
     #[default]
     Instance,
     /// A capacity.
@@ -49,12 +49,9 @@ impl Kind {
     }
 }
 
-/// One attribute.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Attribute {
-    /// Its name.
     pub name: String,
-    /// Where it stands in the CIB.
     pub kind: Kind,
     /// Id of the attribute set in the CIB; `None` for the default one.
     pub set: Option<String>,
@@ -81,12 +78,11 @@ pub struct Attribute {
 }
 
 impl Attribute {
-    /// The value on a node.
     pub fn value(&self, host: &str) -> Option<&str> {
         self.values.get(&host.to_ascii_lowercase())?.current.as_deref()
     }
 
-    /// The entry of a node, made if needed.
+    /// Returns a node's entry, creating it if needed.
     pub fn entry(&mut self, host: &str) -> &mut Value {
         self.values
             .entry(host.to_ascii_lowercase())
@@ -94,8 +90,8 @@ impl Attribute {
     }
 }
 
-/// `value++` and `value+=N`, literally: adds to what is there, as scores. Anything else is taken
-/// as it stands.
+/// Expands the literal forms `value++` and `value+=N` by score addition. Other text is returned
+/// unchanged.
 ///
 /// Source: `spec/pacemaker-ipc.md` §5, processing of update, 6.
 pub fn expand(text: &str, current: Option<&str>) -> String {
@@ -122,7 +118,7 @@ fn score(text: &str) -> i64 {
     }
 }
 
-/// Makes a text usable as an XML id: what may not stand in one becomes a dot.
+/// Replaces characters that are invalid in an XML id with dots.
 pub fn sanitize_id(text: &str) -> String {
     text.chars()
         .enumerate()
@@ -135,7 +131,7 @@ pub fn sanitize_id(text: &str) -> String {
         .collect()
 }
 
-/// Which attributes a clear-failure request means.
+/// Selects the attributes that a clear-failure request deletes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FailureFilter {
     resource: Option<String>,
@@ -151,7 +147,7 @@ impl FailureFilter {
         }
     }
 
-    /// Whether an attribute is a failure record that the filter means.
+    /// Whether `attribute` is a selected fail count or last-failure time.
     pub fn matches(&self, attribute: &str) -> bool {
         let Some(rest) = attribute
             .strip_prefix("fail-count-")

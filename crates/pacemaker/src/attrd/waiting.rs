@@ -1,4 +1,5 @@
-//! Clients that wait until an update is known here, or everywhere (`attrd_updater --wait`).
+//! Tracks clients that wait until an update is applied locally or on all nodes
+//! (`attrd_updater --wait`).
 //!
 //! Source: `spec/versions.md` §4.3.
 
@@ -7,7 +8,6 @@ use std::time::Duration;
 
 use base::Time;
 
-/// How long a client waits at most.
 const PATIENCE: Duration = Duration::from_secs(15);
 
 #[derive(Debug)]
@@ -25,7 +25,8 @@ pub(super) struct Waiting {
 }
 
 impl Waiting {
-    /// A client waits until these nodes have confirmed. The number goes with the update.
+    /// Starts waiting for confirmations from `nodes`. Returns the call number to send with the
+    /// update.
     pub(super) fn begin(&mut self, now: Time, nodes: impl Iterator<Item = String>) -> u32 {
         self.last = self.last.wrapping_add(1).max(1);
         let missing = nodes.map(|node| node.to_ascii_lowercase()).collect();
@@ -44,7 +45,7 @@ impl Waiting {
         is_over
     }
 
-    /// A node is gone, and confirms nothing any more. Returns the updates that waited only for it.
+    /// Stops waiting for a node that left. Returns the calls that this completes.
     pub(super) fn left(&mut self, node: &str) -> Vec<u32> {
         let calls: Vec<u32> = self.calls.keys().copied().collect();
         calls.into_iter().filter(|call| self.confirmed(*call, node)).collect()

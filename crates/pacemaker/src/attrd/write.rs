@@ -1,4 +1,4 @@
-//! How the writer puts attributes into the CIB.
+//! The writer's part: stores attributes in the CIB and erases those of lost nodes.
 //!
 //! Source: `spec/pacemaker-cluster.md` §13.6.
 
@@ -13,11 +13,11 @@ use super::core::{Attrd, Lost, Output, WRITE_RETRY};
 use super::update::{Entry, modification, transaction};
 use super::values::sanitize_id;
 
-/// How long a node's manager may take to come back before the node counts as lost.
+/// How long a lost manager has to rejoin before its node's attributes are erased.
 const RETURN: Duration = Duration::from_secs(2);
 
 impl Attrd {
-    /// Writes every attribute; `force` also those that did not change.
+    /// Writes all changed attributes; with `force`, also the unchanged ones.
     pub(super) fn write_all(&mut self, force: bool) {
         let names: Vec<String> = self
             .attributes
@@ -43,8 +43,8 @@ impl Attrd {
         }
     }
 
-    /// Writes one attribute unless it is private, on its way already or still waits for more
-    /// changes (`ignore_delay` ends that wait).
+    /// Writes one attribute unless it is private, already in flight, or dampened. `ignore_delay`
+    /// overrides the dampening.
     pub(super) fn write(&mut self, name: &str, ignore_delay: bool) {
         let Some(attribute) = self.attributes.get(name) else { return };
         if attribute.is_private || attribute.in_flight.is_some() {
@@ -101,7 +101,7 @@ impl Attrd {
         self.outputs.push_back(Output::Write { tag, user, update });
     }
 
-    /// Tells the alerts of the values that are being written.
+    /// Raises alerts for the values that are being written.
     fn tell_written(&mut self, name: &str, written: &[String]) {
         let Some(attribute) = self.attributes.get(name).filter(|_| !self.alerts.is_empty()) else {
             return;
@@ -119,7 +119,6 @@ impl Attrd {
         self.outputs.extend(calls.into_iter().map(Output::Alert));
     }
 
-    /// The CIB answered a write.
     pub(super) fn on_written(&mut self, now: Now, tag: u64, rc: i32) {
         let Some(attribute) =
             self.attributes.values_mut().find(|attribute| attribute.in_flight == Some(tag))
@@ -147,9 +146,9 @@ impl Attrd {
         }
     }
 
-    /// Somebody erased a node's attributes from the CIB. That is right when the node left; but when
-    /// only its controller died (the new DC cannot tell), its attributes are as true as before and
-    /// nobody else would write them again.
+    /// Rewrites the deleted attributes of a node that is still active. A new DC cannot distinguish
+    /// a lost node from a crashed controller, and in the latter case the attributes are still
+    /// valid.
     pub(super) fn on_erased(&mut self, node: &str) {
         let leaving = |host: &str| {
             self.attributes
@@ -174,9 +173,8 @@ impl Attrd {
         }
     }
 
-    /// We are the writer: where controllers do not erase the attributes of lost nodes, that is our
-    /// duty. A manager that was only killed finds its node's attributes in the CIB when it comes back,
-    /// so it gets a moment.
+    /// Schedules the erasure of lost nodes' attributes, if the feature set makes that the writer's
+    /// job. The delay lets a respawned manager restore its attributes from the CIB.
     pub(super) fn erase_lost(&mut self, now: Now) {
         if self.election.feature_set().has_attributes_erased_by_writer() {
             for lost in self.lost.values_mut() {
@@ -185,7 +183,7 @@ impl Attrd {
         }
     }
 
-    /// The moment is over for some.
+    /// Erases the attributes of nodes that did not rejoin in time.
     pub(super) fn erase_due(&mut self, now: Now) {
         let is_late = |lost: &mut Lost| lost.until.is_some_and(|until| until <= now.mono);
         let late = self.lost.extract_if(.., |_, lost| is_late(lost));

@@ -1,9 +1,8 @@
-//! Full copies, and the changes that overtake them.
+//! Synchronizes full copies of the CIB while it keeps changing.
 //!
-//! Who is asked for a copy sends the document as it was when the request came. Changes that the group
-//! delivers between the request and the copy are not in it; those who get it have noted them, and make
-//! them again upon it. Without that, nobody could take a copy while the document changes all the time,
-//! and no node could join.
+//! A copy contains the CIB as it was when the sync request was delivered. Receivers record the
+//! changes that are delivered between the request and the copy, and replay them on the copy.
+//! Otherwise no node could join while the CIB changes continuously.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,14 +14,13 @@ use xml::{Element, Node};
 use super::core::Based;
 use super::messages;
 
-/// A copy that takes longer does not come.
+/// A copy that has not arrived by then is no longer expected.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// So many changes are noted for a copy. Beyond them it is taken or refused as it is.
+/// Limit on the changes recorded per copy. Above it, the copy is handled without replay.
 const CHANGES_MAX: usize = 10_000;
-/// Copies that are awaited at once.
+/// Limit on concurrent sync requests.
 const AWAITED_MAX: usize = 8;
 
-/// Who asked, and with which call.
 #[derive(Debug, PartialEq, Eq)]
 struct Question {
     node: String,
@@ -38,23 +36,21 @@ impl Question {
     }
 }
 
-/// A copy that somebody asked for and that has not come yet.
+/// A copy that was requested and has not arrived yet.
 #[derive(Debug)]
 struct Awaited {
     question: Question,
     until: Time,
-    /// The document when the question came.
+    /// The CIB at the time of the request.
     document: Arc<Element>,
-    /// What the group delivered since.
+    /// Changes delivered since the request.
     changes: Vec<(Op, Element)>,
 }
 
-/// The copies that are awaited.
 #[derive(Debug, Default)]
 pub(super) struct Copies(Vec<Awaited>);
 
 impl Copies {
-    /// A change was delivered.
     pub(super) fn note(&mut self, now: Time, op: Op, message: &Element) {
         self.0.retain(|copy| copy.until > now && copy.changes.len() < CHANGES_MAX);
         for copy in &mut self.0 {
@@ -63,13 +59,13 @@ impl Copies {
     }
 }
 
-/// Whether a copy is what its sender had. One that is not is refused like any other replacement.
+/// Checks the digest. A corrupt copy is rejected like any other invalid replacement.
 fn is_intact(message: &Element, copy: &Element) -> bool {
     message.get("digest").is_none_or(|wanted| digest::is_v2(copy, wanted))
 }
 
 impl Based {
-    /// A request for a copy was delivered, which a node made.
+    /// Starts recording changes for a sync request from `node`.
     pub(super) fn await_copy(&mut self, now: Time, node: &str, request: &Element) {
         let copies = &mut self.copies.0;
         copies.retain(|copy| copy.until > now);
@@ -84,7 +80,7 @@ impl Based {
         });
     }
 
-    /// A copy came; `answer` says whether one of our clients asked for it.
+    /// Applies a copy; `answer` is true if a local client requested it.
     pub(super) fn take_copy(&mut self, now: Now, mut message: Element, answer: bool) {
         let node = message.get("cib_isreplyto").unwrap_or("");
         let question = Question::new(node, &message);
@@ -96,7 +92,7 @@ impl Based {
             && CibVersion::of(&copy) >= CibVersion::of(&awaited.document)
             && is_intact(&message, &copy)
         {
-            // Who had all of it already makes nothing again.
+            // No replay is needed if our CIB already matched the copy.
             let document = if diff::same(&copy, &awaited.document) {
                 Arc::clone(&self.cib)
             } else {
@@ -106,7 +102,7 @@ impl Based {
                     outcome.document.unwrap_or(document)
                 })
             };
-            // The digest was that of the copy as it was sent.
+            // The digest does not cover the replayed changes.
             message.unset("digest");
             if let Some(data) = message.child_mut("cib_calldata") {
                 *data.nodes_mut() = vec![Node::Element(document)];

@@ -1,7 +1,7 @@
-//! The core: clients' requests in, replies, notifications and messages for peers out.
+//! The CIB manager's state machine, and its handling of client requests.
 //!
-//! Nothing here blocks or waits: a change of the document is sent to the group and forgotten until
-//! the group delivers it ([`super::peers`]), which is also how the client gets its answer.
+//! Nothing here blocks. A change is sent to the group, and is applied and answered only when the
+//! group delivers it (see [`super::peers`]).
 //!
 //! Source: `spec/pacemaker-ipc.md` §4.
 
@@ -25,10 +25,10 @@ use super::messages;
 /// Patches carry a digest at most this often.
 const DIGEST_EVERY: Duration = Duration::from_secs(60);
 
-/// Problems of a refused document that are logged.
+/// How many validation errors are logged for a rejected CIB.
 const PROBLEMS_MAX: usize = 10;
 
-/// Events a daemon may leave unread, if the option `cluster-ipc-limit` does not say.
+/// The default for `cluster-ipc-limit`.
 const IPC_LIMIT: usize = 500;
 
 /// How many events a daemon may leave unread.
@@ -63,59 +63,43 @@ pub enum Input<'a> {
     Shutdown,
 }
 
-/// What the core wants done.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Output {
-    /// Answer a client's request.
     Respond {
-        /// The client.
         client: u64,
-        /// Id of its request.
         id: i32,
-        /// Flags of its request.
         flags: u32,
-        /// The answer.
         xml: Element,
     },
-    /// Send an event to clients.
     Notify {
-        /// The clients.
         clients: Vec<u64>,
-        /// The event.
         xml: Element,
     },
     /// How many events a client may leave unread.
     Limit {
-        /// The client.
         client: u64,
-        /// The number.
         limit: usize,
     },
     /// Close a client's connection.
     Disconnect(u64),
     /// Send a message to the group or one node of it.
     Send {
-        /// The node; `None` is everybody, ourselves included.
+        /// `None` sends to all nodes, including this one.
         to: Option<String>,
-        /// The message.
         xml: Element,
     },
     /// Write the document to disk.
     Persist(Arc<Element>),
-    /// Look up what this node kept of its past; then [`Based::kept`].
+    /// Read this node's logs or scheduler inputs, and report [`Input::HistoryRead`].
     ReadHistory {
-        /// The node that asks; `None`: a client of our own.
+        /// The requesting node; `None` for a local client.
         to: Option<String>,
-        /// Its request.
         request: Element,
     },
-    /// End the daemon.
     Exit(i32),
-    /// Something to log.
     Log(Priority, String),
 }
 
-/// A client.
 #[derive(Debug, Clone)]
 pub(super) struct Client {
     pub(super) uuid: String,
@@ -123,7 +107,7 @@ pub(super) struct Client {
     user: String,
     pid: u32,
     privileged: bool,
-    /// It came over TCP ([`super::remote`]), where only operations are answered.
+    /// See [`NewClient::is_remote`].
     pub(super) is_remote: bool,
     is_daemon: bool,
     subscriptions: BTreeSet<String>,
@@ -131,18 +115,16 @@ pub(super) struct Client {
     pub(super) pending: Option<(i32, u32)>,
 }
 
-/// Who a client is, as the shell found out.
+/// The identity of a client, as established by the shell.
 #[derive(Debug, Clone)]
 pub struct NewClient {
-    /// Its token.
+    /// Sent as `cib_clientid`.
     pub uuid: String,
-    /// Its user's name.
     pub user: String,
-    /// Its process.
     pub pid: u32,
     /// Root or hacluster.
     pub privileged: bool,
-    /// Connected over TCP ([`super::remote`]), where only operations are answered.
+    /// Connected over TCP ([`super::remote`]). Registrations and subscriptions get no reply there.
     pub is_remote: bool,
 }
 
@@ -151,7 +133,7 @@ pub struct NewClient {
 pub struct Based {
     pub(super) node: String,
     pub(super) cib: Arc<Element>,
-    /// Why the document cannot be worked with, or OK.
+    /// OK, or the reason why the CIB is unusable.
     pub(super) status: Rc,
     pub(super) primary: bool,
     pub(super) stand_alone: bool,
@@ -162,7 +144,7 @@ pub struct Based {
     format_date: fn(i64) -> String,
     pub(super) n_active: usize,
     pub(super) ping: super::peers::Ping,
-    /// A full copy was asked for and has not come yet; this many patches were refused meanwhile.
+    /// Set while a requested full copy is outstanding; counts the patches rejected meanwhile.
     pub(super) waiting_for_copy: Option<u32>,
     pub(super) copies: Copies,
     last_digest: Option<Time>,
@@ -172,7 +154,6 @@ pub struct Based {
 }
 
 impl Based {
-    /// The manager of a node with the document it starts from.
     pub fn new(
         node: &str,
         document: Element,
@@ -210,7 +191,6 @@ impl Based {
         self.primary = true;
     }
 
-    /// The document.
     pub fn document(&self) -> &Arc<Element> {
         &self.cib
     }
@@ -245,7 +225,6 @@ impl Based {
 
     // --- clients ------------------------------------------------------------------------------
 
-    /// A client connected.
     fn on_connected(&mut self, client: u64, new: NewClient) {
         let client_state = Client {
             uuid: new.uuid,
@@ -261,7 +240,6 @@ impl Based {
         self.clients.insert(client, client_state);
     }
 
-    /// A client is gone.
     fn on_disconnected(&mut self, now: Now, client: u64) {
         self.clients.remove(&client);
         if self.stopping {
@@ -269,7 +247,6 @@ impl Based {
         }
     }
 
-    /// A client's request; `xml` is `None` if it could not be read.
     fn on_request(&mut self, now: Now, client: u64, id: i32, flags: u32, xml: Option<Element>) {
         let wants_response = flags & pacemaker_client::frame::flags::CLIENT_RESPONSE != 0;
         let Some(state) = self.clients.get_mut(&client) else { return };
@@ -308,8 +285,8 @@ impl Based {
         }
     }
 
-    /// Upstream's library has two connections over TCP and says its name on the one that it then
-    /// uses for requests that wait; `cib_async_id` is the other one, which is to have it too.
+    /// Upstream's library opens two TCP connections and registers its name only on the synchronous
+    /// one. This copies the name to the other one, which `cib_async_id` identifies.
     fn name_sibling(&mut self, client: u64, request: &Element) {
         let Some(state) = self.clients.get(&client) else { return };
         let (name, user) = (state.name.clone(), state.user.clone());
@@ -367,7 +344,7 @@ impl Based {
         }
         let Some(state) = self.clients.get_mut(&client) else { return };
         if state.is_remote {
-            // Which node does it is for those inside to say.
+            // Remote clients may not choose the node that executes a request.
             request.unset("cib_host");
         } else if messages::number(&request, "cib_callopt") & call::SYNC != 0 {
             state.pending = Some((id, flags));
@@ -381,7 +358,7 @@ impl Based {
         request.set("acl_target", user.as_str());
         request.set("cib_user", user);
         request.set("src", self.node.as_str());
-        // These belong to messages between managers.
+        // Only managers may set these attributes.
         for name in ["cib_delegated_from", "cib_isreplyto", "cib_update"] {
             request.unset(name);
         }
@@ -392,7 +369,8 @@ impl Based {
             return self.execute(now, op, &request, true);
         }
         if op == Op::Sync {
-            // All see when it was asked for, and so which changes the copy has (`copies`).
+            // Broadcast it, so that every node knows which changes the copy contains (see
+            // `copies`).
             request.set("cib_host", host.as_deref().unwrap_or(&self.node));
             request.set("cib_delegated_from", self.node.as_str());
             return self.push(Output::Send { to: None, xml: request });

@@ -1,11 +1,10 @@
-//! Writing the document beside the daemon's work: a disk may take seconds, requests may not.
+//! Writes the CIB to disk in a background thread, so that a slow disk does not delay requests.
 //!
-//! One thread writes the newest document it was given and skips those that were overtaken. A disk
-//! that is full or out of order is tried again until it takes the document. A file that somebody
-//! else changed is left alone from then on, until a hand-made repair and a restart, as upstream:
-//! writing over it would destroy his work.
+//! The thread writes the newest version and skips superseded ones. It retries while the disk is
+//! full or failing. If another program modified the file, writes stay disabled until the daemon
+//! restarts, as upstream does, so that a manual edit is not overwritten.
 //!
-//! Beside the document it keeps the journal of the last changes, in which none is skipped.
+//! The thread also maintains the journal of recent changes, which skips no version.
 //!
 //! Source: `spec/cib.md` §8.2.
 
@@ -18,16 +17,16 @@ use cib::journal::Journal;
 use cib::store::{Store, Trouble};
 use xml::Element;
 
-/// How long after a failed write the next one is tried.
+/// The delay after a failed write.
 const RETRY: Duration = Duration::from_secs(10);
 
-/// After a write the disk and the processor are left to others for so many times as long as it
-/// took: a large document that changes all the time would be written all the time …
+/// After a write, pause for this multiple of its duration. Otherwise a large CIB that changes often
+/// would keep the disk and a CPU busy.
 const REST_TIMES: u32 = 7;
-/// … but what was acknowledged is on the disk after this at the latest, and the time of two writes.
+/// The longest pause. An acknowledged change is on disk within this time plus two writes.
 const REST_MAX: Duration = Duration::from_secs(3);
 
-/// The writer.
+/// A handle to the writer thread.
 #[derive(Debug)]
 pub struct Disk {
     queue: Option<Sender<Arc<Element>>>,
@@ -35,10 +34,10 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// A writer for that store, from which this document was loaded.
+    /// Starts the thread. `loaded` is the CIB that was read from `store`.
     ///
     /// # Errors
-    /// No thread can be started.
+    /// The thread cannot be spawned.
     pub fn new(store: Store, loaded: Arc<Element>) -> std::io::Result<Disk> {
         let (queue, documents) = channel();
         let thread = std::thread::Builder::new()
@@ -47,7 +46,7 @@ impl Disk {
         Ok(Disk { queue: Some(queue), thread: Some(thread) })
     }
 
-    /// Has a document written some time soon.
+    /// Queues a version for writing.
     pub fn write(&self, document: Arc<Element>) {
         if let Some(queue) = &self.queue
             && queue.send(document).is_err()
@@ -69,7 +68,7 @@ impl Drop for Disk {
     }
 }
 
-/// Follows the document from change to change.
+/// Records each new version in the journal.
 struct Chronicle {
     journal: Journal,
     last: Arc<Element>,
@@ -78,7 +77,7 @@ struct Chronicle {
 
 impl Chronicle {
     fn new(store: &Store, loaded: Arc<Element>) -> Chronicle {
-        // Somebody may have changed the document while no daemon ran: nothing leads back over that.
+        // If the file was edited while the daemon was down, earlier changes cannot be undone.
         let journal = store.journal().and_then(|journal| journal.back_to(&loaded));
         Chronicle { journal: journal.unwrap_or_default(), last: loaded, has_news: false }
     }
@@ -98,9 +97,9 @@ impl Chronicle {
 }
 
 fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chronicle) {
-    // Somebody else's changes are not written over any more.
+    // Set once another program has modified the file.
     let mut disabled = false;
-    // What a disk that is full or out of order has not taken yet.
+    // The version whose write failed.
     let mut pending: Option<Arc<Element>> = None;
     let mut rest_until = Instant::now();
     loop {
@@ -108,7 +107,7 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chron
             None => documents.recv().map_err(|_| RecvTimeoutError::Disconnected),
             Some(_) => documents.recv_timeout(RETRY),
         };
-        // At the end, too, what is pending is tried once more.
+        // A pending write is also retried once at shutdown.
         let mut ends = next == Err(RecvTimeoutError::Disconnected);
         let document = match (next, pending.take()) {
             (Ok(first), _) => {
@@ -154,7 +153,7 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chron
     }
 }
 
-/// The newest document that has come when the rest is over, and whether none will come any more.
+/// Waits out the pause. Returns the newest version, and whether the channel is closed.
 fn newest_after(
     first: Arc<Element>,
     documents: &Receiver<Arc<Element>>,
@@ -207,7 +206,7 @@ mod tests {
         assert!(last.trim().parse::<u32>().unwrap() < 25, "{last} writes");
         let journal = Store::new(&dir, None).journal().unwrap();
         assert!(journal.is_up_to(&loaded.document));
-        // The nodes came with the first document; after that only the version rose.
+        // The first version added the nodes; later ones only raised the version number.
         assert_eq!(journal.changes().map(|change| change.version.epoch).collect::<Vec<_>>(), [1]);
         std::fs::remove_dir_all(&dir).unwrap();
     }

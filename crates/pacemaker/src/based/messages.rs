@@ -1,4 +1,4 @@
-//! The elements based speaks in: replies, notifications, full copies.
+//! Builds the CIB manager's XML messages: replies, notifications and full copies.
 //!
 //! Source: `spec/pacemaker-ipc.md` §4.3, §4.5, §4.6, `spec/pacemaker-cluster.md` §14.
 
@@ -8,7 +8,7 @@ use std::sync::Arc;
 use cib::{CibVersion, FeatureSet, Rc, digest, schema};
 use xml::Element;
 
-/// The feature set that the cluster speaks: that of the DC, which it writes into the document.
+/// The cluster's feature set, which the DC writes into the CIB.
 pub fn spoken_set(document: &Element) -> FeatureSet {
     FeatureSet::of(document).unwrap_or(FeatureSet::MIN).within_supported()
 }
@@ -18,7 +18,7 @@ pub fn field<'a>(message: &'a Element, name: &str) -> Option<&'a Arc<Element>> {
     message.shared_children().find(|child| child.name() == name)?.shared_children().next()
 }
 
-/// A number attribute; 0 if it is missing or none.
+/// Parses a numeric attribute; 0 if it is missing or invalid.
 pub fn number(message: &Element, name: &str) -> u32 {
     message.get(name).and_then(|text| text.parse::<i64>().ok()).map_or(0, |number| number as u32)
 }
@@ -48,8 +48,8 @@ pub fn reply(
     reply
 }
 
-/// The notification of a change, or of an attempt. Attribute managers since 2.1.7 see from the
-/// request's client whether they have to write their attributes again.
+/// The notification of a successful or failed change. Since 2.1.7, attribute managers use its
+/// client name to decide whether to rewrite their attributes.
 pub fn diff_notification(
     request: &Element,
     op: &str,
@@ -81,11 +81,11 @@ pub fn diff_notification(
     notify
 }
 
-/// The notification for who may not see everything: that something changed, and no word of what.
+/// The notification for clients restricted by ACLs. It reports a change without its content.
 ///
-/// Its patch leads from the new version to itself. A copy of an older version misses something by
-/// that (`DIFF_RESYNC`) and is queried anew, which access control goes through; a newer one ignores
-/// it (`spec/cib.md` §9.4, step 1).
+/// Both source and target of its patch are the new version. A client with an older copy gets
+/// `DIFF_RESYNC` and queries the CIB again, subject to ACLs. A client with a newer copy ignores the
+/// patch (`spec/cib.md` §9.4, step 1).
 pub fn veiled_notification(op: &str, rc: Rc, document: &Element) -> Element {
     let version = CibVersion::of(document);
     let counters = |name: &str| {
@@ -106,11 +106,10 @@ pub fn veiled_notification(op: &str, rc: Rc, document: &Element) -> Element {
         .with_child(Element::new("cib_update_result").with_child(patch))
 }
 
-/// What is said to a client that has no room for a message, not even for its compressed form.
+/// The substitute for a message that exceeds the client's buffer even when compressed.
 ///
-/// A reply without its data says why. Of a change it is told where the document changed, but not
-/// how: as in a [`veiled_notification`] the patch leads from the new version to itself, so that a
-/// copy of an older version is queried anew.
+/// A reply carries an error instead of its data. A notification lists only the changed sections. As
+/// with [`redacted_notification`], a client with an older copy then queries the CIB again.
 pub fn shortened(message: &Element) -> Element {
     let mut short = message.clone();
     short.clear_children();
@@ -185,7 +184,7 @@ fn generation(document: &Element) -> Element {
     tuple
 }
 
-/// A full copy for others: all of them, or the one that asked.
+/// The message that carries a full copy to peers.
 pub fn full_copy(request: &Element, requester: &str, document: &Arc<Element>) -> Element {
     let mut copy = Element::new("copy").with("t", "cib");
     for name in
@@ -212,7 +211,7 @@ pub fn full_copy(request: &Element, requester: &str, document: &Arc<Element>) ->
     copy
 }
 
-/// What a ping is answered with: the digest as its sender computes it.
+/// The reply to a ping. The digest is computed the way the ping's sender computes it.
 pub fn ping_response(request: &Element, document: &Element) -> Element {
     let set = spoken_set(document);
     let asker = FeatureSet::of(request).unwrap_or(set);

@@ -1,5 +1,4 @@
-//! What the core does with messages of the group: changes in their one order, full copies,
-//! comparisons, upgrades, goodbyes.
+//! Handles group messages: changes, full copies, digest comparisons, schema upgrades and shutdown.
 //!
 //! Source: `spec/pacemaker-cluster.md` §14.
 
@@ -14,16 +13,17 @@ use xml::Element;
 use super::core::{Based, Output};
 use super::messages;
 
-/// How long the document must be quiet before copies are compared.
+/// How long the CIB must be unchanged before digests are compared.
 const PING_AFTER: Duration = Duration::from_secs(5);
 
-/// How long a goodbye may take.
+/// How long to wait for a peer to acknowledge our shutdown.
 const EXIT_AFTER: Duration = Duration::from_secs(10);
 
-/// Patches refused while a full copy is awaited; after these it is asked for again.
+/// After rejecting this many patches, stop waiting for a full copy so that it can be requested
+/// again.
 const REFUSED_MAX: u32 = 5;
 
-/// The comparison of copies that the primary makes when the document is quiet.
+/// The state of the primary's digest comparison with its peers.
 #[derive(Debug, Default)]
 pub(super) struct Ping {
     due: Option<Time>,
@@ -40,7 +40,6 @@ impl Ping {
 }
 
 impl Based {
-    /// A message of the group, from the node of that name (ourselves too).
     pub(super) fn on_peer_message(&mut self, now: Now, from: &str, mut message: Element) {
         let Some(op) = message.get("cib_op").and_then(Op::parse) else {
             let op = message.get("cib_op").unwrap_or("").to_owned();
@@ -110,7 +109,7 @@ impl Based {
             }
             Op::Transaction => self.transaction(now, message, delegated),
             _ if op.modifies() => self.execute(now, op, message, delegated),
-            // Only its own controller tells an instance what it is.
+            // Only the local controller may change this instance's role.
             Op::Secondary | Op::AllSecondary | Op::Noop => {}
             Op::SyncOne => {
                 let asker = message.get("cib_delegated_from").unwrap_or(from);
@@ -136,7 +135,7 @@ impl Based {
         }
     }
 
-    /// A patch, which is refused while we wait for a full copy.
+    /// Applies a patch, or rejects it while a full copy is outstanding.
     fn patch(&mut self, now: Now, message: &Element, answer: bool) -> Rc {
         let waits = self.waiting_for_copy.filter(|refused| !self.primary && *refused < REFUSED_MAX);
         let (rc, output) = match waits {
@@ -155,8 +154,8 @@ impl Based {
         rc
     }
 
-    /// A transaction. Members that do not know transactions get its result as a full copy, from the
-    /// node of the client.
+    /// Applies a transaction. If some members do not support transactions, the client's node also
+    /// sends the result as a full copy.
     fn transaction(&mut self, now: Now, message: &Element, delegated: bool) {
         let before = Arc::clone(&self.cib);
         self.execute(now, Op::Transaction, message, delegated);
@@ -180,7 +179,7 @@ impl Based {
 
     // --- full copies --------------------------------------------------------------------------
 
-    /// Sends our document to everybody, or to the node the request came from.
+    /// Sends our CIB to all nodes, or only to the requester.
     pub(super) fn send_copy(&mut self, request: &Element, to_all: bool) {
         let requester = request
             .get("cib_delegated_from")
@@ -200,8 +199,7 @@ impl Based {
         if self.primary || self.stand_alone || self.waiting_for_copy.is_some() {
             return;
         }
-        // Since 3.0.2 managers do not know this request. The primary's next comparison finds the
-        // difference.
+        // Pacemaker 3.0.2 dropped this request. The primary's next ping finds the difference.
         if messages::spoken_set(&self.cib) >= FeatureSet::new(3, 20, 5) {
             return self.log(Priority::Notice, "Waiting for the DC to send a full copy of the CIB");
         }
@@ -255,9 +253,9 @@ impl Based {
         let same_epoch = |theirs: &cib::CibVersion| {
             (theirs.admin_epoch, theirs.epoch) == (version.admin_epoch, version.epoch)
         };
-        // An update that changed something there and nothing here, while we joined, leaves the
-        // peer ahead of us. It would refuse our copy as too old, for ever (upstream's does): so the
-        // copy is made newer than both, for all.
+        // During a join, an update may change the peer's CIB but not ours, leaving the peer ahead.
+        // It would always reject our copy as too old (as happens upstream), so broadcast a copy
+        // with a version above both.
         if let Some(theirs) = theirs.filter(same_epoch)
             && theirs.num_updates > version.num_updates
         {
@@ -288,7 +286,7 @@ impl Based {
         }
     }
 
-    /// The primary works out how far the document can be brought, and has everybody do it.
+    /// On the primary: chooses the target schema and asks all nodes to upgrade to it.
     fn decide_upgrade(&mut self, request: &Element) {
         let origin = request.get("cib_delegated_from").or_else(|| request.get("src"));
         let origin = origin.unwrap_or(&self.node).to_owned();
@@ -323,14 +321,12 @@ impl Based {
         }
     }
 
-    // --- time and the end ---------------------------------------------------------------------
+    // --- timers and shutdown -------------------------------------------------------------------
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted.
     pub fn next_deadline(&self) -> Option<Time> {
         self.ping.due.into_iter().chain(self.exit_at).min()
     }
 
-    /// Lets time pass.
     pub fn handle_timeout(&mut self, now: Now) {
         if self.ping.due.is_some_and(|due| due <= now.mono) {
             self.send_ping();
@@ -342,7 +338,7 @@ impl Based {
         }
     }
 
-    /// SIGTERM: clients are sent away, then peers are told.
+    /// Disconnects all clients, then notifies the peers.
     pub(super) fn on_shutdown(&mut self, now: Now) {
         if self.stopping {
             return;
@@ -355,7 +351,7 @@ impl Based {
         self.leave_if_alone(now);
     }
 
-    /// Once no client is left: goodbye.
+    /// Announces the shutdown once the last client has disconnected.
     pub(super) fn leave_if_alone(&mut self, now: Now) {
         if !self.clients.is_empty() || self.exit_at.is_some() {
             return;

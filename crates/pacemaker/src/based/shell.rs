@@ -1,7 +1,7 @@
-//! The CIB manager's daemon: one loop around the core.
+//! The event loop of `pacemaker-based`.
 //!
-//! Descriptors in the loop: the endpoints `cib_ro`, `cib_rw` and `cib_shm`, the CPG group `cib`,
-//! signals, and what [remote access](super::remote) has.
+//! It polls the IPC endpoints `cib_ro`, `cib_rw` and `cib_shm`, the CPG group `cib`, signals, and
+//! the descriptors of [remote access](super::remote).
 
 use std::io;
 use std::sync::Arc;
@@ -28,16 +28,15 @@ use crate::service::{Event, Service};
 use cib::settings::Daemon;
 
 const SERVICES: [Door; 3] = [Door::CibRo, Door::CibRw, Door::CibShm];
-/// Ways in: the endpoints and, last, TCP. A client's number is its connection's times their
-/// number, plus which it is.
+/// The IPC endpoints plus TCP. A client's number is `connection * N_ENDPOINTS + endpoint`.
 const N_WAYS: u64 = SERVICES.len() as u64 + 1;
 const REMOTE: u64 = SERVICES.len() as u64;
-/// Requests of remote clients before others have their turn.
+/// Limit on remote requests per pass of the event loop.
 const REMOTE_TURNS: usize = 64;
 const CLUSTER: Token = Token(10);
 const SIGNALS: Token = Token(11);
 
-/// What this node kept of its past, as a request asks for it.
+/// Reads the requested logs or scheduler inputs of this node.
 fn read_history(request: &xml::Element) -> Result<xml::Element, Rc> {
     let question = messages::field(request, "cib_calldata").and_then(|data| Question::read(data));
     let log = std::env::var("PCMK_logfile").ok().map(|log| base::paths::named(&log));
@@ -91,7 +90,7 @@ pub fn main(args: &[String]) -> i32 {
         print!("{}", daemon::metadata(Daemon::Based));
         return CrmExit::Ok.code();
     }
-    // Not for people: the daemon runs itself so, to have a password judged.
+    // Internal: the daemon re-executes itself to check a password.
     if args.rest.get(1).is_some_and(|word| word == login::WORD) {
         return login::main();
     }
@@ -119,7 +118,7 @@ struct Shell {
     exit: Option<i32>,
 }
 
-/// How long the document is as text: measured now and then, as that takes longer than a change.
+/// The size of the serialized CIB. It is cached because measuring costs more than a change.
 #[derive(Debug, Default)]
 struct Length {
     bytes: usize,
@@ -127,7 +126,7 @@ struct Length {
     not_before: Time,
 }
 
-/// The share of the time that may go into measuring, as its inverse.
+/// After measuring, wait for this multiple of the time it took.
 const MEASURING: u32 = 500;
 
 impl Length {
@@ -244,7 +243,7 @@ impl Shell {
         }
     }
 
-    /// Serves who came over TCP, and sends what there is for them.
+    /// Handles the requests of TCP clients and flushes their output.
     fn on_remote(&mut self) {
         let number = |conn: u64| conn * N_WAYS + REMOTE;
         let now = qb::mainloop::now();

@@ -1,9 +1,9 @@
-//! Elections: the controllers' for the DC, the attribute managers' for the writer.
+//! The election algorithm. Controllers use it to elect the DC, attribute managers to elect the
+//! writer.
 //!
-//! Every candidate broadcasts a vote with its feature set and its age (CPU time used); whoever
-//! beats it votes too, whoever is beaten answers with a no-vote. The last one standing, once all
-//! active peers have answered, has won. The oldest feature set wins, then the greater age, then
-//! the lower name.
+//! A candidate broadcasts a vote with its feature set and age (CPU time used). A better peer
+//! responds with its own vote, a worse one with a no-vote. A candidate wins once all active peers
+//! have conceded. The oldest feature set is best, then the greatest age, then the lowest name.
 //!
 //! Source: `spec/pacemaker-cluster.md` §3.
 
@@ -17,35 +17,34 @@ use xml::Element;
 use super::envelope::{self, References, Request};
 use super::peers::PeerCache;
 
-/// After a loss, wins of the next seconds count as losses (dampening).
+/// After losing, a node concedes to every vote for this long.
 const LOSS_DAMPENING: Duration = Duration::from_secs(2);
 
-/// How long an age that was looked up is used. Looked up for every vote, it would grow by what the
-/// last vote cost: of two processes of the same age each would then beat the other's last vote, and
-/// neither would stop. (The simulation of clusters found that.)
+/// How long the age is cached. Without caching, processing a vote would raise it, and two processes
+/// of equal age would outbid each other endlessly.
 /// Source: `spec/pacemaker-cluster.md` §3.1.
 const AGE_HOLDS: Duration = Duration::from_secs(2);
 
-/// Where a node stands in an election (upstream's numbers, they travel as `attr_writer`).
+/// A node's election state. The numbers are upstream's and are sent as `attr_writer`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Phase {
-    /// Nothing happened, or a vote of our own is due.
+    /// No election has started, or we must vote.
     Start = 0,
-    /// Our vote is out.
+    /// We have voted and wait for responses.
     InProgress = 1,
-    /// Somebody else is better.
+    /// A peer is the better candidate.
     Lost = 2,
-    /// Everybody else gave in.
+    /// All peers conceded.
     Won = 3,
-    /// A vote made no sense.
+    /// A vote was invalid.
     Error = 4,
 }
 
 /// CPU time the process has used: the age that votes compare.
 pub type Age = (u64, u64);
 
-/// What the owner has to do after feeding the election.
+/// What the caller must do next.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Outcome {
     /// Broadcast this.
@@ -56,7 +55,6 @@ pub struct Outcome {
     pub won: bool,
 }
 
-/// One election.
 #[derive(Debug)]
 pub struct Election {
     own_name: String,
@@ -69,11 +67,11 @@ pub struct Election {
     period: Duration,
     deadline: Option<Time>,
     last_loss: Option<Time>,
-    /// The age last looked up, and when.
+    /// The cached age, and when it was read.
     age: Option<(Time, Age)>,
-    /// The feature set that we speak.
+    /// Our current feature set.
     feature_set: FeatureSet,
-    /// The one that our vote of this round has. Peers compare theirs with that.
+    /// The feature set in our vote of this round, which peers compare with theirs.
     voted_as: FeatureSet,
     references: References,
 }
@@ -83,7 +81,7 @@ fn lower(name: &str) -> String {
 }
 
 impl Election {
-    /// An election that nobody has called yet; `period` is how long a round waits for answers.
+    /// `period` is how long a round waits for responses.
     pub fn new(own_name: &str, own_uuid: &str, period: Duration) -> Election {
         Election {
             own_name: own_name.to_owned(),
@@ -102,7 +100,6 @@ impl Election {
         }
     }
 
-    /// Where we stand.
     pub fn phase(&self) -> Phase {
         self.phase
     }
@@ -112,12 +109,10 @@ impl Election {
         self.period = period;
     }
 
-    /// Changes the feature set that we speak.
     pub fn speak(&mut self, feature_set: FeatureSet) {
         self.feature_set = feature_set;
     }
 
-    /// The feature set that we speak.
     pub fn feature_set(&self) -> FeatureSet {
         self.feature_set
     }
@@ -128,7 +123,6 @@ impl Election {
         self.voted.clear();
     }
 
-    /// Stops the timer.
     pub fn stop_timer(&mut self) {
         self.deadline = None;
     }
@@ -143,12 +137,11 @@ impl Election {
         self.voted.remove(&lower(name));
     }
 
-    /// When [`timed_out`](Self::timed_out) is wanted.
     pub fn next_deadline(&self) -> Option<Time> {
         self.deadline
     }
 
-    /// The age to vote with; `looked_up` is what it is at this moment.
+    /// Returns the cached age, or caches the current one, `looked_up`.
     fn age(&mut self, now: Time, looked_up: Age) -> Age {
         match self.age {
             Some((at, age)) if now.since(at) < AGE_HOLDS => age,
@@ -159,7 +152,7 @@ impl Election {
         }
     }
 
-    /// Starts a round with our own vote. Nothing happens while we are no active member.
+    /// Starts a round with our own vote, unless we are not an active member.
     pub fn vote(&mut self, now: Time, epoch: u64, age: Age, peers: &PeerCache) -> Outcome {
         if !peers.is_active(&self.own_name) {
             return Outcome::default();
@@ -219,8 +212,8 @@ impl Election {
             self.beaten_by(&ballot, own_age)
         };
         if !lost && self.phase == Phase::InProgress && !self.is_heard {
-            // Our vote comes behind this one in the group's order: it is the answer already. (If
-            // everybody voted anew for each vote, many nodes that start together would drown in them.)
+            // Our pending vote is delivered after this one and already answers it. Voting again
+            // would flood the group when many nodes start together.
             return Outcome::default();
         }
         if !lost && self.last_loss.is_none_or(|at| now.since(at) > LOSS_DAMPENING) {
@@ -266,7 +259,7 @@ impl Election {
         self.win()
     }
 
-    /// The deadline has passed: who is silent has no say.
+    /// Wins the election at the deadline, ignoring peers that did not respond.
     pub fn timed_out(&mut self, now: Time) -> Outcome {
         if self.deadline.is_none_or(|deadline| now < deadline) {
             return Outcome::default();
@@ -281,7 +274,7 @@ impl Election {
     }
 }
 
-/// A vote or no-vote, read.
+/// A parsed vote or no-vote.
 struct Ballot<'a> {
     src: &'a str,
     version: FeatureSet,
@@ -323,7 +316,7 @@ mod tests {
         Time::from_millis(at)
     }
 
-    /// Some nodes that hear every broadcast in one order, as over CPG.
+    /// Nodes that receive all broadcasts in the same order, as with CPG.
     struct Room {
         nodes: Vec<(String, Election, Age, PeerCache)>,
         wire: VecDeque<(usize, Option<String>, Element)>,

@@ -21,7 +21,7 @@ impl References {
     }
 }
 
-/// What a request says besides its reference.
+/// The header fields of a request, except for its reference.
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
     /// The operation (`crm_task`).
@@ -32,11 +32,11 @@ pub struct Request<'a> {
     pub sys_to: &'a str,
     /// Sending subsystem.
     pub sys_from: &'a str,
-    /// The feature set that we speak.
+    /// The sender's feature set.
     pub version: FeatureSet,
 }
 
-/// Builds a request. `origin` is only for people who read captures.
+/// Builds a request. `origin` is only a debugging aid.
 pub fn request(
     origin: &str,
     what: &Request<'_>,
@@ -61,7 +61,7 @@ pub fn request(
     message
 }
 
-/// Builds the reply to `to`: same version, task and reference, ends swapped.
+/// Builds the reply to `to`: same version, task and reference, with sender and recipient swapped.
 pub fn reply(origin: &str, to: &Element, data: Option<Element>) -> Element {
     let mut message = Element::new("create_reply_adv")
         .with("origin", origin)

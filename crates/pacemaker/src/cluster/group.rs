@@ -1,7 +1,7 @@
-//! The core of a daemon's membership in its CPG group: messages and configuration changes in,
-//! typed events and bytes to multicast out.
+//! A daemon's membership in its CPG group, without I/O. It turns deliveries and configuration
+//! changes into events, and queues outgoing messages.
 //!
-//! Source: `spec/pacemaker-cluster.md` §1. The shell around it is [`Cluster`](super::Cluster).
+//! Source: `spec/pacemaker-cluster.md` §1. [`Wire`](super::wire::Wire) does the I/O.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -12,41 +12,34 @@ use xml::Element;
 use super::message::{self, Drop, Kind, To};
 use super::peers::{PeerCache, PeerChange};
 
-/// Messages sent in one go before others get their turn.
+/// Limit on the messages sent per flush.
 const BURST: usize = 200;
 
-/// What happened in the group.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Event {
     /// A message for us (our own broadcasts too). The element has `src` set to the sender's name.
     Message {
-        /// The sending node.
         from: NodeId,
-        /// Its name.
+        /// The sender's name.
         name: String,
-        /// The element.
         xml: Element,
     },
-    /// Something about a peer changed.
     Peer(PeerChange),
-    /// Nothing else is left of this configuration change; `left` names whom it took.
+    /// The last event of a configuration change, unless `Evicted` follows.
     Membership {
         /// Nodes whose daemon left the group.
         left: Vec<NodeId>,
     },
-    /// A message was dropped that should not have been sent.
+    /// An invalid message was dropped.
     Refused {
-        /// Who sent it.
         from: NodeId,
-        /// What is wrong with it.
         why: Drop,
     },
-    /// We are no member of the group any more.
+    /// We are no longer a member of the group.
     Evicted,
 }
 
-/// Whom the configuration change that `events` belong to took: what stands in the
-/// [`Event::Membership`] that ends them.
+/// The nodes that left, according to the first [`Event::Membership`] in `events`.
 pub fn leaving(events: &[Event]) -> Vec<NodeId> {
     let left = events.iter().find_map(|event| match event {
         Event::Membership { left } => Some(left.clone()),
@@ -58,18 +51,15 @@ pub fn leaving(events: &[Event]) -> Vec<NodeId> {
 /// One entry of a configuration change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Address {
-    /// The node.
     pub node: NodeId,
-    /// The process.
     pub pid: u32,
 }
 
-/// The core.
 #[derive(Debug)]
 pub struct Group {
     own: Address,
     own_name: String,
-    /// Names by configuration (corosync's nodelist).
+    /// Names from corosync's nodelist.
     names: BTreeMap<NodeId, String>,
     peers: PeerCache,
     seq: u32,
@@ -94,28 +84,25 @@ impl Group {
         }
     }
 
-    /// Our node id.
     pub fn own_id(&self) -> NodeId {
         self.own.node
     }
 
-    /// Our node's name.
     pub fn own_name(&self) -> &str {
         &self.own_name
     }
 
-    /// The peers.
     pub fn peers(&self) -> &PeerCache {
         &self.peers
     }
 
-    /// The peers, to feed from quorum notifications; what changes comes out of
+    /// For applying quorum notifications. Collect the resulting changes with
     /// [`take_peer_events`](Self::take_peer_events).
     pub fn peers_mut(&mut self) -> &mut PeerCache {
         &mut self.peers
     }
 
-    /// Tells the names that corosync's nodelist has.
+    /// Sets the names from corosync's nodelist.
     pub fn set_names(&mut self, names: BTreeMap<NodeId, String>) {
         for (id, name) in &names {
             if self.peers.get(*id).is_some_and(|peer| peer.name.is_none()) {
@@ -125,7 +112,7 @@ impl Group {
         self.names = names;
     }
 
-    /// Forgets inactive nodes that match (`crm_node --remove`), also as the nodelist had them.
+    /// Removes matching inactive nodes from the peer cache and the names (`crm_node --remove`).
     pub fn forget(&mut self, id: Option<NodeId>, name: Option<&str>) {
         self.peers.forget(id, name);
         let peers = &self.peers;
@@ -144,7 +131,7 @@ impl Group {
         &self.names
     }
 
-    /// The name of a node, as far as anybody told it.
+    /// A node's name from the peer cache, or else from the nodelist.
     pub fn name_of(&self, id: NodeId) -> Option<&str> {
         self.peers
             .get(id)
@@ -152,14 +139,14 @@ impl Group {
             .or_else(|| self.names.get(&id).map(String::as_str))
     }
 
-    /// The id of a node, also of one that was never seen.
+    /// A node's id from the peer cache, or else from the nodelist.
     pub fn id_of(&self, name: &str) -> Option<NodeId> {
         let is_it = |known: &str| known.eq_ignore_ascii_case(name);
         let known = self.peers.by_name(name).map(|peer| peer.id);
         known.or_else(|| self.names.iter().find(|(_, known)| is_it(known)).map(|(id, _)| *id))
     }
 
-    /// Events of changes that came from elsewhere (quorum).
+    /// Takes the pending changes of the peer cache.
     pub fn take_peer_events(&mut self) -> Vec<Event> {
         self.peers.take_changes().into_iter().map(Event::Peer).collect()
     }
@@ -185,7 +172,8 @@ impl Group {
         events
     }
 
-    /// The configuration change that comes next has these nodes as gone, not only their daemons.
+    /// Call before [`confchg`](Self::confchg) with the nodes that left the ring, not only the
+    /// group.
     pub fn nodes_down(&mut self, nodes: &[NodeId]) {
         nodes.iter().for_each(|node| self.peers.note_down(*node));
     }
@@ -234,7 +222,7 @@ impl Group {
         self.send(&to, kind, xml);
     }
 
-    /// Sends what waits, as much as the engine takes. `send` returns false for "try again".
+    /// Sends queued messages until corosync is busy, which `send` reports by returning false.
     pub fn flush(&mut self, now: Time, mut send: impl FnMut(&[u8]) -> bool) {
         if self.hold_until.is_some_and(|until| now < until) {
             return;
@@ -256,12 +244,11 @@ impl Group {
         }
     }
 
-    /// When [`flush`](Self::flush) is wanted again.
+    /// When to call [`flush`](Self::flush) again.
     pub fn next_deadline(&self) -> Option<Time> {
         if self.queue.is_empty() { None } else { self.hold_until }
     }
 
-    /// How many messages wait.
     pub fn n_queued(&self) -> usize {
         self.queue.len()
     }
@@ -315,7 +302,7 @@ mod tests {
         a.set_names([(A.node, "a".into()), (B.node, "b".into()), (NodeId(3), "c".into())].into());
         a.forget(None, Some("C"));
         a.forget(Some(B.node), None);
-        // A node that is there is not forgotten.
+        // An active node is kept.
         assert_eq!(a.names().keys().copied().collect::<Vec<_>>(), [A.node, B.node]);
     }
 

@@ -1,8 +1,8 @@
 //! The message that Pacemaker's daemons send each other through a CPG group: a packed header of
 //! 592 bytes and the text of an XML element, compressed when it is large.
 //!
-//! Source: `spec/pacemaker-cluster.md` §1.2–1.4. A receiver acts on the header only to tell
-//! whether the message is for it; the origin is what CPG says, never what the header says.
+//! Source: `spec/pacemaker-cluster.md` §1.2–1.4. The header only selects the recipient. The
+//! sender's node id always comes from CPG.
 
 use base::NodeId;
 use base::limits::TEXT_MAX;
@@ -22,7 +22,6 @@ const NAME_SIZE: usize = 256;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u32)]
 pub enum Kind {
-    /// Nothing in particular.
     None = 0,
     /// pacemakerd.
     Ais = 1,
@@ -63,27 +62,24 @@ impl Kind {
 /// Where a message goes: to every member of the group or to one node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum To {
-    /// Everybody, the sender too.
+    /// All members, including the sender.
     All,
     /// One node; the others drop it.
     Node {
         /// Its id; 0 while only its name is known.
         id: NodeId,
-        /// Its name.
         name: String,
     },
 }
 
-/// What a decoded message says.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Decoded {
-    /// Name of the sender as it calls itself; empty if it did not say.
+    /// The sender's name from the header; may be empty.
     pub sender_name: String,
-    /// The element.
     pub xml: Element,
 }
 
-/// Why a delivered message is not handed on.
+/// Why a delivered message is dropped.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Drop {
     /// It is for another node; nothing is wrong.
@@ -97,18 +93,16 @@ pub enum Drop {
         /// Id CPG reports.
         actual: NodeId,
     },
-    /// Sizes or marks contradict each other.
+    /// The header is inconsistent, or the text is not terminated.
     #[error("invalid message: {0}")]
     Malformed(&'static str),
-    /// The compressed text cannot be restored.
     #[error("could not decompress message")]
     Compression,
-    /// The text is no XML.
     #[error("invalid XML in message: {0}")]
     Xml(String),
 }
 
-/// Makes the bytes of a message. `seq` counts the messages of this process from 1.
+/// Serializes a message. `seq` counts the messages of this process from 1.
 pub fn encode(seq: u32, pid: u32, own_name: &str, kind: Kind, to: &To, xml: &Element) -> Vec<u8> {
     let mut text = xml.to_text().into_bytes();
     text.push(0);
@@ -192,8 +186,8 @@ fn get(bytes: &[u8], at: usize) -> u32 {
     u32::from_le_bytes(word)
 }
 
-/// Writes the size and the name of a host struct. Names longer than the field are cut: corosync
-/// refuses them long before.
+/// Writes the size and name fields of a host struct. Overlong names are truncated; corosync rejects
+/// them anyway.
 fn put_name(out: &mut [u8], host: usize, name: &str) {
     let name = &name.as_bytes()[..name.len().min(NAME_SIZE - 1)];
     put(out, host + 16, name.len() as u32);
@@ -266,7 +260,7 @@ mod tests {
         assert_eq!(decode(&bytes, PEER, US, "other"), Err(Drop::NotForUs));
     }
 
-    /// At start a daemon may have to address a peer of which it has heard nothing but the name.
+    /// At startup a daemon may know a peer's name but not its id.
     #[test]
     fn a_name_alone_finds_its_node() {
         let to = To::Node { id: NodeId(0), name: "node2".into() };

@@ -1,5 +1,5 @@
-//! What all daemons that talk to peers share: the CPG group with Pacemaker's messages in it, the
-//! peer cache, elections, and the envelope of requests and replies.
+//! Code shared by the daemons that have peers: CPG messaging, the peer cache, elections, the
+//! request envelope, and the connection to the CIB manager.
 //!
 //! Start with [`group::Group`] (the core) and [`message`] (the bytes). Source:
 //! `spec/pacemaker-cluster.md` §1–3.

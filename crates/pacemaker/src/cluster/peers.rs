@@ -1,9 +1,9 @@
 //! The peer cache: what a daemon knows about the other nodes.
 //!
-//! Two sources feed it: configuration changes of the daemon's CPG group tell where the same daemon
-//! runs ([`PeerCache::set_online`]), quorum notifications tell which nodes are members of the
-//! cluster ([`PeerCache::set_members`]). A daemon without the second source sets `autoreap`: then
-//! the first stands for both, and a peer that left is forgotten.
+//! It has two sources. CPG configuration changes show where the same daemon runs
+//! ([`PeerCache::set_online`]). Quorum notifications show which nodes are cluster members
+//! ([`PeerCache::set_members`]). A daemon without the second source sets `autoreap`: CPG then
+//! determines both, and peers that leave are removed.
 //!
 //! Source: `spec/pacemaker-cluster.md` §2.2–2.3.
 
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use base::{NodeId, Time};
 
-/// How long a peer that CPG shows but quorum does not may stay "not a member".
+/// After this time, a peer that is in the CPG group counts as a member even if quorum disagrees.
 const CPG_OVERRULES_AFTER: Duration = Duration::from_secs(60);
 
 /// Membership of a node, as far as it is known.
@@ -25,7 +25,7 @@ pub enum State {
 }
 
 impl State {
-    /// The word in messages and in the CIB.
+    /// The name used in messages and in the CIB.
     pub const fn as_str(self) -> &'static str {
         match self {
             State::Member => "member",
@@ -34,22 +34,20 @@ impl State {
     }
 }
 
-/// One node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Peer {
-    /// Its id.
     pub id: NodeId,
     /// Its name, once known.
     pub name: Option<String>,
-    /// Membership; `None` until something was heard.
+    /// `None` until the membership is first reported.
     pub state: Option<State>,
     /// Whether the same daemon runs there (upstream's process bit "cpg").
     pub online: bool,
-    /// The daemon ended with its whole node, or the node left the ring, even if it is back already.
+    /// The daemon left the group because its node left the ring. The node may have rejoined since.
     pub went_down: bool,
     /// Ring id of the last membership it was part of.
     pub last_seen: u64,
-    /// When CPG first showed it although quorum called it lost.
+    /// When it was first seen in the CPG group while quorum reported it as lost.
     pub when_lost: Option<Time>,
 }
 
@@ -76,18 +74,16 @@ impl Peer {
         self.id.to_string()
     }
 
-    /// Its name, or a text that says that it is not known.
+    /// The name, or a placeholder.
     pub fn label(&self) -> &str {
         self.name.as_deref().unwrap_or("(unknown)")
     }
 }
 
-/// What changed about a peer. `peer` is how it is now (for a reaped one: how it was last).
+/// A change of a peer. `peer` is the new state, or the last state of a removed peer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PeerChange {
-    /// The peer.
     pub peer: Peer,
-    /// What changed.
     pub what: Change,
 }
 
@@ -96,9 +92,9 @@ pub struct PeerChange {
 pub enum Change {
     /// Its name became known.
     Name,
-    /// Its membership; the field is what it was.
+    /// The membership changed from this value.
     State(Option<State>),
-    /// Whether the daemon runs there; the field is what it was.
+    /// [`Peer::online`] changed from this value.
     Online(bool),
 }
 
@@ -117,12 +113,11 @@ impl PeerCache {
         PeerCache { autoreap, ..PeerCache::default() }
     }
 
-    /// Everybody, by id.
+    /// All peers, ordered by id.
     pub fn iter(&self) -> impl Iterator<Item = &Peer> {
         self.peers.values()
     }
 
-    /// The peer with that id.
     pub fn get(&self, id: NodeId) -> Option<&Peer> {
         self.peers.get(&id)
     }
@@ -155,10 +150,10 @@ impl PeerCache {
         }
     }
 
-    /// Makes sure a peer is known; learns its name.
+    /// Adds a peer if needed, and records its name.
     ///
-    /// A node that comes back under another id drives out its inactive predecessors of the same
-    /// name. Between two different known names for one id the first stays.
+    /// Inactive peers with the same name and another id are removed. A known name is never
+    /// replaced.
     pub fn ensure(&mut self, id: NodeId, name: Option<&str>) -> &Peer {
         let name = name.filter(|name| !name.is_empty());
         let peer = self.peers.entry(id).or_insert_with(|| Peer::new(id, None));
@@ -174,8 +169,8 @@ impl PeerCache {
         self.peers.entry(id).or_insert_with(|| Peer::new(id, None))
     }
 
-    /// Notes that a node left the ring. One that was reset can be back before the membership misses
-    /// it; then only CPG says so, in the change that also says that the daemon is gone.
+    /// Records that a node left the ring. If it rejoins before the quorum membership changes, only
+    /// CPG's leave reason reveals this.
     pub fn note_down(&mut self, id: NodeId) {
         if let Some(peer) = self.peers.get_mut(&id) {
             peer.went_down = true;
@@ -212,8 +207,7 @@ impl PeerCache {
         }
     }
 
-    /// CPG shows a member of the group: it is online, and if that lasts while quorum calls the
-    /// node lost, CPG is believed.
+    /// Marks a group member as online. See also [`CPG_OVERRULES_AFTER`].
     pub fn seen_in_group(&mut self, now: Time, id: NodeId) {
         self.set_online(id, true);
         let Some(peer) = self.peers.get_mut(&id) else { return };
@@ -226,9 +220,8 @@ impl PeerCache {
         }
     }
 
-    /// A quorum notification: these nodes form the membership `ring_id`. Peers never heard of
-    /// stay unset, the others that are not listed are lost. Returns false for the empty list that
-    /// corosync sends before the first membership.
+    /// Applies a quorum notification. Unlisted peers become lost, unless their state is still
+    /// unset. Returns false for the empty list that corosync sends before the first membership.
     pub fn set_members(&mut self, ring_id: u64, members: &[NodeId]) -> bool {
         if members.is_empty() && !self.seen_members {
             return false;

@@ -1,5 +1,4 @@
-//! The shell of a daemon's group membership: corosync's CPG connection around a
-//! [`Group`] core, and the names that corosync's configuration gives to nodes.
+//! Connects a [`Group`] to corosync's CPG service, and reads node names from cmap.
 //!
 //! ```ignore
 //! let (mut wire, mut group) = Wire::connect("attrd", true)?;
@@ -25,12 +24,12 @@ use corosync_client::{CsError, retry};
 use super::election::Age;
 use super::group::{Address, Event, Group};
 
-/// How often a busy engine is asked again: five minutes, in which a large ring has formed.
+/// Retries while corosync is busy: five minutes in total, enough for a large ring to form.
 const TRIES: u32 = 6000;
-/// And how long it gets in between.
+/// The delay between retries.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// What corosync's configuration says about the nodes.
+/// The nodes in corosync's configuration.
 #[derive(Clone, Debug, Default)]
 pub struct NodeList {
     /// Names by id.
@@ -42,7 +41,7 @@ pub struct NodeList {
 }
 
 impl NodeList {
-    /// Reads it from the engine's map.
+    /// Reads the list from cmap.
     pub fn read() -> Result<NodeList, CsError> {
         let mut cmap = retry(TRIES, PAUSE, Cmap::connect)?;
         let entries: BTreeMap<String, Value> = cmap.entries("nodelist.")?.into_iter().collect();
@@ -87,21 +86,21 @@ impl NodeList {
     }
 }
 
-/// An IP address is no name.
+/// IP addresses are not used as node names.
 fn is_address(text: &str) -> bool {
     text.contains(':')
         || (text.split('.').count() == 4 && text.split('.').all(|part| part.parse::<u32>().is_ok()))
 }
 
-/// How long messages are received before they are acted on and others have their turn …
+/// The time limit for one [`Wire::dispatch`], so that other event sources are not starved.
 const PASS_MAX: Duration = Duration::from_millis(20);
-/// … and how many, about.
+/// The approximate limit on events for one dispatch.
 const EVENTS_MAX: usize = 64;
 
-/// A message or a change of the group, as it came.
+/// A CPG event that has not been applied to the [`Group`] yet.
 pub struct Arrival(cpg::Event);
 
-/// The connection.
+/// The CPG connection.
 pub struct Wire {
     cpg: Cpg,
     name: Vec<u8>,
@@ -109,8 +108,8 @@ pub struct Wire {
 }
 
 impl Wire {
-    /// Connects to the engine; `group` is the daemon's name among peers (`attrd`, `cib`, …).
-    /// `autoreap`: the daemon knows its peers from this group alone.
+    /// Connects to corosync. `group` is the CPG group's name (`attrd`, `cib`, …). With `autoreap`,
+    /// this group is the only source of membership.
     pub fn connect(group: &str, autoreap: bool) -> Result<(Wire, Group), CsError> {
         let mut cpg = retry(TRIES, PAUSE, || {
             qb::progress::step();
@@ -122,13 +121,12 @@ impl Wire {
         let own = Address { node, pid: std::process::id() };
         let mut core = Group::new(own, &own_name, autoreap);
         core.set_names(list.names);
-        // Upstream counts the end mark as part of the name.
+        // Upstream includes the terminating NUL in the name.
         let mut name = group.as_bytes().to_vec();
         name.push(0);
         Ok((Wire { cpg, name, lost: false }, core))
     }
 
-    /// Joins the group.
     pub fn join(&mut self) -> Result<(), CsError> {
         let (cpg, name) = (&mut self.cpg, &self.name);
         retry(TRIES, PAUSE, || {
@@ -137,7 +135,6 @@ impl Wire {
         })
     }
 
-    /// Leaves it.
     pub fn leave(&mut self) {
         if let Err(error) = self.cpg.leave() {
             base::debug!("Leaving the group: {error}");
@@ -149,8 +146,8 @@ impl Wire {
         self.cpg.fd()
     }
 
-    /// Hands what came to the core and returns what it says; what is left after [`PASS_MAX`] keeps
-    /// [`fd`](Self::fd) readable. An error means that the engine is gone.
+    /// Applies pending CPG events to `group` and returns the results. Events left after
+    /// [`PASS_MAX`] keep [`fd`](Self::fd) readable. An error means that the connection is lost.
     pub fn dispatch(&mut self, group: &mut Group) -> Result<Vec<Event>, CsError> {
         let mut events = Vec::new();
         let began = qb::mainloop::now();
@@ -168,8 +165,8 @@ impl Wire {
         }
     }
 
-    /// The next thing that came, not yet handed to the core: who must hear something else first
-    /// does that, then calls [`take_in`](Self::take_in). An error means that the engine is gone.
+    /// Receives one event without applying it, so that the caller can handle other input before
+    /// [`apply`](Self::apply). An error means that the connection is lost.
     pub fn receive(&mut self) -> Result<Option<Arrival>, CsError> {
         loop {
             match self.cpg.dispatch() {
@@ -185,7 +182,7 @@ impl Wire {
         }
     }
 
-    /// Hands to the core what [`receive`](Self::receive) gave, and returns what it says.
+    /// Applies an event from [`receive`](Self::receive) to `group`.
     pub fn take_in(&mut self, arrival: Arrival, group: &mut Group) -> Vec<Event> {
         match arrival.0 {
             cpg::Event::Deliver { node, message, .. } => {
@@ -207,17 +204,17 @@ impl Wire {
         }
     }
 
-    /// True once the engine is gone.
+    /// Whether the connection to corosync is lost.
     pub fn is_lost(&self) -> bool {
         self.lost
     }
 
-    /// The group reported that we are no member: the connection is of no use any more.
+    /// Marks the connection as lost after an eviction from the group.
     pub fn evicted(&mut self) {
         self.lost = true;
     }
 
-    /// The configuration may have got a node that was not in it when we read it.
+    /// Rereads the nodelist for an unknown node, which may have been added since.
     fn learn_name(&self, group: &mut Group, node: NodeId) {
         if group.name_of(node).is_none()
             && let Ok(list) = NodeList::read()
@@ -227,7 +224,7 @@ impl Wire {
         }
     }
 
-    /// Sends what the core has queued, as much as the engine takes now.
+    /// Sends queued messages until corosync is busy.
     pub fn flush(&mut self, group: &mut Group) {
         let cpg = &mut self.cpg;
         let mut lost = false;

@@ -1,4 +1,4 @@
-//! Devices and levels from the CIB.
+//! Reads fence devices and topology levels from the CIB.
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.4, §15.6.
 
@@ -11,7 +11,7 @@ use xml::Element;
 
 use super::device::Device;
 
-/// What the CIB says about fencing, for this node.
+/// The fencing configuration that applies to this node.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Config {
     /// Devices this node may use, by id.
@@ -20,11 +20,11 @@ pub struct Config {
     pub levels: Vec<Level>,
     /// Permanent node attributes, for levels that select by them: node → name → value.
     pub node_attributes: BTreeMap<String, BTreeMap<String, String>>,
-    /// When rules on dates may say something else, in seconds since 1970.
+    /// When date rules must be evaluated again, in seconds since 1970.
     pub changes_at: Option<i64>,
 }
 
-/// Whom a level is for.
+/// Selects the targets of a level.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Selector {
     /// A node by name.
@@ -38,11 +38,10 @@ pub enum Selector {
 /// A topology level.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Level {
-    /// Whom it is for.
     pub selector: Selector,
-    /// When it is tried: 1 to 9.
+    /// Levels are tried in this order, from 1 to 9.
     pub index: u32,
-    /// What it takes.
+    /// All of these devices must succeed.
     pub devices: Vec<String>,
 }
 
@@ -60,7 +59,7 @@ impl Selector {
         }
     }
 
-    /// What notifications call it.
+    /// The description used in notifications.
     pub fn describe(&self) -> String {
         match self {
             Selector::Name(name) => name.clone(),

@@ -1,6 +1,6 @@
-//! The fencer's state machine: clients, devices, requests. What follows a request is in the
-//! neighbouring modules: [`execute`](super::execute) (this node's devices at work),
-//! [`originate`](super::originate) (leading an operation), [`history`](super::history).
+//! The fencer's state machine and request dispatch. [`execute`](super::execute) runs local devices,
+//! [`originate`](super::originate) coordinates operations, and [`history`](super::history) shares
+//! their records.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -23,125 +23,96 @@ use super::watchdog::{self, Watchdog};
 use super::wire::{self, options};
 use crate::service::acknowledgement;
 
-/// What can happen to the fencer.
 #[derive(Debug)]
 pub enum Input<'a> {
-    /// A client connected.
     Connected {
-        /// Its number.
         client: u64,
-        /// Its id for others.
+        /// The client id used in messages.
         uuid: String,
-        /// Its process.
         pid: u32,
         /// Root or the cluster user.
         privileged: bool,
     },
-    /// A client is gone.
     Disconnected {
-        /// Its number.
         client: u64,
     },
-    /// A client sent something.
     Request {
-        /// Its number.
         client: u64,
-        /// Names the request if an answer on the response channel is awaited.
+        /// Identifies the request, if the client waits on the response channel.
         ticket: Option<u64>,
-        /// The message.
         request: &'a Element,
-        /// An id nobody has used, for an operation it may start.
+        /// A unique id, in case the request starts an operation.
         fresh_id: String,
     },
-    /// A message of a peer (our own broadcasts come back, too).
+    /// A group message, which may be our own broadcast.
     Peer {
         /// The peer's name.
         from: &'a str,
-        /// The message.
         message: &'a Element,
         /// As for requests.
         fresh_id: String,
     },
-    /// The fencers there are now, with their nodes' ids.
+    /// The active fencers: node ids by name.
     Peers(BTreeMap<String, u32>),
     /// An agent ended.
     Ended {
-        /// Which run.
         job: u64,
-        /// How.
         ended: Ended,
-        /// What it said.
         stdout: String,
-        /// And what it complained about.
         stderr: String,
     },
     /// An agent's metadata was read, or could not be.
     Learned {
-        /// The agent.
         agent: String,
-        /// What it can do.
         abilities: Option<Abilities>,
     },
-    /// The CIB's part changed.
+    /// The fencing configuration changed.
     Configured(Config),
-    /// What the CIB and this host's sbd make of watchdog fencing changed.
+    /// The effective watchdog settings changed.
     Watchdog(Watchdog),
 }
 
-/// What the fencer wants done.
 #[derive(Debug, PartialEq)]
 pub enum Output {
     /// Answer a request on the response channel.
     Respond {
-        /// The request's name.
         ticket: u64,
-        /// The answer.
         message: Element,
     },
-    /// Tell a client.
     Notify {
-        /// Whom.
         client: u64,
-        /// What.
         message: Element,
     },
-    /// Tell a peer, or all.
     Send {
-        /// Whom; `None`: all.
+        /// `None` sends to all peers.
         to: Option<String>,
-        /// What.
         message: Element,
     },
-    /// Run a fence agent; end with [`Input::Ended`].
+    /// Run a fence agent and report [`Input::Ended`].
     Run {
-        /// The run's name.
         job: u64,
-        /// Whose secrets it needs: the device's id.
+        /// The device's id, for looking up its secrets.
         device: String,
-        /// The agent.
         agent: String,
-        /// What it is to do.
         call: FenceCall,
-        /// How long it may take.
         timeout: Duration,
     },
-    /// Read an agent's metadata; end with [`Input::Learned`].
+    /// Read an agent's metadata and report [`Input::MetadataRead`].
     Learn {
-        /// The agent.
         agent: String,
     },
-    /// Reset this host at once: it is the target, and nothing but its watchdog can do it.
+    /// Reset this host immediately: it is the target of watchdog fencing.
     Panic(&'static str),
-    /// Something for the log.
     Log(Priority, String),
 }
 
-/// To whom an answer goes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum ReplyTo {
     /// A client of this node.
-    Client { client: u64, ticket: Option<u64> },
-    /// A peer.
+    Client {
+        client: u64,
+        ticket: Option<u64>,
+    },
     Peer(String),
 }
 
@@ -162,17 +133,16 @@ impl Client {
     }
 }
 
-/// The fencer.
 #[derive(Debug)]
 pub struct Core {
     pub(super) own: String,
-    /// This daemon's process, for the names under which it asks others.
+    /// Part of the client name in relayed requests.
     pub(super) pid: u32,
     pub(super) clients: BTreeMap<u64, Client>,
     pub(super) devices: BTreeMap<String, Device>,
     pub(super) abilities: BTreeMap<String, Abilities>,
     pub(super) learning: BTreeSet<String>,
-    /// When metadata that could not be read is asked for again, and the wait after that.
+    /// Per agent: when to retry a failed metadata read, and the next retry delay.
     pub(super) relearn: BTreeMap<String, (Time, Duration)>,
     /// Registrations whose answer waits for the agent's metadata.
     pub(super) registering: Vec<(String, ReplyTo, Element)>,
@@ -187,7 +157,7 @@ pub struct Core {
     pub(super) last_search: u64,
     pub(super) operations: BTreeMap<String, Operation>,
     pub(super) down: Down,
-    /// Who waits here for an operation's end.
+    /// Local clients that wait for an operation, with its id and their request.
     pub(super) awaiting: Vec<(String, ReplyTo, Element)>,
     pub(super) watchdog: Watchdog,
     pub(super) random: u64,
@@ -195,7 +165,7 @@ pub struct Core {
 }
 
 impl Core {
-    /// A fencer on the node `own`; `seed` is for delays that shall differ between nodes.
+    /// `own` is this node's name. `seed` randomizes fencing delays and must differ between nodes.
     pub fn new(own: &str, seed: u64) -> Core {
         Core {
             own: own.to_owned(),
@@ -224,26 +194,25 @@ impl Core {
         }
     }
 
-    /// The process that runs it; others see it in the names of requests that it hands on.
+    /// Sets the process id that peers see in the client name of relayed requests.
     #[must_use]
     pub fn with_pid(mut self, pid: u32) -> Core {
         self.pid = pid;
         self
     }
 
-    /// Gives it an id that no fencer had before.
+    /// Sets the id of this fencer process, which must be unique.
     #[must_use]
     pub fn with_life(mut self, id: String) -> Core {
         self.lives = Lives::new(id);
         self
     }
 
-    /// What is to be told to all when peers come or go.
+    /// The message to broadcast when peers join or leave.
     pub fn hello(&self) -> Element {
         self.lives.hello()
     }
 
-    /// Takes in one event.
     pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
         match input {
             Input::Connected { client, uuid, pid, privileged } => {
@@ -255,7 +224,7 @@ impl Core {
                 if self.clients.remove(&client).is_some_and(|client| client.is_controller()) {
                     self.down.controller_ended();
                 }
-                // Whoever gets its number next would take the answer for one about another node.
+                // The client number may be reused, and the next client must not get this reply.
                 self.awaiting.retain(|(_, to, _)| match to {
                     ReplyTo::Client { client: whose, .. } => *whose != client,
                     ReplyTo::Peer(_) => true,
@@ -276,7 +245,7 @@ impl Core {
             }
             Input::Learned { agent, abilities } => self.on_learned(now, &agent, abilities),
             Input::Configured(mut config) => {
-                // The resource that names the nodes with a watchdog is no device to run.
+                // The watchdog resource only lists nodes; its agent is never run.
                 config
                     .devices
                     .retain(|id, device| id != watchdog::DEVICE && device.agent != watchdog::AGENT);
@@ -288,7 +257,6 @@ impl Core {
         }
     }
 
-    /// Lets time pass.
     pub fn handle_timeout(&mut self, now: Now) {
         let due: Vec<String> = self
             .relearn
@@ -303,12 +271,10 @@ impl Core {
         self.operations_timed_out(now);
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted next.
     pub fn next_deadline(&self) -> Option<Time> {
         let relearn = self
             .relearn
@@ -320,7 +286,7 @@ impl Core {
         relearn.chain(jobs).chain(operations).min()
     }
 
-    /// Whether an agent is at work or an operation is to be seen to.
+    /// Whether an agent job or an operation of this fencer is pending.
     pub fn is_busy(&self) -> bool {
         !self.jobs.is_empty() || self.operations.values().any(Operation::is_ours)
     }
@@ -333,7 +299,6 @@ impl Core {
         self.outputs.push_back(Output::Send { to: to.map(str::to_owned), message });
     }
 
-    /// Sends an answer to whoever asked.
     pub(super) fn deliver(&mut self, to: &ReplyTo, message: Element) {
         match to {
             ReplyTo::Client { client, ticket } => match ticket {
@@ -363,7 +328,7 @@ impl Core {
         self.deliver(to, reply);
     }
 
-    /// Tells the clients that subscribed to a kind of news.
+    /// Notifies the clients that subscribed to `kind`.
     pub(super) fn tell(&mut self, kind: &str, outcome: &Outcome, data: Option<Element>) {
         let message = wire::notification(kind, outcome, data);
         for (client, known) in &self.clients {
@@ -429,13 +394,13 @@ impl Core {
         let sync = wire::number(request, "st_callopt") & options::SYNC != 0;
         let to = ReplyTo::Client { client, ticket: ticket.filter(|_| sync) };
         if ticket.is_some() && !sync {
-            // Somebody waits at the response channel although the answer comes as an event.
+            // The result is sent as an event, but the client also waits for a response.
             respond(self, acknowledgement("ack", "handle_request", 0));
         }
         self.command(now, &to, &stamped, privileged, fresh_id);
     }
 
-    /// A command of a client or, as far as they may send it, of a peer.
+    /// Handles a command from a client or a peer.
     pub(super) fn command(
         &mut self,
         now: Now,
@@ -461,8 +426,8 @@ impl Core {
             "st_query" => self.on_query(now, to, request),
             "st_fence" | "st_relay" => self.on_fence_request(now, to, request, fresh_id),
             "st_fence_history" => self.on_history_request(to, request),
-            // The executor does so for the resource that names the nodes. The device is there
-            // already, or has no business here.
+            // The executor sends these for the watchdog resource, but the fencer manages that
+            // device itself.
             "st_device_register" | "st_device_remove"
                 if wire::data_id(request) == watchdog::DEVICE =>
             {

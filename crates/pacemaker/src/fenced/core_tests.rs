@@ -1,4 +1,4 @@
-//! Three fencers that hear each other, with made-up agents. [`leading`] is about whole operations.
+//! Tests of connected fencers with fake agents. [`leading`] has the end-to-end tests.
 
 mod leading;
 mod net;
@@ -31,7 +31,7 @@ const ALL: Abilities = Abilities {
 
 struct Net {
     nodes: BTreeMap<String, Core>,
-    /// What clients were told: (node, client or ticket, message).
+    /// Messages to clients: node, client or ticket, message.
     said: Vec<(String, String, Element)>,
     /// Runs of agents: node, agent's input.
     runs: Vec<(String, String)>,
@@ -286,8 +286,7 @@ fn nonsense_and_strangers_are_refused() {
     assert_eq!(message.get("rc-code"), Some("4"));
 }
 
-/// Messages made of random pieces of the language, from clients and peers: never a panic, and
-/// whatever was begun comes to an end.
+/// Random messages from clients and peers must not cause a panic, and all operations must end.
 #[test]
 fn random_messages_are_survived() {
     const NAMES: [&str; 16] = [
@@ -386,7 +385,7 @@ fn random_messages_are_survived() {
     for later in 0..2000 {
         net.time(at(10_000 + later * 60));
     }
-    // What the random peer claimed to lead is over once that peer is gone.
+    // Operations that the random peer claimed to originate end when it leaves.
     let alone: BTreeMap<String, u32> = [("n1".to_owned(), 1)].into();
     let node = net.nodes.get_mut("n1").unwrap();
     node.handle_input(at(200_000), Input::Peers(alone));

@@ -1,4 +1,4 @@
-//! Fence devices: what they are, which targets they can fence, how the answer is found out.
+//! Fence devices, their parameters, and the check which targets they can fence.
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.5, `spec/agents.md` §5.
 
@@ -9,10 +9,10 @@ use agents::fence::{Abilities, host_map, targets};
 use base::Time;
 use xml::Element;
 
-/// How long a list of targets from the agent is believed.
+/// How long the agent's target list is cached.
 const LIST_LIFETIME: Duration = Duration::from_secs(60);
 
-/// How it is found out whether a device can fence a target (`pcmk_host_check`).
+/// How to determine whether a device can fence a target (`pcmk_host_check`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HostCheck {
     /// By `pcmk_host_list` and `pcmk_host_map`.
@@ -21,18 +21,16 @@ pub enum HostCheck {
     Dynamic,
     /// By the agent's `status` of the target.
     Status,
-    /// It can fence everybody.
+    /// The device can fence any node.
     Always,
-    /// The configured word is none of these: it fences nobody, as with upstream.
+    /// An invalid value. The device fences no node, as upstream.
     Unknown,
 }
 
-/// An answer, or what has to be asked for one.
+/// Whether a device can fence a target, or which agent action decides that.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Can {
-    /// It can.
     Yes,
-    /// It cannot.
     No,
     /// The agent has to be asked for its list.
     AskList,
@@ -45,9 +43,7 @@ pub enum Can {
 pub struct Device {
     /// Its id (that of the resource).
     pub id: String,
-    /// The agent.
     pub agent: String,
-    /// Parameters.
     pub params: BTreeMap<String, String>,
     /// It is needed before a node may join (unfencing).
     pub provides_unfencing: bool,
@@ -57,7 +53,7 @@ pub struct Device {
     pub by_api: bool,
     /// Registered from the CIB.
     pub by_cib: bool,
-    /// It answered well at least once.
+    /// The agent has succeeded at least once.
     pub verified: bool,
     /// Order among devices of a node; higher first.
     pub priority: i64,
@@ -65,7 +61,6 @@ pub struct Device {
 }
 
 impl Device {
-    /// A device nobody asked anything yet.
     pub fn new(id: &str, agent: &str, params: BTreeMap<String, String>) -> Device {
         Device {
             id: id.to_owned(),
@@ -88,8 +83,8 @@ impl Device {
             return None;
         }
         let mut params = crate::execd::wire::params_of(element.child("attributes"));
-        // The executor sends along what the cluster says of a resource. The same device read from
-        // the CIB has none of it, and is to be the same.
+        // Drop the meta-attributes that the executor adds, so that the device compares equal to the
+        // one read from the CIB.
         params.retain(|name, _| !name.starts_with("CRM_meta_") && name != "crm_feature_set");
         let mut device = Device::new(id, agent, params);
         device.provides_unfencing = element.get("rsc_provides") == Some("unfencing");
@@ -100,13 +95,12 @@ impl Device {
         self.params.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
-    /// What the device calls a target, by the map.
+    /// The device's name for a target, from `pcmk_host_map`.
     pub fn alias(&self, target: &str) -> Option<String> {
         let map = host_map(self.param("pcmk_host_map")?);
         map.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(target)).map(|(_, alias)| alias)
     }
 
-    /// How to find out whom it can fence.
     pub fn host_check(&self) -> HostCheck {
         match self.param("pcmk_host_check") {
             Some("static-list") => return HostCheck::Static,
@@ -128,7 +122,7 @@ impl Device {
         }
     }
 
-    /// Whether it can do an action to a target; `target` `None` asks for any.
+    /// Whether the device supports `action` on `target`, or on any target if `None`.
     pub fn can(&self, now: Time, target: Option<&str>, action: &str) -> Can {
         let Some(abilities) = self.abilities else { return Can::No };
         if action == "on" && !abilities.on {
@@ -148,7 +142,7 @@ impl Device {
             }
             HostCheck::Dynamic => match &self.listed {
                 Some((at, names)) if now.since(*at) < LIST_LIFETIME => {
-                    // The agent lists what the device calls them.
+                    // The agent lists the mapped names.
                     let alias = self.alias(target);
                     let wanted = alias.as_deref().unwrap_or(target);
                     let known = names.iter().any(|name| name.eq_ignore_ascii_case(wanted));
@@ -159,8 +153,8 @@ impl Device {
         }
     }
 
-    /// Takes in what the agent listed; `None` when it failed, which makes a configured-by-nobody
-    /// device be asked for each target instead.
+    /// Caches the output of `list`. If it failed (`None`) and `pcmk_host_check` is not set, the
+    /// device falls back to `status`.
     pub fn set_listed(&mut self, now: Time, output: Option<&str>) {
         match output {
             Some(output) => {
@@ -173,7 +167,7 @@ impl Device {
         }
     }
 
-    /// How long an action may take: `pcmk_<action>_timeout`, else what is given.
+    /// Returns `pcmk_<action>_timeout` if it is set.
     pub fn timeout(&self, action: &str, otherwise: Duration) -> Duration {
         let custom = self.custom_timeout_s(action);
         custom.map_or(otherwise, |seconds| Duration::from_secs(seconds.into()))
@@ -186,7 +180,7 @@ impl Device {
         Some(ms / 1000).filter(|seconds| *seconds > 0)
     }
 
-    /// How often an action is tried in all.
+    /// The total number of attempts for an action.
     pub fn tries(&self, action: &str) -> u32 {
         let text = self.param(&format!("pcmk_{action}_retries"));
         text.and_then(|text| text.trim().parse().ok()).unwrap_or(2).max(1)

@@ -1,8 +1,8 @@
-//! Who was switched off and has not come back.
+//! Tracks nodes that were fenced and have not rejoined.
 //!
-//! A controller that is restarted knows of no fencing, and if the CIB manager of the only node that
-//! is left was restarted with it, nobody else does. It would have nodes switched off again, maybe
-//! while somebody is at work on them.
+//! A restarted controller has no record of earlier fencing. If the only remaining CIB manager
+//! restarted too, neither has the CIB. The controller would then fence nodes again, possibly while
+//! they are being repaired.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 #[derive(Debug)]
 struct Fencing {
     id: String,
-    /// This node's controller knows of it.
+    /// The local controller has been notified.
     is_known: bool,
 }
 
@@ -19,28 +19,29 @@ struct Fencing {
 pub(super) struct Down(BTreeMap<String, Fencing>);
 
 impl Down {
-    /// A target was fenced; `is_known`: this node's controller was told.
+    /// Records a fencing; `is_known` is true if the local controller was notified.
     pub(super) fn fenced(&mut self, target: &str, id: &str, is_known: bool) {
         self.0.insert(target.to_owned(), Fencing { id: id.to_owned(), is_known });
     }
 
-    /// Nothing is certain about a target any more.
+    /// The target's state is no longer known.
     pub(super) fn forget(&mut self, target: &str) {
         self.0.remove(target);
     }
 
-    /// Somebody has come, the target itself or one who may have been with it elsewhere: nobody is
-    /// down for certain.
+    /// Clears all records. The new peer may be a target, or come from a partition where one is
+    /// running.
     pub(super) fn somebody_came(&mut self) {
         self.0.clear();
     }
 
-    /// The controller has ended; the next one knows nothing.
+    /// The next controller must be notified again.
     pub(super) fn controller_ended(&mut self) {
         self.0.values_mut().for_each(|fencing| fencing.is_known = false);
     }
 
-    /// The fencing that the controller does not know of. It is told now.
+    /// Returns the id of a fencing that the controller was not notified of, and marks it as
+    /// notified.
     pub(super) fn tell(&mut self, target: &str) -> Option<&str> {
         let fencing = self.0.get_mut(target)?;
         let was_known = std::mem::replace(&mut fencing.is_known, true);

@@ -1,4 +1,4 @@
-//! This node's devices at work: queues per device, retries. [`search`] finds out who can fence whom.
+//! Runs local fence devices, with per-device queues and retries. [`search`] selects the devices.
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.5.
 
@@ -21,20 +21,20 @@ use super::{watchdog, wire};
 pub(super) use search::Search;
 use search::Then;
 
-/// For what an agent has no timeout of its own.
+/// For actions without a specific timeout.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// What a run is for.
 #[derive(Clone, Debug)]
 pub(super) enum Purpose {
-    /// An action that was asked for; others of the same request follow if it fails.
+    /// A requested action; `then` lists the remaining devices to try.
     Action { to: ReplyTo, request: Element, then: VecDeque<String> },
     /// Whether the device can fence a search's target.
     Check { search: u64 },
 }
 
-/// A run of an agent, waiting or going on.
+/// A queued or running agent execution.
 #[derive(Clone, Debug)]
 pub(super) struct Job {
     pub(super) device: String,
@@ -45,19 +45,19 @@ pub(super) struct Job {
     tries_left: u32,
     /// When its first try began.
     begun: Option<Time>,
-    /// When whoever leads has given it up and asked somebody else: an agent that is still at work
-    /// then would fence a second time.
+    /// When the originator times out and asks another peer. An agent that ran past this time would
+    /// fence the target twice.
     until: Time,
     pub(super) not_before: Option<Time>,
     running: bool,
-    /// The target has come back since the last try began, or may have done so unseen.
+    /// The target has rejoined, or may have, since the last attempt began.
     pub(super) target_is_back: bool,
-    /// The life of the target's fencer that was known when the last try began.
+    /// The target's known incarnation when the last attempt began.
     pub(super) target_life: Option<String>,
 }
 
 impl Job {
-    /// Whether an agent has been at it.
+    /// Whether the agent was started at least once.
     pub(super) fn has_begun(&self) -> bool {
         self.begun.is_some()
     }
@@ -184,8 +184,8 @@ impl Core {
         self.start_waiting_jobs(now);
     }
 
-    /// Requested delay, the device's own, and some that differs between nodes (so that two nodes
-    /// that fence each other do not both die).
+    /// The requested delay plus the device's fixed and random delays. The random part keeps two
+    /// nodes from fencing each other simultaneously.
     fn delay_of(&mut self, id: &str, target: Option<&str>, requested_s: i64) -> Duration {
         let Some(device) = self.devices.get(id) else { return Duration::ZERO };
         let delays = Delays::of(device, target);
@@ -279,7 +279,7 @@ impl Core {
         for line in stderr.lines().filter(|line| !line.trim().is_empty()) {
             self.log(Priority::Warning, format!("{}[{number}] stderr: [ {line} ]", job.device));
         }
-        // 2 from `status` says that the target is off: an answer, no failure.
+        // Exit code 2 from `status` means that the target is off, which is not a failure.
         let answered = good || (job.action == "status" && matches!(outcome.rc, 0 | 2));
         if answered
             && matches!(job.action.as_str(), "list" | "monitor" | "status")
@@ -316,8 +316,8 @@ impl Core {
                 self.search_answered(now, search, &job.device, can);
             }
             Purpose::Action { to, request, mut then } => {
-                // Switching on takes every required device, and none can stand in for one; for all
-                // else the next device is there in case one fails.
+                // Unfencing needs every required device to succeed. For other actions, the next
+                // device is only a fallback.
                 let is_required =
                     |id: &String| self.devices.get(id).is_some_and(offer::must_switch_on);
                 let next = match (job.action == "on", good) {
@@ -341,7 +341,7 @@ impl Core {
         }
     }
 
-    /// Others that wait for the device to do the same have got what they want.
+    /// Completes the queued jobs that duplicate `done`.
     fn finish_same(&mut self, done: &Job, outcome: &Outcome, stdout: &str) {
         if !matches!(done.action.as_str(), "off" | "reboot" | "on") {
             return;
@@ -363,7 +363,7 @@ impl Core {
         }
     }
 
-    /// Answers whoever asked for an action.
+    /// Sends an action's result to the requester.
     fn finish_action(
         &mut self,
         to: &ReplyTo,
@@ -376,7 +376,7 @@ impl Core {
         wire::put_outcome(&mut reply, outcome, Some(stdout));
         if let Some(job) = job {
             reply.set("st_device_id", job.device.as_str());
-            // Who was switched off stays off, however late that was.
+            // After `off` the target stays down, even if it had rejoined before.
             if job.action == "off" || (job.action == "reboot" && !job.target_is_back) {
                 reply.set("st_struck_last", "true");
             }
@@ -402,7 +402,7 @@ impl Core {
             let is_gone = originator.eq_ignore_ascii_case(target)
                 || !self.peers.contains_key(originator.as_str());
             if is_gone && is_good(outcome) && self.is_whole(request, target) {
-                // Who leads is the one who was fenced, or was lost: everybody else has to hear of it.
+                // The originator is the target or was lost, so broadcast the result.
                 reply.set("subt", "broadcast");
                 reply.set("st_op", "st_notify");
                 return self.peer(None, reply);
@@ -411,7 +411,7 @@ impl Core {
         self.deliver(to, reply);
     }
 
-    /// Whether an order was for all there is to do, and not for one of several devices.
+    /// Whether the request covers the whole operation, not just one of several devices.
     fn is_whole(&self, request: &Element, target: &str) -> bool {
         let Some(device) = wire::attr(request, "st_device_id") else { return true };
         self.levels_of(target).values().any(|devices| devices.len() == 1 && devices[0] == device)

@@ -1,4 +1,4 @@
-//! The fencing history: who was fenced when, shared by all fencers.
+//! The fencing history, and its synchronization between fencers.
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.7, `spec/pacemaker-ipc.md` §9.7.
 
@@ -10,7 +10,7 @@ use super::core::{Core, ReplyTo};
 use super::operation::{Asker, Operation, State};
 use super::wire::{self, options};
 
-/// Entries kept, and how many are left after tidying up.
+/// Above `ENTRIES_MAX`, the history is trimmed to `ENTRIES_KEPT`.
 const ENTRIES_MAX: usize = 500;
 const ENTRIES_KEPT: usize = 250;
 
@@ -54,7 +54,7 @@ impl Core {
         known.map_or_else(|| target.to_owned(), |(name, _)| name.clone())
     }
 
-    /// Tells all fencers what is known here, or only these operations as a difference.
+    /// Broadcasts the whole history, or the given operations as a differential update.
     pub(super) fn share_history(&mut self, only: Option<&[String]>) {
         let mut list = Element::new("st_history");
         if only.is_some() {
@@ -70,7 +70,7 @@ impl Core {
         self.peer(None, history_message(options, data));
     }
 
-    /// A fencer tells its history, or wants some of it deleted.
+    /// Handles a peer's history or cleanup request.
     pub(super) fn on_history_message(&mut self, now: Now, from: &str, message: &Element) {
         if wire::number(message, "st_callopt") & options::CLEANUP != 0 {
             let target = message.descendants().skip(1).find_map(|element| element.get("st_target"));
@@ -99,7 +99,8 @@ impl Core {
                     changed = true;
                     let mut theirs = theirs;
                     if !theirs.state.is_final() && theirs.originator == self.own {
-                        // We are said to lead it and know nothing of it: an earlier life of ours.
+                        // An unknown operation with this node as originator belongs to an earlier
+                        // process.
                         theirs.state = State::Failed;
                         theirs.completed = now.epoch;
                         theirs.outcome = wire::invalid(
@@ -119,7 +120,7 @@ impl Core {
                 Some(_) => {}
             }
         }
-        // The end was told while this node heard nobody.
+        // This node missed the result during a partition.
         changed |= !ended.is_empty();
         for theirs in ended {
             self.was_over(&theirs);

@@ -1,8 +1,7 @@
-//! What only the fencer that leads an operation knows: the steps still to do, who offers what, who
-//! is at it, until when.
+//! The originator's state for an operation: remaining steps, the peers' devices, and deadlines.
 //!
-//! What has to be done is a list of levels; a level is a list of steps that must all succeed. An
-//! operation without topology has one level with one step for whatever device can do it.
+//! The plan is a list of levels, and all steps of a level must succeed. Without a topology there is
+//! one level with one step, which any capable device may perform.
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.3, §15.4; `spec/remote-and-fencing.md` §10.
 
@@ -13,100 +12,90 @@ use base::Time;
 
 use super::offer::Offer;
 
-/// Which part of an operation a step belongs to. Several devices cannot reboot a node together (it
-/// would come back by the first before the second is off): all are switched off, then all on.
+/// The phase of a step. A reboot with several devices turns all of them off and then all on.
+/// Otherwise the first would restore power before the second had cut it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Phase {
-    /// The action as it was asked for.
+    /// The requested action, unchanged.
     Whole,
-    /// Switching off, the first half of a reboot.
+    /// The first half of a reboot.
     Off,
-    /// Switching on, the second half. What fails here does not make the node less fenced.
+    /// The second half. The node counts as fenced even if this fails.
     On,
 }
 
-/// One thing a peer is to do.
+/// One device action, to be executed by a peer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Step {
-    /// The device; `None`: any that can.
+    /// `None` means any capable device.
     pub device: Option<String>,
-    /// The part it belongs to.
+    /// Determines the action.
     pub phase: Phase,
 }
 
-/// What the leader is doing.
+/// The state of the current step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Doing {
-    /// Looking for somebody to do the current step.
+    /// No peer has been selected yet.
     Choosing,
-    /// A peer is at the current step.
-    Ordered {
-        /// Who.
-        peer: String,
-        /// When it is given up.
-        until: Time,
-    },
-    /// The target's own watchdog resets it, if nothing else does.
+    /// `peer` is executing the step, which times out at `until`.
+    Ordered { peer: String, until: Time },
+    /// Waiting for the target's watchdog to reset it.
     Watchdog {
-        /// The target, if it could be told.
+        /// The target, if it was asked to self-fence.
         peer: Option<String>,
-        /// When it has done so for certain.
+        /// When the reset is guaranteed to have happened.
         until: Time,
     },
 }
 
-/// Who is to do the current step.
+/// The result of selecting a peer for the current step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Choice {
-    /// This peer.
     Peer(String),
-    /// Somebody who has not answered yet may be better.
+    /// A peer that has not replied yet may be a better choice.
     Wait,
-    /// There is nobody.
+    /// No peer can execute the step.
     Nobody,
 }
 
-/// The leader's part of an operation.
+/// The originator's state for one operation.
 #[derive(Clone, Debug)]
 pub struct Lead {
-    /// Whom it is about.
     target: String,
-    /// What was asked for.
     action: String,
     /// Levels still to be tried.
     levels: VecDeque<VecDeque<Step>>,
-    /// It was shaped by a topology.
+    /// The levels come from a fencing topology.
     pub has_topology: bool,
-    /// What each peer offers.
+    /// The devices that each peer reported.
     offers: BTreeMap<String, Vec<Offer>>,
     /// Peers that were asked and have not answered.
     silent: BTreeSet<String>,
     /// Peers that tried the current step.
     tried: BTreeSet<String>,
-    /// What is being done.
     pub doing: Doing,
-    /// When answers are no longer waited for.
+    /// The deadline for query replies.
     pub query_until: Time,
-    /// When the whole is given up; `None` before the first step.
+    /// The deadline of the operation; `None` before the first step.
     pub total_until: Option<Time>,
-    /// Seconds that clients were told it may take.
+    /// The timeout announced to clients, in seconds.
     pub told_s: Option<u32>,
-    /// Seconds for each device.
+    /// The default timeout per device, in seconds.
     pub base_timeout_s: u32,
-    /// Seconds before the first step; -1: none at all.
+    /// The delay before the first step, in seconds; -1 disables all delays.
     pub delay_s: i64,
-    /// The target must be off for certain in between, see [`Lead::reboot_in_halves`].
+    /// Whether [`Plan::split_reboot`] applies.
     pub in_halves: bool,
 }
 
-/// Upstream gives everything a fifth more than asked for.
+/// Adds 20% to a timeout, as upstream does.
 pub fn patience(seconds: u32) -> Duration {
     Duration::from_millis(u64::from(seconds).saturating_mul(1200))
 }
 
 impl Lead {
-    /// The plan for an action. `levels` are the target's, empty without topology; `asked` are the
-    /// peers that are asked for their devices now.
+    /// `levels` is the target's topology and may be empty. `asked` are the peers being queried.
     pub fn new(
         now: Time,
         target: &str,
@@ -153,12 +142,11 @@ impl Lead {
         }
     }
 
-    /// Makes "off" and "on" of each reboot by a single device, if that can switch on.
+    /// Replaces each single-device reboot with `off` and `on`, if the device supports `on`.
     ///
-    /// A slow device may reset a node that has just come back from the reboot before. Nobody knows
-    /// then whether the node was reset before it came back or after, so it is fenced once more; and
-    /// with a device as slow as the node is to boot, that would never end. Who was switched off does
-    /// not come back by itself.
+    /// If a node rejoins while a slow device is rebooting it, the order of reset and rejoin is
+    /// unknown, so the node is fenced again. With a device as slow as the node's boot, this would
+    /// repeat endlessly. A node that is powered off cannot rejoin.
     pub fn reboot_in_halves(&mut self) {
         if !std::mem::take(&mut self.in_halves) || self.action != "reboot" {
             return;
@@ -176,12 +164,11 @@ impl Lead {
         }
     }
 
-    /// The step at hand.
     pub fn step(&self) -> Option<&Step> {
         self.levels.front().and_then(VecDeque::front)
     }
 
-    /// What a part of the operation does.
+    /// The device action for a phase.
     pub fn action_of(&self, phase: Phase) -> &str {
         match phase {
             Phase::Whole => &self.action,
@@ -194,7 +181,7 @@ impl Lead {
         peer.eq_ignore_ascii_case(&self.target)
     }
 
-    /// A peer told what it has.
+    /// Records a peer's reply to the query.
     pub fn heard(&mut self, peer: &str, offers: Vec<Offer>) {
         self.silent.remove(peer);
         if offers.is_empty() {
@@ -204,25 +191,27 @@ impl Lead {
         }
     }
 
-    /// Only these peers are left. True if the one that was at the current step is gone.
+    /// Keeps the peers for which `left` is true. Returns true if the current step's executor was
+    /// removed.
     pub fn keep_peers(&mut self, left: impl Fn(&str) -> bool) -> bool {
         self.silent.retain(|peer| left(peer));
         self.offers.retain(|peer, _| left(peer));
         matches!(&self.doing, Doing::Ordered { peer, .. } if !left(peer))
     }
 
-    /// Whether everybody asked has answered.
+    /// Whether all queried peers have replied.
     pub fn all_answered(&self) -> bool {
         self.silent.is_empty()
     }
 
-    /// Whether all that can be known about offers is known.
+    /// Whether the query is complete or has timed out.
     pub fn is_query_over(&self, now: Time) -> bool {
         self.silent.is_empty() || self.query_until <= now
     }
 
-    /// Whether enough is known to begin. Without topology that is one sure device; with it, every
-    /// device of every level. Switching on is different: no required device may be missed.
+    /// Whether enough replies have arrived to start: one verified device, or with a topology every
+    /// device of every level. Unfencing waits for all replies, so that no required device is
+    /// missed.
     pub fn can_begin(&self, now: Time) -> bool {
         if self.total_until.is_some() || self.is_query_over(now) {
             return true;
@@ -244,8 +233,7 @@ impl Lead {
             .all(|step| step.device.as_ref().is_some_and(|device| known.contains(device)))
     }
 
-    /// Devices that must not be left out when a node is switched on, and that nothing in the plan
-    /// takes care of: each becomes a step of its own, in every level.
+    /// For unfencing, adds a step to every level for each required device that it lacks.
     pub fn add_required(&mut self) {
         if self.action != "on" {
             return;
@@ -264,7 +252,7 @@ impl Lead {
                 .map(|id| Step { device: Some(id.clone()), phase: Phase::Whole })
                 .collect();
             if !missing.is_empty() {
-                // "Any device" is no substitute for those that must be switched on.
+                // A step for "any device" cannot replace the required devices.
                 level.retain(|step| step.device.is_some());
                 level.extend(missing);
             }
@@ -283,8 +271,7 @@ impl Lead {
         })
     }
 
-    /// Who is to do the current step: not the target if it can be helped, one whose device is known
-    /// to work first.
+    /// Selects a peer for the current step. Prefers verified devices, and uses the target last.
     pub fn choose(&self, now: Time) -> Choice {
         let Some(step) = self.step() else { return Choice::Nobody };
         let mut best: Option<(bool, bool, usize, &String)> = None;
@@ -312,8 +299,8 @@ impl Lead {
         }
     }
 
-    /// Whether the current step is one that nobody needs: in the second half of a reboot, a device
-    /// that cannot switch on, or that does so by itself when the node starts.
+    /// Whether to skip the `on` step of a reboot, because the device does not support it or
+    /// unfences automatically at node startup.
     pub fn is_idle_step(&self) -> bool {
         let Some(Step { device: Some(device), phase: Phase::On }) = self.step() else {
             return false;
@@ -338,7 +325,7 @@ impl Lead {
         terms.timeout_s.unwrap_or(self.base_timeout_s).saturating_add(terms.delay_max_s)
     }
 
-    /// Seconds that everything may take which may still be tried, if `peer` begins.
+    /// The timeout in seconds for all remaining steps, if `peer` executes the first.
     pub fn total_time_s(&self, peer: &str) -> u32 {
         let delay = u32::try_from(self.delay_s.max(0)).unwrap_or(u32::MAX);
         if self.step().is_none_or(|step| step.device.is_none()) {
@@ -347,23 +334,23 @@ impl Lead {
         let time = |step: &Step| {
             let offers = self.offers.values().flatten();
             let mut own = offers.filter(|offer| Some(&offer.id) == step.device.as_ref());
-            // A device nobody knows is not tried.
+            // A device that no peer reported is skipped.
             own.next().map_or(0, |offer| self.device_time_s(offer, step.phase))
         };
         self.levels.iter().flatten().map(time).fold(delay, u32::saturating_add)
     }
 
-    /// A peer begins with the current step.
+    /// Records that `peer` was asked to execute the current step.
     pub fn ordered(&mut self, now: Time, peer: &str) {
         let wait = patience(self.step_time_s(peer));
         let delay = Duration::from_secs(u64::try_from(self.delay_s).unwrap_or(0));
         self.tried.insert(peer.to_owned());
         self.doing = Doing::Ordered { peer: peer.to_owned(), until: now + wait + delay };
-        // Delays are for the race at the beginning.
+        // The delay decides a fencing race, so it only applies to the first step.
         self.delay_s = self.delay_s.min(0);
     }
 
-    /// The current step is done: on to the next. True when the operation is complete.
+    /// Advances to the next step. Returns true if the operation is complete.
     pub fn step_done(&mut self) -> bool {
         self.doing = Doing::Choosing;
         self.tried.clear();
@@ -377,7 +364,7 @@ impl Lead {
         true
     }
 
-    /// The current step cannot be done: on to the next level. False when there is none.
+    /// Abandons the current level. Returns false if it was the last.
     pub fn next_level(&mut self) -> bool {
         self.doing = Doing::Choosing;
         self.tried.clear();
@@ -385,7 +372,7 @@ impl Lead {
         !self.levels.is_empty()
     }
 
-    /// The next moment at which something is to be looked at.
+    /// The earliest pending timeout.
     pub fn next_deadline(&self) -> Option<Time> {
         let step = match &self.doing {
             Doing::Choosing => (!self.silent.is_empty()).then_some(self.query_until),
@@ -465,7 +452,7 @@ mod tests {
         op.step_done();
         op.step_done();
         assert_eq!(op.choose(START), Choice::Nobody);
-        // An `on` that was asked for may.
+        // An explicitly requested `on` may run on the target.
         let mut op = lead("on", &[&["p"]], &["t"]);
         op.heard("t", vec![offer("p", true)]);
         assert_eq!(op.choose(START), peer("t"));
@@ -530,7 +517,7 @@ mod tests {
         op.ordered(START, "a");
         let until = START + patience(365) + Duration::from_secs(10);
         assert_eq!(op.doing, Doing::Ordered { peer: "a".into(), until });
-        // Levels come one after the other; both halves of a reboot take their time.
+        // The timeouts of all levels, and of both halves of a reboot, add up.
         let mut op = lead("reboot", &[&["x"], &["x", "y"], &["unknown"]], &["a"]);
         op.heard("a", vec![slow("x", 300), offer("y", false)]);
         assert_eq!(op.total_time_s("a"), 305 + 7 + 60 + 60 + 60);

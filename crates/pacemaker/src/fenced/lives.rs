@@ -1,14 +1,14 @@
-//! Whether a peer that is back was off meanwhile, or only out of hearing.
+//! Distinguishes a peer that restarted from one that was only partitioned away.
 //!
-//! Each fencer has an id for as long as its process lives, and tells it whenever peers come or go. A
-//! peer that is back with the id of before has not been switched off. Debian's fencers say nothing;
-//! theirs may have been.
+//! Each fencer process has a unique id, its incarnation, and broadcasts it when peers join or
+//! leave. A peer that rejoins with the same id has not been powered off. Upstream's fencers send no
+//! id, so they may always have been.
 
 use std::collections::BTreeMap;
 
 use xml::Element;
 
-/// What is known of the peers' fencers, and this one's id.
+/// The incarnation ids of this fencer and its peers.
 #[derive(Debug, Default)]
 pub struct Lives {
     own: String,
@@ -16,12 +16,12 @@ pub struct Lives {
 }
 
 impl Lives {
-    /// This fencer's id: no other process has ever had it.
+    /// `own` must be unique to this process.
     pub fn new(own: String) -> Lives {
         Lives { own, peers: BTreeMap::new() }
     }
 
-    /// What is told to all when peers come or go: the name, as upstream's fencers do it, and the id.
+    /// Upstream's `poke` message, which announces the node name, extended with our id.
     pub fn hello(&self) -> Element {
         let hello = Element::new("stonith_command")
             .with("__name__", "stonith_command")
@@ -30,7 +30,6 @@ impl Lives {
         if self.own.is_empty() { hello } else { hello.with("st_life", self.own.as_str()) }
     }
 
-    /// A peer's hello.
     pub fn heard(&mut self, peer: &str, hello: &Element) {
         match hello.get("st_life") {
             Some(life) => self.peers.insert(peer.to_owned(), life.to_owned()),
@@ -38,7 +37,7 @@ impl Lives {
         };
     }
 
-    /// The id that a peer had when it was heard last.
+    /// The id in a peer's latest hello.
     pub fn of(&self, peer: &str) -> Option<&String> {
         let found = self.peers.iter().find(|(name, _)| name.eq_ignore_ascii_case(peer));
         found.map(|(_, life)| life)

@@ -1,12 +1,13 @@
-//! The fencer: knows the devices that can cut a node off from power or storage, and sees to it
-//! that one of them does when asked.
+//! pacemaker-fenced: manages the devices that cut a node off from power or storage.
 //!
-//! Every fencer answers which devices *it* can use ([`device`], [`offer`]); the one that was asked
-//! to fence (the originator) collects the answers, has one peer after the other do the work
-//! ([`originate`], by the plan in [`lead`]; [`execute`] is the work), and tells everybody the result,
-//! which all keep ([`operation`], [`history`]). [`lives`] tells who was off from who was out of hearing. [`watchdog`] is fencing without any device. [`core`]
-//! is the state machine ([`registry`] its devices), [`wire`] its language, [`config`] reads devices
-//! and levels from the CIB, [`shell`] is the daemon.
+//! The fencer that receives a request is its *originator* ([`originate`], [`plan`]). It queries all
+//! fencers for capable devices ([`device`], [`query`]), asks one peer at a time to run them
+//! ([`execute`]), and broadcasts the result, which every fencer records ([`operation`],
+//! [`history`]).
+//!
+//! [`core`] is the state machine and [`shell`] the daemon. [`config`] reads devices and levels from
+//! the CIB, [`registry`] stores them, and [`wire`] builds messages. [`incarnations`] detects
+//! restarted peers. [`watchdog`] implements fencing without a device.
 //!
 //! Source: `spec/pacemaker-ipc.md` §9, `spec/pacemaker-cluster.md` §15, `spec/agents.md` §5.
 

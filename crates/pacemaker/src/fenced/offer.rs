@@ -1,9 +1,8 @@
-//! What a fencer answers when it is asked who can fence a node: its devices, what each may do to
-//! that node from here, and how long it takes.
+//! Replies to a fencing query: the capable devices, their allowed actions and their timeouts.
 //!
-//! Who may execute what is judged where the device is: an action that must run on its target
-//! (unfencing by reservations on a shared disk) is offered by nobody else, every other one by the
-//! target itself only if the request allows that.
+//! The replying node decides what it may execute. An action that must run on its target, such as
+//! unfencing by disk reservation, is allowed only there. The target may run other actions only if
+//! the request allows self-fencing.
 //!
 //! Source: `spec/pacemaker-ipc.md` §9.4, `spec/remote-and-fencing.md` §10.2.
 
@@ -16,12 +15,12 @@ use super::device::Device;
 use super::lead::Phase;
 use super::wire;
 
-/// The conditions of one action of a device.
+/// The properties of one action of a device.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Terms {
-    /// It may not be executed from there.
+    /// The replying node may not execute it.
     pub disallowed: bool,
-    /// It belongs to a node's start and must not be left out (automatic unfencing).
+    /// It must run when a node starts (automatic unfencing).
     pub required: bool,
     /// The action's own timeout in seconds.
     pub timeout_s: Option<u32>,
@@ -29,16 +28,15 @@ pub struct Terms {
     pub delay_max_s: u32,
 }
 
-/// A device some peer says it can use.
+/// A device in a peer's reply.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Offer {
-    /// The device's id.
     pub id: String,
-    /// It answered well before.
+    /// The agent has succeeded before.
     pub verified: bool,
-    /// Its agent can switch on.
+    /// The agent supports `on`.
     pub can_on: bool,
-    /// For what was asked for.
+    /// For the requested action.
     pub requested: Terms,
     /// For the first half of a reboot by several devices.
     pub off: Terms,
@@ -46,18 +44,18 @@ pub struct Offer {
     pub on: Terms,
 }
 
-/// From where a device acts on whom.
+/// How the executing node relates to the target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Place {
-    /// On another node.
+    /// The target is another node.
     Other,
-    /// On its own node, which the request allows.
+    /// It is the target, and the request allows self-fencing.
     SelfAllowed,
-    /// On its own node, which the request does not allow.
+    /// It is the target, and the request forbids self-fencing.
     SelfForbidden,
 }
 
-/// Whether a device may execute an action from a place.
+/// Whether this node may execute `action` with the device.
 pub fn may(abilities: Abilities, action: &str, place: Place) -> bool {
     if action == "on" && abilities.on_target {
         return place != Place::Other;
@@ -65,7 +63,7 @@ pub fn may(abilities: Abilities, action: &str, place: Place) -> bool {
     place != Place::SelfForbidden
 }
 
-/// Whether a device can do anything of what a request for `action` may need.
+/// Whether this node may execute `action` or one of its phases.
 pub fn may_any(abilities: Abilities, action: &str, place: Place) -> bool {
     match action {
         "reboot" => ["reboot", "off", "on"].iter().any(|part| may(abilities, part, place)),
@@ -73,8 +71,7 @@ pub fn may_any(abilities: Abilities, action: &str, place: Place) -> bool {
     }
 }
 
-/// The halves of a reboot are judged without the request's leave to act on the own node: the
-/// second one never goes to the target.
+/// The `on` phase of a reboot never runs on the target, even if self-fencing is allowed.
 fn half_place(place: Place, half: &str) -> Place {
     match place {
         Place::SelfAllowed if half == "on" => Place::SelfForbidden,
@@ -82,17 +79,17 @@ fn half_place(place: Place, half: &str) -> Place {
     }
 }
 
-/// Whether a device belongs to a node's start, so that switching on must not leave it out.
+/// Whether unfencing must include this device.
 pub fn must_switch_on(device: &Device) -> bool {
     device.provides_unfencing || device.abilities.is_some_and(|abilities| abilities.automatic)
 }
 
-/// The delays of a device before it switches a target off.
+/// A device's delays before fencing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Delays {
-    /// Always waited.
+    /// The fixed delay.
     pub base: Duration,
-    /// Base and random part together at most.
+    /// The limit on the fixed plus the random delay.
     pub max: Duration,
 }
 
@@ -116,7 +113,7 @@ impl Delays {
     }
 }
 
-/// A device's line in the answer to a query. Without `action` only what it is.
+/// Builds a device's entry in a query reply. Without `action`, it omits the action properties.
 pub fn describe(device: &Device, action: Option<(&str, &str, Place)>) -> Element {
     let abilities = device.abilities.unwrap_or_default();
     let mut element = Element::new("st_device_id")
@@ -154,7 +151,7 @@ pub fn describe(device: &Device, action: Option<(&str, &str, Place)>) -> Element
 }
 
 impl Offer {
-    /// Reads a device's line.
+    /// Parses an entry of a query reply.
     pub fn read(element: &Element) -> Option<Offer> {
         let requested = Terms::read(element);
         let half = |name: &str| {
@@ -173,7 +170,7 @@ impl Offer {
         })
     }
 
-    /// What holds for a part of an operation.
+    /// The properties for one phase.
     pub fn terms(&self, phase: Phase) -> &Terms {
         match phase {
             Phase::Whole => &self.requested,
@@ -260,7 +257,7 @@ mod tests {
         let offer =
             Offer::read(&describe(&there, Some(("on", "n", Place::SelfForbidden)))).unwrap();
         assert!(!offer.requested.disallowed && offer.requested.required && offer.can_on);
-        // What a peer of the original says about a device on the target's own node.
+        // An upstream peer's reply for a device on the target itself.
         let text = "<st_device_id id='f' agent='a' st_monitor_verified='1' \
                     st_device_support_flags='63' st_action_disallowed='true'><st_device_action \
                     id='off' st_action_disallowed='true'/><st_device_action id='on'/></st_device_id>";

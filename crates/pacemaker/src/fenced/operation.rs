@@ -9,29 +9,25 @@ use xml::Element;
 
 use super::lead::Lead;
 
-/// Where an operation stands (`st_state`).
+/// The state of an operation (`st_state`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum State {
-    /// Asking who can.
+    /// Querying peers for capable devices.
     Query = 0,
-    /// Somebody is at it.
+    /// A peer is executing it.
     Exec = 1,
-    /// Done.
     Done = 2,
-    /// Waits for another of the same kind.
+    /// Merged with an equivalent operation.
     Duplicate = 3,
-    /// Failed.
     Failed = 4,
 }
 
 impl State {
-    /// Whether it is over.
     pub const fn is_final(self) -> bool {
         matches!(self, State::Done | State::Failed)
     }
 
-    /// The state of a number.
     pub fn from_code(code: u32) -> State {
         match code {
             0 => State::Query,
@@ -43,63 +39,58 @@ impl State {
     }
 }
 
-/// Who asked.
+/// The client that requested an operation.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Asker {
     /// The client's id at its fencer.
     pub client_id: String,
-    /// Its name for people.
+    /// The name shown in logs and in the history.
     pub client_name: String,
-    /// Its call.
     pub call_id: String,
-    /// Its options.
     pub options: u32,
     /// The node of its fencer.
     pub node: String,
 }
 
 impl Asker {
-    /// Whether both are the same client. Requests that were handed on by one fencer share its name,
-    /// not the client's id.
+    /// Compares name and id, since all requests relayed by one fencer have the same client name.
     pub fn is_same(&self, other: &Asker) -> bool {
         self.client_name == other.client_name && self.client_id == other.client_id
     }
 }
 
-/// What this fencer has to do with an operation.
+/// This fencer's role in an operation.
 #[derive(Clone, Debug)]
 pub enum Role {
-    /// A peer leads it, or it is over.
+    /// A peer is the originator, or the operation has ended.
     Follower {
-        /// When the peer that leads it was lost. What it had begun may still end well.
+        /// When the originator was lost. A step that it started may still succeed.
         orphaned: Option<Time>,
-        /// Seconds it may take in all, if the peer told.
+        /// The total timeout in seconds, if the originator announced it.
         told_s: Option<u32>,
     },
-    /// It is led here.
+    /// This fencer coordinates the operation.
     Leader(Box<Lead>),
-    /// The target is this node, so a peer was asked to lead it.
+    /// This node is the target, so the request was relayed to a peer.
     HandedOn {
-        /// Which peer.
         to: String,
-        /// What it was asked.
         request: Element,
-        /// When nothing can come of it any more.
+        /// When the request times out.
         until: Time,
-        /// The id under which the peer leads it, as soon as it does.
+        /// The id of the peer's operation, once it has started.
         led_as: Option<String>,
     },
-    /// It waits for another one with the same target and action.
+    /// Merged with another operation for the same target and action.
     Twin {
-        /// That one's id.
+        /// The other operation's id.
         of: String,
-        /// What was asked, should it have to be done after all.
+        /// Kept in case this fencer has to take over.
         request: Element,
     },
 }
 
 impl Role {
-    /// A record of what a living peer leads.
+    /// A follower whose originator is alive.
     pub const FOLLOWER: Role = Role::Follower { orphaned: None, told_s: None };
 }
 
@@ -108,35 +99,29 @@ impl Role {
 pub struct Operation {
     /// Unique in the cluster.
     pub id: String,
-    /// Whom it is about.
     pub target: String,
-    /// What was asked for.
     pub action: String,
-    /// The node whose fencer leads it.
+    /// The node whose fencer coordinates the operation.
     pub originator: String,
-    /// Who asked there.
     pub asker: Asker,
-    /// Where it stands.
     pub state: State,
-    /// Who did it.
+    /// The node that ran the device.
     pub delegate: Option<String>,
-    /// When it was over, seconds since 1970; 0 before.
+    /// The completion time in seconds since 1970; 0 while pending.
     pub completed: i64,
-    /// How it went.
     pub outcome: Outcome,
-    /// What this fencer has to do with it.
     pub role: Role,
-    /// It had begun before this fencer heard of it. A target that has come back since may go on.
+    /// This fencer missed the start of the operation. A target that has rebooted since may keep
+    /// running.
     pub unseen: bool,
-    /// The target's fencer has come back since this one heard of it.
+    /// The target's fencer has rejoined since this record was created.
     pub target_is_back: bool,
-    /// The agent that switched the target off began after its last return: whatever happened before,
-    /// it was off after that.
+    /// The target is known to have been powered off after it last rejoined.
     pub struck_last: bool,
 }
 
 impl Operation {
-    /// A new record of something that a peer leads.
+    /// Creates a record in the follower role.
     pub fn new(
         id: String,
         target: &str,
@@ -161,15 +146,15 @@ impl Operation {
         }
     }
 
-    /// Whether an operation with this action on the same target does what this one is for.
+    /// Whether `action` on the same target satisfies this operation.
     pub fn is_done_by(&self, action: &str) -> bool {
-        // A controller wants to be sure that the node was off. Who switches it off may want it to
-        // stay so, and a reboot would end with switching it on.
+        // A controller only needs the node to have been off. The client that requested `off` may
+        // need it to stay off, which a reboot would undo.
         let is_safe = action == "off" && self.action == "reboot";
         action == self.action || (is_safe && is_controller(&self.asker.client_name))
     }
 
-    /// The leader's part, if it is led here and not over.
+    /// The plan, while this fencer coordinates the operation.
     pub fn lead(&mut self) -> Option<&mut Lead> {
         match &mut self.role {
             Role::Leader(lead) if !self.state.is_final() => Some(lead),
@@ -177,12 +162,12 @@ impl Operation {
         }
     }
 
-    /// Whether another record tells the same story: this one is only for the client that waits.
+    /// Whether this record duplicates a peer's operation, and only serves the waiting client.
     pub fn is_shadow(&self) -> bool {
         matches!(self.role, Role::HandedOn { led_as: Some(_), .. })
     }
 
-    /// The next moment at which this fencer has to look at it.
+    /// The next timeout that this fencer must handle.
     pub fn next_deadline(&self) -> Option<Time> {
         match &self.role {
             _ if self.state.is_final() => None,
@@ -192,7 +177,7 @@ impl Operation {
         }
     }
 
-    /// Seconds it may take in all, if that is known here.
+    /// The total timeout in seconds, if known.
     pub fn told_s(&self) -> Option<u32> {
         match &self.role {
             Role::Follower { told_s, .. } => *told_s,
@@ -201,18 +186,18 @@ impl Operation {
         }
     }
 
-    /// Whether the target may have come back from this fencing before its end was told. What is told
-    /// then says nothing about a loss after that.
+    /// Whether the target may have rebooted and rejoined before the result arrived. The result then
+    /// does not cover a later loss of the node.
     pub fn is_outlived(&self) -> bool {
         self.target_is_back && !self.struck_last
     }
 
-    /// Whether something is to be done here for it.
+    /// Whether the operation is pending and this fencer is responsible for it.
     pub fn is_ours(&self) -> bool {
         !self.state.is_final() && !matches!(self.role, Role::Follower { .. })
     }
 
-    /// It is over.
+    /// Records the final result.
     pub fn end(&mut self, outcome: Outcome, completed: i64) {
         self.state = if is_good(&outcome) { State::Done } else { State::Failed };
         self.outcome = outcome;
@@ -240,7 +225,7 @@ impl Operation {
         entry
     }
 
-    /// What is told about its end, to peers and subscribers.
+    /// The result as sent to peers and subscribers.
     pub fn result_element(&self) -> Element {
         let mut element = Element::new("st_notify_fence")
             .with("state", (self.state as u8).to_string())
@@ -266,7 +251,6 @@ pub fn is_controller(client: &str) -> bool {
     client.starts_with("pacemaker-controld.")
 }
 
-/// Whether something went well.
 pub fn is_good(outcome: &Outcome) -> bool {
     outcome.rc == 0 && outcome.status == ExecStatus::Done
 }

@@ -1,8 +1,8 @@
-//! Leading a fencing operation: take the request, ask who can, have one after the other try, tell
-//! everybody.
+//! Coordinates a fencing operation: accepts the request, queries the peers, tries them in turn, and
+//! broadcasts the result.
 //!
-//! [`steps`] goes from step to step, [`end`] is how everybody learns the result, [`peers`] what
-//! happens when fencers come and go, [`patience`] tells clients how long to wait.
+//! [`steps`] runs the steps, [`end`] distributes the result, [`peers`] handles membership changes,
+//! and [`timeouts`] announces timeouts to clients.
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.2, §15.3; `spec/remote-and-fencing.md` §10.
 
@@ -21,25 +21,24 @@ use super::offer::Offer;
 use super::operation::{Asker, Operation, Role, State};
 use super::wire::{self, options};
 
-/// Seconds for one device when the request names none.
+/// The timeout per device if the request has none.
 const DEFAULT_TIMEOUT_S: u32 = 60;
 
-/// What a request wants.
+/// A parsed fencing request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Wish {
     target: String,
     action: String,
-    /// Seconds for each device.
+    /// The timeout per device.
     timeout_s: u32,
-    /// Seconds before the first; -1: no delay at all.
+    /// The delay before the first device; -1 disables all delays.
     delay_s: i64,
-    /// Seconds back in which the same fencing counts as this one.
+    /// The same fencing within this many past seconds satisfies the request.
     tolerance_s: u32,
     options: u32,
 }
 
 impl Wish {
-    /// Reads a request. The error says what is wrong with it.
     fn read(core: &Core, request: &Element) -> Result<Wish, String> {
         let data = wire::with_attr(request, "st_target");
         let get = |name: &str| data.and_then(|data| data.get(name)).or_else(|| request.get(name));
@@ -64,9 +63,9 @@ impl Wish {
 }
 
 impl Core {
-    // --- the beginning --------------------------------------------------------------------------
+    // --- requests ------------------------------------------------------------------------------
 
-    /// A client, or a peer that is itself the target, wants a node fenced.
+    /// Handles a request from a client, or one that the target relayed.
     pub(super) fn on_fence_request(
         &mut self,
         now: Now,
@@ -144,16 +143,16 @@ impl Core {
         self.lead(now, &id, request, relayed);
     }
 
-    /// Remembers who is told when an operation is over. Who is a client of another fencer learns it
-    /// from the broadcast.
+    /// Registers a local client for the result. Other fencers reply to their clients on the
+    /// broadcast.
     fn await_end(&mut self, id: &str, to: &ReplyTo, request: &Element) {
         if matches!(to, ReplyTo::Client { .. }) {
             self.awaiting.push((id.to_owned(), to.clone(), request.clone()));
         }
     }
 
-    /// A request whose target is this node is led by somebody who will still be there afterwards.
-    /// False if there is nobody.
+    /// Relays a request that targets this node to a peer that will survive it. Returns false if
+    /// there is none.
     fn hand_on(&mut self, now: Now, id: &str, request: &Element) -> bool {
         let own = self.own.clone();
         let Some(op) = self.operations.get_mut(id) else { return false };
@@ -164,7 +163,7 @@ impl Core {
             return false;
         }
         let peer = peer.clone();
-        // A client gives up a minute after the time it named, or was told.
+        // Clients wait one minute longer than the requested or announced timeout.
         let until = now.mono + patience(wire::number(request, "st_timeout")) + patience(60);
         let (to, request) = (peer.clone(), request.clone());
         op.role = Role::HandedOn { to, request: request.clone(), until, led_as: None };
@@ -181,7 +180,7 @@ impl Core {
         true
     }
 
-    /// An operation that does already what a new one is to do, for somebody else.
+    /// Finds another client's pending operation that satisfies `new`.
     fn twin_of(&mut self, now: Now, new: &Operation) -> Option<String> {
         let mut forgotten = false;
         let mut found = None;
@@ -196,7 +195,7 @@ impl Core {
             }
             let is_orphan = matches!(other.role, Role::Follower { orphaned: Some(_), .. });
             if is_orphan || !self.peers.contains_key(&other.originator) {
-                // Nobody would ever tell its end.
+                // Its originator is lost and will never report a result.
                 other.end(wire::lost_originator(), now.epoch);
                 forgotten = true;
             } else {
@@ -209,7 +208,7 @@ impl Core {
         found
     }
 
-    /// Somebody is at it already; its end is the end of this one, too.
+    /// Merges an operation into a pending one, whose result it will share.
     fn join_twin(&mut self, id: &str, twin: String, request: &Element) {
         let told_s = self.operations.get(&twin).and_then(Operation::told_s);
         let Some(op) = self.operations.get_mut(id) else { return };
@@ -229,8 +228,8 @@ impl Core {
         }
     }
 
-    /// Asks all fencers what they can do, and goes on from there. `relayed` is the target's own
-    /// record of the request, which this operation takes the place of.
+    /// Starts an operation by querying all fencers. `relayed` is the id of the target's own record,
+    /// which this operation replaces.
     pub(super) fn lead(&mut self, now: Now, id: &str, request: &Element, relayed: Option<&str>) {
         let Ok(wish) = Wish::read(self, request) else { return };
         let levels = self.levels_of(&wish.target);
@@ -280,7 +279,7 @@ impl Core {
         self.advance(now, id);
     }
 
-    /// Whether the target was fenced a moment ago, and the client that asks for it has not heard yet.
+    /// Whether the target was already fenced, and the client has not read that notification yet.
     fn is_news_to(&mut self, to: &ReplyTo, request: &Element, new: &Operation) -> bool {
         let data = wire::with_attr(request, "st_heard");
         let heard = data.and_then(|data| data.get("st_heard"));
@@ -333,12 +332,12 @@ impl Core {
             "st_fence_history" => self.on_history_message(now, from, message),
             "st_timeout_update" => self.on_patience(now, message),
             "poke" => self.on_hello(from, message),
-            // `rm_node_cache` only makes names forgotten.
+            // `rm_node_cache` only concerns cached names.
             _ => {}
         }
     }
 
-    /// Keeps a record of an operation that somebody else leads.
+    /// Records an operation that a peer originates.
     fn remember(&mut self, from: &str, message: &Element) {
         let get = |name: &str| message.get(name).unwrap_or_default();
         let id = get("st_remote_op");
@@ -347,7 +346,7 @@ impl Core {
         }
         let relayed = message.get("st_remote_op_relay").and_then(|id| self.operations.get_mut(id));
         if let Some(Role::HandedOn { led_as, .. }) = relayed.map(|op| &mut op.role) {
-            // What was handed on has begun: who waits here waits for that now.
+            // Link the relayed request to the operation that the peer started for it.
             *led_as = Some(id.to_owned());
         }
         let asker = Asker {
@@ -369,7 +368,7 @@ impl Core {
         self.tell("st_notify_history", &wire::done(), None);
     }
 
-    /// A peer says what it has.
+    /// Handles a peer's reply to the query.
     fn on_offer(&mut self, now: Now, from: &str, message: &Element) {
         let id = wire::attr(message, "st_remote_op").unwrap_or_default().to_owned();
         let Some(lead) = self.operations.get_mut(&id).and_then(Operation::lead) else { return };

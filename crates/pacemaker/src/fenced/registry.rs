@@ -1,4 +1,4 @@
-//! What the fencer has: devices, by clients and by the CIB, and topology levels.
+//! Stores the devices and topology levels that come from clients and from the CIB.
 //!
 //! Source: `spec/pacemaker-ipc.md` §9.3, `spec/pacemaker-cluster.md` §15.4, §15.6.
 
@@ -33,12 +33,12 @@ impl Core {
         }
     }
 
-    /// Puts a device in place of what was there under its id, keeping who else registered it.
+    /// Adds or replaces a device, keeping its other registration sources.
     fn insert_device(&mut self, mut device: Device) {
         device.abilities = self.abilities.get(&device.agent).copied();
         if let Some(known) = self.devices.get(&device.id) {
             if !device.by_cib {
-                // A client that registers it says nothing of that.
+                // Client registrations carry no priority.
                 device.priority = known.priority;
             }
             device.by_api |= known.by_api;
@@ -89,7 +89,7 @@ impl Core {
                 }
             }
             None => {
-                // Tried again later, ever less often.
+                // Retry with back-off.
                 let wait =
                     self.relearn.get(agent).map_or(Duration::from_secs(10), |(_, last)| *last);
                 let next = (wait * 2).min(Duration::from_secs(160));
@@ -106,7 +106,7 @@ impl Core {
         self.registering = waiting;
         let ready: Vec<(String, ReplyTo, Element)> = ready;
         for (id, to, request) in ready {
-            // Without metadata the device is there, only it cannot be used yet.
+            // Registration succeeds without metadata, but the device is not usable yet.
             self.device_changed("st_device_register", &id, &wire::done());
             self.answer(&to, &request, &wire::done(), None);
         }
@@ -190,7 +190,8 @@ impl Core {
         let mut levels: BTreeMap<u32, Vec<String>> = BTreeMap::new();
         let all = || self.cib_levels.iter().chain(&self.api_levels);
         let matching = all().filter(|level| level.selector.selects(target, &self.node_attributes));
-        // By name goes before by pattern goes before by attribute; one of them decides.
+        // Only one selector applies. Names take precedence over patterns, and patterns over
+        // attributes.
         let Some(first) = matching.map(|level| &level.selector).min() else { return levels };
         for level in all().filter(|level| level.selector == *first) {
             levels.entry(level.index).or_default().extend(level.devices.iter().cloned());
@@ -199,7 +200,7 @@ impl Core {
         levels
     }
 
-    /// A number below `limit`, not the same on all nodes.
+    /// A pseudo-random number below `limit`.
     pub(super) fn roll(&mut self, limit: u64) -> u64 {
         self.random ^= self.random << 13;
         self.random ^= self.random >> 7;
@@ -216,7 +217,7 @@ mod tests {
 
     const NOW: Now = Now { mono: Time::from_millis(1000), epoch: 1000 };
 
-    /// As the configuration has it.
+    /// The device as read from the CIB.
     fn configured(priority: i64, params: &[(&str, &str)]) -> Config {
         let params = params.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         let mut device = Device::new("d", "fence_x", params);
@@ -252,7 +253,7 @@ mod tests {
         assert_eq!(notes(&mut core), [""; 0], "nothing has changed");
         core.handle_input(NOW, Input::Configured(configured(8, &[("ip", "1")])));
         assert_eq!(core.devices["d"].priority, 8);
-        // Disabled: known as long as it runs.
+        // A disabled device stays registered until its resource stops.
         core.handle_input(NOW, Input::Configured(Config::default()));
         assert!(core.devices.contains_key("d"));
         core.remove_device("d", true);

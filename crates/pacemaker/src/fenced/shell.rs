@@ -1,4 +1,4 @@
-//! The fencer's daemon: one loop around the core.
+//! The event loop of `pacemaker-fenced`.
 //!
 //! Descriptors in the loop: the IPC endpoint `stonith-ng`, the CPG group of the same name, the
 //! connection to the CIB manager, signals, and for each running agent its pidfd and outputs.
@@ -37,9 +37,9 @@ const IPC: Token = Token(1);
 const SIGNALS: Token = Token(2);
 const CLUSTER: Token = Token(3);
 const CIB: Token = Token(4);
-/// Tokens of running agents: from here on.
+/// The first event loop token for running agents.
 const RUNS: u64 = 1000;
-/// Those that only print their metadata have numbers from here on.
+/// The first run number for metadata calls.
 const LESSONS: u64 = 1 << 48;
 
 const CIB_RETRY: Duration = Duration::from_millis(200);
@@ -48,7 +48,7 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(30);
 struct Run {
     process: Process,
     deadline: Option<Time>,
-    /// The agent whose metadata it prints.
+    /// The agent's name, if this is a metadata call.
     learns: Option<String>,
 }
 
@@ -68,7 +68,7 @@ struct Shell {
     stale: bool,
     /// The daemon ends with this status.
     exit: Option<CrmExit>,
-    /// When rules on dates in it may say something else.
+    /// When date rules in the configuration must be evaluated again.
     stale_at: Option<Time>,
 }
 
@@ -277,7 +277,7 @@ impl Shell {
                 GroupEvent::Peer(change) => {
                     peers = true;
                     if !matches!(change.what, Change::Online(_)) {
-                        // So that others learn our name, as upstream's fencers do.
+                        // Announce our name, as upstream's fencers do.
                         self.group.send(&To::All, Kind::StonithNg, &self.core.hello());
                     }
                 }
@@ -414,8 +414,8 @@ impl Shell {
         }
     }
 
-    /// Takes what the configuration says of watchdog fencing, if this host's sbd can keep it. If it
-    /// cannot, others would count on a reset that never comes: better no cluster here at all.
+    /// Applies the watchdog settings. Exits if the local sbd cannot meet them, because peers would
+    /// rely on a reset that never happens.
     fn read_watchdog(&mut self, cib: &Element, clock: scheduler::Input) {
         let settings = Settings::read(cib, &scheduler::rules::options(cib, clock));
         for text in &settings.ignored {
@@ -440,7 +440,7 @@ impl Shell {
         self.input(Input::Watchdog(watchdog));
     }
 
-    /// Reads the configuration anew when it may have changed.
+    /// Rereads the configuration if it may have changed.
     fn read_config(&mut self) {
         self.stale |= self.stale_at.is_some_and(|at| at <= qb::mainloop::now());
         if !std::mem::take(&mut self.stale) {

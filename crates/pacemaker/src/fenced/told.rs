@@ -1,16 +1,16 @@
-//! What a client was told and may not have read yet.
+//! Tracks fencing results that were sent to a client but may not have been read yet.
 //!
-//! A controller that has just lost a node asks for its fencing. If the node was lost by a fencing,
-//! the news of that may still be on its way. So the controller says which news it heard last
-//! (`st_heard`), and what was told after that is the answer. Other clients say nothing, and are
-//! obeyed.
+//! A controller requests fencing when it loses a node. If fencing caused the loss, that
+//! notification may still be in transit. The controller therefore names the last result it has read
+//! (`st_heard`), and a later result can satisfy the request. Requests without `st_heard` are not
+//! affected.
 
 use std::collections::VecDeque;
 
-/// As many fencings as a client may be behind.
+/// How many results are kept per client.
 const KEPT: usize = 100;
 
-/// The latest fencings whose end a client was told, oldest first, by their ids.
+/// The operation ids of the results sent to a client, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct Told(VecDeque<String>);
 
@@ -22,7 +22,7 @@ impl Told {
         self.0.push_back(operation.to_owned());
     }
 
-    /// Those that the client has not heard of, which has heard `heard` last.
+    /// Drops the results up to and including `acknowledged`, and returns the rest.
     pub(super) fn after(&mut self, heard: &str) -> impl Iterator<Item = &str> {
         if let Some(at) = self.0.iter().position(|told| told == heard) {
             self.0.drain(..=at);

@@ -1,8 +1,8 @@
-//! Fencing by a node's own watchdog: without any device, a node that is lost and has sbd counts as
-//! fenced after `stonith-watchdog-timeout`, for by then its watchdog has reset it.
+//! Watchdog fencing. A lost node that runs sbd counts as fenced after `stonith-watchdog-timeout`,
+//! because its watchdog has reset it by then.
 //!
-//! Each node that takes part has a device `watchdog` whose only target is itself. Asked to use it,
-//! the fencer does not run an agent but has its own host reset.
+//! Each participating node has a device `watchdog` that targets only that node. It resets the host
+//! instead of running an agent.
 //!
 //! Source: `spec/remote-and-fencing.md` §10.6, `spec/pacemaker-cluster.md` §19.
 
@@ -26,7 +26,7 @@ use super::wire;
 
 /// The id of the device.
 pub const DEVICE: &str = "watchdog";
-/// The agent of a resource that says which nodes take part.
+/// The agent of the resource that lists the participating nodes.
 pub const AGENT: &str = "fence_watchdog";
 
 /// What the fencer's own device can do.
@@ -42,14 +42,14 @@ const ABILITIES: Abilities = Abilities {
     on_target: false,
 };
 
-/// What the CIB says about watchdog fencing.
+/// The watchdog settings in the CIB.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Settings {
     /// `stonith-watchdog-timeout` as it was configured, in ms; negative: twice sbd's own.
     pub timeout_ms: i64,
     /// The nodes that take part; `None`: all.
     pub nodes: Option<BTreeSet<String>>,
-    /// What is configured and cannot count.
+    /// Error messages about misconfigured devices.
     pub ignored: Vec<String>,
 }
 
@@ -60,7 +60,7 @@ impl Settings {
         let mut settings = Settings { timeout_ms, ..Settings::default() };
         let configuration = cib.child("configuration").unwrap_or(cib);
         let Some(resources) = configuration.child("resources") else { return settings };
-        // Few have one: not all resources are looked at for it before.
+        // Built lazily, since few resources use templates.
         let mut templates: Option<BTreeMap<&str, &Element>> = None;
         for resource in primitives(resources) {
             let template = resource.get("template").and_then(|id| {
@@ -117,7 +117,7 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// `timeout` is what sbd was found to satisfy.
+    /// `timeout` must have been validated against sbd's.
     pub const fn new(timeout: Duration, nodes: Option<BTreeSet<String>>) -> Watchdog {
         Watchdog { timeout, nodes }
     }
@@ -150,7 +150,7 @@ impl Core {
         }
     }
 
-    /// `st_execute` on the device `watchdog`: which nodes take part, and whether it is there.
+    /// Handles `list` and `monitor` for the device `watchdog`. Returns false if it does not apply.
     pub(super) fn ask_watchdog(&mut self, to: &ReplyTo, request: &Element, action: &str) -> bool {
         if self.watchdog.timeout.is_zero() || !matches!(action, "list" | "monitor") {
             return false;
@@ -164,7 +164,7 @@ impl Core {
         true
     }
 
-    /// What the fencer does itself where an agent would be run for another device.
+    /// Executes an action of the built-in device.
     pub(super) fn use_watchdog(&mut self, action: &str) -> Outcome {
         if matches!(action, "off" | "reboot") {
             self.outputs.push_back(Output::Panic("this host is fenced by its watchdog"));
@@ -173,15 +173,14 @@ impl Core {
         wire::done()
     }
 
-    /// Whether the target of an operation is reset by its watchdog, which does what the operation
-    /// is for.
+    /// Whether a watchdog reset of the target would satisfy the operation.
     pub(super) fn watchdog_resets(&self, id: &str) -> bool {
         self.operations
             .get(id)
             .is_some_and(|op| op.action != "on" && self.watchdog.guards(&op.target))
     }
 
-    /// Gives the target's watchdog its time. `peer` was told to do it, if there was somebody.
+    /// Waits for the watchdog timeout. `peer` is set if the target was asked to self-fence.
     pub(super) fn await_watchdog(&mut self, now: Now, id: &str, peer: Option<&str>) {
         let (timeout, own) = (self.watchdog.timeout, self.own.clone());
         let Some(op) = self.operations.get_mut(id) else { return };
@@ -197,7 +196,7 @@ impl Core {
         let Some(lead) = Operation::lead(op) else { return };
         let until = now.mono + timeout;
         lead.doing = Doing::Watchdog { peer: peer.map(str::to_owned), until };
-        // The end of the wait is a success, not a timeout.
+        // The total timeout must not expire first, since the wait ends in success.
         lead.total_until = lead.total_until.map(|total| total.max(until + Duration::from_secs(1)));
         self.log(Priority::Notice, text);
     }

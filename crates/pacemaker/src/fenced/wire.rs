@@ -8,7 +8,7 @@ use xml::Element;
 pub mod options {
     /// The target may be the node that does the fencing.
     pub const ALLOW_SELF: u32 = 0x2;
-    /// A human says that the node is down.
+    /// An administrator confirms that the node is down.
     pub const MANUAL_ACK: u32 = 0x8;
     /// No reply is wanted.
     pub const DISCARD_REPLY: u32 = 0x10;
@@ -20,7 +20,7 @@ pub mod options {
     pub const SYNC: u32 = 0x1000;
     /// Delete history.
     pub const CLEANUP: u32 = 0x8_0000;
-    /// Told to all fencers.
+    /// Send to all fencers.
     pub const BROADCAST: u32 = 0x10_0000;
 }
 
@@ -29,12 +29,12 @@ pub fn with_attr<'a>(message: &'a Element, name: &str) -> Option<&'a Element> {
     message.descendants().find(|element| element.has(name))
 }
 
-/// An attribute wherever it is.
+/// The first attribute with this name, at any depth.
 pub fn attr<'a>(message: &'a Element, name: &str) -> Option<&'a str> {
     with_attr(message, name).and_then(|element| element.get(name))
 }
 
-/// A number wherever it is; 0 if there is none.
+/// Like [`attr`], parsed as a number; 0 if it is missing.
 pub fn number(message: &Element, name: &str) -> u32 {
     let text = attr(message, name).unwrap_or_default().trim();
     text.parse::<i64>().map_or(0, |value| u32::try_from(value.max(0)).unwrap_or(u32::MAX))
@@ -111,23 +111,23 @@ pub const fn done() -> Outcome {
     Outcome::new(0, ExecStatus::Done)
 }
 
-/// A refusal of a request that makes no sense.
+/// The result for an invalid request.
 pub fn invalid(rc: i32, reason: impl Into<String>) -> Outcome {
     Outcome::new(rc, ExecStatus::Invalid).because(reason)
 }
 
-/// The fencer that led an operation is gone, and nobody heard its end.
+/// The result for an operation whose originator was lost.
 pub fn lost_originator() -> Outcome {
     Outcome::new(1, ExecStatus::Error)
         .because("Fencing was interrupted by the loss of its originator")
 }
 
-/// Nothing can do it.
+/// The result when no device is capable.
 pub fn no_device(reason: impl Into<String>) -> Outcome {
     Outcome::new(1, ExecStatus::NoFenceDevice).because(reason)
 }
 
-/// The reply to a request, with what is copied from it.
+/// Builds a reply, copying the request's identifying attributes.
 pub fn reply(origin: &str, request: &Element, outcome: &Outcome, data: Option<Element>) -> Element {
     let mut reply = Element::new("st-reply").with("st_origin", origin).with("t", "stonith-ng");
     put_outcome(&mut reply, outcome, None);

@@ -1,4 +1,4 @@
-//! Messages of peers: elections, updates in the group's order, synchronisation.
+//! Handles peer messages: elections, updates and synchronization.
 //!
 //! Source: `spec/pacemaker-cluster.md` §13.3–13.6.
 
@@ -9,9 +9,6 @@ fn epoch(now: Now) -> u64 {
 }
 
 impl Attrd {
-    // --- peers ------------------------------------------------------------------------------
-
-    /// A message that the group delivered; `src` is its sender.
     pub(super) fn on_peer_message(&mut self, now: Now, message: &Element) {
         let from = message.get("src").unwrap_or("").to_owned();
         if message.has("crm_task") {
@@ -22,7 +19,7 @@ impl Attrd {
         match message.get("task") {
             None | Some("update" | "update-both" | "update-delay") => {
                 if message.is_leaf() {
-                    // The first message of Pacemaker 3.0.3 may not say whom it is about.
+                    // The first message from Pacemaker 3.0.3 may lack `attr_host`.
                     let is_protocol = message.get("attr_name") == Some(PROTOCOL_ATTRIBUTE);
                     if is_protocol && !message.has("attr_host") {
                         let message = message.clone().with("attr_host", from.as_str());
@@ -196,7 +193,7 @@ impl Attrd {
         }
     }
 
-    /// The writer does not know all of our values: tell everybody.
+    /// Broadcasts local values that were missing from the writer's sync.
     pub(super) fn send_unseen(&mut self) {
         let own = self.own_name.to_ascii_lowercase();
         let mut sync = Element::new("attrd_peer_sync").with("task", "sync-response");
@@ -210,7 +207,7 @@ impl Attrd {
         }
     }
 
-    /// Applies one update. With `filter` (a synchronisation) the local node's values win.
+    /// Applies one update. During a sync (`filter`), this node keeps its own values.
     pub(super) fn apply(&mut self, now: Now, update: &Element, filter: bool) {
         let Some(name) = update.get("attr_name").filter(|name| !name.is_empty()) else {
             self.log(base::log::Priority::Error, "Peer update without attribute name".into());
@@ -374,21 +371,19 @@ impl Attrd {
         }
     }
 
-    /// The CIB manager came back. What was to be written while it was away went nowhere, and no
-    /// answer will come.
+    /// Writes issued while disconnected were dropped and will get no reply.
     pub(super) fn on_cib_reconnected(&mut self) {
         self.on_cib_lost();
         self.on_cib_replaced();
     }
 
-    /// The CIB was replaced, or came back: what we know may be missing in it.
+    /// Rewrites all attributes, since the new CIB may lack them.
     pub(super) fn on_cib_replaced(&mut self) {
         if self.is_writer() && !self.requesting_shutdown {
             self.write_all(true);
         }
     }
 
-    /// Something about a peer changed.
     pub(super) fn on_peer_changed(&mut self, now: Now, change: &PeerChange) {
         let Some(name) = change.peer.name.clone() else { return };
         match (change.what, change.peer.state) {
@@ -440,7 +435,6 @@ impl Attrd {
         }
     }
 
-    /// A deadline has passed.
     pub fn handle_timeout(&mut self, now: Now) {
         if self.election.timed_out(now.mono).won {
             self.won(now);

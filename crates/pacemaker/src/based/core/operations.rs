@@ -1,9 +1,9 @@
-//! Operations on the document: performed here, or sent to who decides.
+//! Applies operations to the local CIB, and sends replies and notifications.
 
 use super::*;
 
 impl Based {
-    /// Performs an operation here; `answer` says whether one of our clients gets the result.
+    /// Performs an operation locally. With `answer`, a local client receives the result.
     pub(in crate::based) fn execute(&mut self, now: Now, op: Op, request: &Element, answer: bool) {
         let (rc, output) = match op {
             Op::Primary => {
@@ -21,7 +21,7 @@ impl Based {
                 None => (Rc::EINVAL, None),
             },
             Op::Sync | Op::SyncOne if !self.stand_alone => {
-                // The answer is the copy, when it comes back.
+                // The client gets its reply when the group delivers the copy.
                 return self.send_copy(request, op == Op::Sync);
             }
             Op::Sync | Op::SyncOne | Op::Shutdown | Op::Noop => (Rc::OK, None),
@@ -33,8 +33,8 @@ impl Based {
         }
     }
 
-    /// Logs and inputs hold what roles may not let a user read: with access control they are for root
-    /// and the cluster's user. Nor are they for other hosts' tools.
+    /// Logs and scheduler inputs may contain data that ACLs hide, so with ACLs enabled only root
+    /// and the cluster user may read them. TCP clients never may.
     pub(in crate::based) fn look_up_kept(&mut self, to: Option<&str>, request: &Element) {
         let user = request.get("cib_user").unwrap_or("");
         let client = request.get("cib_clientid").unwrap_or("");
@@ -46,7 +46,6 @@ impl Based {
         self.push(Output::ReadHistory { to: to.map(str::to_owned), request: request.clone() });
     }
 
-    /// What [`Output::ReadHistory`] asked for.
     pub(super) fn on_history_read(
         &mut self,
         to: Option<&str>,
@@ -71,7 +70,7 @@ impl Based {
         self.primary = primary;
     }
 
-    /// Performs an operation on the document, tells the world, and returns what to answer.
+    /// Applies an operation, notifies subscribers, and returns the result for the reply.
     pub(in crate::based) fn perform(
         &mut self,
         now: Now,
@@ -93,7 +92,7 @@ impl Based {
         if rc.is_ok() && is_dry && output.is_none() { (rc, None) } else { (rc, output) }
     }
 
-    /// What an operation makes of a document.
+    /// Computes the result of an operation without committing it.
     pub(in crate::based) fn outcome(
         &self,
         now: Now,
@@ -104,7 +103,7 @@ impl Based {
         want_digest: bool,
     ) -> Outcome {
         let date = (self.format_date)(now.epoch);
-        // What another manager sends to make documents equal is nobody's change, whoever asked.
+        // A sync between managers is not attributed to the user who requested it.
         let is_copy = op == Op::Replace && message.get("cib_update") == Some("true");
         let user = if is_copy { "" } else { message.get("cib_user").unwrap_or("") };
         let request = Request {
@@ -125,7 +124,7 @@ impl Based {
         perform(document, op, &request)
     }
 
-    /// Takes over a new document, writes it, notifies.
+    /// Adopts the new CIB, persists it, and notifies subscribers.
     pub(super) fn settle(
         &mut self,
         now: Now,
@@ -194,7 +193,7 @@ impl Based {
                 self.push(Output::Notify { clients: veiled, xml });
             }
             if !clients.is_empty() {
-                // A transaction's parts say less than what they led to.
+                // For a transaction, the resulting patch is more useful than the input.
                 let input = input.as_ref().filter(|_| op != Op::Transaction);
                 let xml = messages::diff_notification(
                     message,
@@ -240,7 +239,7 @@ impl Based {
         self.deliver(reply);
     }
 
-    /// Hands a reply to the local client it is for.
+    /// Sends a reply to the local client named in `cib_clientid`.
     pub(in crate::based) fn deliver(&mut self, reply: Element) {
         let uuid = reply.get("cib_clientid").unwrap_or("");
         let Some((client, state)) = self.clients.iter_mut().find(|(_, state)| state.uuid == uuid)

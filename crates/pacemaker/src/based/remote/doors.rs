@@ -1,5 +1,5 @@
-//! The sockets around the [`gate`](super::gate): listeners that open and close as the document
-//! says, connections, and the processes that judge passwords.
+//! The I/O for [`sessions`](super::sessions): the listeners configured in the CIB, their
+//! connections, and the processes that check passwords.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -19,34 +19,24 @@ use xml::Element;
 use super::gate::{Gate, Input, Output, Verdict};
 use super::login::Check;
 
-/// Tokens from here on are ours.
+/// This module owns all event loop tokens from this value up.
 pub const FIRST_TOKEN: u64 = 1000;
-/// The two listeners, then two tokens for each connection: its socket and its judge.
+/// After the two listeners, each connection has two tokens: its socket and its password check.
 const FIRST_CONN: u64 = FIRST_TOKEN + 2;
-/// When a port cannot be listened on, it is tried again this much later.
+/// The delay before retrying a port that could not be opened.
 const RETRY: Duration = Duration::from_secs(10);
 /// Bytes read at a time.
 const CHUNK: usize = 64 * 1024;
-/// Connections taken, and reads of one connection, before others have their turn.
+/// Limit on accepts, and on reads per connection, in one pass of the event loop.
 const TURNS_MAX: usize = 16;
 
-/// What happened to clients.
 #[derive(Debug)]
 pub enum Change {
-    /// There is a new one.
-    Came {
-        /// Its connection.
-        conn: u64,
-        /// Its token.
-        uuid: String,
-        /// Its user.
-        user: String,
-    },
-    /// One is gone.
+    Came { conn: u64, uuid: String, user: String },
     Went(u64),
 }
 
-/// What a port is wanted for, and whether it is listened on.
+/// A configured port and its socket.
 #[derive(Debug)]
 struct Door {
     /// The attribute of `<cib>` that names the port.
@@ -66,14 +56,14 @@ struct Conn {
     interest: Interest,
 }
 
-/// All that belongs to remote access.
+/// The sockets and sessions of remote access.
 #[derive(Debug)]
 pub struct Doors {
     gate: Gate,
     doors: [Door; 2],
     conns: BTreeMap<u64, Conn>,
     checks: BTreeMap<u64, Check>,
-    /// Connections that may have more to read than their descriptor tells.
+    /// Connections that may have buffered input even if their descriptor is not readable.
     again: BTreeSet<u64>,
     changes: Vec<Change>,
     next: u64,
@@ -88,8 +78,8 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
-/// What TLS is set up with: certificates if the host has them, else the cluster's key for clients that
-/// have it, and nothing for others.
+/// Uses certificates if the host has them. Otherwise offers the cluster's pre-shared key, if
+/// present, and anonymous TLS.
 fn credentials() -> io::Result<Rc<Credentials>> {
     match Files::from_environment("PCMK", variable) {
         Some(files) => Credentials::certificate(&files),
@@ -128,7 +118,7 @@ impl Default for Doors {
 }
 
 impl Doors {
-    /// Opens and closes ports as the document says.
+    /// Opens and closes ports to match the CIB.
     pub fn follow(&mut self, lp: &Loop, now: Time, document: &Element) {
         if self.is_shut {
             return;
@@ -161,7 +151,7 @@ impl Doors {
         }
     }
 
-    /// Nobody is let in any more, whatever the document says.
+    /// Closes the listeners permanently.
     pub fn shut(&mut self, lp: &Loop) {
         self.is_shut = true;
         for door in &mut self.doors {
@@ -170,7 +160,6 @@ impl Doors {
         }
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is to be called.
     pub fn next_deadline(&self, now: Time) -> Option<Time> {
         let more = self.again.iter().any(|number| self.gate.wants_bytes(*number));
         let again = (more || self.gate.has_request()).then_some(now);
@@ -178,7 +167,7 @@ impl Doors {
         self.gate.next_deadline().into_iter().chain(again).chain(doors).min()
     }
 
-    /// What time brings: strangers who took too long, and reading on where others had a turn.
+    /// Expires pending logins and resumes interrupted reads.
     pub fn handle_timeout(&mut self, lp: &Loop, now: Time) {
         self.gate.handle_timeout(now);
         let more: Vec<u64> =
@@ -190,7 +179,6 @@ impl Doors {
         self.settle(lp, now);
     }
 
-    /// Something happened on a descriptor of ours.
     pub fn on_event(&mut self, lp: &Loop, now: Time, event: &Event) {
         let Some(ours) = event.token.0.checked_sub(FIRST_TOKEN) else { return };
         match ours {
@@ -201,8 +189,8 @@ impl Doors {
                 if is_check {
                     self.on_check(lp, now, number);
                 } else if is_deaf && (event.hangup || event.error) {
-                    // This is told whatever is waited for, again and again: the end of who is not
-                    // read from right now must not be left for later.
+                    // epoll keeps reporting hangups regardless of the interest set, so handle them
+                    // even while reading is paused.
                     self.gate.handle_input(now, Input::Disconnected(number));
                 } else {
                     self.go_on(now, number);
@@ -212,22 +200,20 @@ impl Doors {
         self.settle(lp, now);
     }
 
-    /// The next request of a client.
     pub fn next_request(&mut self) -> Option<(u64, Element)> {
         self.gate.next_request()
     }
 
-    /// What happened to clients since the last call.
+    /// Takes the connects and disconnects since the last call.
     pub fn changes(&mut self) -> Vec<Change> {
         std::mem::take(&mut self.changes)
     }
 
-    /// Sends something to a client; [`settle`](Self::settle) comes after.
+    /// Queues a message. Call [`flush`](Self::flush) afterwards.
     pub fn send(&mut self, conn: u64, message: &Element) {
         self.gate.send(conn, message);
     }
 
-    /// Sends a client away.
     pub fn disconnect(&mut self, conn: u64) {
         self.gate.close(conn);
     }
@@ -276,13 +262,13 @@ impl Doors {
             base::error!("PAM: {words}");
         }
         if let Some(check) = self.checks.remove(&number) {
-            // Closing the descriptor with the value would do as well.
+            // Errors are harmless: closing the descriptor also removes it.
             let _ = lp.remove(check.watch());
         }
         self.gate.handle_input(now, Input::Checked(number, verdict));
     }
 
-    /// Goes on with a connection's handshake, or reads.
+    /// Continues the TLS handshake, or reads.
     fn go_on(&mut self, now: Time, number: u64) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         if conn.shaking {
@@ -310,11 +296,11 @@ impl Doors {
                 }
             }
         }
-        // What TLS read ahead does not make the descriptor readable.
+        // Data buffered by TLS does not make the descriptor readable.
         self.again.insert(number);
     }
 
-    /// Does what the gate wants, writes what there is to write, and waits for the right things.
+    /// Writes queued data, performs the sessions' outputs, and updates the poll interests.
     pub fn settle(&mut self, lp: &Loop, now: Time) {
         let numbers: Vec<u64> = self.conns.keys().copied().collect();
         for number in &numbers {
@@ -400,7 +386,7 @@ impl Door {
     fn close(&mut self, lp: &Loop) {
         if let Some(listener) = self.listener.take() {
             base::notice!("Closing the listener of {}", self.attribute);
-            // Closing the descriptor would do as well.
+            // Errors are harmless: closing the descriptor also removes it.
             let _ = lp.remove(&listener);
         }
     }
@@ -419,7 +405,7 @@ fn open(port: &str, is_tls: bool) -> io::Result<TcpListener> {
     let number: Option<u16> = port.trim().parse().ok().filter(|number| *number != 0);
     let number = number.ok_or_else(|| io::Error::other("this is no port"))?;
     if is_tls {
-        // What TLS needs is missed before anybody connects.
+        // Report missing TLS credentials now, not at the first connection.
         credentials()?;
         base::notice!("Starting TLS listener on port {number}");
     } else {
@@ -432,7 +418,7 @@ fn open(port: &str, is_tls: bool) -> io::Result<TcpListener> {
 
 fn channel(stream: TcpStream, is_tls: bool) -> io::Result<Channel> {
     stream.set_nodelay(true)?;
-    // Peers that vanished are noticed, so that they do not count for ever.
+    // Keepalive frees the connection slots of dead peers.
     rustix::net::sockopt::set_socket_keepalive(&stream, true)?;
     rustix::net::sockopt::set_tcp_keepidle(&stream, Duration::from_secs(60))?;
     if is_tls {

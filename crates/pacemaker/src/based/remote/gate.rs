@@ -1,8 +1,7 @@
-//! The gate: who comes in, what is asked of them, and how much of everything there may be.
+//! The state machine for remote CIB connections: authentication, framing and resource limits.
 //!
-//! Bytes and the time go in; what is to be written, asked, closed or logged comes out. Requests of
-//! those inside are handed out one at a time ([`Gate::next_request`]), and not while a client
-//! leaves its answers unread, so that nobody can make the daemon pile them up.
+//! [`RemoteSessions::next_request`] returns the requests of authenticated clients one at a time. It
+//! skips clients with too many unread replies, which bounds the daemon's memory use.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -14,30 +13,27 @@ use pacemaker_client::cib::remote::Password;
 use pacemaker_client::remote::frame::{Decoder, HEADER_LEN, encode};
 use xml::Element;
 
-/// The largest message of a stranger: a login with the longest name and password there are.
+/// Message size limit before authentication; fits the longest user name and password.
 const LOGIN_LEN_MAX: usize = 4096;
-/// How long a stranger may take to log in.
 const LOGIN_TIME: Duration = Duration::from_secs(10);
-/// How long the judgement of a password may take. Systems delay the refusal of a wrong one.
+/// The timeout of a password check. PAM delays its answer to a wrong password.
 const CHECK_TIME: Duration = Duration::from_secs(30);
-/// Strangers at a time, and how many of them from one address.
+/// Limits on unauthenticated connections, in total and per address.
 const STRANGERS_MAX: usize = 64;
 const STRANGERS_OF_ADDRESS_MAX: usize = 16;
-/// Passwords judged at a time.
+/// Limit on concurrent password checks.
 const CHECKS_MAX: usize = 4;
-/// Clients at a time.
+/// Limit on authenticated clients.
 const CLIENTS_MAX: usize = 500;
-/// Strangers that may come at once, and how many more each second. An agreement on TLS costs the
-/// daemon milliseconds that its other clients want.
+/// Rate limit for new connections. Each TLS handshake delays other clients by milliseconds.
 const ARRIVALS_AT_ONCE: u32 = 64;
 const ARRIVALS_PER_SECOND: u32 = 32;
-/// Lines about strangers that are logged at once, and how many more each second: they are what a
-/// flood is made of.
+/// Rate limit for log lines about unauthenticated connections, which could flood the log.
 const LINES_AT_ONCE: u32 = 100;
 const LINES_PER_SECOND: u32 = 2;
-/// Unread bytes from which on a client's requests have to wait.
+/// A client's requests are paused while it has this many unread bytes.
 const UNREAD_HIGH: usize = 1024 * 1024;
-/// Unread bytes with which a client is sent away: it follows changes and does not read of them.
+/// A client with more unread bytes, typically notifications, is evicted.
 const UNREAD_MAX: usize = 64 * 1024 * 1024;
 
 /// An event on the connection with the given number.
@@ -51,58 +47,48 @@ pub enum Input<'a> {
     Disconnected(u64),
 }
 
-/// What the gate wants done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
-    /// Find out whether the password is right, and call [`Gate::checked`].
+    /// Check the password and report [`Input::Checked`].
     Check {
-        /// The connection.
         conn: u64,
-        /// The user it wants to be.
         user: String,
-        /// What it gave as the password.
         password: Password,
     },
-    /// A stranger became a client.
+    /// Authentication succeeded.
     Admitted {
-        /// The connection.
         conn: u64,
-        /// The token it is known by from now on.
+        /// The new client's id.
         uuid: String,
-        /// The user it is.
         user: String,
     },
-    /// Close the connection; if it was a client, it is gone.
+    /// Close the connection.
     Close {
-        /// The connection.
         conn: u64,
-        /// Whether it had been let in.
+        /// Whether it was authenticated.
         was_client: bool,
     },
-    /// Something to log.
     Log(Priority, String),
 }
 
-/// How the judgement of a password ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is right, and the account may be used.
+    /// The password is correct and the account is usable.
     Right,
-    /// It is not.
     Wrong,
-    /// Nobody could be asked.
+    /// The check could not be performed.
     Unable,
 }
 
 #[derive(Debug)]
 enum State {
-    /// TLS is agreed on, or the login is being sent.
+    /// The TLS handshake or the login message is incomplete.
     Stranger,
-    /// The login waits until others were judged.
+    /// Queued for a password check.
     Waiting { user: String, password: Password },
-    /// The password is being judged.
+    /// The password check is running.
     Checking { user: String },
-    /// Inside.
+    /// Authenticated.
     Client,
 }
 
@@ -113,32 +99,31 @@ struct Conn {
     state: State,
     deadline: Option<Time>,
     decoder: Decoder,
-    /// Bytes came since the decoder last had nothing to give.
+    /// The decoder may hold a complete message.
     fresh: bool,
-    /// What is to be written; a header and its body are pieces of their own, because upstream's
-    /// clients want them in TLS records of their own.
+    /// The send queue. Header and body are separate entries, because upstream's clients expect them
+    /// in separate TLS records.
     out: VecDeque<Vec<u8>>,
-    /// Bytes of the first piece that are written.
+    /// Bytes already written from the first entry.
     written: usize,
     unread: usize,
     sent: u64,
 }
 
 impl Conn {
-    /// Whether a request of it may be looked for.
+    /// Whether to try decoding a request.
     fn is_ready(&self) -> bool {
         matches!(self.state, State::Client) && self.fresh && self.unread < UNREAD_HIGH
     }
 }
 
-/// Something that may happen so often at once, and so much more often each second.
+/// A rate limiter.
 #[derive(Debug)]
 struct Budget {
     most: u32,
     per_second: u32,
-    /// How much is left, in thousandths.
+    /// Available tokens, in thousandths.
     left: u64,
-    /// When that was.
     then: Option<Time>,
 }
 
@@ -147,9 +132,10 @@ impl Budget {
         Budget { most, per_second, left: u64::from(most) * 1000, then: None }
     }
 
-    /// Whether it may happen now; then it does.
+    /// Takes a token if one is available.
     fn take(&mut self, now: Time) -> bool {
-        // Whole milliseconds only, so that many small steps do not lose what they are worth.
+        // Refill only after a whole millisecond, or frequent calls would round every refill to
+        // zero.
         let millis = self.then.map_or(0, |then| now.since(then).as_millis());
         let millis = u64::try_from(millis).unwrap_or(u64::MAX);
         if millis > 0 || self.then.is_none() {
@@ -167,14 +153,13 @@ impl Budget {
     }
 }
 
-/// All connections.
 #[derive(Debug)]
 pub struct Gate {
     conns: BTreeMap<u64, Conn>,
     /// Whether a user may administer the cluster at all.
     may_enter: fn(&str) -> bool,
     waiting: VecDeque<u64>,
-    /// The connection whose request was handed out last; the others are before it.
+    /// The round-robin position of `next_request`.
     last_served: u64,
     arrivals: Budget,
     lines: Budget,
@@ -182,13 +167,13 @@ pub struct Gate {
     out: VecDeque<Output>,
 }
 
-/// A stranger's words, fit for a log.
+/// Truncates and escapes untrusted text for the log.
 fn printable(text: &str) -> String {
     text.chars().take(64).flat_map(char::escape_debug).collect()
 }
 
 impl Gate {
-    /// A gate without anybody. `may_enter` says which users may come in with their password.
+    /// `is_authorized` decides which users may log in.
     pub fn new(may_enter: fn(&str) -> bool) -> Gate {
         Gate {
             conns: BTreeMap::new(),
@@ -219,7 +204,7 @@ impl Gate {
         self.out.push_back(Output::Log(priority, text));
     }
 
-    /// Logs something about a stranger, unless there was too much of that.
+    /// Logs a line about an unauthenticated connection, subject to the rate limit.
     fn tell(&mut self, now: Time, priority: Priority, text: String) {
         if !self.lines.take(now) {
             self.n_untold += 1;
@@ -232,7 +217,8 @@ impl Gate {
         self.log(priority, text);
     }
 
-    /// Somebody connected. False: there are too many already, close it.
+    /// Registers a new connection. Returns false if a limit is reached; the caller must then close
+    /// it.
     pub fn accept(&mut self, now: Time, conn: u64, uuid: String, address: IpAddr) -> bool {
         let strangers = || self.conns.values().filter(|conn| !matches!(conn.state, State::Client));
         let n_strangers = strangers().count();
@@ -268,17 +254,16 @@ impl Gate {
         true
     }
 
-    /// Whether more bytes of this connection are welcome.
+    /// Whether the caller should read from this connection.
     pub fn wants_bytes(&self, conn: u64) -> bool {
         self.conns.get(&conn).is_some_and(|conn| match conn.state {
             State::Stranger => true,
             State::Waiting { .. } | State::Checking { .. } => false,
-            // What is held already comes first.
+            // Process buffered requests first.
             State::Client => conn.unread < UNREAD_HIGH && !conn.fresh,
         })
     }
 
-    /// Bytes came.
     fn on_received(&mut self, now: Time, number: u64, bytes: &[u8]) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         conn.decoder.push(bytes);
@@ -320,7 +305,7 @@ impl Gate {
         self.judge_next(now);
     }
 
-    /// Has as many passwords judged as may be at a time.
+    /// Starts queued password checks, up to [`CHECKS_MAX`].
     fn judge_next(&mut self, now: Time) {
         let judged =
             self.conns.values().filter(|conn| matches!(conn.state, State::Checking { .. }));
@@ -339,7 +324,6 @@ impl Gate {
         }
     }
 
-    /// A password was judged.
     fn on_checked(&mut self, now: Time, number: u64, verdict: Verdict) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         let State::Checking { user } = &conn.state else { return };
@@ -370,12 +354,12 @@ impl Gate {
         self.judge_next(now);
     }
 
-    /// Whether [`next_request`](Self::next_request) has something to look at.
+    /// Whether [`next_request`](Self::next_request) may return a request.
     pub fn has_request(&self) -> bool {
         self.conns.values().any(Conn::is_ready)
     }
 
-    /// The next request of a client, in turn.
+    /// Returns the next request, serving clients round-robin.
     pub fn next_request(&mut self) -> Option<(u64, Element)> {
         loop {
             let after = self.conns.range(self.last_served.saturating_add(1)..);
@@ -399,7 +383,6 @@ impl Gate {
         }
     }
 
-    /// Something for a client.
     pub fn send(&mut self, number: u64, message: &Element) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         conn.sent += 1;
@@ -407,7 +390,7 @@ impl Gate {
         let body = header.split_off(HEADER_LEN.min(header.len()));
         conn.unread += header.len() + body.len();
         conn.out.extend([header, body]);
-        // One answer may be as large as the document is; a heap of anything may not.
+        // A single reply may exceed the limit, since it can contain the whole CIB.
         if conn.unread > UNREAD_MAX && conn.out.len() > 2 {
             let text = format!(
                 "Evicting remote CIB client {} due to {} bytes that it did not read",
@@ -418,13 +401,13 @@ impl Gate {
         }
     }
 
-    /// What is to be written next on this connection.
+    /// The bytes to write next.
     pub fn to_write(&self, conn: u64) -> Option<&[u8]> {
         let conn = self.conns.get(&conn)?;
         conn.out.front()?.get(conn.written..)
     }
 
-    /// That much of it was.
+    /// Consumes `n` bytes of [`to_write`](Self::to_write).
     pub fn wrote(&mut self, conn: u64, n: usize) {
         let Some(conn) = self.conns.get_mut(&conn) else { return };
         conn.written += n;
@@ -435,7 +418,6 @@ impl Gate {
         }
     }
 
-    /// Ends a connection.
     pub fn close(&mut self, number: u64) {
         if let Some(conn) = self.conns.remove(&number) {
             let was_client = matches!(conn.state, State::Client);
@@ -443,12 +425,11 @@ impl Gate {
         }
     }
 
-    /// A connection cannot go on.
     fn on_failed(&mut self, now: Time, number: u64, why: &str) {
         if let Some(conn) = self.conns.get(&number) {
             let text = format!("Remote CIB client from {}: {why}", conn.address);
             match conn.state {
-                // That tools break off is everyday life.
+                // Tools often disconnect abruptly.
                 State::Client => self.log(Priority::Info, text),
                 _ => self.tell(now, Priority::Error, text),
             }
@@ -456,18 +437,16 @@ impl Gate {
         self.on_disconnected(now, number);
     }
 
-    /// The peer is gone.
     fn on_disconnected(&mut self, now: Time, number: u64) {
         self.close(number);
         self.judge_next(now);
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is to be called.
     pub fn next_deadline(&self) -> Option<Time> {
         self.conns.values().filter_map(|conn| conn.deadline).min()
     }
 
-    /// Sends those away whose time is over.
+    /// Closes connections that did not authenticate in time.
     pub fn handle_timeout(&mut self, now: Time) {
         let late: Vec<(u64, IpAddr)> = self
             .conns

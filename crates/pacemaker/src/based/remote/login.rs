@@ -1,8 +1,8 @@
-//! The process that judges one password: `pacemaker-based check-login`, which the daemon runs.
+//! Checks a password in a child process, `pacemaker-based check-login`.
 //!
-//! The name and the password come on standard input, so that no list of processes shows them; the
-//! exit status is the verdict and standard error says why. PAM's modules may wait (they delay
-//! refusals), crash or leak: it is this process that does, and it is ended when it takes too long.
+//! User name and password are passed on standard input to keep them out of the process list. The
+//! exit status is the result, and standard error has the reason. The child isolates the daemon from
+//! PAM modules that block, crash or leak. It is killed if it times out.
 
 use std::io::{self, Read, Write};
 use std::os::unix::process::CommandExt;
@@ -14,14 +14,14 @@ use rustix::process::Signal;
 use super::gate::Verdict;
 use super::pam::{self, PamError};
 
-/// The word that makes the daemon's program this one.
+/// The argument that selects this mode.
 pub const WORD: &str = "check-login";
-/// More than any name and password.
+/// Larger than any user name plus password.
 const INPUT_MAX: u64 = 8192;
 const EXIT_WRONG: i32 = 1;
 const EXIT_UNABLE: i32 = 2;
 
-/// The process's part.
+/// The child's entry point.
 pub fn main() -> i32 {
     let mut input = String::new();
     if io::stdin().lock().take(INPUT_MAX).read_to_string(&mut input).is_err() {
@@ -38,7 +38,7 @@ pub fn main() -> i32 {
     }
 }
 
-/// A judgement that is under way. Dropping it ends the process.
+/// A running check. Dropping it kills the child.
 #[derive(Debug)]
 pub struct Check {
     child: Child,
@@ -47,10 +47,10 @@ pub struct Check {
 }
 
 impl Check {
-    /// Starts one.
+    /// Spawns the child.
     ///
     /// # Errors
-    /// There can be no more processes.
+    /// The process cannot be created.
     pub fn start(user: &str, password: &str) -> io::Result<Check> {
         let mut command = Command::new("/proc/self/exe");
         command
@@ -64,7 +64,7 @@ impl Check {
         let watch = match ChildWatch::new(child.id()) {
             Ok(watch) => watch,
             Err(error) => {
-                // Without a descriptor nobody would notice its end.
+                // Without a descriptor we could not detect its exit.
                 child.kill()?;
                 child.wait()?;
                 return Err(error);
@@ -72,18 +72,18 @@ impl Check {
         };
         let mut check = Check { child, watch, done: false };
         if let Some(mut stdin) = check.child.stdin.take() {
-            // A pipe takes more at once than a login may have, so this does not wait.
+            // This cannot block: the pipe buffer is larger than any login.
             stdin.write_all(&[user.as_bytes(), b"\0", password.as_bytes()].concat())?;
         }
         Ok(check)
     }
 
-    /// The descriptor that becomes readable at its end.
+    /// The descriptor that becomes readable when the child exits.
     pub fn watch(&self) -> &ChildWatch {
         &self.watch
     }
 
-    /// How it ended and what it said; `None` if it has not.
+    /// The result and the error text; `None` while the child runs.
     pub fn verdict(&mut self) -> Option<(Verdict, String)> {
         let exit = match self.watch.try_reap() {
             Ok(None) => return None,
@@ -96,8 +96,8 @@ impl Check {
         self.done = true;
         let mut words = Vec::new();
         if let Some(stderr) = self.child.stderr.take() {
-            // It ended: what it wrote is there, up to what a pipe holds. A module's own children
-            // might hold the other end open, so nothing more is waited for.
+            // The child has exited, so its output is in the pipe. Do not wait for EOF: processes
+            // spawned by a PAM module may hold the pipe open.
             let mut buffer = [0; 512];
             if rustix::io::ioctl_fionread(&stderr).is_ok_and(|n| n > 0)
                 && let Ok(n) = rustix::io::read(&stderr, &mut buffer)
@@ -118,7 +118,7 @@ impl Check {
 impl Drop for Check {
     fn drop(&mut self) {
         if !self.done {
-            // That it ended by itself just now is as good.
+            // Errors only mean that it has already exited.
             let _ = self.watch.kill(Signal::KILL);
             let _ = self.child.wait();
         }

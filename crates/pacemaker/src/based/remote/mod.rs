@@ -1,10 +1,10 @@
 //! Access to the CIB from outside of the cluster, over TCP: `remote-tls-port` and
 //! `remote-clear-port`.
 //!
-//! Whoever connects is a stranger until a password was found right: strangers are few, have little
-//! time, may say one short sentence and cost next to nothing. [`gate`] is the state machine that
-//! holds to that, [`doors`] the sockets around it; the password itself is judged by PAM in a
-//! process of its own ([`login`], [`pam`]), because PAM waits, and runs what others wrote.
+//! Until a connection is authenticated, strict limits apply to its lifetime and message size, and
+//! to the number of such connections. [`sessions`] is the state machine that enforces them, and
+//! [`listeners`] does its I/O. Passwords are checked in a child process ([`login`], [`pam`]),
+//! because PAM blocks and runs third-party code.
 //!
 //! Source: `spec/pacemaker-ipc.md` §4.8.
 

@@ -1,7 +1,7 @@
-//! Asking PAM whether a password is right.
+//! Password authentication with PAM.
 //!
-//! `libpam` is loaded when it is needed. This runs in a process of its own ([`super::login`]) and
-//! may wait as long as the modules do.
+//! `libpam` is loaded on demand. This code runs in a child process ([`super::login`]), so it may
+//! block.
 //!
 //! Source: `pam(3)`, `pam_start(3)`, `pam_conv(3)`, `pam_authenticate(3)`, `pam_acct_mgmt(3)`;
 //! numbers from Linux-PAM's interface.
@@ -68,12 +68,12 @@ fn load() -> Result<Functions, LoadError> {
     }
 }
 
-/// Answers the modules' questions: the password to what is not to be shown, the user's name to
-/// what may be, nothing to what is no question.
+/// The conversation callback. Answers hidden prompts with the password and echoed prompts with the
+/// user name. Other messages get no response.
 ///
 /// # Safety
-/// As pam_conv(3) promises: `messages` points to `n` pointers to messages, `responses` to room
-/// for a pointer, `data` is what was given to pam_start, here an [`Answers`].
+/// As pam_conv(3) guarantees: `messages` points to `n` message pointers, `responses` is valid for
+/// writing a pointer, and `data` is the [`Answers`] passed to pam_start.
 unsafe extern "C" fn converse(
     n: c_int,
     messages: *const *const Message,
@@ -87,7 +87,7 @@ unsafe extern "C" fn converse(
     }
     // SAFETY: `data` is the `Answers` of `check`, which outlives the PAM transaction.
     let answers = unsafe { &*data.cast::<Answers>() };
-    // SAFETY: plain allocation of zeroed memory, which PAM frees, as the texts in it.
+    // SAFETY: a plain zeroed allocation. PAM frees it and the strings in it.
     let room = unsafe { libc::calloc(count, size_of::<Response>()) }.cast::<Response>();
     if room.is_null() {
         return PAM_BUF_ERR;
@@ -98,17 +98,17 @@ unsafe extern "C" fn converse(
         if message.is_null() {
             continue;
         }
-        // SAFETY: not null, so a message.
+        // SAFETY: the pointer is not null, so it points to a message.
         let answer = match unsafe { (*message).style } {
             PAM_PROMPT_ECHO_OFF => &answers.password,
             PAM_PROMPT_ECHO_ON => &answers.user,
             _ => continue,
         };
-        // SAFETY: a NUL-terminated text is copied into memory of malloc; `at` is within `room`.
-        // If there is none the field stays null, which modules take as no answer.
+        // SAFETY: `answer` is NUL-terminated and `at` is within `buffer`. If strdup fails, the
+        // field stays null, which modules treat as no response.
         unsafe { (*room.add(at)).text = libc::strdup(answer.as_ptr()) };
     }
-    // SAFETY: `responses` points to room for a pointer; PAM owns `room` from here on.
+    // SAFETY: `responses` is valid for writing a pointer; PAM owns `buffer` from here on.
     unsafe { *responses = room };
     PAM_SUCCESS
 }
@@ -118,21 +118,20 @@ struct Answers {
     password: CString,
 }
 
-/// Why there is no yes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PamError {
-    /// PAM is not there, or does not work.
+    /// PAM is missing or failed to start.
     #[error("cannot ask PAM: {0}")]
     Unable(String),
-    /// PAM says no, with these words.
+    /// PAM rejected the login with this message.
     #[error("{0}")]
     Refused(String),
 }
 
-/// Whether the password is the user's and the account may be used, by this PAM service.
+/// Verifies the password and the account with the given PAM service.
 ///
 /// # Errors
-/// It is not, or nobody could be asked.
+/// The login was rejected, or PAM is unavailable.
 pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> {
     let text = |text: &str| {
         CString::new(text).map_err(|_| PamError::Refused("a NUL in a name or password".to_owned()))
@@ -154,7 +153,7 @@ pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> 
         // SAFETY: as above.
         result = unsafe { (f.account)(handle, 0) };
     }
-    // SAFETY: pam_strerror gives a static text or null for any number.
+    // SAFETY: pam_strerror returns a static string or null for any code.
     let words = unsafe {
         let words = (f.strerror)(handle, result);
         if words.is_null() {
@@ -182,7 +181,8 @@ mod tests {
             let pointers: Vec<*const Message> = messages.iter().map(ptr::from_ref).collect();
             let mut room = ptr::null_mut();
             let n = c_int::try_from(styles.len()).unwrap();
-            // SAFETY: as PAM calls it; what it allocates is read and freed here.
+            // SAFETY: the arguments are valid as in a call from PAM; the result is read and freed
+            // here.
             unsafe {
                 assert_eq!(converse(n, pointers.as_ptr(), &mut room, data), PAM_SUCCESS);
                 let texts: Vec<Option<String>> = (0..styles.len())
@@ -206,7 +206,7 @@ mod tests {
         );
         let mut room = ptr::null_mut();
         for n in [-1, 0, 33] {
-            // SAFETY: refused before anything is looked at.
+            // SAFETY: the arguments are rejected before any pointer is dereferenced.
             let refused = unsafe { converse(n, ptr::null(), &mut room, data) };
             assert_eq!(refused, PAM_CONV_ERR);
         }

@@ -1,4 +1,4 @@
-//! The gate, fed by hand.
+//! Tests of [`RemoteSessions`] without sockets.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -23,7 +23,7 @@ fn gate() -> Gate {
     Gate::new(|user| user == "hacluster" || user == "ann")
 }
 
-/// Everything the gate wants, as words; what was logged is looked at for secrets.
+/// Drains the outputs as text, and checks that none leaks the password.
 fn outputs(gate: &mut Gate) -> Vec<String> {
     let mut words = Vec::new();
     while let Some(output) = gate.poll_output() {
@@ -46,7 +46,7 @@ fn accept(gate: &mut Gate, conn: u64) {
     assert!(gate.accept(t(0), conn, format!("uuid{conn}"), address(conn as u8)));
 }
 
-/// Everything there is to write, in pieces of the given size at most; the messages.
+/// Drains the send queue in chunks of at most `step` bytes, and returns the decoded messages.
 fn written(gate: &mut Gate, conn: u64, step: usize) -> Vec<String> {
     let (mut decoder, mut messages) = (Decoder::trusting(), Vec::new());
     while let Some(bytes) = gate.to_write(conn) {
@@ -81,7 +81,7 @@ fn a_right_password_opens() {
     assert!(!gate.wants_bytes(7) && gate.to_write(7).is_none());
     gate.handle_input(t(3), Input::Checked(7, Verdict::Right));
     assert_eq!(outputs(&mut gate), ["admitted 7 uuid7 hacluster"]);
-    // The header is a piece of its own.
+    // The header is written separately.
     assert_eq!(gate.to_write(7).unwrap().len(), HEADER_LEN);
     let hello = written(&mut gate, 7, 13);
     assert_eq!(hello, ["<cib_result cib_op=\"register\" cib_clientid=\"uuid7\"/>"]);
@@ -118,7 +118,7 @@ fn everything_else_does_not() {
         gate.handle_input(t(2), Input::Checked(1, verdict));
         assert_eq!(outputs(&mut gate), ["close 1 false"]);
     }
-    // Too long for a stranger, noticed at its header.
+    // An oversized login is rejected as soon as its header arrives.
     let mut gate = gate();
     accept(&mut gate, 1);
     let long = encode(1, &LOGIN.replace("geheim", &"x".repeat(5000)));
@@ -148,7 +148,7 @@ fn requests_sent_ahead_of_the_answer_wait_for_it() {
 fn strangers_have_ten_seconds_and_judges_thirty() {
     let mut gate = gate();
     accept(&mut gate, 1);
-    // A byte now and then does not help.
+    // Partial input does not extend the deadline.
     for second in 1..10 {
         gate.handle_input(
             t(second * 1000),
@@ -166,7 +166,7 @@ fn strangers_have_ten_seconds_and_judges_thirty() {
     assert_eq!(gate.next_deadline(), Some(t(35_000)));
     gate.handle_timeout(t(35_000));
     assert_eq!(outputs(&mut gate), ["close 2 false"]);
-    // A judgement that comes too late is for nobody.
+    // A late result is ignored.
     gate.handle_input(t(36_000), Input::Checked(2, Verdict::Right));
     assert_eq!(outputs(&mut gate), [""; 0]);
 }
@@ -189,7 +189,7 @@ fn strangers_are_few_and_few_are_judged_at_a_time() {
     let judged = |gate: &mut Gate| outputs(gate).len();
     assert_eq!(judged(&mut gate), 4);
     gate.handle_input(t(2), Input::Checked(0, Verdict::Right));
-    // That one is a client now, which makes room; the fifth is judged.
+    // The finished check frees a slot for the fifth.
     assert_eq!(judged(&mut gate), 2);
     gate.handle_input(t(3), Input::Disconnected(1));
     assert_eq!(judged(&mut gate), 2);
@@ -200,7 +200,7 @@ fn strangers_are_few_and_few_are_judged_at_a_time() {
 fn a_flood_is_neither_let_in_nor_logged() {
     let mut gate = gate();
     let (mut n_in, mut n_lines) = (0, 0);
-    // Ten seconds of a stranger each millisecond, who goes at once.
+    // One failing connection per millisecond, for ten seconds.
     for millis in 0..10_000 {
         if gate.accept(t(millis), millis, "u".into(), address(1)) {
             n_in += 1;
@@ -211,7 +211,7 @@ fn a_flood_is_neither_let_in_nor_logged() {
         }
     }
     assert!((64 + 315..=64 + 320).contains(&n_in), "{n_in}");
-    // Each line that is told later comes with one that counts those that were not.
+    // After the burst, each line comes with a count of the suppressed ones.
     assert!(n_lines <= 100 + 2 * 20, "{n_lines}");
     assert!(gate.accept(t(11_000), 99_999, "u".into(), address(1)), "calm again");
 }
@@ -239,7 +239,7 @@ fn clients_take_turns_and_wait_while_they_do_not_read() {
     assert_eq!(gate.next_request().unwrap().1.get("id"), Some("2"));
     assert_eq!(gate.next_request().unwrap().1.get("id"), Some("3"));
     assert!(gate.next_request().is_none() && gate.wants_bytes(1));
-    // Who never reads is sent away.
+    // A client that never reads is evicted.
     let event = Element::new("notify").with("x", "y".repeat(8 * 1024 * 1024));
     for _ in 0..9 {
         gate.send(2, &event);

@@ -1,9 +1,9 @@
-//! Clients that are not like the others: those that may not see everything, those over TCP.
+//! Tests for clients with restricted ACLs, small buffers or TCP connections.
 
 use super::*;
 use crate::based::messages;
 
-/// A patch tells what was changed, also what its reader may not see.
+/// A full patch would reveal data that ACLs hide.
 #[test]
 fn notifications_tell_nothing_to_who_may_not_see_everything() {
     let mut world = World::new(1);
@@ -33,15 +33,14 @@ fn notifications_tell_nothing_to_who_may_not_see_everything() {
     let notify = change(&mut world, "cib_op='cib_create' cib_section='crm_config'", secret);
     let text = notify.to_text();
     assert!(!text.contains("hush") && !text.contains("nvpair"), "{text}");
-    // Who holds a copy learns that it is old; who has the new one, nothing.
+    // A client with an older copy must resync; the patch reveals nothing to a current one.
     let patch = messages::field(&notify, "cib_update_result").unwrap();
     assert_eq!(cib::patch::apply(&copy, patch).unwrap_err(), cib::Rc::DIFF_RESYNC);
     let new = world.nodes[0].based.document();
     assert_eq!(cib::patch::apply(new, patch).unwrap_err(), cib::Rc::OLD_DATA);
 }
 
-/// A client whose room a message exceeds, even compressed, must not wait for ever or believe that
-/// nothing happened.
+/// If even the compressed message is too large, the client must neither hang nor miss the change.
 #[test]
 fn who_has_no_room_for_a_message_is_told_so() {
     let mut world = World::new(1);
@@ -53,7 +52,7 @@ fn who_has_no_room_for_a_message_is_told_so() {
     world.call(0, 1, "cib_op='cib_create' cib_section='nodes'", NODE);
     let notify = messages::shortened(&world.nodes[0].events.pop().unwrap().1);
     let patch = messages::field(&notify, "cib_update_result").unwrap();
-    // Who holds a copy asks anew; who only wants to know what is affected, learns it.
+    // A client with a copy must resync; others still see which sections changed.
     assert_eq!(cib::patch::apply(&copy, patch).unwrap_err(), cib::Rc::DIFF_RESYNC);
     let parts: Vec<&str> = cib::patch::changes(patch).map(|change| change.path).collect();
     assert_eq!(parts, ["/cib", "/cib/configuration/nodes"]);
@@ -67,7 +66,7 @@ fn who_has_no_room_for_a_message_is_told_so() {
     assert_eq!(messages::shortened(&refused).get("cib_rc"), Some("-203"));
 }
 
-/// As upstream's library does it: a connection for requests that wait, one for the others.
+/// Like upstream's library, this uses one synchronous and one asynchronous connection.
 #[test]
 fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
     let mut world = World::new(2);
@@ -95,7 +94,7 @@ fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
     let follow = "<cib_command cib_op='cib_notify' cib_notify_type='cib_diff_notify' \
                   cib_notify_activate='1'/>";
     assert_eq!(say(&mut world, 7, follow), []);
-    // Somebody else's name, another node: not for them to say. Two at once are both answered.
+    // Remote clients cannot choose the user or the node. Both concurrent requests get a reply.
     let change = |id: u32| {
         format!(
             "<cib_command cib_op='cib_modify' cib_section='nodes' cib_callid='{id}' \
@@ -122,7 +121,7 @@ fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
     let document = world.nodes[1].based.document();
     assert_eq!(document.get("update-client"), Some("tool"));
     assert_eq!(document.get("update-user"), Some("hacluster"));
-    // Access control holds for them as for everybody.
+    // ACLs also apply to remote clients.
     let option = "<cluster_property_set id='o'><nvpair id='e' name='enable-acl' value='true'/>\
                   </cluster_property_set>";
     world.call(0, 1, "cib_op='cib_create' cib_section='crm_config'", option);

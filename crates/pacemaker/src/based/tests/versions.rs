@@ -1,4 +1,4 @@
-//! Members of several releases in one cluster. Source: `spec/versions.md` §3.
+//! Tests for mixed-version clusters. Source: `spec/versions.md` §3.
 
 use super::*;
 use crate::based::messages;
@@ -7,7 +7,7 @@ const STATUS: &str = "<cib_transaction><cib_command t='cib' cib_op='cib_modify' 
      cib_section='status' cib_callopt='1032' cib_callid='25'><cib_calldata>\
      <node_state id='1' x='1'/></cib_calldata></cib_command></cib_transaction>";
 
-/// A DC of that feature set wrote the document.
+/// Sets the CIB's feature set, as a DC would.
 fn written_by(world: &mut World, set: &str) {
     let data = format!("<cib crm_feature_set='{set}'/>");
     let reply = world.call(0, 1, "cib_op='cib_modify'", &data);
@@ -39,7 +39,7 @@ fn a_transaction_is_applied_by_all_and_announced_once() {
     let values = names.map(|name| notify.get(name).unwrap());
     assert_eq!(values, ["uuid-0-1", "test", "5", "node1"]);
     assert!(messages::field(notify, "cib_update_result").is_some());
-    // Nothing effective: nothing to announce.
+    // A transaction without effect causes no notification.
     let reply = world.call(0, 1, "cib_op='cib_commit_transact'", STATUS);
     assert_eq!(reply.get("cib_rc"), Some("0"));
     assert!(world.nodes[2].events.is_empty());
@@ -82,8 +82,8 @@ fn parts_of_a_transaction_are_ignored_outside_of_one() {
 
 const APOSTROPHE: &str = "<node id='1' uname='node1' description=\"it&apos;s\"/>";
 
-/// Since 2.1.8 digests of documents with an apostrophe are others. A peer that is told the wrong one
-/// refuses the copy; without one it takes it.
+/// Pacemaker 2.1.8 changed the digest of documents that contain an apostrophe. A peer rejects a
+/// copy with the wrong digest, but accepts one without a digest.
 #[test]
 fn digests_are_compared_and_sent_so_that_all_releases_agree() {
     for set in ["3.16.1", "3.20.0"] {
@@ -103,7 +103,7 @@ fn digests_are_compared_and_sent_so_that_all_releases_agree() {
             let response = messages::ping_response(&ping, &document);
             let expected = digest::v2_as(&document, escaping);
             assert_eq!(response.get("digest"), Some(expected.as_str()), "{asker}");
-            // The primary takes either.
+            // The primary accepts either digest.
             world.now = world.now + std::time::Duration::from_secs(6);
             world.timeout(0);
             let (_, _, sent) = world.group.pop_front().unwrap_or_default();
@@ -123,7 +123,7 @@ fn digests_are_compared_and_sent_so_that_all_releases_agree() {
     }
 }
 
-/// The DC's set is that of the oldest member.
+/// The DC has the feature set of the oldest member.
 #[test]
 fn an_upgrade_ends_at_the_newest_schema_that_all_members_know() {
     for (set, reached) in [

@@ -1,4 +1,4 @@
-//! Operations from the request to the end, with hosts that really lose their power.
+//! End-to-end tests of fencing operations, in which fenced hosts lose power.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ fn ok(seconds: u64) -> Option<(u64, String)> {
     Some((1 + seconds, "0/0".to_owned()))
 }
 
-/// Whoever asks for it and whoever the target is, a failed level is followed by the next one.
+/// A failed level falls back to the next one, for any requester and target.
 #[test]
 fn the_second_level_does_what_the_first_cannot() {
     for from in ALL {
@@ -42,7 +42,7 @@ fn the_second_level_does_what_the_first_cannot() {
     }
 }
 
-/// With nobody else there, a node leads its own fencing, and a failed step is still only a step.
+/// A node without peers originates its own fencing, and still falls back to later levels.
 #[test]
 fn a_lonely_target_goes_through_all_levels() {
     let mut net = Net::new(1);
@@ -56,14 +56,14 @@ fn a_lonely_target_goes_through_all_levels() {
     assert_eq!(net.answer(("n1", 1), 5), ok(0));
 }
 
-/// The coordinator has itself fenced. Its successor asks again while the slow switch is at it.
+/// The DC requests its own fencing. The next DC repeats the request while the device is running.
 #[test]
 fn an_operation_survives_its_target_and_is_done_once() {
     let mut net = Net::new(3);
     net.device(&ALL, "d", "fence_x", &format!("{ANY} slow='8' real='1'"));
     net.fence(("n1", 1), 5, "reboot", "n1");
     net.wait(3);
-    // The record that was made for the client is replaced by the leader's.
+    // The originator's record replaces the one created for the client.
     assert_eq!(net.history("n1"), ["reboot n1 0 - pacemaker-fenced.42"]);
     net.fence(("n3", 1), 6, "reboot", "n1");
     net.wait(60);
@@ -89,7 +89,8 @@ fn a_target_that_survives_answers_its_client() {
     assert!(!net.is_busy());
 }
 
-/// Two clients on the target want the same: both requests are handed on, one switch, two answers.
+/// Two clients on the target make the same request. Both are relayed and answered, and the device
+/// runs once.
 #[test]
 fn requests_that_were_handed_on_are_merged_too() {
     let mut net = Net::new(3);
@@ -105,7 +106,7 @@ fn requests_that_were_handed_on_are_merged_too() {
     assert!(!net.is_busy());
 }
 
-/// Who was to lead it, or led what others wait for, is lost: somebody else does it.
+/// Another fencer takes over when the originator is lost.
 #[test]
 fn lost_leaders_are_replaced() {
     let mut net = Net::new(3);
@@ -119,7 +120,7 @@ fn lost_leaders_are_replaced() {
     assert!(!net.is_busy());
 }
 
-/// The target's own request, once more when the peer that leads it is lost.
+/// The target's request is retried when the peer that it was relayed to is lost.
 #[test]
 fn a_client_of_the_target_outlives_the_leader() {
     let mut net = Net::new(3);
@@ -133,8 +134,8 @@ fn a_client_of_the_target_outlives_the_leader() {
     assert!(net.history("n1").iter().all(|line| !line.contains("controller")));
 }
 
-/// A device does one thing at a time. Who waits for it longer than the leader does is not fenced by
-/// two.
+/// A device runs one action at a time. A queued action that the originator has timed out must not
+/// run, or the target would be fenced twice.
 #[test]
 fn an_order_that_was_given_up_is_not_carried_out() {
     let mut net = Net::new(4);
@@ -149,7 +150,7 @@ fn an_order_that_was_given_up_is_not_carried_out() {
     assert!(!net.is_busy());
 }
 
-/// The end was told while the leader heard nobody: the client must not wait for ever.
+/// The originator misses the result during a partition. Its client must still get a reply.
 #[test]
 fn a_leader_that_missed_the_end_learns_it_from_the_history() {
     let mut net = Net::new(3);
@@ -161,7 +162,7 @@ fn a_leader_that_missed_the_end_learns_it_from_the_history() {
     assert_eq!(net.answer(("n1", 1), 5), ok(2));
 }
 
-/// A result that arrives after the loss of the operation's leader is still a result.
+/// A result counts even if it arrives after the originator was lost.
 #[test]
 fn answers_about_a_dead_leader_count() {
     let mut net = Net::new(3);
@@ -177,7 +178,7 @@ fn answers_about_a_dead_leader_count() {
     net.wait(30);
     assert_eq!(net.history("n3"), ["off n1 2 n3 controller.101"]);
     assert!(net.said.iter().any(|(.., message)| message.get("subt") == Some("st_notify_fence")));
-    // One that never ends is given up when somebody else wants the same.
+    // An orphaned operation fails when a new request for the same action arrives.
     let mut net = Net::new(3);
     net.device(&["n3"], "d", "fence_x", &format!("{ANY} behave='mute'"));
     net.fence(("n2", 1), 5, "off", "n1");
@@ -189,7 +190,7 @@ fn answers_about_a_dead_leader_count() {
     assert!(net.history("n3").contains(&"off n1 4 - controller.101".to_owned()));
 }
 
-/// Reservations on a shared disk are made by the node that is unfenced, by each device that needs it.
+/// The unfenced node must make its own disk reservations, with every device that requires it.
 #[test]
 fn unfencing_runs_on_the_node_that_is_unfenced() {
     for from in ALL {
@@ -218,8 +219,7 @@ fn unfencing_runs_on_the_node_that_is_unfenced() {
     assert_eq!(net.answer(("n1", 1), 5).unwrap().1, "4/1", "no other device stands in for one");
 }
 
-/// The devices of a level go off together and on again, but not those that the node itself switches
-/// on when it starts.
+/// All devices of a level are turned off, then on, except for those with automatic unfencing.
 #[test]
 fn a_reboot_by_several_devices() {
     let mut net = Net::new(3);
@@ -236,14 +236,14 @@ fn a_reboot_by_several_devices() {
     assert_eq!(net.answer(("n1", 1), 5), ok(0));
 }
 
-/// A slow switch: whoever waits is told how long that may take, wherever it is connected.
+/// Waiting clients receive a slow device's timeout, whichever node they are connected to.
 #[test]
 fn clients_are_told_how_long_it_may_take() {
     let mut net = Net::new(3);
     net.connect("n3", 2, "admin");
     let slow = format!("{ANY} slow='200' pcmk_reboot_timeout='300'");
     net.device(&ALL, "d", "fence_x", &slow);
-    // Handed on by the target.
+    // Relayed by the target.
     net.fence(("n1", 1), 5, "reboot", "n1");
     assert_eq!(net.patience(("n1", 1)), [360]);
     net.wait(100);
@@ -261,7 +261,7 @@ fn clients_are_told_how_long_it_may_take() {
     }
 }
 
-/// A level that takes its time does not take it from the next one.
+/// A slow level does not use up the next level's timeout.
 #[test]
 fn levels_have_their_own_time() {
     let mut net = Net::new(3);
@@ -300,7 +300,7 @@ fn a_lost_node_with_a_watchdog_counts_as_fenced_after_its_time() {
         assert_eq!(net.history("n3"), ["reboot n1 2 n2 controller.101"]);
         assert!(net.runs.is_empty());
     }
-    // Nobody resets a node that does not take part.
+    // Watchdog fencing does not apply to unlisted nodes.
     let mut net = Net::new(3);
     guarded(&mut net, 10, Some(&["n2", "n3"]));
     net.kill("n1");
@@ -334,7 +334,7 @@ fn real_devices_go_before_the_watchdog() {
     net.fence(("n2", 1), 5, "reboot", "n1");
     net.wait(1);
     assert_eq!((net.deeds(), net.answer(("n2", 1), 5)), (vec!["n2: reboot n1 by d".into()], ok(0)));
-    // In a topology it is a device like others.
+    // In a topology, the watchdog is an ordinary device.
     let mut net = Net::new(3);
     guarded(&mut net, 10, None);
     net.device(&ALL, "d", "fence_x", &format!("{ANY} behave='fail' pcmk_reboot_retries='1'"));
@@ -347,7 +347,7 @@ fn real_devices_go_before_the_watchdog() {
     assert_eq!(net.answer(("n2", 1), 5), ok(12));
 }
 
-/// The switch takes longer than the host needs to come back.
+/// The host reboots before the device reports its result.
 #[test]
 fn a_host_that_is_back_hears_that_its_fencing_began_without_it() {
     let mut net = Net::new(3);
@@ -372,8 +372,8 @@ fn a_host_that_is_back_hears_that_its_fencing_began_without_it() {
     }
 }
 
-/// A target that is back while its fencing is under way may have been switched off before or after
-/// that. Only if the agent began after the return is it certain which.
+/// If the target rejoins during its fencing, the power may have been cut before or after the
+/// rejoin. The order is known only if the agent started after the rejoin.
 #[test]
 fn clients_hear_whether_the_target_may_have_outlived_its_fencing() {
     // Seconds of delay before the agent begins, and whether the host comes back at all.
@@ -408,8 +408,8 @@ fn clients_hear_whether_the_target_may_have_outlived_its_fencing() {
     }
 }
 
-/// Who was out of hearing and is back has not been off yet: the agent that is still at work will
-/// switch off this very host.
+/// A target that rejoins after a partition has not been powered off, so the running agent will
+/// fence this same incarnation.
 #[test]
 fn a_target_that_was_only_out_of_hearing_cannot_have_outlived_its_fencing() {
     for (life, outlived) in [("of-n3", "false"), ("another", "true")] {
@@ -428,11 +428,10 @@ fn a_target_that_was_only_out_of_hearing_cannot_have_outlived_its_fencing() {
     }
 }
 
-/// A controller asks for the fencing of who it has just lost, before it has read that this very
-/// fencing made it lost.
+/// A controller requests fencing of a lost node before reading the notification that it was fenced.
 #[test]
 fn who_has_not_heard_of_a_fencing_does_not_get_another() {
-    // The news that the client says to have heard last; `None`: it does not say.
+    // The last notification that the client acknowledges; `None` omits `st_heard`.
     for (heard, shots) in
         [(None, 2), (Some(""), 1), (Some("of-another-fencer"), 1), (Some("it"), 2)]
     {
@@ -470,20 +469,19 @@ enum Meanwhile {
     Nothing,
     /// The target was back, and is lost again.
     Return,
-    /// Somebody comes from elsewhere, where the target may have been.
+    /// A node joins from another partition, where the target may have been running.
     Newcomer,
 }
 
-/// A controller that was restarted, maybe together with the CIB manager, takes for lost whom it
-/// knows nothing of.
+/// A restarted controller, perhaps with a restarted CIB manager, considers unknown nodes unclean.
 #[test]
 fn a_controller_that_did_not_hear_of_a_fencing_does_not_get_another() {
     use Meanwhile::{Newcomer, Nothing, Return};
-    // Whoever has no fencer, as remote nodes have none, may have come back unseen.
+    // A node without a fencer, such as a remote node, may have returned unnoticed.
     for (has_fencer, meanwhile, shots) in
         [(true, Nothing, 1), (true, Return, 2), (true, Newcomer, 2), (false, Nothing, 2)]
     {
-        // Whether there was one that heard of it.
+        // Whether an earlier controller received the notification.
         for was_heard in [false, true] {
             let mut net = Net::new(4);
             net.device(&["n1"], "f", "fence_x", ANY);
@@ -531,8 +529,8 @@ fn a_controller_that_did_not_hear_of_a_fencing_does_not_get_another() {
     }
 }
 
-/// An administrator switches a node off, which the cluster misses at once. A reboot would undo what
-/// the administrator wanted.
+/// An administrator powers a node off, and the cluster detects the loss. A reboot would power it on
+/// again.
 #[test]
 fn a_node_that_is_being_switched_off_is_not_rebooted_by_the_cluster() {
     let device = format!("{ANY} slow='8' real='1'");
@@ -551,7 +549,7 @@ fn a_node_that_is_being_switched_off_is_not_rebooted_by_the_cluster() {
     assert_eq!(off("stonith_admin", "reboot"), ["n1: off n3 by f", "n1: reboot n3 by f"]);
 }
 
-/// A controller is restarted, and asks for something else under the same numbers.
+/// A restarted controller reuses the client and call numbers for a different request.
 #[test]
 fn a_client_gets_no_answer_of_its_predecessor() {
     let mut net = Net::new(3);
@@ -565,7 +563,7 @@ fn a_client_gets_no_answer_of_its_predecessor() {
     assert_eq!(net.answer(("n1", 9), 5), None);
 }
 
-/// An order waits for its device, and its leader dies. Whoever leads next orders anew.
+/// The originator dies while its action is queued. The next originator requests the action again.
 #[test]
 fn what_a_lost_leader_ordered_is_not_begun_any_more() {
     let mut net = Net::new(4);
@@ -578,7 +576,7 @@ fn what_a_lost_leader_ordered_is_not_begun_any_more() {
     assert_eq!(net.deeds(), ["n1: reboot n3 by f"]);
 }
 
-/// The device is as slow as the node is to boot: each reboot hits the node that has just come back.
+/// The device takes as long as the node's boot, so each reboot hits a node that has just rejoined.
 #[test]
 fn after_a_reboot_that_its_target_outlived_the_node_is_switched_off_and_on() {
     let mut net = Net::new(3);
@@ -599,7 +597,7 @@ fn after_a_reboot_that_its_target_outlived_the_node_is_switched_off_and_on() {
     assert_eq!((outlived("5"), outlived("6")), (Some("true".into()), Some("false".into())));
 }
 
-/// The leader was out of hearing for a while, and so was the target. Both are who they were.
+/// Originator and target were partitioned away, but neither has restarted.
 #[test]
 fn a_leader_that_was_only_out_of_hearing_is_believed_again() {
     for (life, outlived) in [("of-n2", "false"), ("another", "true")] {
@@ -623,7 +621,7 @@ fn a_leader_that_was_only_out_of_hearing_is_believed_again() {
     }
 }
 
-/// A fencer that starts in the middle of it asks for the same: the node is switched once.
+/// A fencer that starts during an operation makes the same request. The node is fenced once.
 #[test]
 fn who_comes_later_waits_for_what_is_under_way() {
     let mut net = Net::new(3);

@@ -1,6 +1,6 @@
-//! Fencers on made-up hosts that hear each other in one order, with made-up time and fence agents
-//! that do as their parameters say: `slow=N` seconds, `behave=fail`, `behave=mute` (never ends),
-//! `real=1` (a success takes the target's power).
+//! Test harness: fencers with ordered messaging, virtual time and fake agents. Parameters control
+//! the agents: `slow=N` (seconds), `behave=fail`, `behave=mute` (never exits), `real=1` (success
+//! powers the target off).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -30,7 +30,7 @@ struct Agent {
     node: String,
     job: u64,
     ended: Ended,
-    /// Who loses power by its success.
+    /// The host that loses power if the agent succeeds.
     victim: Option<String>,
 }
 
@@ -42,7 +42,7 @@ pub(super) struct Net {
     agents: Vec<Agent>,
     /// When the loss of a host is seen.
     losses: Vec<u64>,
-    /// What clients were told, after how many seconds: (node, client, message).
+    /// Messages to clients: time in seconds, node, client, message.
     pub(super) said: Vec<(u64, String, u64, Element)>,
     pub(super) runs: Vec<Run>,
     /// Hosts that lost power, in order.
@@ -85,7 +85,7 @@ impl Net {
         Now { mono: Time::from_millis(self.now_ms), epoch }
     }
 
-    /// `node` learns from the others' history that what it leads has ended well.
+    /// Sends `node` a history update in which its operations have succeeded.
     pub(super) fn learns_the_end(&mut self, node: &str) {
         let epoch = self.now().epoch;
         let mut list = Element::new("st_history").with("st_differential", "true");
@@ -101,7 +101,7 @@ impl Net {
         self.input(node, Input::Peer { from: "n2", message: &message, fresh_id: String::new() });
     }
 
-    /// Hands something to a fencer, if its host lives, and takes what it wants done.
+    /// Passes an input to a fencer, if it is running, and performs its outputs.
     pub(super) fn input(&mut self, node: &str, input: Input<'_>) {
         let now = self.now();
         if let Some(core) = self.nodes.get_mut(node) {
@@ -163,7 +163,7 @@ impl Net {
         self.runs.push(run);
     }
 
-    /// Takes a host's power. The others see it later.
+    /// Powers a host off. Its peers notice after [`TOKEN_MS`].
     pub(super) fn kill(&mut self, node: &str) {
         if self.nodes.remove(node).is_some() {
             self.dead.push(node.to_owned());
@@ -179,7 +179,7 @@ impl Net {
         self.connect(node, 1, "controller");
     }
 
-    /// The others do not hear a host any more.
+    /// Partitions a host from the others.
     pub(super) fn parts(&mut self, node: &str) {
         let apart = self.ids[node];
         let others: BTreeMap<String, u32> = self
@@ -193,12 +193,12 @@ impl Net {
         }
     }
 
-    /// All hear each other again.
+    /// Heals all partitions.
     pub(super) fn meet(&mut self) {
         self.tell_peers();
     }
 
-    /// A host's fencer tells the others which life it is in.
+    /// Broadcasts a fencer's incarnation id.
     pub(super) fn says_hello(&mut self, node: &str, life: &str) {
         let hello = Core::new(node, 1).with_life(life.to_owned()).hello();
         self.wire.push_back((node.to_owned(), None, hello));
@@ -214,7 +214,7 @@ impl Net {
         }
     }
 
-    /// One thing that happens now; false if there is none.
+    /// Processes one due event; false if there is none.
     fn happen(&mut self) -> bool {
         if let Some((from, to, message)) = self.wire.pop_front() {
             for name in self.names() {
@@ -244,7 +244,7 @@ impl Net {
         false
     }
 
-    /// Lets so much time pass, stopping wherever something happens.
+    /// Advances the time, processing all events on the way.
     pub(super) fn wait(&mut self, seconds: u64) {
         let end = self.now_ms + seconds * 1000;
         loop {
@@ -256,7 +256,7 @@ impl Net {
                 .chain(self.losses.iter().copied())
                 .min();
             match next.filter(|next| *next <= end) {
-                // A deadline that stays in the past would let this run for ever.
+                // Always advance, so that a stale deadline cannot cause an endless loop.
                 Some(next) => self.now_ms = next.max(self.now_ms + 1),
                 None => break,
             }
@@ -290,7 +290,7 @@ impl Net {
         while self.happen() {}
     }
 
-    /// The same device on some nodes, as the CIB would have it.
+    /// Registers a device on the given nodes.
     pub(super) fn device(&mut self, nodes: &[&str], id: &str, agent: &str, params: &str) {
         for node in nodes {
             let text = format!(
@@ -313,7 +313,7 @@ impl Net {
         }
     }
 
-    /// A client's request number `call`.
+    /// Sends a fencing request with the call id `call`.
     pub(super) fn fence(&mut self, from: (&str, u64), call: u32, action: &str, target: &str) {
         self.fence_with(from, call, action, target, 0);
     }
@@ -349,7 +349,7 @@ impl Net {
         Some((*when, format!("{}/{}", of("op-status"), of("rc-code"))))
     }
 
-    /// How long a client was told to wait, each time.
+    /// The timeout updates that a client received.
     pub(super) fn patience(&self, from: (&str, u64)) -> Vec<u32> {
         let told = self.said.iter().filter(|(_, node, client, message)| {
             (node.as_str(), *client) == from && message.name() == "st-async-timeout-value"

@@ -1,5 +1,5 @@
-//! Random devices, levels, requests and power cuts. Whatever happens: every client that lives is
-//! answered once, everything comes to an end, and nobody switches its own host off unasked.
+//! Tests with random devices, levels, requests and power cuts. Every surviving client must get one
+//! reply, all operations must end, and no node may fence itself without permission.
 
 use super::net::Net;
 

@@ -1,5 +1,4 @@
-//! Finding out which of this node's devices can do something to a target, which may need their
-//! agents.
+//! Finds the local devices that can perform an action on a target. This may run their agents.
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.5, `spec/remote-and-fencing.md` §10.2.
 
@@ -14,12 +13,12 @@ use super::super::offer::{self, Place};
 use super::super::wire::{self, options};
 use super::Purpose;
 
-/// A search for devices that can do something to a target.
+/// A search in progress.
 #[derive(Clone, Debug)]
 pub(in crate::fenced) struct Search {
     target: Option<String>,
     action: String,
-    /// From where the devices would act on the target.
+    /// Whether this node is the target, and may fence itself.
     place: Place,
     /// Devices whose answer is awaited.
     open: BTreeSet<String>,
@@ -32,7 +31,7 @@ pub(in crate::fenced) struct Search {
 pub(super) enum Then {
     /// To answer a query.
     Answer(ReplyTo, Element),
-    /// To do it with one of them.
+    /// To perform the action with one of the devices.
     Do(ReplyTo, Element),
 }
 
@@ -55,7 +54,7 @@ impl Core {
         let number = self.last_search;
         let place = match &target {
             Some(target) if target.eq_ignore_ascii_case(&self.own) => {
-                // Whoever gives an order has judged that already.
+                // The originator has already checked whether self-fencing is allowed.
                 let allowed = match &then {
                     Then::Do(..) => true,
                     Then::Answer(_, request) => {
@@ -77,7 +76,7 @@ impl Core {
         self.finish_search(now, number);
     }
 
-    /// Looks whether a device can, which may need its agent.
+    /// Checks one device, running its agent if necessary.
     pub(super) fn look_again(&mut self, now: Now, number: u64, id: &str) {
         let Some(search) = self.searches.get(&number) else { return };
         let Some(device) = self.devices.get(id) else {
@@ -90,7 +89,7 @@ impl Core {
         let target = search.target.clone();
         let abilities = device.abilities.unwrap_or_default();
         if target.is_some() && !offer::may_any(abilities, &search.action, search.place) {
-            // What can do nothing from here is not mentioned.
+            // Omit devices that may not act from this node.
             return self.search_answered(now, number, id, false);
         }
         let action = match device.can(now.mono, target.as_deref(), &search.action) {

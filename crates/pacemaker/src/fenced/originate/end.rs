@@ -1,4 +1,4 @@
-//! The end of an operation: who is told, and what is remembered.
+//! Completes operations: broadcasts and records the result, and notifies clients.
 
 use agents::Outcome;
 use base::Now;
@@ -10,18 +10,17 @@ use super::super::operation::{Asker, Operation, Role, State, is_good};
 use super::super::wire;
 
 impl Core {
-    /// Tells everybody how an operation ended. The end itself is when that is heard, here as
-    /// everywhere.
+    /// Broadcasts the result. The operation completes on delivery, on this node too.
     pub(in crate::fenced) fn announce(&mut self, id: &str, outcome: Outcome) {
         let Some(op) = self.operations.get_mut(id) else { return };
-        // There is nothing left to lead.
+        // No steps remain to be coordinated.
         op.role = Role::FOLLOWER;
         op.outcome = outcome;
         let message = result_message(op, false);
         self.peer(None, message);
     }
 
-    /// Somebody tells everybody how it went.
+    /// Handles a broadcast result.
     pub(super) fn on_result(&mut self, now: Now, from: &str, message: &Element) {
         match message.descendants().find(|element| element.name() == "st_notify_fence") {
             Some(result) => self.on_end(now, from, result, message.has("st_op_merged")),
@@ -29,7 +28,7 @@ impl Core {
         }
     }
 
-    /// The leader tells the end of an operation.
+    /// Handles the originator's final result.
     fn on_end(&mut self, now: Now, from: &str, result: &Element, merged: bool) {
         let get = |name: &str| result.get(name).unwrap_or_default();
         let id = get("st_remote_op").to_owned();
@@ -38,7 +37,7 @@ impl Core {
         }
         let outcome = wire::outcome_of(result);
         let delegate = result.get("st_delegate");
-        // One that was merged is told for its client's sake; what was done has a record already.
+        // A merged result is only broadcast for its client; the original already has a record.
         if is_good(&outcome) && !merged && !self.operations.contains_key(&id) {
             let asker = Asker {
                 client_id: get("st_clientid").to_owned(),
@@ -57,8 +56,8 @@ impl Core {
             op.struck_last = !is_orphan && result.get("st_struck_last") == Some("true");
         }
         self.finish(now, &id, &outcome, delegate);
-        // A request that was handed on and there merged with another one has no query of its own
-        // by which it could be told apart from the record here.
+        // A relayed request that the peer merged has no query that would link it to our record, so
+        // match it by target and action.
         let is_handed_on = |op: &&Operation| {
             matches!(op.role, Role::HandedOn { .. })
                 && op.target.eq_ignore_ascii_case(get("st_target"))
@@ -72,8 +71,8 @@ impl Core {
         }
     }
 
-    /// Who executed a step for a leader that is its target tells everybody, for the leader may be
-    /// gone by now. While it is there, it decides what the step's end means.
+    /// Handles a step result that was broadcast because the originator may be down. If this fencer
+    /// is the originator, it treats it like any other step result.
     fn on_last_step(&mut self, now: Now, from: &str, message: &Element) {
         let Some(id) = wire::attr(message, "st_remote_op").map(str::to_owned) else { return };
         let Some(op) = self.operations.get_mut(&id) else { return };
@@ -86,7 +85,7 @@ impl Core {
         }
     }
 
-    /// An operation is over, and with it those that waited for it.
+    /// Completes an operation and those that wait for it.
     pub(super) fn finish(&mut self, now: Now, id: &str, outcome: &Outcome, delegate: Option<&str>) {
         let struck_last = self.operations.get(id).is_some_and(|op| op.struck_last);
         for id in self.with_those_that_wait(id) {
@@ -98,8 +97,8 @@ impl Core {
         self.trim_history();
     }
 
-    /// An operation was over some time ago, as others know. Who waits for it here is answered; to
-    /// everybody else it is no news, and the target may have come back since.
+    /// Completes an operation from a peer's history. Waiting clients get a reply. Subscribers are
+    /// not notified, since the result is old and the target may have rejoined.
     pub(in crate::fenced) fn was_over(&mut self, theirs: &Operation) {
         for id in self.with_those_that_wait(&theirs.id) {
             let Some(op) = self.operations.get_mut(&id).filter(|op| !op.state.is_final()) else {
@@ -147,7 +146,7 @@ impl Core {
             return;
         }
         let merged = op.state == State::Duplicate;
-        // What was handed on has a record of its own, unless it came to nothing.
+        // The peer has its own record of a relayed request, unless the relay failed.
         let is_shadow =
             op.is_shadow() || (matches!(op.role, Role::HandedOn { .. }) && is_good(outcome));
         op.end(outcome.clone(), now.epoch);
@@ -174,7 +173,7 @@ impl Core {
             data.set("st_unseen", "true");
         }
         data.set("st_outlived", op.is_outlived().to_string());
-        // By this host's clock, for clients that hear it late.
+        // Local monotonic time, for clients that read the notification late.
         data.set("st_ended", now.mono.as_millis().to_string());
         let is_remote = merged && op.asker.node != self.own;
         let target = op.target.clone();
@@ -192,7 +191,7 @@ impl Core {
             client.told.add(id);
             has_controller |= client.is_controller();
         }
-        // Without a fencer that says hello it would come back unseen, as remote nodes do.
+        // Without a known incarnation, as for remote nodes, the target could return unnoticed.
         if is_down && self.lives.of(&target).is_some() {
             self.down.fenced(&target, id, has_controller);
         } else {
@@ -200,13 +199,13 @@ impl Core {
         }
         self.tell("st_notify_history", &wire::done(), None);
         if is_remote {
-            // Its client is at the fencer that handed it on.
+            // The client is connected to the fencer that relayed the request.
             self.peer(None, message);
         }
     }
 }
 
-/// What everybody is told about the end.
+/// Builds the broadcast of the final result.
 fn result_message(op: &Operation, merged: bool) -> Element {
     let mut told = op.clone();
     told.state = if is_good(&op.outcome) { State::Done } else { State::Failed };

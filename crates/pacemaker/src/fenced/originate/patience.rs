@@ -1,5 +1,5 @@
-//! How long an operation may take, and who has to know: the clients that wait for its end without a
-//! connection that waits with them. One that is not told gives up, and asks for a second switch.
+//! Announces an operation's timeout to asynchronous clients. Without the update, a client would
+//! time out early and request fencing again.
 //!
 //! Source: `spec/remote-and-fencing.md` §10.5.
 
@@ -10,12 +10,12 @@ use super::super::core::{Core, Output, ReplyTo};
 use super::super::operation::Role;
 use super::super::wire;
 
-/// Seconds that clients add to what they are told.
+/// Seconds that clients add to the announced timeout.
 const GRACE_S: u32 = 60;
 
 impl Core {
-    /// Tells all fencers: the client may be connected to another one, and others may have merged
-    /// their requests with this one.
+    /// All fencers need the timeout: the client may be connected to another node, and other
+    /// requests may have been merged with this one.
     pub(super) fn spread_patience(&mut self, id: &str, seconds: u32) {
         let Some(op) = self.operations.get_mut(id) else { return };
         if let Some(lead) = op.lead() {
@@ -32,7 +32,7 @@ impl Core {
         self.peer(None, update);
     }
 
-    /// A leader tells how long its operation may take.
+    /// Handles the originator's announcement.
     pub(in crate::fenced) fn on_patience(&mut self, now: Now, message: &Element) {
         let id = message.get("st_remote_op").unwrap_or_default();
         let seconds = wire::number(message, "st_timeout");
@@ -57,7 +57,7 @@ impl Core {
         }
     }
 
-    /// Tells the clients of this fencer that wait for an operation's end as an event.
+    /// Notifies the local asynchronous clients that wait for the operation.
     pub(super) fn tell_patience(&mut self, id: &str, seconds: u32) {
         for (waited, to, request) in &self.awaiting {
             let ReplyTo::Client { client, ticket: None } = to else { continue };

@@ -1,4 +1,4 @@
-//! Fencers come and go while operations are under way.
+//! Handles fencers that join or leave while operations are pending.
 
 use std::collections::BTreeMap;
 
@@ -14,18 +14,18 @@ use super::super::operation::{Operation, Role};
 
 /// What the loss of a peer means for an operation.
 enum Loss {
-    /// Somebody else may answer, or is to be chosen.
+    /// The set of candidates for the step changed.
     Offers,
-    /// It was at the current step.
+    /// It was executing the current step.
     Executor,
-    /// It led what others here wait for.
+    /// It was the originator of an operation that local requests may wait for.
     Leader,
-    /// It was to lead what is about this node.
+    /// The request to fence this node was relayed to it.
     Deputy,
 }
 
 impl Core {
-    /// Who is back may have been switched off by what is still under way.
+    /// Marks rejoined targets, which a pending operation may already have rebooted.
     pub(in crate::fenced) fn peers_came_back(&mut self, before: &BTreeMap<String, u32>) {
         let peers = &self.peers;
         let is_back = |target: &str| {
@@ -41,15 +41,14 @@ impl Core {
             }
         }
         for job in self.jobs.values_mut() {
-            // Who was apart from the leader has not seen who came back there.
+            // While partitioned from the originator, we cannot see the target rejoin there.
             let is_apart = matches!(&job.purpose,
                 Purpose::Action { to: ReplyTo::Peer(leader), .. } if !peers.contains_key(leader));
             job.target_is_back |= is_apart || job.target.as_deref().is_some_and(is_back);
         }
     }
 
-    /// A fencer that has just come knows nothing of what is under way, and would have the same node
-    /// switched off once more.
+    /// Sends pending operations to new peers, which would otherwise fence the same targets again.
     pub(in crate::fenced) fn tell_newcomers(&mut self, before: &BTreeMap<String, u32>) {
         if self.peers.keys().all(|peer| before.contains_key(peer) || *peer == self.own) {
             return;
@@ -62,14 +61,14 @@ impl Core {
         }
     }
 
-    /// A peer says who it is. If it is who it was when an agent began to switch it off, it has not
-    /// been off yet.
+    /// Records a peer's incarnation. If it is unchanged since an agent started fencing the peer,
+    /// the peer has not been powered off yet.
     pub(in crate::fenced) fn on_hello(&mut self, from: &str, message: &Element) {
         let before = self.lives.of(from).cloned();
         self.lives.heard(from, message);
         let Some(life) = self.lives.of(from) else { return };
         if before.as_ref() == Some(life) {
-            // It has gone on leading what it led.
+            // It is still coordinating its operations.
             for op in self.operations.values_mut().filter(|op| op.originator == from) {
                 if let Role::Follower { orphaned, .. } = &mut op.role {
                     *orphaned = None;
@@ -84,8 +83,8 @@ impl Core {
         }
     }
 
-    /// What a lost leader had ordered and has not begun yet is not done any more: whoever leads now
-    /// orders anew, and the target would be switched off twice.
+    /// Drops the queued jobs of lost originators. The next originator requests them again, and the
+    /// target would be fenced twice.
     fn drop_orders_of_the_lost(&mut self) {
         let is_lost = |job: &Job| match &job.purpose {
             Purpose::Action { to: ReplyTo::Peer(leader), .. } => {
@@ -120,7 +119,7 @@ impl Core {
                 Role::Follower { orphaned: orphaned @ None, .. }
                     if !peers.contains_key(&op.originator) =>
                 {
-                    // What it had begun may still end well, and whoever did it will tell.
+                    // A running step may still succeed; its executor then broadcasts the result.
                     *orphaned = Some(now.mono);
                     Loss::Leader
                 }
@@ -143,13 +142,13 @@ impl Core {
         }
     }
 
-    /// Requests that waited for the end of an operation whose leader is gone.
+    /// Restarts the requests that were merged into an operation whose originator is lost.
     fn twins_lead(&mut self, now: Now, lost: &str) {
         let is_twin = |op: &&Operation| matches!(&op.role, Role::Twin { of, .. } if of == lost);
         let twins: Vec<String> =
             self.operations.values().filter(is_twin).map(|op| op.id.clone()).collect();
         let Some((first, others)) = twins.split_first() else { return };
-        // One of them does it, for the others, too.
+        // One request takes over, and the others are merged into it.
         for op in self.operations.values_mut().filter(|op| others.contains(&op.id)) {
             if let Role::Twin { of, .. } = &mut op.role {
                 first.clone_into(of);
@@ -158,7 +157,7 @@ impl Core {
         self.lead_after_all(now, first);
     }
 
-    /// Leads what somebody else was to see to.
+    /// Becomes the originator of a relayed or merged request.
     fn lead_after_all(&mut self, now: Now, id: &str) {
         let Some(op) = self.operations.get(id) else { return };
         let (Role::Twin { request, .. } | Role::HandedOn { request, .. }) = &op.role else {

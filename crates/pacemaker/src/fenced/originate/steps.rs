@@ -1,4 +1,4 @@
-//! From step to step: who is to do the next one, and what its result means.
+//! Runs the steps of an operation: selects their executors and handles results and timeouts.
 
 use agents::Outcome;
 use agents::judge::ExecStatus;
@@ -13,7 +13,7 @@ use super::super::watchdog;
 use super::super::wire::{self, options};
 
 impl Core {
-    /// Goes on with an operation as far as possible.
+    /// Advances an operation until it ends or has to wait.
     pub(super) fn advance(&mut self, now: Now, id: &str) {
         loop {
             let Some(op) = self.operations.get_mut(id) else { return };
@@ -63,7 +63,7 @@ impl Core {
             } else if !was_tried {
                 Outcome::new(1, ExecStatus::NoFenceDevice)
             } else if is_good(&last) {
-                // Some devices of a level did their part, another one is missing.
+                // Some devices of a level succeeded, but another is unavailable.
                 Outcome::new(1, ExecStatus::Error).because("All topology levels failed")
             } else {
                 last
@@ -72,7 +72,7 @@ impl Core {
         }
     }
 
-    /// Has a peer do the current step.
+    /// Asks a peer to execute the current step.
     fn order(&mut self, now: Now, id: &str, peer: &str) {
         let by_target = self
             .operations
@@ -85,10 +85,10 @@ impl Core {
         let action = lead.action_of(step.phase).to_owned();
         let timeout_s = match &step.device {
             Some(_) => lead.step_time_s(peer),
-            // The peer knows the times of its devices itself.
+            // The peer applies its devices' timeouts itself.
             None => lead.base_timeout_s,
         };
-        // The first step starts the clock for the whole; one that could not be foreseen extends it.
+        // The first step sets the total timeout; an unplanned step extends it.
         let total = match lead.total_until {
             None => Some(lead.total_time_s(peer)),
             Some(until) => {
@@ -140,7 +140,7 @@ impl Core {
         }
     }
 
-    /// A peer tells how its step went.
+    /// Handles a peer's result for a step.
     pub(super) fn on_step_result(&mut self, now: Now, from: &str, message: &Element) {
         let id = wire::attr(message, "st_remote_op").unwrap_or_default().to_owned();
         let device = message.get("st_device_id");
@@ -152,7 +152,7 @@ impl Core {
             }
             _ => false,
         };
-        // An answer about a device that was given up says nothing about the current one.
+        // Ignore a late result for an earlier device.
         let outdated = lead.step().is_none_or(|step| {
             step.device.as_deref().is_some_and(|id| device.is_some_and(|device| device != id))
         });
@@ -165,7 +165,7 @@ impl Core {
         }
     }
 
-    /// The current step is over. `silent`: the peer never said how.
+    /// Ends the current step. `silent` means that the peer returned no result.
     pub(super) fn step_ended(&mut self, now: Now, id: &str, outcome: Outcome, silent: bool) {
         let Some(op) = self.operations.get_mut(id) else { return };
         op.outcome = outcome.clone();
@@ -188,7 +188,7 @@ impl Core {
         self.advance(now, id);
     }
 
-    /// Looks at what has taken too long.
+    /// Handles expired deadlines.
     pub(in crate::fenced) fn operations_timed_out(&mut self, now: Now) {
         let due = |op: &&Operation| op.next_deadline().is_some_and(|at| at <= now.mono);
         let late: Vec<String> =
@@ -201,7 +201,7 @@ impl Core {
     fn operation_timed_out(&mut self, now: Now, id: &str) {
         let Some(op) = self.operations.get_mut(id) else { return };
         let Some(lead) = op.lead() else {
-            // What was handed on came to nothing.
+            // The relayed request got no result.
             let outcome = Outcome::new(1, ExecStatus::Timeout)
                 .because("No peer reported the end of this node's fencing");
             return self.finish(now, id, &outcome, None);
