@@ -1,5 +1,5 @@
-//! `quorate sim` alone, without building the rest of the executable:
-//! `cargo run -p sim --example sim -- --stack --fencing --seed 7 --talk`.
+//! Runs `quorate sim` without building the rest of the executable:
+//! `cargo run -p sim --example sim -- --stack --fencing --seed 7 --verbose`.
 
 fn main() {
     let args: Vec<String> = std::env::args().collect();

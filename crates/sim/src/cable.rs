@@ -1,4 +1,4 @@
-//! What carries a simulated node's packets: the bare network, or knet's machine over several links.
+//! The transport of a simulated node: the plain network, or knet over several links.
 
 use base::{NodeId, Time};
 use knet::{
@@ -11,18 +11,17 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use totem::Bytes;
 
-/// How nodes are linked.
+/// The knet configuration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Links {
     /// Links between any two nodes, 1 to 8.
     pub count: u8,
-    /// How they are used.
     pub policy: Policy,
     /// Whether packets are encrypted (AES-256, SHA-256).
     pub encrypted: bool,
 }
 
-/// What one node gives to the network: to whom (a position), over which link, what.
+/// A packet to send; `to` is a node index.
 #[derive(Debug)]
 pub(crate) struct Posted {
     pub to: usize,
@@ -30,10 +29,10 @@ pub(crate) struct Posted {
     pub packet: Bytes,
 }
 
-/// A node's end of the cables.
+/// One node's transport.
 #[derive(Debug)]
 pub(crate) enum Cable {
-    /// A packet is a packet.
+    /// Packets are sent unchanged.
     Bare { me: usize, nodes: usize },
     /// Links, heartbeats, fragments.
     Knet(Box<Knet>),
@@ -43,7 +42,7 @@ fn address(node: u32, link: u8) -> SocketAddr {
     SocketAddr::from(([10, link, (node >> 8) as u8, node as u8], 5405))
 }
 
-/// The address of a node's (by position) end of a link.
+/// A node's address on a link.
 fn source(position: usize, link: u8) -> IpAddr {
     address(position as u32 + 1, link).ip()
 }
@@ -70,14 +69,13 @@ impl Cable {
             stopwatch: None,
         });
         if links.encrypted {
-            // A key of the right size is taken; were it not, nothing would get through and every
-            // storm would fail.
+            // This cannot fail with a valid key size. If it did, every run would fail.
             let crypto = Crypto::new(Cipher::Aes256, Hash::Sha256, &[7; 256]).ok().flatten();
             knet.set_crypto(now, Slot::One, crypto);
             knet.use_crypto(now, Some(Slot::One));
             knet.allow_clear(false);
         }
-        // As the daemon derives them from a token of a second.
+        // The values that the daemon derives from a 1 s token timeout.
         let heartbeat = Heartbeat {
             interval: Duration::from_millis(250),
             timeout: Duration::from_millis(500),
@@ -95,7 +93,7 @@ impl Cable {
         Cable::Knet(Box::new(knet))
     }
 
-    /// Sends a packet of the ring to everybody or to one.
+    /// Sends a Totem packet to one node or to all.
     pub(crate) fn send(
         &mut self,
         now: Time,
@@ -117,14 +115,14 @@ impl Cable {
             },
             Cable::Knet(knet) => {
                 let to = to.map_or(To::All, |to| To::Host(to.0 as u16));
-                // `false` says that nobody is reached, as a wire would not even say.
+                // Ignore unreachable destinations, as a real network does.
                 knet.send(now, to, 0, packet);
                 self.drain(out);
             }
         }
     }
 
-    /// Takes what arrived; gives the packet of the ring that is now complete.
+    /// Handles a datagram, and returns the Totem packet that it completes.
     pub(crate) fn receive(
         &mut self,
         now: Time,

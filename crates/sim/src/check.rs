@@ -1,12 +1,12 @@
-//! The promises of the ring, checked on what the nodes saw.
+//! Checks the ring's invariants against what the nodes delivered.
 //!
-//! - *Integrity*: a message is delivered as it was sent, at most once in a life of a node.
+//! - *Integrity*: a message is delivered unchanged, and at most once per incarnation of a node.
 //! - *Total order*: two nodes deliver the messages they have in common in the same order.
-//! - *Own messages*: who does not crash delivers everything it sent, in order.
-//! - *No gap*: between two configurations a sender's messages come without holes.
+//! - *Own messages*: a node that does not crash delivers everything it sent, in order.
+//! - *No gap*: within a configuration, none of a sender's messages is skipped.
 //! - *Agreement*: a ring id means the same members everywhere.
-//! - *Virtual synchrony*: nodes that go together from one configuration to the next deliver the
-//!   same messages in between, the transitional configuration at the same place.
+//! - *Virtual synchrony*: nodes that move together from one configuration to the next deliver the
+//!   same messages in between, with the transitional configuration at the same position.
 //!
 //! Messages of several fragments are exempt where a node joined after their first fragment was
 //! sent (upstream's format has no way to repeat it).
@@ -16,7 +16,6 @@ use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 use totem::{ConfigKind, RingId};
 
-/// A broken promise.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs)] // The texts in the fields say it.
 pub enum Violation {
@@ -30,7 +29,7 @@ pub enum Violation {
     NotConverged(String),
 }
 
-/// Everything that is wrong.
+/// Returns all violations.
 pub fn check(lives: &[Life]) -> Vec<Violation> {
     let mut found = Vec::new();
     for life in lives {
@@ -65,7 +64,7 @@ fn check_life(life: &Life, found: &mut Vec<Violation>) {
                 together = change.members.iter().copied().collect();
             }
             Seen::Config(change) => {
-                // Whoever is new may have said things we never heard.
+                // A new member may have sent messages that this node never received.
                 last.retain(|(sender, _), _| together.contains(&NodeId(*sender)));
                 long_gap.extend(change.joined.iter().map(|id| id.0));
             }
@@ -136,7 +135,7 @@ fn check_members(lives: &[Life], found: &mut Vec<Violation>) {
 }
 
 fn check_synchrony(lives: &[Life], found: &mut Vec<Violation>) {
-    // (old ring, new ring, survivors) -> what was seen from the one to the other
+    // (old ring, new ring, survivors) -> deliveries between the two rings
     let mut known: BTreeMap<(RingId, RingId, Vec<NodeId>), (String, Vec<Option<MessageId>>)> =
         BTreeMap::new();
     for life in lives {

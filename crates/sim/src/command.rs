@@ -1,7 +1,7 @@
-//! `quorate sim`: runs storms, many seeds or one, and says which promise broke under which seed.
+//! `quorate sim`: runs simulations for one or many seeds and reports violated invariants.
 //!
-//! A seed that fails is printed with the command that replays it. Seeds run side by side on all
-//! cores; each one by itself is a function of its numbers alone.
+//! A failing seed is printed with the command that replays it. Seeds run in parallel, and each run
+//! is deterministic.
 
 use crate::cable::Links;
 use crate::stack::{StackStorm, run_stack_storm};
@@ -70,7 +70,7 @@ struct Wish {
     remotes: bool,
 }
 
-/// Nodes for a seed: small rings show most, large ones cost most.
+/// The node count for a seed. Small rings find the most bugs and are the cheapest.
 fn nodes_of(seed: u64) -> usize {
     match seed % 100 {
         99 => 32,
@@ -86,14 +86,14 @@ fn links_of(seed: u64) -> Links {
     Links { count: 1 + (seed % 3) as u8, policy, encrypted: seed.is_multiple_of(5) }
 }
 
-/// Whether the network of a seed has no jitter, and how long its packets take then. A ring that needs
-/// longer for a round would not be done with everything when the storm is judged.
+/// The fixed packet latency, for seeds without jitter. With a longer token rotation, the ring would
+/// not have delivered everything by the end of the run.
 fn steady_of(seed: u64, nodes: usize) -> Option<Duration> {
     let round = Duration::from_millis([1, 5, 10, 30][(seed / 6 % 4) as usize]);
     (seed % 6 == 3).then(|| round / nodes as u32)
 }
 
-/// The storm that belongs to a seed.
+/// The run parameters for a seed.
 fn storm_of(seed: u64, nodes: usize) -> Storm {
     Storm {
         seed,
@@ -196,10 +196,9 @@ impl Wish {
     }
 }
 
-/// What is told of one storm.
+/// The result of one run.
 struct Report {
     summary: String,
-    /// What was wrong.
     wrong: Vec<String>,
     /// The command that replays it.
     again: String,
@@ -252,7 +251,7 @@ fn stack(storm: &StackStorm) -> Report {
     }
 }
 
-/// What came of many storms.
+/// Totals over all runs.
 #[derive(Default)]
 struct Sum {
     storms: u64,
@@ -350,7 +349,7 @@ mod tests {
         assert!(delivered > 1000, "a storm without messages tests nothing");
     }
 
-    // The tests run many more seeds with `quorate sim` (`.ci/parts.sh`).
+    // CI runs many more seeds with `quorate sim` (`.ci/parts.sh`).
     #[test]
     fn promises_hold_in_small_clusters() {
         storms(0..20, |seed| 2 + (seed % 4) as usize);
@@ -379,7 +378,7 @@ mod tests {
         assert!(delivered > 1000, "a storm without messages tests nothing");
     }
 
-    /// Two large rings that formed side by side once threw each other back for ever.
+    /// Regression test: two large rings that formed concurrently kept disrupting each other.
     #[test]
     fn large_rings_merge() {
         for (seed, nodes) in [(1, 16), (173, 16), (14, 32)] {
@@ -389,12 +388,15 @@ mod tests {
         }
     }
 
-    /// Seeds under which a cluster once did not recover: a vote read before the membership that
-    /// brings its sender (16), votes that outbid each other (248), actions of a killed controller
-    /// waited for (276, 277, 1039), a result lost between a join and the DC's update for it (331,
-    /// 369), attributes to be written while the CIB manager was away (5016), a failure
-    /// hidden by an older one when a node joined again (5036), or the other way round (6014),
-    /// a copy of the document from a node that had been away (7011).
+    /// Seeds for which a cluster once failed to recover:
+    ///
+    /// - 16: a vote was read before the membership that contained its sender.
+    /// - 248: votes outbid each other.
+    /// - 276, 277, 1039: the DC waited for actions of a killed controller.
+    /// - 331, 369: a result was lost between a join and the DC's update for it.
+    /// - 5016: attributes changed while the CIB manager was down.
+    /// - 5036, 6014: after a rejoin, an older failure hid a newer one, or the reverse.
+    /// - 7011: the CIB was synchronized from a node that had been offline.
     #[test]
     fn whole_clusters_recover() {
         let once_lost = [
@@ -432,7 +434,7 @@ mod tests {
         assert_ne!(run_storm(&storm).trace, run_storm(&Storm { seed: 8, ..storm }).trace);
     }
 
-    /// A thread that found nothing left to do once kept another one from its seed.
+    /// Regression test: a thread without work prevented another from running its seed.
     #[test]
     fn every_seed_is_run() {
         let words = "--nodes 2 --faults 0 --threads 8 --seed".split(' ').map(str::to_owned);

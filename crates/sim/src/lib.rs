@@ -1,15 +1,13 @@
-//! A whole ring in one process: one seed, any fault.
+//! Deterministic simulation of rings and clusters, with fault injection.
 //!
-//! The very machines of the daemon run here on virtual time and a network that loses, delays,
-//! duplicates, reorders and partitions; nodes crash, restart and freeze. A [`World`] is a function
-//! of its seed: the same seed gives the same run, event by event, so every failure can be replayed
-//! (`quorate sim --seed SEED`). Afterwards [`check`] compares what the nodes delivered with what the ring
-//! promises.
+//! The daemons' real state machines run in virtual time, over a network that drops, delays,
+//! duplicates and reorders packets, and partitions. Nodes crash, restart and freeze. The same seed
+//! always gives the same run of a [`World`], so every failure can be replayed
+//! (`quorate sim --seed SEED`).
 //!
-//! Reading order: [`world`] (time, network), [`node`] (a machine and its small service above),
-//! [`cable`] (the bare network, or knet's machine with several links, below it),
-//! [`storm`] (what goes wrong when), [`check`] (the promises). [`stack`] does the same for the
-//! daemons above the ring.
+//! Reading order: [`world`] (time and network), [`node`] (Totem and a minimal service),
+//! [`transport`] (plain or knet), [`run`] (the fault schedule), [`check`] (the invariants).
+//! [`stack`] simulates the Pacemaker daemons above the ring.
 
 pub mod cable;
 pub mod check;

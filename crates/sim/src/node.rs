@@ -1,6 +1,6 @@
-//! One simulated node: the ring's machine, a stable store for the ring number, and above it the
-//! smallest service that behaves like the engine's: after each regular configuration the members
-//! exchange barriers, and only then application messages flow again.
+//! A simulated node: the Totem state machine, persistent storage for the ring number, and a minimal
+//! service. As in corosync, the members exchange barriers after each regular configuration before
+//! application messages flow again.
 
 use crate::cable::{Cable, Links, Posted};
 use base::{NodeId, Time};
@@ -9,14 +9,12 @@ use totem::{
     Admission, Config, ConfigChange, ConfigKind, Delivery, Guarantee, Output, RingId, Srp,
 };
 
-/// Names a message: sender, the sender's life, a counter.
+/// Identifies a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct MessageId {
-    /// Who sent it.
     pub sender: u32,
-    /// In which of its lives.
     pub life: u32,
-    /// Counts from 0 in each life.
+    /// Counts from 0 in each incarnation.
     pub count: u32,
     /// Whether it was long enough to be cut into fragments.
     pub long: bool,
@@ -46,33 +44,29 @@ impl MessageId {
     }
 }
 
-/// What a node saw, in its order.
+/// An entry in a node's delivery log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Seen {
-    /// A message.
     Message(MessageId),
-    /// A message that is not what its sender sent.
+    /// A corrupted message.
     Garbled,
-    /// A configuration change.
     Config(ConfigChange),
 }
 
-/// One life of a node, from start to crash.
+/// The record of a node from one start to the next crash.
 #[derive(Clone, Debug, Default)]
 pub struct Life {
-    /// The node.
     pub node: u32,
-    /// Which of its lives.
+    /// Increases with each restart.
     pub number: u32,
     /// Messages the ring accepted from it.
     pub sent: u32,
     /// What it delivered.
     pub seen: Vec<Seen>,
-    /// Whether it lived to the end of the run.
+    /// Whether it was still running at the end of the run.
     pub survived: bool,
 }
 
-/// The node.
 #[derive(Debug)]
 pub struct Node {
     pub(crate) id: NodeId,
@@ -84,11 +78,12 @@ pub struct Node {
     /// The wakeup that is scheduled, so that stale ones are recognised.
     pub(crate) wakeup: Option<Time>,
     stored_seq: u64,
-    /// What a program here still has to say, each thing when the one before came back.
+    /// Messages that the ping-pong client has yet to send, each after the previous one is
+    /// delivered.
     pub(crate) words: u32,
-    /// It came back.
+    /// The ping-pong client's last message was delivered.
     pub(crate) goes_on: bool,
-    /// Whether to print what the machine says of itself.
+    /// Whether to print Totem's log.
     pub(crate) talkative: bool,
     life: Life,
     past: Vec<Life>,
@@ -146,12 +141,11 @@ impl Node {
         self.past.push(std::mem::replace(&mut self.life, next));
     }
 
-    /// The machine, while the node is powered on.
+    /// The Totem state machine, while the node is powered on.
     pub fn srp(&self) -> Option<&Srp> {
         self.srp.as_ref()
     }
 
-    /// All its lives.
     pub fn lives(&self) -> Vec<Life> {
         let mut all = self.past.clone();
         if self.srp.is_some() {
@@ -160,7 +154,7 @@ impl Node {
         all
     }
 
-    /// Whether the services of the present ring are in step.
+    /// Whether service synchronization has finished in the current ring.
     pub fn synced(&self) -> bool {
         self.srp.as_ref().is_some_and(|srp| !srp.waiting_trans_ack())
     }
@@ -168,7 +162,7 @@ impl Node {
     /// Multicasts one message of about `size` bytes, if the ring takes it.
     pub(crate) fn send(&mut self, now: Time, size: usize) {
         let Some(srp) = &mut self.srp else { return };
-        // As the engine: applications wait while services synchronise.
+        // As in corosync, applications wait while services synchronize.
         if srp.waiting_trans_ack() {
             return;
         }
@@ -181,7 +175,7 @@ impl Node {
         }
     }
 
-    /// Acts on everything the machine puts out; returns what goes on the network.
+    /// Performs Totem's outputs, and returns the packets to send.
     pub(crate) fn drain(&mut self, now: Time) -> Vec<Posted> {
         let mut packets = Vec::new();
         while let Some(output) = self.srp.as_mut().and_then(Srp::poll_output) {
@@ -219,7 +213,7 @@ impl Node {
         }
     }
 
-    /// Something came over a link: packets to send at once.
+    /// Handles a received packet, and returns the packets to send.
     pub(crate) fn receive(
         &mut self,
         now: Time,
@@ -231,20 +225,19 @@ impl Node {
         let Some(cable) = &mut self.cable else { return out };
         let message = cable.receive(now, from, link, packet, &mut out);
         if let (Some(srp), Some(message)) = (&mut self.srp, message) {
-            // What is no packet of the ring was injected; the machine has counted it.
+            // Only injected packets are invalid, and Totem counts them.
             let _ = srp.handle_packet(now, &message);
         }
         out
     }
 
-    /// When it wants to be woken.
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         let ring = self.srp.as_ref().and_then(Srp::next_deadline);
         let cable = self.cable.as_ref().and_then(Cable::next_deadline);
         [ring, cable].into_iter().flatten().min()
     }
 
-    /// Lets time pass: packets to send at once.
+    /// Runs due timers, and returns the packets to send.
     pub(crate) fn handle_timeout(&mut self, now: Time) -> Vec<Posted> {
         let mut out = Vec::new();
         if let Some(cable) = &mut self.cable {

@@ -1,5 +1,4 @@
-//! A storm: a random course of faults and load, then calm. In the calm everybody must find each
-//! other again.
+//! A simulation run of the ring: random faults and load, after which all nodes must form one ring.
 
 use crate::cable::Links;
 use crate::check::{Violation, check};
@@ -8,35 +7,33 @@ use rand::RngExt;
 use std::time::Duration;
 use totem::{Config, State};
 
-/// What a run is made of.
+/// The parameters of a run.
 #[derive(Clone, Debug)]
 pub struct Storm {
-    /// The seed of everything random.
     pub seed: u64,
-    /// Nodes.
     pub nodes: usize,
     /// How many faults, 50 to 1500 ms apart.
     pub faults: usize,
     /// Whether messages long enough to be fragmented are sent.
     pub long_messages: bool,
-    /// Whether programs speak that say the next thing as soon as the last one came back.
+    /// Whether clients send each message as soon as their previous one is delivered.
     pub dialogues: bool,
-    /// Whether programs lag behind, so that their nodes slow the ring down.
+    /// Whether slow clients make their nodes delay the token.
     pub laggards: bool,
-    /// Whether packets may be lost, duplicated and reordered besides.
+    /// Whether packets may also be lost, duplicated and reordered.
     pub bad_network: bool,
-    /// How long every packet takes in a good network, always, if the network has no jitter.
+    /// The fixed packet latency of the healthy network, if it has no jitter.
     pub steady: Option<Duration>,
     /// knet's links between the nodes, or the bare network.
     pub links: Option<Links>,
-    /// Whether to print what the machines say of themselves.
+    /// Whether to print Totem's log.
     pub talk: bool,
 }
 
 /// How a run ended.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// Broken promises; none is the aim.
+    /// Empty if the run passed.
     pub violations: Vec<Violation>,
     /// Messages delivered, at all nodes together.
     pub delivered: usize,
@@ -48,7 +45,7 @@ pub struct Outcome {
     pub lasted: Duration,
 }
 
-/// Time given to find each other after the storm.
+/// The time allowed to form one ring after the last fault.
 const CALM: Duration = Duration::from_secs(20);
 
 /// The network between faults.
@@ -129,7 +126,7 @@ fn load(world: &mut World, storm: &Storm, span: Duration) {
     }
 }
 
-/// Runs a storm and judges it.
+/// Performs one run and checks its invariants.
 pub fn run_storm(storm: &Storm) -> Outcome {
     let mut world = World::new(storm.seed, storm.nodes, Config::with_token(1000));
     if let Some(links) = storm.links {
@@ -177,7 +174,7 @@ pub fn run_storm(storm: &Storm) -> Outcome {
     }
 }
 
-/// Whether all nodes are in one ring and its services in step.
+/// Checks that all nodes are in one ring and have synchronized their services.
 fn converged(world: &World) -> Vec<Violation> {
     let rings: Vec<_> = world
         .nodes()

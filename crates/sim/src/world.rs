@@ -1,4 +1,4 @@
-//! Virtual time and a bad network.
+//! The event queue, virtual time and faulty network of a ring simulation.
 
 use crate::cable::{Links, Posted};
 use crate::node::{Life, Node};
@@ -9,36 +9,35 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use totem::{Bytes, Config};
 
-/// What a frozen node's socket buffer holds.
+/// The capacity of a frozen node's socket buffer, in packets.
 const INBOX: usize = 500;
 /// Packets remembered for tampering.
 const RECENT: usize = 64;
-/// Links between two nodes at most.
+/// Limit on the links between two nodes.
 const LINKS: usize = knet::LINKS as usize;
-/// A run with more events than this a second of its time feeds itself; it is stopped, and will not
-/// have converged.
+/// More events per virtual second indicate a livelock. The run then stops, and fails to converge.
 const MOST_EVENTS_A_SECOND: u64 = 2_000_000;
 /// The longest UDP payload that paths between linked nodes carry.
 const PATH: usize = 1472;
-/// So long after its message came back a program says the next thing.
+/// The delay between a delivery and the ping-pong client's next message.
 const ANSWER: Duration = Duration::from_micros(15);
-/// A machine that wants to run at once does so after this much virtual time.
+/// The latency of an immediate wakeup.
 const SCHEDULING: Duration = Duration::from_micros(20);
 
 /// How the network behaves.
 #[derive(Clone, Debug)]
 pub struct Network {
-    /// Packets lost, of a thousand.
+    /// Lost packets per thousand.
     pub loss: u32,
-    /// Packets that arrive twice, of a thousand.
+    /// Duplicated packets per thousand.
     pub duplicates: u32,
-    /// Shortest way, in microseconds.
+    /// The minimum latency in microseconds.
     pub delay_min: u64,
-    /// Longest way, in microseconds. More than the shortest means reordering.
+    /// The maximum latency in microseconds. A value above the minimum causes reordering.
     pub delay_max: u64,
     /// `blocked[a][b]`: nothing gets from a to b.
     pub blocked: Vec<Vec<bool>>,
-    /// `unplugged[link][node]`: that node's end of that link carries nothing.
+    /// `unplugged[link][node]`: the node is disconnected from that link.
     pub unplugged: Vec<Vec<bool>>,
 }
 
@@ -67,7 +66,7 @@ enum Event {
     Wakeup {
         node: usize,
     },
-    /// A program goes on.
+    /// The ping-pong client sends its next message.
     Word {
         node: usize,
     },
@@ -76,7 +75,7 @@ enum Event {
 /// The simulated cluster.
 #[derive(Debug)]
 pub struct World {
-    /// The network, to be made better or worse at will.
+    /// May be changed at any time.
     pub network: Network,
     pub(crate) random: StdRng,
     now: Time,
@@ -87,7 +86,7 @@ pub struct World {
     links: Option<Links>,
     /// Events handled, and a running checksum of what they were: equal for equal seeds.
     trace: (u64, u64),
-    /// The last packets sent, for those who want to tamper with them.
+    /// The latest packets, for tests that corrupt them.
     recent: VecDeque<Bytes>,
 }
 
@@ -108,13 +107,11 @@ impl World {
         }
     }
 
-    /// Lays knet's links between the nodes, instead of the bare network. To be called before the
-    /// first node starts.
+    /// Uses knet instead of the plain network. Call this before the first node starts.
     pub fn link(&mut self, links: Links) {
         self.links = Some(Links { count: links.count.clamp(1, knet::LINKS), ..links });
     }
 
-    /// The time.
     pub fn now(&self) -> Time {
         self.now
     }
@@ -129,12 +126,12 @@ impl World {
         &self.nodes
     }
 
-    /// All lives of all nodes.
+    /// The records of all incarnations of all nodes.
     pub fn lives(&self) -> Vec<Life> {
         self.nodes.iter().flat_map(Node::lives).collect()
     }
 
-    /// Prints what every machine says of itself, with the time, as it happens.
+    /// Prints every node's log with time stamps.
     pub fn talk(&mut self) {
         self.nodes.iter_mut().for_each(|node| node.talkative = true);
     }
@@ -149,12 +146,12 @@ impl World {
         }
     }
 
-    /// Takes a node's power.
+    /// Cuts a node's power.
     pub fn crash(&mut self, index: usize) {
         self.nodes[index].crash();
     }
 
-    /// A node leaves in order, then is off.
+    /// Shuts a node down cleanly.
     pub fn leave(&mut self, index: usize) {
         let now = self.now;
         if !self.nodes[index].frozen
@@ -173,12 +170,12 @@ impl World {
         }
     }
 
-    /// Lets it run again: it finds its timers expired and its socket full.
+    /// Resumes a frozen node, which then handles expired timers and buffered packets.
     pub fn thaw(&mut self, index: usize) {
         if !std::mem::take(&mut self.nodes[index].frozen) {
             return;
         }
-        // The wakeup it had slept through is gone.
+        // Its wakeup was discarded while it was frozen.
         self.nodes[index].wakeup = None;
         if self.random.random_bool(0.5) {
             self.wake(index);
@@ -198,26 +195,26 @@ impl World {
         }
     }
 
-    /// A program on a node says so many things, each as soon as the one before came back.
+    /// Sends a series of messages, each as soon as the previous one is delivered.
     pub fn converse(&mut self, index: usize, words: u32) {
         self.nodes[index].words = words;
         self.send(index, 100);
     }
 
-    /// Programs of a node lag behind: the token leaves it at most once in `brake`, or 0 when they have
-    /// caught up.
+    /// Simulates slow clients by setting the minimum interval between a node's token sends. Zero
+    /// removes the delay.
     pub fn slow_down(&mut self, index: usize, brake: Duration) {
         if let Some(srp) = &mut self.nodes[index].srp {
             srp.set_brake(brake);
         }
     }
 
-    /// A packet from nowhere reaches a node, as if the next one had sent it.
+    /// Delivers a forged packet that appears to come from the next node.
     pub fn inject(&mut self, index: usize, packet: &[u8]) {
         self.arrive((index + 1) % self.nodes.len(), index, 0, packet);
     }
 
-    /// A node's timers: what is due happens.
+    /// Runs a node's due timers.
     fn wake(&mut self, index: usize) {
         let now = self.now;
         for posted in self.nodes[index].handle_timeout(now) {
@@ -226,12 +223,11 @@ impl World {
         self.settle(index);
     }
 
-    /// The last packets sent by anybody.
+    /// The latest packets of all nodes.
     pub fn recent(&self) -> &VecDeque<Bytes> {
         &self.recent
     }
 
-    /// Runs for a while.
     pub fn run(&mut self, span: Duration) {
         let end = self.now + span;
         let most = MOST_EVENTS_A_SECOND * (1 + end.as_nanos() / 1_000_000_000);

@@ -1,4 +1,4 @@
-//! Resource agents of a host: what runs there, and what the actions do to it.
+//! Simulated resource agents, which track the resources that run on a host.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -6,14 +6,14 @@ use std::time::Duration;
 use agents::judge::{ExecStatus, ocf};
 use agents::{Call, Outcome};
 
-/// How an action goes that does not simply work.
+/// A fault injected into an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Mood {
     /// It fails and changes nothing.
     Fails,
-    /// It works, but later.
+    /// It succeeds after this delay.
     Slow(Duration),
-    /// It never ends by itself.
+    /// It runs until it is killed.
     Hangs,
 }
 
@@ -23,14 +23,13 @@ pub(super) struct Running {
     resources: BTreeSet<String>,
     /// How often each was stopped.
     stops: BTreeMap<String, u32>,
-    /// What was done since somebody asked: action and resource.
+    /// Action and resource of each call since the last `take_actions`.
     deeds: Vec<(String, String)>,
     /// By resource and action.
     moods: BTreeMap<(String, String), Mood>,
 }
 
 impl Running {
-    /// What runs.
     pub(super) fn resources(&self) -> &BTreeSet<String> {
         &self.resources
     }
@@ -41,17 +40,17 @@ impl Running {
         self.stops.get(resource).copied().unwrap_or(0)
     }
 
-    /// The starts, stops and the like since this was asked last.
+    /// Takes the actions performed since the last call.
     pub(super) fn take_deeds(&mut self) -> Vec<(String, String)> {
         std::mem::take(&mut self.deeds)
     }
 
-    /// A resource dies of itself. False if it does not run.
+    /// Crashes a resource. Returns false if it was not running.
     pub(super) fn kill(&mut self, resource: &str) -> bool {
         self.resources.remove(resource)
     }
 
-    /// From now on an action of a resource goes like this here; `None`: as it should.
+    /// Sets or clears the fault for an action of a resource.
     pub(super) fn set_mood(&mut self, resource: &str, action: &str, mood: Option<Mood>) {
         let key = (resource.to_owned(), action.to_owned());
         match mood {
@@ -60,17 +59,17 @@ impl Running {
         };
     }
 
-    /// Whether some action does not work as it should.
+    /// Whether any fault is set.
     pub(super) fn has_moods(&self) -> bool {
         !self.moods.is_empty()
     }
 
-    /// All actions work again.
+    /// Makes all actions work again.
     pub(super) fn mend(&mut self) {
         self.moods.clear();
     }
 
-    /// How a call will go.
+    /// The fault that applies to a call.
     pub(super) fn mood(&self, call: &Call) -> Option<Mood> {
         // An empty map is the usual case and needs no key.
         if self.moods.is_empty() {
@@ -79,7 +78,7 @@ impl Running {
         self.moods.get(&(call.resource.clone(), call.action.clone())).copied()
     }
 
-    /// Does an action as an agent does.
+    /// Performs an action.
     pub(super) fn act(&mut self, call: &Call) -> Outcome {
         if self.mood(call) == Some(Mood::Fails) {
             return Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Done);
@@ -104,7 +103,7 @@ impl Running {
         Outcome::new(rc, ExecStatus::Done)
     }
 
-    /// An agent is killed: a start has started it all the same, a stop has not stopped it.
+    /// Applies the worst case for a killed agent: a start takes effect, a stop does not.
     pub(super) fn killed(&mut self, call: &Call) {
         if call.action == "start" {
             self.resources.insert(call.resource.clone());

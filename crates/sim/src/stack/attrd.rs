@@ -1,4 +1,4 @@
-//! The attribute manager of a simulated host, wired as its shell wires it.
+//! Runs the attribute manager's core on a simulated host, in place of its shell.
 
 use std::time::Duration;
 
@@ -14,7 +14,6 @@ use xml::Element;
 use super::engine::{Party, Post, Told, id_of};
 use super::host::{ATTRD, Env, Host, Mail, Port};
 
-/// The manager, its group, its connection to the CIB manager.
 pub(super) struct AttrdSide {
     pub(super) core: Attrd,
     pub(super) group: Group,
@@ -121,7 +120,7 @@ impl Host {
         self.posts.extend(posts);
     }
 
-    /// A client's update. False if nobody takes it.
+    /// Sends a client's update. Returns false if the attribute manager is not running.
     pub(super) fn update_attribute(&mut self, env: &mut Env<'_>, update: &Element) -> bool {
         let update = update.clone().with("attr_user", "root").with("acl_target", "root");
         self.attrd_input(env, Input::Request(Caller::default(), &update))

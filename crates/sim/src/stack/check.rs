@@ -1,4 +1,4 @@
-//! What must hold when everything has come back and had its time.
+//! Checks that the cluster is healthy after all faults have ended.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use xml::Element;
 use super::Cluster;
 use super::document::{GUEST, REMOTE};
 
-/// What does not hold; nothing is the aim.
+/// Returns the problems found.
 pub(super) fn check(cluster: &mut Cluster) -> Vec<String> {
     let mut wrong = Vec::new();
     for host in &mut cluster.hosts {
@@ -25,7 +25,7 @@ pub(super) fn check(cluster: &mut Cluster) -> Vec<String> {
     wrong
 }
 
-/// One DC, everybody else its follower.
+/// There is exactly one DC, and all other controllers have joined it.
 fn controllers(cluster: &mut Cluster, wrong: &mut Vec<String>) {
     let mut dcs = Vec::new();
     for host in &mut cluster.hosts {
@@ -45,7 +45,7 @@ fn controllers(cluster: &mut Cluster, wrong: &mut Vec<String>) {
     }
 }
 
-/// The same document everywhere.
+/// All nodes have the same CIB.
 fn documents(cluster: &Cluster, wrong: &mut Vec<String>) -> bool {
     let digests: Vec<Option<String>> =
         cluster.hosts.iter().map(|host| host.document().map(cib::digest::v2)).collect();
@@ -77,13 +77,13 @@ fn documents(cluster: &Cluster, wrong: &mut Vec<String>) -> bool {
     true
 }
 
-/// The first place where two elements are not alike.
+/// Describes the first difference between two elements.
 fn difference(a: &Element, b: &Element, path: &str) -> Option<String> {
     let path = format!("{path}/{}[{}]", a.name(), a.id().unwrap_or(""));
     let without_children = |element: &Element| {
         let mut bare = element.clone();
         bare.clear_children();
-        // Every node's own.
+        // These attributes may differ between nodes.
         for name in ["cib-last-written", "update-origin", "update-client", "update-user"] {
             bare.unset(name);
         }
@@ -109,7 +109,7 @@ fn difference(a: &Element, b: &Element, path: &str) -> Option<String> {
     }
 }
 
-/// Everybody is a full member, in the document too.
+/// The CIB shows every node as a full member.
 fn nodes(cluster: &Cluster, wrong: &mut Vec<String>) {
     let Some(cib) = cluster.hosts[0].document() else { return };
     for host in &cluster.hosts {
@@ -125,7 +125,7 @@ fn nodes(cluster: &Cluster, wrong: &mut Vec<String>) {
     }
 }
 
-/// Nothing is left to do, and what should run runs as often as it should.
+/// No actions are pending, and each resource has the right number of instances.
 fn resources(cluster: &Cluster, wrong: &mut Vec<String>) {
     let Some(cib) = cluster.hosts[0].document() else { return };
     let now = 1_780_000_000 + i64::try_from(cluster.now.as_millis() / 1000).unwrap_or(0);
@@ -139,13 +139,13 @@ fn resources(cluster: &Cluster, wrong: &mut Vec<String>) {
     );
     let in_service = cluster.hosts.iter().filter(|host| !is_standby(cib, &host.name)).count();
     for (line, change) in plan.summary.iter().zip(&plan.changes) {
-        // What would run in a guest node waits until a member takes its virtual machine.
+        // Resources of a guest node are blocked until a member can run its virtual machine.
         let waits = in_service == 0 && matches!(change, Item::Rsc(change) if change.blocked);
         if !waits {
             wrong.push(format!("left to do: {}", line.text));
         }
     }
-    // A connection runs on a member that takes resources, as a virtual machine does.
+    // Like a virtual machine, a connection needs a member that is not in standby.
     let connected = [(cluster.has_remote, REMOTE), (cluster.has_guest, GUEST)]
         .into_iter()
         .filter_map(|(is_there, node)| (is_there && in_service > 0).then_some(node));
@@ -183,7 +183,7 @@ fn is_standby(cib: &Element, name: &str) -> bool {
         })
 }
 
-/// Primitives and how often they run; `None` is everywhere. Fence devices are no processes.
+/// The instance count of each primitive; `None` means one per node. Fence devices are excluded.
 fn expected(cib: &Element) -> Vec<(String, Option<usize>)> {
     let Some(resources) = cib.at(&["configuration", "resources"]) else { return Vec::new() };
     let mut found = Vec::new();

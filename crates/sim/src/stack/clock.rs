@@ -2,7 +2,7 @@
 
 use base::Time;
 
-/// What it shows at the beginning of virtual time.
+/// The wall clock time at virtual time zero.
 const EPOCH: u64 = 1_780_000_000;
 
 /// Seconds since 1970.

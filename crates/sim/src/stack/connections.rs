@@ -1,5 +1,5 @@
-//! Remote nodes, guest nodes and bundles: what belongs there runs there, wherever their connections
-//! are; nothing else stops, nothing goes round in circles, and without them all is as before.
+//! Tests of remote nodes, guest nodes and bundles. Their resources must run wherever the connection
+//! is hosted. Adding or removing them must not stop other resources or cause repeated transitions.
 
 use std::time::Duration;
 
@@ -29,8 +29,8 @@ fn resources(more: &str, vm_meta: &str) -> Element {
     .unwrap()
 }
 
-/// Three nodes that run `a` and `vm`, and are idle. One action at a time, as on busy hosts: what one
-/// probe tells is known before the next.
+/// Three idle nodes that run `a` and `vm`. Actions run one at a time, as on busy hosts, so each
+/// probe's result is known before the next probe starts.
 fn cluster(seed: u64) -> Cluster {
     let document = xml::parse(
         "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' epoch='1' num_updates='0' \
@@ -67,7 +67,7 @@ impl Cluster {
         self.hosts.iter().map(|host| host.plans).sum()
     }
 
-    /// Lets the cluster settle; `a` and `vm` must run, each once, and nothing more be planned.
+    /// Lets the cluster settle, then checks that it is idle and that `a` and `vm` each run once.
     fn watch(&mut self, when: &str) {
         self.run_for(SETTLED);
         let before = self.plans();
@@ -127,7 +127,7 @@ fn a_remote_node_runs_what_belongs_there() {
     }
 }
 
-/// There is no fencing: as with cluster nodes, who does not answer is taken for dead.
+/// Without fencing, an unresponsive remote node is assumed to be down, like a cluster node.
 #[test]
 fn a_remote_node_that_is_lost_comes_back() {
     for seed in 0..4 {
@@ -253,7 +253,7 @@ fn a_connection_moves_and_what_runs_there_stays_known() {
         cluster.configure(&resources(&stopped, &meta("")));
         cluster.watch("it is stopped");
         assert_eq!(cluster.runs_in("rem"), [""; 0]);
-        // A monitor that nobody had ended would have called that a failure.
+        // A monitor that was not cancelled would have reported a failure.
         assert!(cluster.attribute(0, "fail-count-far#monitor_10000").is_empty());
     }
 }
@@ -271,13 +271,13 @@ fn a_remote_node_that_shuts_down_is_emptied_first() {
         }
         assert_eq!(cluster.remotes.hosts["rem"].running.stops("far"), 1);
         cluster.remotes.cut(cluster.now, "rem");
-        // Others take over at once, and go on while the cluster tries to connect.
+        // Other nodes take over immediately, and keep running while the cluster tries to reconnect.
         for _ in 0..20 {
             cluster.run_for(Duration::from_secs(3));
             assert_eq!(cluster.place_of("far").len(), 1);
         }
         cluster.remotes.restore("rem");
-        // The next plan connects again, whatever it is made for.
+        // The next transition reconnects, whatever triggers it.
         let option = "<cluster_property_set id='cib-bootstrap-options'><nvpair id='o-3' \
                       name='cluster-delay' value='50s'/></cluster_property_set>";
         cluster.administrate(0, Op::Modify, "crm_config", xml::parse(option).unwrap());

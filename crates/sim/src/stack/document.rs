@@ -1,4 +1,4 @@
-//! The clusters that storms are made for: what their administrators configured.
+//! Builds the CIBs of simulated clusters.
 
 use std::fmt::Write;
 
@@ -16,15 +16,15 @@ const RESOURCES: &str = "<primitive id='a' class='ocf' provider='heartbeat' type
     <clone id='k'><primitive id='e' class='ocf' provider='heartbeat' type='Dummy'><operations>\
     <op id='e-m' name='monitor' interval='7s' timeout='20s'/></operations></primitive></clone>";
 
-/// Characters that some program on the way could write in another form, or lose.
+/// Characters that a serializer might escape differently or drop.
 const ODD: [char; 32] = [
     '\t', '\n', '\r', ' ', '"', '\'', '&', '<', '>', '`', '$', '%', '\\', ';', '=', '#', '/', ']',
     '\u{7f}', '\u{85}', '\u{a0}', '\u{2028}', '\u{200f}', '\u{202e}', '\u{feff}', '\u{301}', 'é',
     'ß', '漢', '😀', 'a', '0',
 ];
 
-/// Gives every resource a parameter of odd characters, as people paste them: what is written one way
-/// here and another way there looks like a change, and restarts the resource.
+/// Gives each Dummy resource a parameter with special characters. Inconsistent serialization would
+/// look like a configuration change and restart the resource.
 pub(super) fn add_texts(document: &mut Element, seed: u64) {
     let mut random = StdRng::seed_from_u64(seed ^ 0x0074_6578_7473);
     let Some(resources) = document.at_mut(&["configuration", "resources"]) else { return };
@@ -55,21 +55,19 @@ fn add_text(parent: &mut Element, random: &mut StdRng) {
 /// A fence device.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Device {
-    /// Its id.
     pub id: String,
-    /// Its targets; empty is everybody.
+    /// Empty means all hosts.
     pub targets: Vec<usize>,
     /// Parameters, as `crates/sim/src/stack/power.rs` reads them, and the cluster's own (`pcmk_…`).
     pub params: Vec<(&'static str, String)>,
 }
 
 impl Device {
-    /// A device for all hosts that simply works.
+    /// A working device for all hosts.
     pub fn new(id: &str) -> Device {
         Device { id: id.to_owned(), targets: Vec::new(), params: Vec::new() }
     }
 
-    /// With a parameter.
     #[must_use]
     pub fn with(mut self, name: &'static str, value: impl ToString) -> Device {
         self.params.push((name, value.to_string()));
@@ -77,27 +75,26 @@ impl Device {
     }
 }
 
-/// How a cluster fences, and what goes with it.
+/// The fencing configuration, and the features that depend on it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Fencing {
-    /// The devices.
     pub devices: Vec<Device>,
-    /// The topology: for all hosts, level by level. Empty is none.
+    /// The device ids of each topology level, for all hosts. Empty means no topology.
     pub levels: Vec<Vec<String>>,
     /// Cluster options.
     pub options: Vec<(&'static str, String)>,
-    /// There is a remote node, too, named [`REMOTE`].
+    /// Adds the remote node [`REMOTE`].
     pub has_remote: bool,
-    /// There is a virtual machine, too, with the guest node [`GUEST`].
+    /// Adds a virtual machine with the guest node [`GUEST`].
     pub has_guest: bool,
 }
 
-/// The remote node of storms. Fence devices take it for the ninth host.
+/// The remote node. Fence devices treat it as the ninth host.
 pub(super) const REMOTE: &str = "n9";
-/// The resource that belongs there.
+/// The resource located on the remote node.
 pub(super) const FAR: &str = "far";
 
-/// The virtual machine of storms, the guest node inside, and the resource that belongs there.
+/// The virtual machine, its guest node, and the resource located on that node.
 pub(super) const MACHINE: &str = "vm";
 pub(super) const GUEST: &str = "inside";
 pub(super) const WITHIN: &str = "within";
@@ -127,12 +124,12 @@ fn remote() -> String {
 }
 
 impl Fencing {
-    /// One of the usual ways, and some of the unusual.
+    /// Chooses a random fencing configuration.
     pub(super) fn random(random: &mut StdRng, hosts: usize) -> Fencing {
         let mut fencing = Fencing::default();
         let main = Device::new("f").with("takes", random.random_range(100..2500));
         match random.random_range(0..12) {
-            // One switch for all.
+            // One device for all hosts.
             0 | 1 => fencing.devices.push(main),
             // Each host has its own, as with IPMI.
             2 | 3 => {
@@ -143,14 +140,14 @@ impl Fencing {
                     fencing.devices.push(device);
                 }
             }
-            // One that takes as long as real ones.
+            // A device as slow as real hardware.
             4 => {
                 let takes = random.random_range(8000..40_000);
                 fencing.devices.push(Device::new("f").with("takes", takes));
             }
-            // One that answers long after the deed.
+            // A device that reports long after cutting the power.
             5 => fencing.devices.push(main.with("answers", random.random_range(5000..30_000))),
-            // A slow one with a timeout of its own above the cluster's.
+            // A slow device whose timeout exceeds `stonith-timeout`.
             6 => {
                 fencing.options.push(("stonith-timeout", "20s".into()));
                 let slow = Device::new("f").with("takes", random.random_range(20_000..60_000));
@@ -158,7 +155,7 @@ impl Fencing {
                     .devices
                     .push(slow.with("pcmk_reboot_timeout", 120).with("pcmk_off_timeout", 120));
             }
-            // One that cannot switch on again, one that fails now and then.
+            // A device that cannot power on, or one that fails intermittently.
             7 => fencing.devices.push(main.with("mood", "off-only")),
             8 => fencing.devices.push(main.with("mood", "flaky")),
             // A first level that fails or hangs.
@@ -182,7 +179,7 @@ impl Fencing {
             }
         }
         match random.random_range(0..6) {
-            // So that two halves do not kill each other.
+            // Delays keep two partitions from fencing each other.
             0 => fencing.options.push(("priority-fencing-delay", "5s".into())),
             1 | 2 => {
                 for device in &mut fencing.devices {
@@ -246,7 +243,7 @@ impl Fencing {
     }
 }
 
-/// The document that all hosts have on their disks.
+/// The initial CIB of all hosts.
 pub(super) fn document(hosts: usize, fencing: Option<&Fencing>) -> String {
     let mut options = String::new();
     let (mut devices, mut topology, mut defaults) = (String::new(), String::new(), String::new());
@@ -274,7 +271,7 @@ pub(super) fn document(hosts: usize, fencing: Option<&Fencing>) -> String {
                 topology =
                     format!("<fencing-topology>{}</fencing-topology>", fencing.topology(hosts));
             }
-            // Nobody cleans up after the storm.
+            // Failures must expire, since the run does not clean them up.
             defaults.push_str(
                 "<rsc_defaults><meta_attributes id='r-o'><nvpair id='r-o-f' \
                  name='failure-timeout' value='30s'/></meta_attributes></rsc_defaults>",

@@ -1,9 +1,8 @@
-//! The engine as the daemons above see it: groups, agreed order, membership, quorum.
+//! A model of corosync as the daemons see it: groups, agreed order, membership and quorum.
 //!
-//! The ring itself is proven elsewhere ([`crate::world`]); here it is perfect and quick, so that
-//! what goes wrong is the daemons' fault. What it promises is what Corosync promises: messages of
-//! all members in one order; a change of the membership at one point of that order, told to the
-//! quorum service's clients before any message that was sent afterwards.
+//! [`crate::world`] tests the real ring. This one is ideal, so any failure is a bug in the daemons.
+//! It gives corosync's guarantees: messages and membership changes are totally ordered, and quorum
+//! clients are notified of a change before any message sent after it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -13,7 +12,7 @@ use pacemaker::cluster::group::Address;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-/// A group: one for each daemon that has peers.
+/// A daemon that has a CPG group.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Party {
     Based,
@@ -26,7 +25,7 @@ impl Party {
     pub(super) const ALL: [Party; 4] = [Party::Based, Party::Attrd, Party::Controld, Party::Fenced];
 }
 
-/// What a daemon asks of its group.
+/// A daemon's request to CPG.
 #[derive(Debug)]
 pub(super) enum Post {
     Join,
@@ -34,11 +33,13 @@ pub(super) enum Post {
     Message(Vec<u8>),
 }
 
-/// What the engine tells.
+/// An event from corosync.
 #[derive(Clone, Debug)]
 pub(super) enum Told {
-    /// A message of the group.
-    Message { from: NodeId, bytes: Rc<[u8]> },
+    Message {
+        from: NodeId,
+        bytes: Rc<[u8]>,
+    },
     /// The group changed.
     Group {
         members: Vec<Address>,
@@ -47,21 +48,25 @@ pub(super) enum Told {
         down: Vec<NodeId>,
     },
     /// The membership changed.
-    Quorum { quorate: bool, ring: u64, members: Vec<NodeId> },
+    Quorum {
+        quorate: bool,
+        ring: u64,
+        members: Vec<NodeId>,
+    },
 }
 
-/// To whom: a host's daemon.
+/// A host index and a daemon on that host.
 pub(super) type Listener = (usize, Party);
 
-/// All hosts' engines.
+/// The corosync state of all hosts.
 pub(super) struct Engine {
-    /// Which hosts hear each other; `None` is switched off.
+    /// Each host's partition; `None` if it is powered off.
     island: Vec<Option<usize>>,
     ring: Vec<u64>,
     next_ring: u64,
     /// Process ids of the members.
     joined: BTreeMap<Listener, u32>,
-    /// What each member was told last.
+    /// The member list last delivered to each daemon.
     seen: BTreeMap<Listener, Vec<Address>>,
     posts: BTreeMap<Listener, VecDeque<(u32, Post)>>,
     /// Either of two nodes has quorum alone, once it has seen the other (`two_node`, which brings
@@ -94,19 +99,19 @@ impl Engine {
         self.island[host].is_some()
     }
 
-    /// Which hosts hear each other; `None` is switched off.
+    /// The host's partition; `None` if it is powered off.
     pub(super) fn island_of(&self, host: usize) -> Option<usize> {
         self.island[host]
     }
 
-    /// Hosts in one island with `host`, itself included.
+    /// The hosts in the same partition as `host`, including itself.
     fn members(&self, host: usize) -> Vec<usize> {
         (0..self.island.len())
             .filter(|other| self.is_on(*other) && self.island[*other] == self.island[host])
             .collect()
     }
 
-    /// The state of the membership as the host's quorum service has it.
+    /// The current quorum notification for a host.
     pub(super) fn quorum(&self, host: usize) -> Told {
         Told::Quorum {
             quorate: self.is_quorate(host),
@@ -115,7 +120,7 @@ impl Engine {
         }
     }
 
-    /// Whether the host's side has quorum.
+    /// Whether the host's partition has quorum.
     pub(super) fn is_quorate(&self, host: usize) -> bool {
         if self.two_node {
             self.has_seen_all[host]
@@ -134,7 +139,7 @@ impl Engine {
         self.posts.values().any(|queue| !queue.is_empty())
     }
 
-    /// Orders one post of somebody and tells whom it concerns.
+    /// Processes the next request of a random daemon, and returns the resulting events.
     pub(super) fn order(&mut self, random: &mut StdRng) -> Vec<(Listener, Told)> {
         let waiting: Vec<Listener> = self
             .posts
@@ -177,15 +182,15 @@ impl Engine {
         self.seen.remove(&who);
     }
 
-    /// A daemon died: its group hears of it in order with everything else.
+    /// Removes a dead daemon from its group.
     pub(super) fn died(&mut self, who: Listener) -> Vec<(Listener, Told)> {
         self.posts.remove(&who);
         self.forget(who);
         self.tell_groups(None)
     }
 
-    /// A host was reset and is back before the ring missed it: the membership is the same, in a new
-    /// ring, and its daemons have left their groups.
+    /// Resets a host within the token timeout. A new ring forms with the same members, but the
+    /// host's daemons have left their groups.
     pub(super) fn reset(&mut self, host: usize, tracking: &[bool]) -> Vec<(Listener, Told)> {
         for party in Party::ALL {
             self.posts.remove(&(host, party));
@@ -202,7 +207,7 @@ impl Engine {
         told
     }
 
-    /// New islands; `None` is switched off. `tracking` hosts follow the quorum service.
+    /// Assigns new partitions; `None` means powered off. `tracking` hosts get quorum notifications.
     pub(super) fn regroup(
         &mut self,
         island: Vec<Option<usize>>,
@@ -240,8 +245,8 @@ impl Engine {
         told
     }
 
-    /// Tells every member of a group what changed since it heard of its group last: first who
-    /// left, then who is there. `reset` is a host that left the ring and is in it again.
+    /// Returns the pending configuration changes for all group members, leaves before joins.
+    /// `reset` is a host that left the ring and has rejoined.
     fn tell_groups(&mut self, reset: Option<usize>) -> Vec<(Listener, Told)> {
         let mut told = Vec::new();
         let listeners: Vec<Listener> = self.joined.keys().copied().collect();

@@ -1,4 +1,4 @@
-//! The executor of a simulated host, wired as its shell wires it, and the agents it runs.
+//! Runs the executor's core on a simulated host, in place of its shell.
 
 use std::io;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use super::agents::Mood;
 use super::host::{EXECD, Env, Host, Mail, Port};
 
 impl Host {
-    /// A command of the controller; gives the answer.
+    /// Handles a command from the controller and returns the reply.
     pub(super) fn ask_executor(&mut self, env: &mut Env<'_>, request: &Element) -> Option<Element> {
         let life = self.life.as_mut()?;
         life.executor.handle_input(exec_now(env), Input::Request { client: 1, request });
@@ -66,7 +66,7 @@ impl Host {
                 Output::Kill { job, .. } => self.kill_agent(env, job),
                 Output::Alert { .. }
                 | Output::CheckWatchdog { .. }
-                // Of remote nodes only.
+                // These only occur on remote nodes.
                 | Output::Provides { .. }
                 | Output::Forward { .. } => {}
             }
@@ -95,7 +95,7 @@ impl Host {
         self.put_after(env.now + takes, Port::Job(job.0), Mail::Ended(Box::new(call)));
     }
 
-    /// Ends by force what would not end by itself in time; the others are done in a moment.
+    /// Kills a slow or hanging agent. Others are left to finish, which they do quickly.
     fn kill_agent(&mut self, env: &mut Env<'_>, job: JobId) {
         let Some(call) = self.life.as_mut().and_then(|life| life.odd_jobs.remove(&job.0)) else {
             return;

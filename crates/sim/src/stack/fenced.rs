@@ -1,4 +1,4 @@
-//! The fencer of a simulated host, wired as its shell wires it.
+//! Runs the fencer's core on a simulated host, in place of its shell.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,10 +20,9 @@ use super::engine::{Party, Post, Told};
 use super::host::{ADMIN, Env, FENCER, Host, Mail, Port};
 use super::power::{self, Deed};
 
-/// How long the fencer waits before it looks for the CIB manager again.
+/// The delay between attempts to connect to the CIB manager.
 const CIB_RETRY: Duration = Duration::from_millis(200);
 
-/// The fencer, its group, its connection to the CIB manager.
 pub(super) struct FencedSide {
     core: Core,
     group: Group,
@@ -32,7 +31,7 @@ pub(super) struct FencedSide {
     last_request: u64,
 }
 
-/// The end of a fence agent, on its way to the fencer that started it.
+/// A fence agent's result, queued for the fencer that started it.
 pub(super) struct AgentEnd {
     pid: u32,
     job: u64,
@@ -42,12 +41,12 @@ pub(super) struct AgentEnd {
     begun: Time,
 }
 
-/// A fencer was told that a host is off, or that it could not be switched off.
+/// The result of an attempt to fence a host, for the invariant checker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Report {
     pub(super) target: usize,
     pub(super) is_good: bool,
-    /// When the agent that says so began.
+    /// When the agent started.
     pub(super) begun: Time,
 }
 
@@ -62,7 +61,7 @@ impl Host {
         self.life.as_mut()?.fenced.as_mut()
     }
 
-    /// Whether the fencer leads an operation or has an agent at work for one.
+    /// Whether the fencer has a pending operation or agent job.
     pub(super) fn fences(&self) -> bool {
         let side = self.life.as_ref().and_then(|life| life.fenced.as_ref());
         side.is_some_and(|side| side.core.is_busy())
@@ -80,7 +79,6 @@ impl Host {
         self.fenced_counts_peers(env);
     }
 
-    /// Calls into the fencer and does what it wants.
     fn fenced_input(&mut self, env: &mut Env<'_>, input: Input<'_>) {
         let now = env.clocks();
         if let Some(side) = self.fenced() {
@@ -158,7 +156,7 @@ impl Host {
             command("st_notify").with("st_callopt", options).with("st_notify_activate", *kind)
         });
         for request in std::iter::once(hello).chain(wishes) {
-            // Nobody looks at the answers.
+            // The replies are ignored.
             self.fencer_hears_client(env, client, &request);
         }
         true
@@ -183,7 +181,7 @@ impl Host {
         self.fenced_input(env, Input::Request { client, ticket, request, fresh_id });
     }
 
-    /// An id for an operation: unique, and equal in equal runs.
+    /// A unique but deterministic operation id.
     fn fresh_id(&mut self) -> String {
         self.next_id += 1;
         format!("{:08}-2000-4000-8000-{:012}", self.at + 1, self.next_id)
@@ -273,7 +271,7 @@ impl Host {
 
     fn fenced_reads_config(&mut self, env: &mut Env<'_>) {
         let Some(mut cib) = self.document().cloned() else { return };
-        // It may be many times as large as the rest, and says nothing about devices.
+        // The status is large and irrelevant to devices.
         if let Some(status) = cib.child_mut("status") {
             status.clear_children();
         }
@@ -298,7 +296,7 @@ impl Host {
         self.put_after(env.now + after, port, Mail::AgentEnd(Box::new(end)));
     }
 
-    /// A switch is thrown by an agent that began then: the world has to see to it.
+    /// Queues a power action for the cluster to apply. `begun` is when its agent started.
     pub(super) fn throws_switch(&mut self, env: &mut Env<'_>, begun: Time, deed: Deed) {
         let what = if deed.on { "on" } else { "off" };
         let supply = deed.supply.map(|supply| format!(" at supply {}", supply + 1));
@@ -308,7 +306,7 @@ impl Host {
     }
 
     pub(super) fn fence_agent_ended(&mut self, env: &mut Env<'_>, end: AgentEnd) {
-        // One that was started by a fencer that has died since tells nobody.
+        // The result is lost if the fencer has died since it started the agent.
         let is_heard = self.fenced().is_some_and(|side| side.pid == end.pid);
         if let Some(target) = end.target {
             let is_good = is_heard && end.ended == Ended::Exited(0);

@@ -1,9 +1,7 @@
-//! One host: the cores of its daemons, wired as their shells wire them, with a queue for every
-//! connection.
+//! A simulated host: the cores of its daemons, with a queue for each connection.
 //!
-//! A queue keeps its order; different queues do not wait for each other, and how long something
-//! lies in one is random. So whatever two daemons' scheduling, a slow disk or a late wakeup can do
-//! to the order of events is tried here.
+//! Each queue is FIFO and has its own random latency. This explores the event orders that process
+//! scheduling, slow disks and late wakeups can produce.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
@@ -41,12 +39,12 @@ pub(super) const CONTROLD: u64 = 1;
 pub(super) const ATTRD: u64 = 2;
 pub(super) const ADMIN: u64 = 3;
 pub(super) const FENCER: u64 = 4;
-/// The fencer's client besides.
+/// An additional client of the fencer.
 pub(super) const EXECD: u64 = 5;
-/// Administrators who wait for an answer have numbers from here on.
+/// The first client number for administrators who wait for a reply.
 pub(super) const WAITING: u64 = 100;
 
-/// A connection, by what it carries to whom.
+/// Identifies a queue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Port {
     /// A group's messages to its member.
@@ -63,31 +61,31 @@ pub(super) enum Port {
     ToScheduler,
     /// The scheduler to the controller.
     FromScheduler,
-    /// What the metadata reader found.
+    /// Resource agent metadata to the controller.
     Metadata,
-    /// The disk's thread.
+    /// CIB writes to the disk.
     Disk,
-    /// An agent's end.
+    /// A resource agent's exit.
     Job(u64),
-    /// The end of one that was killed.
+    /// A killed resource agent's exit.
     Killed(u64),
     /// A client to the fencer.
     ToFencer(u64),
     /// The fencer to a client.
     FromFencer(u64),
-    /// What a fence agent does, and its end.
+    /// A fence agent's power actions and exit.
     FenceAgent(u64),
-    /// What a fence agent's metadata says.
+    /// Fence agent metadata to the fencer.
     Lesson,
-    /// The fencer looks for its CIB manager.
+    /// The fencer's next attempt to connect to the CIB manager.
     FencerLook,
-    /// pacemakerd.
+    /// pacemakerd restarts a daemon.
     Respawn(Party),
-    /// The attribute manager looks for its CIB manager.
+    /// The attribute manager's next attempt to connect to the CIB manager.
     Look,
 }
 
-/// What lies in a queue.
+/// An entry in a queue.
 pub(super) enum Mail {
     Told(Told),
     Xml(Element),
@@ -99,7 +97,7 @@ pub(super) enum Mail {
     Nothing,
 }
 
-/// The world around a call: time, chance, and whether somebody wants to read along.
+/// The simulation state that a host needs to handle an event.
 pub(super) struct Env<'a> {
     pub(super) now: Time,
     pub(super) random: &'a mut StdRng,
@@ -123,30 +121,28 @@ pub(super) struct BasedSide {
     pid: u32,
 }
 
-/// What runs on a host that is on.
+/// The daemons of a running host.
 pub(super) struct Life {
     pub(super) based: Option<BasedSide>,
     pub(super) attrd: Option<AttrdSide>,
     pub(super) controld: Option<ControldSide>,
     pub(super) fenced: Option<FencedSide>,
     pub(super) executor: Executor,
-    /// What the executor asked the fencer; `None`: they are not connected.
+    /// The executor's pending requests to the fencer; `None` while disconnected.
     pub(super) fencer_requests: Option<Requests>,
-    /// Agents that do not behave as usual.
+    /// Running agents with an injected fault.
     pub(super) odd_jobs: BTreeMap<u64, Call>,
     scheduler: Scheduler,
-    /// Work done: the age that elections compare.
+    /// The number of events handled, which serves as CPU time in elections.
     work: u64,
 }
 
-/// A host.
 pub(super) struct Host {
     pub(super) at: usize,
     pub(super) hosts: usize,
-    /// It runs a fencer.
     pub(super) has_fencer: bool,
     pub(super) name: String,
-    /// What its disk keeps.
+    /// The CIB on disk.
     disk: Element,
     pub(super) life: Option<Life>,
     pub(super) running: Running,
@@ -156,22 +152,21 @@ pub(super) struct Host {
     pub(super) posts: Vec<(Party, u32, Post)>,
     pub(super) deaths: Vec<Party>,
     pub(super) panicked: bool,
-    /// How often the scheduler was asked here.
+    /// The number of scheduler runs on this host.
     pub(super) plans: u32,
-    /// What no daemon should have done.
+    /// Daemon misbehavior, which fails the run.
     pub(super) troubles: Vec<String>,
     pub(super) next_pid: u32,
     pub(super) next_id: u64,
-    /// Switches that do not work from here.
+    /// Fence devices that this host cannot reach.
     pub(super) broken: BTreeSet<String>,
-    /// What the world has to hear of: switches thrown, what fencers were told of it, resources
-    /// being started, stops that failed, changes acknowledged.
+    /// This field and the following ones hold effects that the cluster collects after each event.
     pub(super) deeds: Vec<(Time, Deed)>,
     pub(super) reports: Vec<Report>,
     pub(super) started: Vec<String>,
     pub(super) failed_stops: u64,
     pub(super) acknowledged: Vec<u64>,
-    /// What the controller wants done about remote nodes.
+    /// The controller's requests for remote node connections.
     pub(super) orders: Vec<(String, Order)>,
 }
 
@@ -212,7 +207,7 @@ impl Host {
 
     // --- queues -------------------------------------------------------------------------------
 
-    /// Puts something into a queue, to be ready after a while.
+    /// Queues an entry with a random latency.
     pub(super) fn put(&mut self, env: &mut Env<'_>, port: Port, mail: Mail) {
         let micros = match env.random.random_range(0..50) {
             0 => env.random.random_range(0..200_000),
@@ -228,14 +223,14 @@ impl Host {
         queue.push_back((ready, mail));
     }
 
-    /// Forgets what is on its way over some connections.
+    /// Discards the contents of these queues.
     pub(super) fn cut(&mut self, ports: &[Port]) {
         for port in ports {
             self.queues.remove(port);
         }
     }
 
-    /// Whom the fence agents at work here have yet to switch off.
+    /// The hosts that running fence agents have yet to power off.
     pub(super) fn targets(&self) -> BTreeSet<usize> {
         let mail = self.queues.values().flatten().map(|(_, mail)| mail);
         let deeds =
@@ -251,7 +246,7 @@ impl Host {
         mail.map(|(_, mail)| mail)
     }
 
-    /// Queues whose first piece is ready.
+    /// The queues whose first entry is due.
     pub(super) fn ready(&self, now: Time) -> Vec<Port> {
         if self.frozen_until > now {
             return Vec::new();
@@ -263,7 +258,7 @@ impl Host {
             .collect()
     }
 
-    /// When something is to be done next.
+    /// The time of the next queue entry or timer.
     pub(super) fn next_event(&self) -> Option<Time> {
         let queued =
             self.queues.values().filter_map(|queue| queue.front()).map(|(ready, _)| *ready);
@@ -271,9 +266,9 @@ impl Host {
         Some(next.max(self.frozen_until))
     }
 
-    // --- life and death -----------------------------------------------------------------------
+    // --- starting and stopping -----------------------------------------------------------------
 
-    /// Power on. The engine runs already.
+    /// Starts the daemons. Corosync is already running.
     pub(super) fn boot(&mut self, env: &mut Env<'_>) {
         self.life = Some(Life {
             based: None,
@@ -294,7 +289,7 @@ impl Host {
         }
     }
 
-    /// Power off: what was on its way to the disk is lost.
+    /// Cuts the power. Pending disk writes are lost.
     pub(super) fn crash(&mut self) {
         self.life = None;
         self.running = Running::default();
@@ -314,7 +309,7 @@ impl Host {
         group.set_names(names);
         match party {
             Party::Based => {
-                // A status belongs to a life of the cluster: none is read from a disk.
+                // The status section is not restored from disk.
                 let mut document = self.disk.clone();
                 cib::store::settle(&mut document);
                 let core =
@@ -380,9 +375,9 @@ impl Host {
         }
     }
 
-    // --- what happens -------------------------------------------------------------------------
+    // --- events --------------------------------------------------------------------------------
 
-    /// Handles the first piece of a queue.
+    /// Handles the first entry of a queue.
     pub(super) fn handle(&mut self, env: &mut Env<'_>, port: Port) {
         let Some(mail) = self.take(port) else { return };
         if let Some(life) = &mut self.life {
@@ -450,7 +445,7 @@ impl Host {
         self.frozen_until <= now && self.next_deadline().is_some_and(|at| at <= now)
     }
 
-    /// Lets time pass for every daemon.
+    /// Runs the timers of all daemons.
     pub(super) fn time_passes(&mut self, env: &mut Env<'_>) {
         if let Some(side) = self.based() {
             side.core.handle_timeout(env.clocks());
@@ -469,7 +464,7 @@ impl Host {
 
     // --- the CIB manager ----------------------------------------------------------------------
 
-    /// Connects a client. Nobody answers while there is no manager.
+    /// Connects a client. Returns `None` if the CIB manager is not running.
     pub(super) fn connect_cib(
         &mut self,
         env: &mut Env<'_>,
@@ -511,7 +506,7 @@ impl Host {
         self.based_input(env, BasedInput::Disconnected(client));
     }
 
-    /// An administrator who waited has an answer.
+    /// Records that an administrator's change was acknowledged.
     fn administrator_reads(&mut self, client: u64, xml: &Element) {
         if let Event::Reply { rc, .. } = calls::read_event(xml.clone())
             && rc.is_ok()
@@ -567,7 +562,7 @@ impl Host {
                     self.die(env, Party::Based);
                 }
                 BasedOutput::Log(_, text) => self.say(env, format!("based: {text}")),
-                // Hosts here keep no files, and no tool asks for them.
+                // Simulated hosts have no log files, and no client requests them.
                 BasedOutput::ReadHistory { .. }
                 | BasedOutput::Send { .. }
                 | BasedOutput::Limit { .. }
@@ -625,13 +620,13 @@ impl Host {
         self.put(env, Port::FromScheduler, Mail::Xml(reply));
     }
 
-    /// The document as the host's CIB manager has it.
+    /// This host's copy of the CIB.
     pub(super) fn document(&self) -> Option<&Element> {
         Some(self.life.as_ref()?.based.as_ref()?.core.document())
     }
 }
 
-/// All agents are of one kind.
+/// The metadata of every resource agent.
 const METADATA: &str = "<resource-agent name=\"Dummy\" version=\"1.0\"><parameters/><actions>\
     <action name=\"start\" timeout=\"20s\"/><action name=\"stop\" timeout=\"20s\"/>\
     <action name=\"monitor\" timeout=\"20s\" interval=\"10s\"/></actions></resource-agent>";

@@ -1,15 +1,13 @@
-//! Whole clusters in one process: the daemons' cores above a perfect ring.
+//! Simulates whole clusters: the daemons' cores on an ideal ring ([`engine`]).
 //!
-//! [`crate::world`] puts the ring itself through storms. Here the ring is given ([`engine`]), and
-//! what is above it is tried: elections, joins, the configuration's copies, transitions, attributes.
-//! Each host runs the cores of pacemaker-based, -attrd, -controld, -execd, -schedulerd and, if there
-//! is to be fencing, -fenced, wired as their shells wire them ([`host`], [`attrd`], [`controld`],
-//! [`execd`], [`fenced`]), with agents that only remember what runs ([`agents`]) and switches for the
-//! hosts' power ([`power`]). Nodes crash, part, freeze and come back, daemons die, devices fail,
-//! administrators change things meanwhile ([`storm`]). After every event the [`watch`] looks whether
-//! the invariants hold; in the end all must be one healthy cluster again ([`check`]).
+//! This tests elections, joins, CIB replication, transitions and attributes; [`crate::world`] tests
+//! the ring itself. Each [`host`] runs the cores of the CIB manager, the scheduler, [`attrd`],
+//! [`controld`], [`execd`] and optionally [`fenced`], with simulated resource [`agents`] and
+//! [`power`] switches. A [`run`] injects crashes, partitions, freezes, device failures and
+//! configuration changes. The [`invariants`] are checked after every event, and the cluster must be
+//! healthy at the end ([`check`]).
 //!
-//! A run is a function of its seed. A course of one's own is played on a [`Stage`].
+//! A run is determined by its seed. Scripted tests use [`Scenario`].
 
 mod agents;
 mod attrd;
@@ -50,16 +48,16 @@ use power::Deed;
 use remotes::Remotes;
 use watch::{Regrouping, Watch};
 
-/// How long the ring waits for one who says nothing, consensus included.
+/// The token timeout plus the consensus timeout.
 const TOKEN: Duration = Duration::from_millis(2200);
 
-/// How long an administrator waits before he switches on what a device has switched off.
+/// How long an administrator waits before powering on a fenced host.
 const HANDS_OFF: Duration = Duration::from_secs(60);
 
-/// How long a host that waits for the end of a fencing waits at a time.
+/// The polling interval of a host whose boot waits for its fencing to complete.
 const AGAIN: Duration = Duration::from_millis(100);
 
-/// Hands what the engine told to a group's core.
+/// Applies a corosync event to a daemon's group.
 fn taken_in(group: &mut Group, now: Time, told: Told) -> Vec<GroupEvent> {
     match told {
         Told::Message { from, bytes } => group.deliver(from, &bytes),
@@ -76,37 +74,36 @@ fn taken_in(group: &mut Group, now: Time, told: Told) -> Vec<GroupEvent> {
 pub enum Return {
     /// It is up after this time.
     After(Duration),
-    /// It waits for somebody to start it.
+    /// It stays down until it is started manually.
     ByHand,
 }
 
-/// What is to happen at some time.
+/// An event scheduled for a host.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Plan {
     /// A host that was switched on has booted.
     Boots(usize),
-    /// A host that was frozen hears and is heard again.
+    /// A frozen host rejoins the ring.
     Thaws(usize),
 }
 
-/// A cluster.
 struct Cluster {
     hosts: Vec<Host>,
     engine: Engine,
     now: Time,
     random: StdRng,
     talk: bool,
-    /// Events handled, and a checksum of their course.
+    /// The number of events handled, and their checksum.
     trace: (u64, u64),
     /// Whether the hosts have fencers and their power has switches.
     has_fencing: bool,
-    /// On which side of the network's cuts each host is.
+    /// The network partition that each host is connected to.
     sides: Vec<usize>,
     /// Whether each host's two supplies have power.
     supplies: Vec<[bool; 2]>,
-    /// Which of them devices have switched off since the host counted as switched off last.
+    /// The supplies that devices have turned off since the host last counted as fenced.
     struck: Vec<[bool; 2]>,
-    /// When somebody was at the switches last.
+    /// When a device last switched each host's power.
     touched: Vec<Time>,
     returns: Vec<Return>,
     devices: Vec<Device>,
@@ -141,7 +138,7 @@ impl Cluster {
         })
     }
 
-    /// One without fencing, and with this document.
+    /// A cluster without fencing that starts from `document`.
     fn new(seed: u64, hosts: usize, document: &Element, talk: bool) -> Cluster {
         Cluster::with_devices(seed, hosts, document, None, talk)
     }
@@ -183,7 +180,7 @@ impl Cluster {
         }
     }
 
-    /// Calls into a host and carries away what comes of it.
+    /// Calls into a host, then applies the effects to the rest of the cluster.
     fn with_host<T>(&mut self, at: usize, call: impl FnOnce(&mut Host, &mut Env<'_>) -> T) -> T {
         let tracked = self.tracks(at);
         let mut env = Env { now: self.now, random: &mut self.random, talk: self.talk };
@@ -198,7 +195,7 @@ impl Cluster {
         for (party, pid, post) in std::mem::take(&mut self.hosts[at].posts) {
             self.engine.post((at, party), pid, post);
         }
-        // Who begins to follow the quorum service hears how it stands.
+        // A new quorum client receives the current state.
         if !tracked && self.tracks(at) {
             let told = self.engine.quorum(at);
             self.tell(vec![((at, Party::Controld), told)]);
@@ -210,7 +207,7 @@ impl Cluster {
         result
     }
 
-    /// What a host did to the world.
+    /// Applies a host's side effects and reports them to the invariant checker.
     fn hear(&mut self, at: usize) {
         for resource in std::mem::take(&mut self.hosts[at].started) {
             self.watch.started(self.now, at, &resource);
@@ -251,7 +248,7 @@ impl Cluster {
         }
     }
 
-    // --- what may happen to hosts ---------------------------------------------------------------
+    // --- host faults ---------------------------------------------------------------------------
 
     fn islands(&self) -> Vec<Option<usize>> {
         (0..self.hosts.len()).map(|at| self.engine.island_of(at)).collect()
@@ -266,7 +263,8 @@ impl Cluster {
         self.hosts.iter().map(|host| host.running.resources().clone()).collect()
     }
 
-    /// New islands; `running` is what ran before, `shot` who was switched off by a device.
+    /// Assigns new partitions. `running` lists each host's resources before the change, and
+    /// `fenced` is the host whose fencing caused it.
     fn regroup_from(
         &mut self,
         islands: Vec<Option<usize>>,
@@ -302,7 +300,7 @@ impl Cluster {
         self.goes_off(at, None);
     }
 
-    /// A host loses its power, by a device (`shot`) or not.
+    /// Cuts a host's power. `fenced` is set if a device did so.
     fn goes_off(&mut self, at: usize, shot: Option<usize>) {
         if self.hosts[at].life.is_none() {
             return;
@@ -319,7 +317,7 @@ impl Cluster {
         self.regroup_from(islands, &running, shot);
     }
 
-    /// A host is reset, and back before the ring missed it.
+    /// Resets a host so quickly that the membership does not change.
     fn reset(&mut self, at: usize) {
         if self.hosts[at].life.is_none() {
             return;
@@ -338,7 +336,7 @@ impl Cluster {
         self.with_host(at, |host, env| host.boot(env));
     }
 
-    /// An administrator sees to it that a host is on; not while somebody is at its switches.
+    /// Powers a host on manually, unless it is being fenced.
     fn switch_on(&mut self, at: usize) {
         if self.supplies[at] == [false; 2] && self.touched[at] + HANDS_OFF <= self.now {
             self.supplies[at] = [true; 2];
@@ -348,7 +346,7 @@ impl Cluster {
         }
     }
 
-    /// Whether a host was switched off a moment ago and somebody may have yet to say so.
+    /// Whether a device switched the host recently and the result may still be pending.
     fn is_being_fenced(&self, at: usize) -> bool {
         let touched = self.touched[at];
         touched > Time::ZERO
@@ -356,7 +354,7 @@ impl Cluster {
             && self.hosts.iter().any(Host::fences)
     }
 
-    /// A device switches a host's power, worked by an agent on `by` that began then.
+    /// Applies a power action of an agent that started on host `by` at `begun`.
     fn switch(&mut self, by: usize, begun: Time, deed: Deed) {
         if deed.target >= self.hosts.len() {
             self.say(format!("{REMOTE} is switched {}", if deed.on { "on" } else { "off" }));
@@ -396,7 +394,7 @@ impl Cluster {
         }
     }
 
-    /// A host stands still. When that takes longer than the ring waits, the others lose it.
+    /// Freezes a host. With fencing, it drops out of the ring if `span` exceeds [`TOKEN`].
     fn freeze(&mut self, at: usize, span: Duration) {
         self.hosts[at].frozen_until = self.now + span;
         if self.has_fencing && span > TOKEN && self.hosts[at].life.is_some() {
@@ -409,8 +407,8 @@ impl Cluster {
 
     fn follow(&mut self, plan: Plan) {
         match plan {
-            // A host that is back before the agent has answered would be told that it was fenced,
-            // and stop for good.
+            // A host that rejoined before the agent's result would receive its own fencing
+            // notification and shut down permanently.
             Plan::Boots(at) if self.is_being_fenced(at) => {
                 self.agenda.push((self.now + AGAIN, Plan::Boots(at)));
             }
@@ -426,12 +424,12 @@ impl Cluster {
         }
     }
 
-    /// Parts those who are on: `side` says where each belongs.
+    /// Partitions the network; `side` has each host's partition.
     fn part(&mut self, side: &[usize]) {
         self.say(format!("islands: {side:?}"));
         self.sides = side.to_vec();
         let islands = self.islands();
-        // Who stands still hears nobody on either side.
+        // A frozen host stays isolated.
         let stands_still = |island: usize| island >= self.hosts.len();
         let parted = islands
             .iter()
@@ -441,9 +439,9 @@ impl Cluster {
         self.regroup(parted);
     }
 
-    // --- the course of events -------------------------------------------------------------------
+    // --- event loop ----------------------------------------------------------------------------
 
-    /// A guest node is there for as long as its virtual machine runs.
+    /// Keeps the guest node's power in sync with its virtual machine.
     fn guest_follows(&mut self) {
         let runs = |host: &Host| host.running.resources().contains(MACHINE);
         let is_on = self.hosts.iter().any(runs);
@@ -457,7 +455,8 @@ impl Cluster {
         }
     }
 
-    /// Does one thing, or lets time pass to the next. False if there is nothing before `until`.
+    /// Handles one event, or advances the time to the next. Returns false if none is due by
+    /// `until`.
     fn step(&mut self, until: Time) -> bool {
         self.watch.is_now(self.now);
         if self.has_guest {

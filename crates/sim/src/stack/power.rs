@@ -1,14 +1,14 @@
-//! Switches for the hosts' power, and the fence agents that work them.
+//! Simulated power switches and their fence agents.
 //!
-//! A device is told by its parameters how it behaves, as the agent reads them on standard input:
+//! A device's parameters determine its behavior:
 //!
 //! | parameter | meaning |
 //! |---|---|
-//! | `ip` | the switch; one that is out of order, or not reachable from a host, fails |
+//! | `ip` | the switch; the agent fails if its host cannot reach it |
 //! | `takes` | milliseconds until the power is off |
-//! | `answers` | milliseconds more until the agent says so |
-//! | `supply` | 1 or 2: it has only that one of the host's two supplies (default: both) |
-//! | `mood` | `works`, `fails`, `hangs`, `flaky` (fails now and then), `off-only` (cannot switch on) |
+//! | `answers` | further milliseconds until the agent exits |
+//! | `supply` | 1 or 2: controls only this power supply of the host (default: both) |
+//! | `mood` | `works`, `fails`, `hangs`, `flaky` (fails at random), `off-only` (cannot power on) |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,24 +18,21 @@ use agents::judge::Ended;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-/// Something done to a host's power.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Deed {
-    /// Whose power.
     pub(super) target: usize,
     /// Which of its supplies; `None` is both.
     pub(super) supply: Option<usize>,
-    /// On or off.
     pub(super) on: bool,
 }
 
-/// What a run of an agent does, and how it ends; the times count from its start.
+/// The actions and result of an agent run. Times are relative to its start.
 #[derive(Debug)]
 pub(super) struct Course {
     pub(super) deeds: Vec<(Duration, Deed)>,
     pub(super) end: (Duration, Ended),
     pub(super) stdout: String,
-    /// The host it was to switch off.
+    /// The host that it was asked to fence.
     pub(super) target: Option<usize>,
 }
 
@@ -52,12 +49,12 @@ pub(super) const ABILITIES: Abilities = Abilities {
     on_target: false,
 };
 
-/// The number of a host by its name.
+/// Converts a host name to its index.
 pub(super) fn host_of(name: &str) -> Option<usize> {
     name.strip_prefix('n')?.parse::<usize>().ok()?.checked_sub(1)
 }
 
-/// What comes of running an agent on a host from which `broken` switches do not work.
+/// Simulates an agent on a host that cannot reach the switches in `broken`.
 pub(super) fn course(
     input: &str,
     timeout: Duration,
@@ -115,7 +112,7 @@ pub(super) fn course(
         }
     };
     if end.0 > timeout {
-        // What it has not done when it is killed it never does.
+        // The agent is killed at the timeout, so later actions never happen.
         deeds.retain(|(at, _)| *at <= timeout);
         end = (timeout, Ended::TimedOut);
     }

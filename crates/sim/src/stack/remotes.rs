@@ -1,5 +1,5 @@
-//! Hosts that run nothing but an executor: remote nodes, and what is inside of virtual machines and
-//! containers. Controllers reach them over links that may break.
+//! Simulated remote, guest and bundle nodes. They run only an executor, which controllers reach
+//! over links that can fail.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,13 +18,13 @@ use xml::Element;
 use super::agents::Running;
 use super::clock::epoch_at;
 
-/// What a controller hears of a link.
+/// An event on a controller's link.
 pub(super) enum Heard {
     /// The attempt to connect has ended.
     Opened(Result<Report, Failure>),
     /// The answer to a command.
     Reply(u64, Element),
-    /// Anything else.
+    /// A notification.
     Event(Element),
     /// It broke.
     Lost,
@@ -42,22 +42,21 @@ enum Mail {
     Ended(JobId, Box<Call>),
 }
 
-/// One such host.
 #[derive(Default)]
 pub(super) struct Remote {
     executor: Option<Executor>,
     pub(super) running: Running,
     links: BTreeMap<u64, Link>,
     n_links: u64,
-    /// In the order in which it happens.
+    /// Sorted by time.
     queue: Vec<(Time, Mail)>,
 }
 
-/// All of them, by name. A name that somebody wants to reach has a host.
+/// All remote hosts by name. They are created on demand.
 #[derive(Default)]
 pub(super) struct Remotes {
     pub(super) hosts: BTreeMap<String, Remote>,
-    /// Those whose power is off.
+    /// The hosts that are powered off.
     off: Vec<String>,
 }
 
@@ -143,7 +142,7 @@ impl Remote {
 }
 
 impl Remotes {
-    /// A host's controller wants something.
+    /// Performs a request from a host's controller.
     pub(super) fn order(
         &mut self,
         now: Time,
@@ -175,7 +174,7 @@ impl Remotes {
         }
     }
 
-    /// A cluster node is off, or its controller ended, and its links with it.
+    /// Closes the links of a cluster node whose host or controller went down.
     pub(super) fn lose_host(&mut self, now: Time, host: usize) {
         for remote in self.hosts.values_mut() {
             remote.close(now, host);
@@ -189,23 +188,23 @@ impl Remotes {
         remote.is_some_and(|remote| remote.links.values().any(|link| link.host == host))
     }
 
-    /// Where that many links lead from.
+    /// The number of links to a node.
     pub(super) fn n_links(&self, node: &str) -> usize {
         self.hosts.get(node).map_or(0, |remote| remote.links.len())
     }
 
-    /// Whether a resource runs on one of them.
+    /// The remote hosts on which a resource runs.
     pub(super) fn runs(&self, resource: &str) -> impl Iterator<Item = &str> {
         let runs = self.hosts.iter().filter(move |(_, r)| r.running.resources().contains(resource));
         runs.map(|(name, _)| name.as_str())
     }
 
-    /// A resource dies of itself. False if it does not run there.
+    /// Crashes a resource. Returns false if it was not running there.
     pub(super) fn kill(&mut self, node: &str, resource: &str) -> bool {
         self.hosts.get_mut(node).is_some_and(|remote| remote.running.kill(resource))
     }
 
-    /// The network fails for a moment.
+    /// Drops all links to a node, which stays reachable.
     pub(super) fn break_links(&mut self, now: Time, node: &str) {
         let Some(remote) = self.hosts.get_mut(node) else { return };
         for (client, link) in std::mem::take(&mut remote.links) {
@@ -214,7 +213,7 @@ impl Remotes {
         }
     }
 
-    /// The power of a remote node is cut.
+    /// Powers a remote node off.
     pub(super) fn cut(&mut self, now: Time, node: &str) {
         if self.is_on(node) {
             self.off.push(node.to_owned());
@@ -232,19 +231,18 @@ impl Remotes {
         !self.off.iter().any(|off| off == node)
     }
 
-    /// It is on again.
+    /// Powers a remote node on.
     pub(super) fn restore(&mut self, node: &str) {
         self.off.retain(|off| off != node);
     }
 
-    /// When something happens next.
     pub(super) fn next_event(&self) -> Option<Time> {
         let queued = self.hosts.values().filter_map(|remote| remote.queue.first());
         let due = self.hosts.values().filter_map(|r| r.executor.as_ref()?.next_deadline());
         queued.map(|(at, _)| *at).chain(due).min()
     }
 
-    /// Lets happen what is due. What a controller hears comes back, with its host.
+    /// Handles a due event. Returns the event for a controller, if any, with its host.
     pub(super) fn step(
         &mut self,
         now: Time,

@@ -1,4 +1,4 @@
-//! A cluster whose course is written down instead of drawn: for faults that are known.
+//! Scripted clusters, for regression tests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,16 +10,16 @@ use super::agents::Mood;
 use super::clock::epoch_at;
 use super::{Cluster, Fencing, Return};
 
-/// A cluster with fencing, and what is done to it. Hosts are numbered from 0 and called `n1`, `n2` ….
+/// A cluster with fencing. Hosts are indexed from 0 and named `n1`, `n2`, and so on.
 pub struct Stage {
     cluster: Cluster,
 }
 
 impl Stage {
-    /// Hosts that have booted and are one healthy cluster.
+    /// Boots the hosts and waits until the cluster is healthy.
     ///
     /// # Errors
-    /// What was wrong with it in the end.
+    /// The problems of a cluster that did not become healthy.
     pub fn new(seed: u64, hosts: usize, fencing: Fencing) -> Result<Stage, Vec<String>> {
         let talk = std::env::var_os("QUORATE_SIM_TALK").is_some();
         let mut cluster = Cluster::of(seed, hosts, Some(fencing), talk)
@@ -34,30 +34,29 @@ impl Stage {
         }
     }
 
-    /// Lets time pass.
     pub fn run_for(&mut self, span: Duration) {
         self.cluster.run_for(span);
     }
 
-    /// Lets time pass until all are one healthy cluster, or a quarter of an hour is over. Gives what
-    /// is wrong, and what was on the way.
+    /// Runs until the cluster is healthy, for at most 15 minutes. Returns the remaining problems
+    /// and all invariant violations.
     pub fn settle(&mut self) -> Vec<String> {
         let mut wrong = self.cluster.settle();
         wrong.splice(0..0, self.cluster.watch.take().iter().map(ToString::to_string));
         wrong
     }
 
-    /// The host that leads.
+    /// The index of the DC.
     pub fn dc(&mut self) -> Option<usize> {
         self.cluster.dc()
     }
 
-    /// The power of a host is cut, not by a device.
+    /// Simulates a power failure.
     pub fn crash(&mut self, host: usize) {
         self.cluster.crash(host);
     }
 
-    /// A device works, or is out of everybody's reach.
+    /// Sets whether the hosts can reach a device.
     pub fn reaches(&mut self, device: &str, works: bool) {
         for host in &mut self.cluster.hosts {
             if works {
@@ -68,12 +67,12 @@ impl Stage {
         }
     }
 
-    /// A host is switched on by hand.
+    /// Powers a host on manually.
     pub fn boot(&mut self, host: usize) {
         self.cluster.switch_on(host);
     }
 
-    /// Hosts hear those who have the same number here.
+    /// Partitions the network. Hosts with the same number can communicate.
     pub fn part(&mut self, sides: &[usize]) {
         self.cluster.part(sides);
     }
@@ -93,7 +92,7 @@ impl Stage {
         self.cluster.hosts[host].running.set_mood(resource, action, Some(Mood::Fails));
     }
 
-    /// A resource dies of itself.
+    /// Crashes a resource.
     pub fn kill(&mut self, host: usize, resource: &str) {
         self.cluster.hosts[host].running.kill(resource);
     }
@@ -104,7 +103,7 @@ impl Stage {
         hosts.filter(|(_, h)| h.running.resources().contains(resource)).map(|(at, _)| at).collect()
     }
 
-    /// The document of the host that leads.
+    /// The DC's copy of the CIB.
     pub fn document(&mut self) -> Option<Element> {
         let dc = self.cluster.dc()?;
         self.cluster.hosts[dc].document().cloned()
@@ -116,12 +115,12 @@ impl Stage {
         self.cluster.administrate(0, op, section, data);
     }
 
-    /// The starts, stops and the like since this was asked last: host, action, resource.
+    /// Takes the agent calls since the last call, as (host, action, resource).
     pub fn deeds(&mut self) -> Vec<(String, String, String)> {
         self.cluster.take_deeds()
     }
 
-    /// A host is reset, and back before the ring missed it.
+    /// Resets a host so quickly that the membership does not change.
     pub fn reset(&mut self, host: usize) {
         self.cluster.reset(host);
     }
@@ -131,7 +130,7 @@ impl Stage {
         self.cluster.set_attribute(host, name, value);
     }
 
-    /// Values of a transient attribute as a host's copy of the document has them, by node.
+    /// A transient attribute's values in a host's CIB, by node.
     pub fn attribute(&self, host: usize, name: &str) -> BTreeMap<String, String> {
         self.cluster.attribute(host, name)
     }
@@ -141,12 +140,12 @@ impl Stage {
         i64::try_from(epoch_at(self.cluster.now)).unwrap_or(i64::MAX)
     }
 
-    /// How often a device has switched a host off.
+    /// How often a host was fenced.
     pub fn shots(&self, host: usize) -> u32 {
         self.cluster.watch.shots(host)
     }
 
-    /// How often the cluster has planned.
+    /// The number of scheduler runs.
     pub fn plans(&self) -> u32 {
         self.cluster.watch.plans_in_all()
     }

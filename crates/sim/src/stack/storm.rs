@@ -1,5 +1,4 @@
-//! A storm over a whole cluster: a random course of faults and of administrators' wishes, then
-//! calm.
+//! A simulation run of a whole cluster: random faults and administrator actions, then recovery.
 
 use std::time::Duration;
 
@@ -16,18 +15,16 @@ use super::engine::Party;
 use super::host::{ADMIN, Mail, Port, WAITING};
 use super::{Cluster, Return};
 
-/// What a run is made of.
+/// The parameters of a run.
 #[derive(Clone, Debug)]
 pub struct StackStorm {
-    /// The seed of everything random.
     pub seed: u64,
-    /// Hosts.
     pub nodes: usize,
     /// How many faults, 20 ms to 12 s apart.
     pub faults: usize,
-    /// With fence devices and all that goes wrong with them.
+    /// Adds fence devices and their faults.
     pub fencing: bool,
-    /// With a remote node and a guest node in any case; otherwise the seed decides.
+    /// Always adds a remote node and a guest node; otherwise the seed decides.
     pub remotes: bool,
     /// Whether to print what the daemons log.
     pub talk: bool,
@@ -36,7 +33,7 @@ pub struct StackStorm {
 /// How a run ended.
 #[derive(Clone, Debug)]
 pub struct StackOutcome {
-    /// What was wrong in the end; nothing is the aim.
+    /// Empty if the run passed.
     pub wrong: Vec<String>,
     /// Events and checksum: equal for equal seeds.
     pub trace: (u64, u64),
@@ -44,24 +41,23 @@ pub struct StackOutcome {
     pub lasted: Duration,
 }
 
-/// Time given to become one cluster again: far less than the timers that give up on an election
-/// (two minutes) or a join (three).
+/// The time allowed for recovery. It is well below the election timeout (2 minutes) and the join
+/// timeout (3 minutes), so recovery cannot rely on them.
 const CALM: Duration = Duration::from_secs(60);
-/// Time given to a cluster that fences: agents that are slow or hang, tried again, and failures
-/// that have to expire.
+/// With fencing, recovery must also outlast slow agents, retries and failure timeouts.
 const CALM_FENCING: Duration = Duration::from_secs(900);
 
-/// Until failures have expired (after 30 s), and what follows from it is done.
+/// Long enough for failures to expire (30 s) and the resulting transitions to finish.
 const EXPIRY: Duration = Duration::from_secs(60);
 
-/// The number of a change that is made when all is well; faults have lower ones.
+/// The number of the change made after recovery. Changes during faults have lower numbers.
 const OTHER_CHANGES: u64 = 1_000_000;
 
-/// Resources whose death is noticed.
+/// The resources that have a recurring monitor.
 const MONITORED: [&str; 3] = ["a", "d", "e"];
 
 impl Cluster {
-    /// An administrator asks a host's CIB manager.
+    /// Sends an administrator's request to a host's CIB manager.
     pub(super) fn administrate(&mut self, at: usize, op: Op, section: &str, data: Element) {
         self.administrate_as(ADMIN, at, op, section, data);
     }
@@ -162,7 +158,7 @@ impl Cluster {
         }
     }
 
-    /// What agents did since this was asked last: host, action, resource.
+    /// Takes the agent calls since the last call, as (host, action, resource).
     pub(super) fn take_deeds(&mut self) -> Vec<(String, String, String)> {
         let hosts = self.hosts.iter_mut().map(|host| (host.name.clone(), &mut host.running));
         let remotes = self.remotes.hosts.iter_mut();
@@ -176,7 +172,7 @@ impl Cluster {
             .collect()
     }
 
-    /// Changes of a healthy cluster that are about no resource: none may be touched.
+    /// Makes changes that concern no resource, and checks that none is restarted.
     fn change_other_things(&mut self) {
         self.take_deeds();
         for number in 0..3 {
@@ -248,7 +244,7 @@ impl Cluster {
                     if party == Party::Fenced {
                         let leads = self.hosts[pick].fences();
                         self.watch.agents_unheard(pick, leads);
-                        // Its agents go on, and whoever is asked instead begins anew.
+                        // Its agents keep running, while another peer repeats their actions.
                         let targets = self.hosts[pick].targets();
                         targets.into_iter().for_each(|target| self.watch.has_reason(target));
                     }
@@ -278,7 +274,7 @@ impl Cluster {
 }
 
 impl Cluster {
-    /// What goes wrong only where there is fencing, or needs it to be put right.
+    /// Injects a fault that involves or requires fencing.
     fn fault_of_fencing(&mut self, pick: usize, number: u64) {
         let count = self.hosts.len();
         let other = self.random.random_range(0..count);
@@ -292,7 +288,7 @@ impl Cluster {
             0 => self.ask_fencing(other, pick, "reboot", false),
             1 => self.ask_fencing(other, pick, "off", false),
             2 => self.confirm(other),
-            // The one who leads is the one who is missed most.
+            // Losing the DC is the hardest case.
             3 | 4 => {
                 if let Some(dc) = self.dc() {
                     self.crash(dc);
@@ -333,7 +329,7 @@ impl Cluster {
                 self.hosts[pick].running.set_mood(resource, action, Some(mood));
             }
             11 => {
-                // Off for a while, or back before anybody has noticed.
+                // Vary the boot time, from manual start to almost immediate.
                 self.returns[pick] = match self.random.random_range(0..3) {
                     0 => Return::ByHand,
                     1 => Return::After(Duration::from_millis(self.random.random_range(1..900))),
@@ -344,7 +340,7 @@ impl Cluster {
         }
     }
 
-    /// What goes wrong with a node behind a connection.
+    /// Injects a fault on the remote node.
     fn fault_of_remote(&mut self) {
         match self.random.random_range(0..4) {
             0 => {
@@ -367,7 +363,7 @@ impl Cluster {
         }
     }
 
-    /// What goes wrong with a node inside of a virtual machine.
+    /// Injects a fault on the guest node.
     fn fault_of_guest(&mut self) {
         match self.random.random_range(0..3) {
             0 => {
@@ -387,7 +383,7 @@ impl Cluster {
         }
     }
 
-    /// An administrator who has seen a host to be off, and that it stays so, says it.
+    /// An administrator confirms that a powered-off host is down.
     fn confirm(&mut self, by: usize) {
         let off = (0..self.hosts.len()).find(|at| self.hosts[*at].life.is_none());
         if let Some(target) = off.filter(|target| *target != by) {
@@ -408,7 +404,7 @@ impl Cluster {
         self.devices.iter().map(|device| device.id.clone()).collect()
     }
 
-    /// Everything that was broken from outside is mended, everybody is switched on.
+    /// Clears all injected faults and powers all hosts on.
     fn calm(&mut self) {
         self.say("calm");
         self.part(&vec![0; self.hosts.len()]);
@@ -423,7 +419,7 @@ impl Cluster {
         }
     }
 
-    /// Lets time pass until all is well; what is wrong when it is over.
+    /// Runs until the cluster is healthy or the time is up. Returns the remaining problems.
     pub(super) fn settle(&mut self) -> Vec<String> {
         if !self.has_fencing {
             self.run_for(CALM);
@@ -433,7 +429,7 @@ impl Cluster {
         let mut troubles = Vec::new();
         loop {
             self.run_for(Duration::from_secs(15));
-            // A host that was switched off by hand, or by an agent that cannot switch on.
+            // Restart hosts that an administrator or an off-only device left powered off.
             for at in 0..self.hosts.len() {
                 self.switch_on(at);
             }
@@ -456,7 +452,7 @@ impl Cluster {
     }
 }
 
-/// Runs a storm to its end.
+/// Performs one run.
 pub fn run_stack_storm(storm: &StackStorm) -> StackOutcome {
     let mut dice = StdRng::seed_from_u64(storm.seed ^ 0x0066_656e_6365);
     let fencing = storm.fencing.then(|| Fencing {
@@ -489,7 +485,7 @@ pub fn run_stack_storm(storm: &StackStorm) -> StackOutcome {
         cluster.run_for(Duration::from_millis(pause));
     }
     cluster.calm();
-    // What daemons that were just killed do not hear is the administrator's to repeat.
+    // Recover first, since a request to a killed daemon would be lost.
     let mut wrong = cluster.settle();
     for wrong in &mut wrong {
         wrong.insert_str(0, "early: ");
@@ -506,7 +502,7 @@ pub fn run_stack_storm(storm: &StackStorm) -> StackOutcome {
     }
     let set = cluster.now;
     wrong.append(&mut cluster.settle());
-    // An agent that outlived its fencer may only now have come to the switch.
+    // An agent that outlived its fencer may have cut the power only now.
     wanted.retain(|(at, ..)| cluster.touched[*at] <= set);
     for at in 0..storm.nodes {
         let found = cluster.attribute(at, "x");
@@ -518,7 +514,7 @@ pub fn run_stack_storm(storm: &StackStorm) -> StackOutcome {
         }
     }
     if wrong.is_empty() {
-        // Until failures have expired; what had to avoid a node may go back then.
+        // Wait for failures to expire, since that may move resources.
         cluster.run_for(EXPIRY);
         cluster.change_other_things();
     }

@@ -1,16 +1,16 @@
-//! What must hold after every event, whatever has happened: the invariants.
+//! The invariants that are checked after every event.
 //!
-//! | rule | what it says |
+//! | rule | invariant |
 //! |---|---|
-//! | [`Rule::ActiveTwice`] | a primitive runs on one node, or the others were switched off |
-//! | [`Rule::StartedUnfenced`] | what a lost node had is started elsewhere once it is known to be off |
-//! | [`Rule::ShotTwice`] | a node is switched off once for each thing that was wrong with it |
-//! | [`Rule::RunsWithoutQuorum`] | a node without quorum stops what it runs |
-//! | [`Rule::ChangeLost`] | an acknowledged change stays while a majority has it and lives |
-//! | [`Rule::RestartedForNothing`] | a resource is only touched when it, or what was asked for, changed |
-//! | [`Rule::TransitionStorm`] | the cluster plans a bounded number of times for each thing that happens |
+//! | [`Rule::ActiveTwice`] | a primitive runs on at most one node |
+//! | [`Rule::StartedUnfenced`] | a lost node's resources are recovered only after it is fenced |
+//! | [`Rule::ShotTwice`] | a node is fenced at most once per fault |
+//! | [`Rule::RunsWithoutQuorum`] | a node without quorum stops its resources |
+//! | [`Rule::ChangeLost`] | an acknowledged change persists while a majority holds it |
+//! | [`Rule::RestartedForNothing`] | unrelated changes cause no resource actions |
+//! | [`Rule::TransitionStorm`] | each event causes a bounded number of transitions |
 //!
-//! The watch sees what the daemons do not: the hosts' power, and what really runs.
+//! Unlike the daemons, the checker has the true power state and resource locations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -23,33 +23,30 @@ use super::Cluster;
 use super::document::{FAR, WITHIN};
 use super::fenced::Report;
 
-/// What can be broken.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Rule {
     /// A primitive is active on two nodes.
     ActiveTwice,
-    /// Something of a lost node is started before it is known to be off.
+    /// A lost node's resource is started before the node is known to be off.
     StartedUnfenced,
-    /// A node is switched off again although nothing new was wrong with it.
+    /// A node is fenced again without a new fault.
     ShotTwice,
-    /// A node without quorum goes on with its resources.
+    /// A node without quorum keeps running resources.
     RunsWithoutQuorum,
     /// An acknowledged change of the configuration is gone.
     ChangeLost,
-    /// A resource is stopped, started or told something although nothing about it changed.
+    /// An action runs on a resource that no change affected.
     RestartedForNothing,
-    /// The cluster plans again and again although nothing happens.
+    /// The scheduler runs repeatedly without an external cause.
     TransitionStorm,
 }
 
-/// A rule that was broken: what, where and when.
+/// A violated invariant.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
-    /// Which rule.
     pub rule: Rule,
-    /// When, in the storm's time.
+    /// In virtual time.
     pub at: Time,
-    /// What happened, and to whom.
     pub what: String,
 }
 
@@ -59,60 +56,58 @@ impl fmt::Display for Violation {
     }
 }
 
-/// How long a node without quorum may take to stop everything after the last thing that happened:
-/// an election, a join, a plan, and stops that take their time; before them the end of whatever was
-/// under way, for which the controller waits up to its timeout and a minute (`cluster-delay`).
+/// How long after the last fault a node without quorum may run resources. It covers an action in
+/// flight (its timeout plus 60 s of `cluster-delay`), an election, a join, scheduling and slow
+/// stops.
 const STOPPING: Duration = Duration::from_secs(135);
-/// How often the cluster may plan after something happened.
+/// Limit on scheduler runs per external event.
 const PLANS_MAX: u32 = 60;
 
-/// How new something wrong with a node may be to be a matter for another fencing than the one that
-/// has just ended.
+/// A fault less than this long before a successful fencing may still justify another one.
 const RECENT: Duration = Duration::from_secs(60);
 
-/// How long it may take until a fencer has heard that a host came, and an agent begins after that.
+/// The longest delay between a host's join and an agent start that takes the join into account.
 const NEWS: Duration = Duration::from_secs(1);
 
-/// What a node knows of one that it has lost.
+/// One node's view of a lost peer.
 #[derive(Clone, Debug, Default)]
 struct Loss {
     /// What ran there.
     resources: BTreeSet<String>,
-    /// A fencer was told that the node is off.
+    /// A fencer has confirmation that the node is off.
     is_confirmed: bool,
 }
 
-/// A host was switched off.
+/// A device powered a host off.
 #[derive(Clone, Debug)]
 struct Shot {
     at: Time,
     /// Where the agent ran.
     by: usize,
-    /// Who knows of it.
+    /// The hosts that know of this fencing.
     known_to: BTreeSet<usize>,
-    /// An agent has said how it went.
+    /// The agent has returned its result.
     is_reported: bool,
 }
 
-/// The watch.
 #[derive(Debug, Default)]
 pub(super) struct Watch {
-    /// Fencing keeps the nodes apart; without it only some rules can hold.
+    /// Some rules only hold with fencing.
     fencing: bool,
-    /// By who lost whom.
+    /// Keyed by observer and lost host.
     losses: BTreeMap<(usize, usize), Loss>,
-    /// What was wrong with each host since when, and has not led to its being switched off.
+    /// Per host, the times of faults for which it has not been fenced yet.
     reasons: BTreeMap<usize, Vec<Time>>,
     now: Time,
     shots: BTreeMap<usize, Shot>,
-    /// Since when each host has been left alone.
+    /// When each host was last disturbed.
     quiet: BTreeMap<usize, Time>,
-    /// When two hosts began to hear each other.
+    /// When two hosts last joined the same partition.
     met: BTreeMap<(usize, usize), Time>,
-    /// Hosts whose CIB manager has died while nobody else had the status: who comes next hears from
-    /// them of nobody's fencing.
+    /// Hosts whose CIB manager died with the only copy of the status. They cannot pass earlier
+    /// fencing results on to nodes that join.
     forgetful: BTreeSet<usize>,
-    /// Acknowledged changes that a majority had as long as it lived.
+    /// Acknowledged changes that a majority has held ever since.
     changes: BTreeSet<String>,
     plans: u32,
     plans_in_all: u32,
@@ -126,24 +121,24 @@ impl Watch {
         Watch { fencing, ..Watch::default() }
     }
 
-    /// What was broken so far.
+    /// Takes the violations found so far.
     pub(super) fn take(&mut self) -> Vec<Violation> {
         std::mem::take(&mut self.broken)
     }
 
     fn breaks(&mut self, rule: Rule, at: Time, subject: &str, what: String) {
-        // What stays wrong is told once.
+        // Report a persistent violation only once.
         if self.said.insert((rule, subject.to_owned())) {
             self.broken.push(Violation { rule, at, what });
         }
     }
 
-    /// Something happened from outside.
+    /// Records an external event, which resets the transition count.
     pub(super) fn happened(&mut self) {
         self.plans = 0;
     }
 
-    /// The scheduler was asked.
+    /// Records a scheduler run.
     pub(super) fn planned(&mut self, at: Time, host: &str) {
         self.plans += 1;
         self.plans_in_all += 1;
@@ -154,52 +149,51 @@ impl Watch {
         }
     }
 
-    /// An agent did something although only other things were changed.
+    /// Records a resource action after an unrelated change.
     pub(super) fn touched(&mut self, host: &str, action: &str, resource: &str) {
         let what = format!("{host}: {action} of {resource}, and nothing about it was changed");
         self.breaks(Rule::RestartedForNothing, self.now, resource, what);
     }
 
-    /// Something is wrong with a host for which it may be switched off once.
+    /// Records a fault that justifies fencing the host once.
     pub(super) fn has_reason(&mut self, host: usize) {
         self.reasons.entry(host).or_default().push(self.now);
     }
 
-    /// Time passes.
     pub(super) fn is_now(&mut self, now: Time) {
         self.now = now;
     }
 
-    /// How often a device has switched a host off.
+    /// How often a host was fenced.
     pub(super) fn shots(&self, host: usize) -> u32 {
         self.n_shots.get(&host).copied().unwrap_or_default()
     }
 
-    /// How often the scheduler was asked.
+    /// The total number of scheduler runs.
     pub(super) fn plans_in_all(&self) -> u32 {
         self.plans_in_all
     }
 }
 
-/// Who hears a host, itself included.
+/// The hosts in the same partition as `host`, including itself.
 fn neighbours(islands: &[Option<usize>], host: usize) -> BTreeSet<usize> {
     (0..islands.len()).filter(|other| islands[*other] == islands[host]).collect()
 }
 
-/// The hosts' islands before and after a change.
+/// The hosts' partitions before and after a change.
 pub(super) struct Regrouping<'a> {
     pub(super) before: &'a [Option<usize>],
     pub(super) after: &'a [Option<usize>],
     /// What ran on each host before.
     pub(super) running: &'a [BTreeSet<String>],
-    /// Whose fencer leads an operation or has an agent at work.
+    /// Whether each host's fencer is busy.
     pub(super) fencing: &'a [bool],
-    /// It was switched off by a device.
+    /// The host whose fencing caused the change.
     pub(super) shot: Option<usize>,
 }
 
 impl Watch {
-    /// Nodes lose each other or meet.
+    /// Records a split or merge of partitions.
     pub(super) fn regrouped(&mut self, now: Time, change: &Regrouping<'_>) {
         let Regrouping { before, after, running, fencing, shot } = change;
         let hosts = before.len();
@@ -219,7 +213,7 @@ impl Watch {
                     let resources = running[lost].clone();
                     self.losses.insert(key, Loss { resources, is_confirmed: false });
                 }
-                // Who is met tells what is known.
+                // Nodes that merge share their fencing results.
                 let is_told = (0..hosts).any(|other| {
                     together(after, observer, other)
                         && !together(before, observer, other)
@@ -249,11 +243,11 @@ impl Watch {
             }
         }
         let parted = |a: usize, b: usize| together(before, a, b) && !together(after, a, b);
-        // Only the leader knows how far an operation of several steps has come.
+        // Only the originator knows the progress of a multi-step operation.
         if (0..hosts).any(|a| fencing[a] && (0..hosts).any(|b| parted(a, b))) {
             self.orders_lost();
         }
-        // Who comes up among others that are new themselves knows of nobody's fencing.
+        // A partition of newly started hosts has no record of earlier fencing.
         for island in after.iter().flatten() {
             let members = || (0..hosts).filter(|host| after[*host] == Some(*island));
             let has_come = members().any(|host| before[host].is_none());
@@ -265,7 +259,7 @@ impl Watch {
         }
     }
 
-    /// A host's last supply is switched off by an agent on `by` that began then.
+    /// Records that an agent, started on `by` at `begun`, turned off the host's last power supply.
     pub(super) fn shot(&mut self, islands: &[Option<usize>], by: usize, begun: Time, host: usize) {
         let now = self.now;
         let here = neighbours(islands, by);
@@ -274,7 +268,7 @@ impl Watch {
         if has_reason {
             reasons.remove(0);
         }
-        // Whoever has not heard of the first time may want it again.
+        // A node that missed the first fencing may request another.
         if let Some(last) = self.shots.get(&host)
             && !has_reason
             && here.iter().all(|other| *other == host || last.known_to.contains(other))
@@ -287,8 +281,8 @@ impl Watch {
             );
             self.breaks(Rule::ShotTwice, now, &host.to_string(), what);
         }
-        // The agent's word will not tell whether this was before the host came back or after. If it
-        // was before, the host that is lost now may be alive: it has to be switched off for certain.
+        // The result does not show whether the power was cut before or after the host rejoined. The
+        // lost host could therefore be alive, and must be fenced again.
         if self.met.get(&(by, host)).is_some_and(|at| *at + NEWS > begun) {
             self.has_reason(host);
         }
@@ -296,7 +290,7 @@ impl Watch {
         self.shots.insert(host, Shot { at: now, by, known_to: here, is_reported: false });
     }
 
-    /// What ran on a host ends with it, or is not listened to any more: others have to try again.
+    /// The results of this host's fence agents are lost, so other nodes may repeat their actions.
     pub(super) fn agents_unheard(&mut self, host: usize, leads: bool) {
         let unheard = |(target, shot): (&usize, &mut Shot)| {
             let is_unheard = shot.by == host && !std::mem::replace(&mut shot.is_reported, true);
@@ -316,9 +310,8 @@ impl Watch {
         }
     }
 
-    /// The leader of an operation and who executes its order have lost each other, or one of them
-    /// has died. What was begun goes on, and somebody else begins anew: each lost node may be
-    /// switched off once more.
+    /// An originator lost contact with the peer that executes its step. The step continues while
+    /// another peer repeats it, so each lost node may be fenced once more.
     fn orders_lost(&mut self) {
         let lost: BTreeSet<usize> = self.losses.keys().map(|(_, lost)| *lost).collect();
         lost.into_iter().for_each(|host| self.has_reason(host));
@@ -332,8 +325,8 @@ impl Watch {
             shot.known_to = neighbours(islands, host);
         }
         if report.is_good {
-            // What was wrong long before the agent began is put right by it. Whoever has lost a
-            // leader since then may have ordered another one.
+            // The fencing resolves older faults. For recent ones, a node that lost its originator
+            // may have requested another.
             let reasons = self.reasons.entry(report.target).or_default();
             reasons.retain(|since| report.begun.since(*since) < RECENT);
             self.confirmed(islands, host, report.target);
@@ -342,7 +335,7 @@ impl Watch {
         }
     }
 
-    /// Those who hear `host` know that the target is off.
+    /// Records that the partition of `host` knows that `target` is off.
     pub(super) fn confirmed(&mut self, islands: &[Option<usize>], host: usize, target: usize) {
         for ((observer, lost), loss) in &mut self.losses {
             if *lost == target && islands[*observer] == islands[host] {
@@ -353,7 +346,7 @@ impl Watch {
 
     /// A host begins to start a resource.
     pub(super) fn started(&mut self, now: Time, host: usize, resource: &str) {
-        // A clone's instance is another one on each node.
+        // Each node has its own instance of a clone.
         if !self.fencing || resource == CLONED {
             return;
         }
@@ -378,7 +371,7 @@ fn has_change(cib: &Element, id: &str) -> bool {
 }
 
 impl Cluster {
-    /// Looks whether everything holds.
+    /// Checks the invariants that depend on the current state.
     pub(super) fn look(&mut self) {
         self.look_for_twins();
         for at in 0..self.hosts.len() {
@@ -442,8 +435,8 @@ impl Cluster {
         }
     }
 
-    /// Acknowledged changes: those that too few have are given up before a host loses its memory,
-    /// those that nobody has any more are lost.
+    /// Reports acknowledged changes that no host has. Stops tracking those that only a minority
+    /// will hold once `dying` is down.
     pub(super) fn look_for_changes(&mut self, dying: Option<usize>) {
         let changes = std::mem::take(&mut self.watch.changes);
         for id in changes {
@@ -459,7 +452,7 @@ impl Cluster {
         }
     }
 
-    /// At the end: what was acknowledged and not given up is everywhere.
+    /// The final check that every host has all tracked changes.
     pub(super) fn changes_missing(&self) -> Vec<String> {
         let mut missing = Vec::new();
         for id in &self.watch.changes {

@@ -1,10 +1,10 @@
-//! Courses of fencing that once went wrong on real clusters, written down.
+//! Regression tests for fencing bugs seen on real clusters.
 
 use std::time::Duration;
 
 use sim::stack::{Device, Fencing, Return, Stage};
 
-/// Hosts that are one cluster, with these devices.
+/// A healthy cluster with these devices and topology levels.
 fn stage(hosts: usize, devices: Vec<Device>, levels: &[&[&str]]) -> Stage {
     let owned = |level: &&[&str]| level.iter().map(|id| (*id).to_owned()).collect();
     let levels = levels.iter().map(owned).collect();
@@ -12,7 +12,7 @@ fn stage(hosts: usize, devices: Vec<Device>, levels: &[&[&str]]) -> Stage {
     Stage::new(1, hosts, fencing).unwrap_or_else(|wrong| panic!("no cluster: {wrong:#?}"))
 }
 
-/// All is well, was so on the way, and the host was switched off that often.
+/// Asserts that the cluster recovers without violations, and how often the host was fenced.
 fn ends_well(mut stage: Stage, host: usize, shots: u32) {
     let wrong = stage.settle();
     assert!(wrong.is_empty(), "{wrong:#?}");
@@ -97,7 +97,7 @@ fn one_of_two_nodes_that_lose_each_other_survives() {
     ends_well(stage, 1, 1);
 }
 
-/// The next DC has never led before: what it knows of the others it knows from the CIB.
+/// The next DC has never been DC, so the CIB is its only source of node history.
 #[test]
 fn a_node_that_is_lost_with_the_dc_is_fenced_too() {
     let mut stage = stage(5, vec![Device::new("f")], &[]);
@@ -110,8 +110,7 @@ fn a_node_that_is_lost_with_the_dc_is_fenced_too() {
     ends_well(stage, other, 1);
 }
 
-/// Whoever leads next must not take a node for one that has left in order, only because nobody has
-/// told it otherwise.
+/// The next DC must not assume that a node shut down cleanly just because it has no other record.
 #[test]
 fn a_node_that_was_lost_with_the_dc_stays_unclean_when_the_membership_changes() {
     let mut stage = stage(5, vec![Device::new("f")], &[]);
@@ -127,7 +126,7 @@ fn a_node_that_was_lost_with_the_dc_stays_unclean_when_the_membership_changes() 
     ends_well(stage, other, 1);
 }
 
-/// Failures that do not count must not keep the cluster busy.
+/// Non-fatal start failures must not keep the cluster busy.
 #[test]
 fn a_start_that_fails_everywhere_is_tried_ever_less_often() {
     let fencing = Fencing {
@@ -148,8 +147,8 @@ fn a_start_that_fails_everywhere_is_tried_ever_less_often() {
     assert!(plans < 100, "{plans} plans in five minutes");
 }
 
-/// The switch waits, as in two-node clusters, and the node is back meanwhile. It is switched off all
-/// the same, but only once.
+/// The node rejoins during a fencing delay, as used in two-node clusters. It is still fenced, but
+/// only once.
 #[test]
 fn a_node_that_is_back_before_a_delayed_fencing_is_switched_off_once() {
     let mut stage = stage(3, vec![Device::new("f").with("pcmk_delay_base", "5s")], &[]);
@@ -161,8 +160,8 @@ fn a_node_that_is_back_before_a_delayed_fencing_is_switched_off_once() {
     ends_well(stage, target, 1);
 }
 
-/// The failure is older than `failure-timeout` when the cluster has time for it, and the monitor tells
-/// a result only once.
+/// The failure has passed `failure-timeout` before the cluster can handle it, and the monitor
+/// reports it only once.
 #[test]
 fn a_resource_that_dies_during_a_long_fencing_is_recovered_after_it() {
     let slow = Device::new("slow").with("takes", 50_000).with("pcmk_reboot_timeout", 100);

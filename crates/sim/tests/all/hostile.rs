@@ -1,4 +1,4 @@
-//! Packets that nobody of the ring sent.
+//! Tests with random and corrupted packets.
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -30,7 +30,7 @@ fn noise_is_counted_and_changes_nothing() {
     for round in 0..1000 {
         let len = random.random_range(0..200);
         let mut packet: Vec<u8> = (0..len).map(|_| random.random()).collect();
-        // Every second one looks like ours at first sight, but is cut off in its body.
+        // Every other packet has a valid header and a truncated body.
         if round % 2 == 0 {
             packet.resize(len.min(24), 0);
             let front = [0x70, 0xc0, 3, random.random_range(0..8)];
@@ -65,7 +65,7 @@ fn a_ring_survives_tampering() {
             let recent = world.recent();
             let mut packet = recent[random.random_range(0..recent.len())].to_vec();
             for _ in 0..random.random_range(1..4) {
-                // Not the first bytes: those are the checks that noise does not pass anyway.
+                // Keep the first bytes intact, or the header check would reject the packet.
                 let at = random.random_range(4..packet.len());
                 packet[at] ^= 1 << random.random_range(0..8);
             }

@@ -1,13 +1,12 @@
-//! Networks in which every packet always takes equally long, and nodes whose timeouts end together:
-//! hosts at one switch, after a power cut. Nothing but the protocol keeps them from doing the same
-//! things against each other for ever.
+//! Tests with constant latency and simultaneous timeouts, as for hosts on one switch after a power
+//! cut. Without jitter, only the protocol can prevent a livelock.
 
 use sim::World;
 use std::time::Duration;
 use totem::{Config, State};
 
-/// Nodes that started together, heard of each other, and then heard nothing along the ways that
-/// `cut(from, to)` names until just before they give up on each other.
+/// Starts nodes together and lets them discover each other. Then blocks the paths that
+/// `cut(from, to)` selects until just before the consensus timeout.
 fn about_to_give_up(
     count: usize,
     delay: Duration,
@@ -34,7 +33,7 @@ fn about_to_give_up(
     world
 }
 
-/// Whether all are in one ring before they could have given up on each other twice more.
+/// Whether all nodes form one ring within two more timeouts.
 fn meet_soon(mut world: World) -> bool {
     let end = world.now() + Duration::from_secs(4);
     while world.now() < end {
@@ -68,7 +67,7 @@ fn nodes_that_give_up_on_each_other_together_meet() {
 fn nodes_that_gave_up_on_different_ones_meet() {
     for micros in [20_000, 300] {
         for cuts in 0..64 {
-            // A bit for each way between two of three nodes.
+            // One bit per directed path between the three nodes.
             let way = |from: usize, to: usize| from * 2 + to - usize::from(to > from);
             let cut = |from, to| cuts >> way(from, to) & 1 == 1;
             let world = about_to_give_up(3, Duration::from_micros(micros), Duration::ZERO, cut);

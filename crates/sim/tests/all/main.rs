@@ -1,4 +1,4 @@
-//! Known courses of events in simulated clusters. They are one program, which is built faster than one for each file.
+//! Scripted simulation tests. They share one binary, which builds faster than one per file.
 
 mod fencing;
 mod hostile;

@@ -1,4 +1,4 @@
-//! What a plan says is what the cluster then does.
+//! Checks that the cluster performs exactly the actions that a plan predicts.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use scheduler::whatif::{Events, Play, apply, settle};
 use sim::stack::{Device, Fencing, Stage};
 use xml::Element;
 
-/// Something that administrators do: the section and what is put into it.
+/// A random configuration change: operation, section and XML.
 fn random_change(random: &mut StdRng, hosts: usize, serial: usize) -> (Op, &'static str, String) {
     let resource = ["a", "b", "c", "g", "k"][random.random_range(0..5)];
     let node = format!("n{}", random.random_range(1..=hosts));
@@ -63,7 +63,7 @@ fn random_change(random: &mut StdRng, hosts: usize, serial: usize) -> (Op, &'sta
 
 type Deeds = Vec<(String, String, String)>;
 
-/// What the cluster would do if it had this document.
+/// The actions predicted for the changed CIB.
 fn planned(now: &Element, changed: Element, epoch: i64) -> Deeds {
     let mut cib = Arc::new(now.clone());
     let input = Input { now: epoch, ..Input::default() };
@@ -76,7 +76,7 @@ fn planned(now: &Element, changed: Element, epoch: i64) -> Deeds {
         let resource = deed.resource.split(':').next().unwrap_or_default().to_owned();
         (deed.node.to_string(), deed.task.to_string(), resource)
     });
-    // No agent starts a fence device: that is a matter of executor and fencer.
+    // Starting a fence device involves no resource agent.
     deeds.filter(|(_, _, resource)| resource != "f").collect()
 }
 

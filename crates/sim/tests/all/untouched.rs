@@ -1,4 +1,4 @@
-//! What changes for a resource, or stays, when something else happens: courses that once went wrong.
+//! Regression tests for the side effects of unrelated changes and of host resets.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ fn stage(seed: u64) -> Stage {
     Stage::new(seed, 3, fencing).unwrap_or_else(|wrong| panic!("no cluster: {wrong:#?}"))
 }
 
-/// An administrator changes an option that is about no resource.
+/// Changes a cluster option that affects no resource.
 fn change_something_else(stage: &mut Stage, delay: u32) {
     let pair = Element::new("nvpair")
         .with("id", "o-delay")
