@@ -268,14 +268,16 @@ impl Attrd {
             "update" | "update-both" | "update-delay" => {
                 needs_ack = true;
                 let messages = self.updates(request.clone());
-                self.spread(now, messages, SyncPoint::of(request))
+                self.broadcast_update(now, messages, SyncPoint::of(request))
             }
             "query" => return self.outputs.push_back(Output::Respond(caller, self.query(request))),
             "refresh" => {
                 self.write_all(true);
                 None
             }
-            "clear-failure" => self.spread(now, vec![request.clone()], SyncPoint::of(request)),
+            "clear-failure" => {
+                self.broadcast_update(now, vec![request.clone()], SyncPoint::of(request))
+            }
             "peer-remove" => {
                 self.client_peer_remove(request.clone());
                 None
@@ -366,7 +368,7 @@ impl Attrd {
     }
 
     /// Broadcasts a client's update. Returns a call number if the client waits for a sync point.
-    fn spread(
+    fn broadcast_update(
         &mut self,
         now: Now,
         mut messages: Vec<Element>,
@@ -374,12 +376,12 @@ impl Attrd {
     ) -> Option<u32> {
         let mut call = None;
         if let (Some(point), [message]) = (point, messages.as_mut_slice()) {
-            let speaks = |name: &String| {
+            let can_confirm = |name: &String| {
                 let protocol = self.protocols.get(&name.to_ascii_lowercase());
                 protocol.is_some_and(|protocol| *protocol >= HAS_CONFIRMATIONS)
             };
             let peers = self.peers.iter().filter(|peer| peer.is_active());
-            let peers = peers.filter_map(|peer| peer.name.clone()).filter(speaks);
+            let peers = peers.filter_map(|peer| peer.name.clone()).filter(can_confirm);
             let peers = peers.filter(|_| point == SyncPoint::Cluster);
             let nodes: Vec<String> = peers.chain([self.own_name.clone()]).collect();
             let number = self.waiting.begin(now.mono, nodes.into_iter());

@@ -214,7 +214,7 @@ fn run() -> io::Result<CrmExit> {
             base::crit!("Lost connection to cluster layer, shutting down");
             return Ok(CrmExit::Disconnect);
         }
-        shell.look_for_cib();
+        shell.reconnect_cib();
         shell.handle_timeout();
     }
 }
@@ -346,7 +346,7 @@ impl Shell {
         self.core.handle_input(now(), Input::CibLost);
     }
 
-    fn look_for_cib(&mut self) {
+    fn reconnect_cib(&mut self) {
         if self.cib.reconnect(&self.lp, CIB, connect_cib) {
             base::notice!("Connected to the CIB manager again");
             self.read_alerts();

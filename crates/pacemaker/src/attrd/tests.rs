@@ -16,15 +16,15 @@ struct Node {
     age: u64,
 }
 
-struct Room {
+struct Cluster {
     nodes: Vec<Node>,
     wire: VecDeque<(usize, Option<String>, Element)>,
     writes: Vec<(usize, u64, Element)>,
-    told: Vec<(usize, crate::alerts::Call)>,
+    alerts: Vec<(usize, crate::alerts::Call)>,
     responses: Vec<Element>,
     erased: Vec<(usize, String)>,
     now: Time,
-    spoken: usize,
+    n_delivered: usize,
 }
 
 impl Node {
@@ -35,13 +35,13 @@ impl Node {
     }
 }
 
-impl Room {
-    fn new(n: u32) -> Room {
-        Room::with_ages(n, |id| u64::from(100 - id))
+impl Cluster {
+    fn new(n: u32) -> Cluster {
+        Cluster::with_ages(n, |id| u64::from(100 - id))
     }
 
     /// Managers that start together; the oldest wins elections.
-    fn with_ages(n: u32, age: impl Fn(u32) -> u64) -> Room {
+    fn with_ages(n: u32, age: impl Fn(u32) -> u64) -> Cluster {
         let nodes = (1..=n).map(|id| {
             let mut peers = PeerCache::new(true);
             for other in 1..=n {
@@ -53,21 +53,21 @@ impl Room {
             Node { attrd: Attrd::new(&name, NodeId(id)), name, peers, age: age(id) }
         });
         let nodes = nodes.collect();
-        let mut room = Room {
+        let mut cluster = Cluster {
             nodes,
             wire: VecDeque::new(),
             writes: Vec::new(),
-            told: Vec::new(),
+            alerts: Vec::new(),
             responses: Vec::new(),
             erased: Vec::new(),
             now: Time::from_millis(10_000),
-            spoken: 0,
+            n_delivered: 0,
         };
-        for at in 0..room.nodes.len() {
-            room.nodes[at].input(room.now, Input::Started);
+        for at in 0..cluster.nodes.len() {
+            cluster.nodes[at].input(cluster.now, Input::Started);
         }
-        room.run();
-        room
+        cluster.run();
+        cluster
     }
 
     fn drain(&mut self, at: usize) {
@@ -77,7 +77,7 @@ impl Room {
                 Output::Write { tag, update, .. } => {
                     self.writes.push((at, tag, update.request().2))
                 }
-                Output::Alert(call) => self.told.push((at, call)),
+                Output::Alert(call) => self.alerts.push((at, call)),
                 Output::Respond(_, xml) => self.responses.push(xml),
                 Output::Erase { node } => self.erased.push((at, node)),
                 Output::Log(..) => {}
@@ -90,11 +90,11 @@ impl Room {
             self.drain(at);
         }
         let mut n = 0;
-        let storm = 500.max(self.nodes.len().pow(2) * 4);
+        let limit = 500.max(self.nodes.len().pow(2) * 4);
         while let Some((from, to, mut xml)) = self.wire.pop_front() {
             n += 1;
-            assert!(n < storm, "message storm");
-            self.spoken += 1;
+            assert!(n < limit, "message storm");
+            self.n_delivered += 1;
             let src = self.nodes[from].name.clone();
             xml.set("src", src.as_str());
             for at in 0..self.nodes.len() {
@@ -137,15 +137,15 @@ impl Room {
 
 #[test]
 fn an_update_reaches_all_and_one_writes_it() {
-    let mut room = Room::new(3);
-    room.ask(1, "<u task='update' attr_name='pingd' attr_value='100'/>");
+    let mut cluster = Cluster::new(3);
+    cluster.ask(1, "<u task='update' attr_name='pingd' attr_value='100'/>");
     for at in 0..3 {
-        assert_eq!(room.value(at, "pingd", "n2").as_deref(), Some("100"), "node {at}");
+        assert_eq!(cluster.value(at, "pingd", "n2").as_deref(), Some("100"), "node {at}");
     }
-    let writers: Vec<usize> = room.writes.iter().map(|(at, ..)| *at).collect();
+    let writers: Vec<usize> = cluster.writes.iter().map(|(at, ..)| *at).collect();
     assert_eq!(writers, [0], "the oldest process is the writer");
     assert_eq!(
-        room.writes[0].2.to_text(),
+        cluster.writes[0].2.to_text(),
         "<status><node_state id=\"2\"><transient_attributes id=\"2\"><instance_attributes \
          id=\"status-2\"><nvpair id=\"status-2-pingd\" name=\"pingd\" value=\"100\"/>\
          </instance_attributes></transient_attributes></node_state></status>"
@@ -153,22 +153,22 @@ fn an_update_reaches_all_and_one_writes_it() {
 }
 
 #[test]
-fn the_writer_tells_the_alerts_that_selected_an_attribute() {
-    let mut room = Room::new(2);
+fn the_writer_raises_matching_alerts() {
+    let mut cluster = Cluster::new(2);
     let config = "<alerts><alert id='a' path='/x'><select><select_attributes><attribute id='i' \
                   name='pingd'/></select_attributes></select></alert></alerts>";
     for at in 0..2 {
-        let node = &mut room.nodes[at];
-        node.input(room.now, Input::Alerts(Some(&xml::parse(config).unwrap())));
+        let node = &mut cluster.nodes[at];
+        node.input(cluster.now, Input::Alerts(Some(&xml::parse(config).unwrap())));
     }
-    room.ask(1, "<u task='update' attr_name='pingd' attr_value='100'/>");
-    room.ask(1, "<u task='update' attr_name='other' attr_value='1'/>");
-    let told: Vec<(usize, String)> = room
-        .told
+    cluster.ask(1, "<u task='update' attr_name='pingd' attr_value='100'/>");
+    cluster.ask(1, "<u task='update' attr_name='other' attr_value='1'/>");
+    let alerts: Vec<(usize, String)> = cluster
+        .alerts
         .iter()
         .map(|(at, call)| (*at, call.request(Duration::from_secs(1)).to_text()))
         .collect();
-    let [(0, text)] = told.as_slice() else { panic!("the writer, once: {told:?}") };
+    let [(0, text)] = alerts.as_slice() else { panic!("the writer, once: {alerts:?}") };
     for part in
         ["attribute_name=\"pingd\"", "attribute_value=\"100\"", "node=\"n2\"", "nodeid=\"2\""]
     {
@@ -178,90 +178,90 @@ fn the_writer_tells_the_alerts_that_selected_an_attribute() {
 
 #[test]
 fn increments_and_lists_and_failures() {
-    let mut room = Room::new(2);
+    let mut cluster = Cluster::new(2);
     let list = "<u task='update'><op task='update' attr_name='fail-count-D#start_0' \
                 attr_value='value++'/><op task='update' attr_name='last-failure-D#start_0' \
                 attr_value='77'/></u>";
-    room.ask(0, list);
-    room.ask(0, list);
-    assert_eq!(room.value(1, "fail-count-D#start_0", "n1").as_deref(), Some("2"));
-    assert_eq!(room.value(1, "last-failure-D#start_0", "n1").as_deref(), Some("77"));
-    room.ask(1, "<u task='clear-failure' attr_resource='D' attr_host='n1'/>");
-    assert_eq!(room.value(0, "fail-count-D#start_0", "n1"), None);
+    cluster.ask(0, list);
+    cluster.ask(0, list);
+    assert_eq!(cluster.value(1, "fail-count-D#start_0", "n1").as_deref(), Some("2"));
+    assert_eq!(cluster.value(1, "last-failure-D#start_0", "n1").as_deref(), Some("77"));
+    cluster.ask(1, "<u task='clear-failure' attr_resource='D' attr_host='n1'/>");
+    assert_eq!(cluster.value(0, "fail-count-D#start_0", "n1"), None);
 }
 
 #[test]
 fn dampening_waits_for_more() {
-    let mut room = Room::new(1);
-    room.ask(0, "<u task='update' attr_name='a' attr_value='1' attr_dampening='5s'/>");
-    room.ask(0, "<u task='update' attr_name='x' attr_value='1'/>");
-    room.finish_writes();
-    room.ask(0, "<u task='update' attr_name='a' attr_value='2' attr_dampening='5s'/>");
-    assert!(room.writes.is_empty());
-    let deadline = room.nodes[0].attrd.next_deadline().unwrap();
-    assert_eq!(deadline, room.now + Duration::from_secs(5));
-    room.now = deadline;
-    let node = &mut room.nodes[0];
-    node.attrd.handle_timeout(Now { mono: room.now, epoch: 1000 });
-    room.run();
-    assert!(room.writes[0].2.to_text().contains("value=\"2\""));
+    let mut cluster = Cluster::new(1);
+    cluster.ask(0, "<u task='update' attr_name='a' attr_value='1' attr_dampening='5s'/>");
+    cluster.ask(0, "<u task='update' attr_name='x' attr_value='1'/>");
+    cluster.finish_writes();
+    cluster.ask(0, "<u task='update' attr_name='a' attr_value='2' attr_dampening='5s'/>");
+    assert!(cluster.writes.is_empty());
+    let deadline = cluster.nodes[0].attrd.next_deadline().unwrap();
+    assert_eq!(deadline, cluster.now + Duration::from_secs(5));
+    cluster.now = deadline;
+    let node = &mut cluster.nodes[0];
+    node.attrd.handle_timeout(Now { mono: cluster.now, epoch: 1000 });
+    cluster.run();
+    assert!(cluster.writes[0].2.to_text().contains("value=\"2\""));
 }
 
 #[test]
 fn private_attributes_stay_out_of_the_cib() {
-    let mut room = Room::new(1);
-    room.ask(0, "<u task='update' attr_name='p' attr_value='1' attr_is_private='1'/>");
-    assert_eq!(room.value(0, "p", "localhost").as_deref(), Some("1"));
-    assert!(room.writes.is_empty());
+    let mut cluster = Cluster::new(1);
+    cluster.ask(0, "<u task='update' attr_name='p' attr_value='1' attr_is_private='1'/>");
+    assert_eq!(cluster.value(0, "p", "localhost").as_deref(), Some("1"));
+    assert!(cluster.writes.is_empty());
 }
 
 #[test]
 fn the_next_writer_takes_over() {
-    let mut room = Room::new(2);
-    room.ask(0, "<u task='update' attr_name='a' attr_value='1'/>");
-    room.ask(1, "<u task='update' attr_name='a' attr_value='1'/>");
-    room.finish_writes();
-    assert!(room.nodes[0].attrd.is_writer());
-    let node = &mut room.nodes[1];
+    let mut cluster = Cluster::new(2);
+    cluster.ask(0, "<u task='update' attr_name='a' attr_value='1'/>");
+    cluster.ask(1, "<u task='update' attr_name='a' attr_value='1'/>");
+    cluster.finish_writes();
+    assert!(cluster.nodes[0].attrd.is_writer());
+    let node = &mut cluster.nodes[1];
     node.peers.set_online(NodeId(1), false);
     for change in node.peers.take_changes() {
-        node.input(room.now, Input::PeerChanged(&change));
+        node.input(cluster.now, Input::PeerChanged(&change));
     }
-    room.nodes.swap(0, 1);
-    room.nodes.pop();
-    room.run();
-    assert!(room.nodes[0].attrd.is_writer());
-    assert_eq!(room.value(0, "a", "n1"), None);
-    assert_eq!(room.value(0, "a", "n2").as_deref(), Some("1"));
+    cluster.nodes.swap(0, 1);
+    cluster.nodes.pop();
+    cluster.run();
+    assert!(cluster.nodes[0].attrd.is_writer());
+    assert_eq!(cluster.value(0, "a", "n1"), None);
+    assert_eq!(cluster.value(0, "a", "n2").as_deref(), Some("1"));
 }
 
 #[test]
 fn a_newcomer_learns_everything_and_keeps_its_own() {
-    let mut room = Room::new(2);
-    room.ask(0, "<u task='update' attr_name='a' attr_value='1'/>");
-    room.finish_writes();
-    let node = &mut room.nodes[1];
+    let mut cluster = Cluster::new(2);
+    cluster.ask(0, "<u task='update' attr_name='a' attr_value='1'/>");
+    cluster.finish_writes();
+    let node = &mut cluster.nodes[1];
     node.attrd = Attrd::new("n2", NodeId(2));
     node.peers.set_state(NodeId(1), State::Member);
-    node.input(room.now, Input::Started);
-    room.run();
-    room.ask(1, "<u task='update' attr_name='own' attr_value='7'/>");
-    let node = &mut room.nodes[0];
+    node.input(cluster.now, Input::Started);
+    cluster.run();
+    cluster.ask(1, "<u task='update' attr_name='own' attr_value='7'/>");
+    let node = &mut cluster.nodes[0];
     node.peers.set_online(NodeId(2), false);
     node.peers.take_changes();
     node.peers.ensure(NodeId(2), Some("n2"));
     node.peers.set_online(NodeId(2), true);
     for change in node.peers.take_changes() {
-        node.input(room.now, Input::PeerChanged(&change));
+        node.input(cluster.now, Input::PeerChanged(&change));
     }
-    room.run();
-    assert_eq!(room.value(1, "a", "n1").as_deref(), Some("1"));
-    assert_eq!(room.value(0, "own", "n2").as_deref(), Some("7"));
+    cluster.run();
+    assert_eq!(cluster.value(1, "a", "n1").as_deref(), Some("1"));
+    assert_eq!(cluster.value(0, "own", "n2").as_deref(), Some("7"));
 }
 
 #[test]
-fn nonsense_is_refused_politely() {
-    let mut room = Room::new(1);
+fn invalid_requests_never_panic() {
+    let mut cluster = Cluster::new(1);
     for text in [
         "<u/>",
         "<u task='update'/>",
@@ -270,12 +270,12 @@ fn nonsense_is_refused_politely() {
         "<u task='update-delay' attr_name='nobody'/>",
         "<u task='update-both' attr_name='a' attr_dampening='never'/>",
     ] {
-        room.ask(0, text);
+        cluster.ask(0, text);
     }
     for text in ["<m src='n1' task='dance'/>", "<m src='n1' task='sync-response'><x/></m>"] {
-        let node = &mut room.nodes[0];
-        node.input(room.now, Input::Peer(&xml::parse(text).unwrap()));
-        room.run();
+        let node = &mut cluster.nodes[0];
+        node.input(cluster.now, Input::Peer(&xml::parse(text).unwrap()));
+        cluster.run();
     }
 }
 
@@ -331,7 +331,7 @@ fn random_messages_are_survived() {
         "99999999999",
         "",
     ];
-    let mut room = Room::new(2);
+    let mut cluster = Cluster::new(2);
     let mut state = 88_172_645_463_325_252_u64;
     let mut roll = |sides: usize| {
         state ^= state << 13;
@@ -352,47 +352,47 @@ fn random_messages_are_survived() {
             message = outer;
         }
         message.set("task", VALUES[roll(10)]);
-        let node = &mut room.nodes[0];
+        let node = &mut cluster.nodes[0];
         if roll(2) == 0 {
-            node.input(room.now, Input::Request(Caller::default(), &message));
+            node.input(cluster.now, Input::Request(Caller::default(), &message));
         } else {
             message.set("src", ["n1", "n2", "stranger"][roll(3)]);
-            node.input(room.now, Input::Peer(&message));
+            node.input(cluster.now, Input::Peer(&message));
         }
-        room.run();
+        cluster.run();
         if roll(10) == 0 {
-            room.now = room.now + Duration::from_secs(roll(200) as u64);
-            for at in 0..room.nodes.len() {
-                let node = &mut room.nodes[at];
-                node.attrd.handle_timeout(Now { mono: room.now, epoch: 1000 });
+            cluster.now = cluster.now + Duration::from_secs(roll(200) as u64);
+            for at in 0..cluster.nodes.len() {
+                let node = &mut cluster.nodes[at];
+                node.attrd.handle_timeout(Now { mono: cluster.now, epoch: 1000 });
             }
-            room.finish_writes();
+            cluster.finish_writes();
         }
     }
-    room.ask(0, "<u task='update' attr_name='last' attr_value='1'/>");
-    assert_eq!(room.value(0, "last", "n1").as_deref(), Some("1"));
-    assert_eq!(room.value(1, "last", "n1").as_deref(), Some("1"));
+    cluster.ask(0, "<u task='update' attr_name='last' attr_value='1'/>");
+    assert_eq!(cluster.value(0, "last", "n1").as_deref(), Some("1"));
+    assert_eq!(cluster.value(1, "last", "n1").as_deref(), Some("1"));
 }
 
 #[test]
-fn a_killed_managers_successor_takes_up_its_attributes() {
-    let mut room = Room::new(2);
-    room.ask(1, "<u task='update' attr_name='master-s' attr_value='10'/>");
-    room.finish_writes();
-    let node = &mut room.nodes[0];
+fn a_respawned_manager_restores_its_attributes() {
+    let mut cluster = Cluster::new(2);
+    cluster.ask(1, "<u task='update' attr_name='master-s' attr_value='10'/>");
+    cluster.finish_writes();
+    let node = &mut cluster.nodes[0];
     node.peers.set_online(NodeId(2), false);
     for change in node.peers.take_changes() {
-        node.input(room.now, Input::PeerChanged(&change));
+        node.input(cluster.now, Input::PeerChanged(&change));
     }
-    assert_eq!(room.value(0, "master-s", "n2"), None);
-    let node = &mut room.nodes[0];
+    assert_eq!(cluster.value(0, "master-s", "n2"), None);
+    let node = &mut cluster.nodes[0];
     node.peers.ensure(NodeId(2), Some("n2"));
     node.peers.set_online(NodeId(2), true);
-    let node = &mut room.nodes[1];
+    let node = &mut cluster.nodes[1];
     node.attrd = Attrd::new("n2", NodeId(2));
-    node.input(room.now, Input::Started);
+    node.input(cluster.now, Input::Started);
     node.input(
-        room.now,
+        cluster.now,
         Input::Restore(
             &xml::parse(
                 "<transient_attributes id='2'><instance_attributes id='status-2'><nvpair \
@@ -402,84 +402,88 @@ fn a_killed_managers_successor_takes_up_its_attributes() {
             .unwrap(),
         ),
     );
-    room.run();
-    assert_eq!(room.value(0, "master-s", "n2").as_deref(), Some("10"));
+    cluster.run();
+    assert_eq!(cluster.value(0, "master-s", "n2").as_deref(), Some("10"));
 }
 
 #[test]
 fn erased_attributes_are_written_again_unless_their_node_leaves() {
-    let mut room = Room::new(2);
-    room.ask(1, "<u task='update' attr_name='a' attr_value='1'/>");
-    room.finish_writes();
-    let node = &mut room.nodes[0];
-    node.input(room.now, Input::Erased("2"));
-    room.run();
-    assert_eq!(room.writes.len(), 1);
-    room.finish_writes();
-    room.ask(1, "<u task='update' attr_name='shutdown' attr_value='1234'/>");
-    room.finish_writes();
-    let node = &mut room.nodes[0];
-    node.input(room.now, Input::Erased("2"));
-    room.run();
-    assert!(room.writes.is_empty());
+    let mut cluster = Cluster::new(2);
+    cluster.ask(1, "<u task='update' attr_name='a' attr_value='1'/>");
+    cluster.finish_writes();
+    let node = &mut cluster.nodes[0];
+    node.input(cluster.now, Input::Erased("2"));
+    cluster.run();
+    assert_eq!(cluster.writes.len(), 1);
+    cluster.finish_writes();
+    cluster.ask(1, "<u task='update' attr_name='shutdown' attr_value='1234'/>");
+    cluster.finish_writes();
+    let node = &mut cluster.nodes[0];
+    node.input(cluster.now, Input::Erased("2"));
+    cluster.run();
+    assert!(cluster.writes.is_empty());
 }
 
 #[test]
-fn many_managers_that_start_together_do_not_drown_in_votes() {
+fn simultaneous_starts_cause_a_bounded_number_of_votes() {
     let oldest_first = |id| u64::from(100 - id);
     for n in [8, 16, 32] {
-        for room in [Room::with_ages(n, oldest_first), Room::with_ages(n, u64::from)] {
-            let writers = room.nodes.iter().filter(|node| node.attrd.is_writer()).count();
+        for cluster in [Cluster::with_ages(n, oldest_first), Cluster::with_ages(n, u64::from)] {
+            let writers = cluster.nodes.iter().filter(|node| node.attrd.is_writer()).count();
             assert_eq!(writers, 1);
             // Each node answers each vote once.
-            let (n, spoken) = (n as usize, room.spoken);
-            assert!(spoken <= n * n + 4 * n, "{n} managers sent {spoken} messages");
+            let (n, n_delivered) = (n as usize, cluster.n_delivered);
+            assert!(n_delivered <= n * n + 4 * n, "{n} managers sent {n_delivered} messages");
         }
     }
 }
 
 /// Injects a message as an upstream peer would send it.
-fn hear(room: &mut Room, at: usize, text: &str) {
-    let node = &mut room.nodes[at];
-    node.input(room.now, Input::Peer(&xml::parse(text).unwrap()));
-    room.run();
+fn inject(cluster: &mut Cluster, at: usize, text: &str) {
+    let node = &mut cluster.nodes[at];
+    node.input(cluster.now, Input::Peer(&xml::parse(text).unwrap()));
+    cluster.run();
 }
 
 #[test]
 fn a_client_may_wait_until_all_nodes_know() {
-    let mut room = Room::new(3);
+    let mut cluster = Cluster::new(3);
     let ask = |point: &str| {
         format!("<u task='update' attr_name='a' attr_value='{point}' attr_sync_point='{point}'/>")
     };
     let status = |ack: Option<Element>| ack?.get("status")?.parse::<i32>().ok();
     for point in ["local", "cluster"] {
-        assert_eq!(status(room.ask(1, &ask(point))), Some(112), "{point}");
+        assert_eq!(status(cluster.ask(1, &ask(point))), Some(112), "{point}");
     }
     // Pacemaker 2.1.5 does not confirm.
-    hear(&mut room, 1, "<p src='n3' task='update' attr_name='#attrd-protocol' attr_value='4'/>");
-    room.nodes[2].peers = PeerCache::new(true);
-    assert_eq!(status(room.ask(1, &ask("cluster"))), Some(112));
+    inject(
+        &mut cluster,
+        1,
+        "<p src='n3' task='update' attr_name='#attrd-protocol' attr_value='4'/>",
+    );
+    cluster.nodes[2].peers = PeerCache::new(true);
+    assert_eq!(status(cluster.ask(1, &ask("cluster"))), Some(112));
     // The wait for a silent peer ends with the timeout, or when the peer leaves.
-    room.nodes[0].peers = PeerCache::new(true);
-    assert_eq!(room.ask(1, &ask("cluster")), None);
-    room.now = room.now + Duration::from_secs(15);
-    let node = &mut room.nodes[1];
-    node.attrd.handle_timeout(Now { mono: room.now, epoch: 1000 });
-    room.run();
-    assert_eq!(status(room.responses.pop()), Some(124));
-    assert_eq!(room.ask(1, &ask("cluster")), None);
-    leaves(&mut room, 1, 1);
-    assert_eq!(status(room.responses.pop()), Some(112));
+    cluster.nodes[0].peers = PeerCache::new(true);
+    assert_eq!(cluster.ask(1, &ask("cluster")), None);
+    cluster.now = cluster.now + Duration::from_secs(15);
+    let node = &mut cluster.nodes[1];
+    node.attrd.handle_timeout(Now { mono: cluster.now, epoch: 1000 });
+    cluster.run();
+    assert_eq!(status(cluster.responses.pop()), Some(124));
+    assert_eq!(cluster.ask(1, &ask("cluster")), None);
+    leaves(&mut cluster, 1, 1);
+    assert_eq!(status(cluster.responses.pop()), Some(112));
 }
 
 /// A node sees another one leave.
-fn leaves(room: &mut Room, at: usize, id: u32) {
-    let node = &mut room.nodes[at];
+fn leaves(cluster: &mut Cluster, at: usize, id: u32) {
+    let node = &mut cluster.nodes[at];
     node.peers.set_online(NodeId(id), false);
     for change in node.peers.take_changes() {
-        node.input(room.now, Input::PeerChanged(&change));
+        node.input(cluster.now, Input::PeerChanged(&change));
     }
-    room.run();
+    cluster.run();
 }
 
 #[test]
@@ -487,47 +491,47 @@ fn old_peers_get_no_lists() {
     let list = "<u task='update'><op task='update' attr_name='x1' attr_value='1'/>\
                 <op task='update' attr_name='x2' attr_value='2'/></u>";
     for (protocol, messages) in [(7, 1), (4, 1), (3, 2)] {
-        let mut room = Room::new(1);
+        let mut cluster = Cluster::new(1);
         let announce = format!(
             "<p src='n2' task='update' attr_name='#attrd-protocol' attr_value='{protocol}' \
              attr_host='n2'/>"
         );
-        hear(&mut room, 0, &announce);
-        let count = |room: &mut Room, text: &str| {
-            let before = room.spoken;
-            room.finish_writes();
-            room.ask(0, text);
-            room.spoken - before
+        inject(&mut cluster, 0, &announce);
+        let count = |cluster: &mut Cluster, text: &str| {
+            let before = cluster.n_delivered;
+            cluster.finish_writes();
+            cluster.ask(0, text);
+            cluster.n_delivered - before
         };
-        room.ask(0, "<u task='update' attr_name='first' attr_value='1'/>");
-        assert_eq!(count(&mut room, list), messages, "{protocol}");
+        cluster.ask(0, "<u task='update' attr_name='first' attr_value='1'/>");
+        assert_eq!(count(&mut cluster, list), messages, "{protocol}");
         let pattern = "<u task='update' attr_regex='^x' attr_value='value++'/>";
-        assert_eq!(count(&mut room, pattern), messages, "{protocol}");
-        assert_eq!(room.value(0, "x1", "n1").as_deref(), Some("2"));
-        assert_eq!(room.value(0, "x2", "n1").as_deref(), Some("3"));
+        assert_eq!(count(&mut cluster, pattern), messages, "{protocol}");
+        assert_eq!(cluster.value(0, "x1", "n1").as_deref(), Some("2"));
+        assert_eq!(cluster.value(0, "x2", "n1").as_deref(), Some("3"));
     }
 }
 
 #[test]
 fn a_utilization_attribute_has_its_own_place() {
-    let mut room = Room::new(1);
-    room.ask(0, "<u task='update' attr_name='cpu' attr_value='4' attr_set_type='utilization'/>");
-    let text = room.writes[0].2.to_text();
+    let mut cluster = Cluster::new(1);
+    cluster.ask(0, "<u task='update' attr_name='cpu' attr_value='4' attr_set_type='utilization'/>");
+    let text = cluster.writes[0].2.to_text();
     assert!(text.contains("<utilization id=\"status-1\"><nvpair"), "{text}");
 }
 
 #[test]
-fn the_writer_erases_the_attributes_of_lost_nodes_where_that_is_its_duty() {
+fn the_writer_erases_lost_nodes_with_newer_feature_sets() {
     for (set, erased) in [("3.20.5", 1), ("3.20.1", 0)] {
-        let mut room = Room::new(2);
-        room.ask(0, &format!("<u task='update' attr_name='#feature-set' attr_value='{set}'/>"));
-        room.finish_writes();
-        leaves(&mut room, 0, 2);
-        assert_eq!(room.erased, [], "it may only have been killed");
-        room.now = room.now + Duration::from_secs(3);
-        let node = &mut room.nodes[0];
-        node.attrd.handle_timeout(Now { mono: room.now, epoch: 1000 });
-        room.run();
-        assert_eq!(room.erased.len(), erased, "{set}");
+        let mut cluster = Cluster::new(2);
+        cluster.ask(0, &format!("<u task='update' attr_name='#feature-set' attr_value='{set}'/>"));
+        cluster.finish_writes();
+        leaves(&mut cluster, 0, 2);
+        assert_eq!(cluster.erased, [], "it may only have been killed");
+        cluster.now = cluster.now + Duration::from_secs(3);
+        let node = &mut cluster.nodes[0];
+        node.attrd.handle_timeout(Now { mono: cluster.now, epoch: 1000 });
+        cluster.run();
+        assert_eq!(cluster.erased.len(), erased, "{set}");
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use base::Time;
 
-const PATIENCE: Duration = Duration::from_secs(15);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Debug)]
 struct Call {
@@ -30,7 +30,7 @@ impl Waiting {
     pub(super) fn begin(&mut self, now: Time, nodes: impl Iterator<Item = String>) -> u32 {
         self.last = self.last.wrapping_add(1).max(1);
         let missing = nodes.map(|node| node.to_ascii_lowercase()).collect();
-        self.calls.insert(self.last, Call { missing, deadline: now + PATIENCE });
+        self.calls.insert(self.last, Call { missing, deadline: now + SYNC_TIMEOUT });
         self.last
     }
 
@@ -79,9 +79,9 @@ mod tests {
         assert!(!waiting.confirmed(second, "n2"));
         assert_eq!(waiting.left("n1"), [second]);
         let third = waiting.begin(now, nodes());
-        assert_eq!(waiting.next_deadline(), Some(now + PATIENCE));
+        assert_eq!(waiting.next_deadline(), Some(now + SYNC_TIMEOUT));
         assert!(waiting.expired(now).is_empty());
-        assert_eq!(waiting.expired(now + PATIENCE), [third]);
+        assert_eq!(waiting.expired(now + SYNC_TIMEOUT), [third]);
         assert_eq!(waiting.next_deadline(), None);
     }
 }

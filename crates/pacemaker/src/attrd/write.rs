@@ -14,7 +14,7 @@ use super::update::{Entry, modification, transaction};
 use super::values::sanitize_id;
 
 /// How long a lost manager has to rejoin before its node's attributes are erased.
-const RETURN: Duration = Duration::from_secs(2);
+const REJOIN_GRACE: Duration = Duration::from_secs(2);
 
 impl Attrd {
     /// Writes all changed attributes; with `force`, also the unchanged ones.
@@ -77,7 +77,7 @@ impl Attrd {
         let tag = self.next_tag;
         let user = attribute.user.clone();
         if !written.is_empty() {
-            self.tell_written(name, &written);
+            self.send_alerts(name, &written);
         }
         let Some(attribute) = self.attributes.get_mut(name) else { return };
         attribute.unknown_peer = unknown_peer;
@@ -102,7 +102,7 @@ impl Attrd {
     }
 
     /// Raises alerts for the values that are being written.
-    fn tell_written(&mut self, name: &str, written: &[String]) {
+    fn send_alerts(&mut self, name: &str, written: &[String]) {
         let Some(attribute) = self.attributes.get(name).filter(|_| !self.alerts.is_empty()) else {
             return;
         };
@@ -178,7 +178,7 @@ impl Attrd {
     pub(super) fn erase_lost(&mut self, now: Now) {
         if self.election.feature_set().has_attributes_erased_by_writer() {
             for lost in self.lost.values_mut() {
-                lost.until.get_or_insert(now.mono + RETURN);
+                lost.until.get_or_insert(now.mono + REJOIN_GRACE);
             }
         }
     }

@@ -15,31 +15,31 @@ use super::core::Based;
 use super::messages;
 
 /// A copy that has not arrived by then is no longer expected.
-const PATIENCE: Duration = Duration::from_secs(60);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(60);
 /// Limit on the changes recorded per copy. Above it, the copy is handled without replay.
 const CHANGES_MAX: usize = 10_000;
 /// Limit on concurrent sync requests.
-const AWAITED_MAX: usize = 8;
+const PENDING_MAX: usize = 8;
 
 #[derive(Debug, PartialEq, Eq)]
-struct Question {
+struct SyncRequestId {
     node: String,
     client: String,
     call: String,
 }
 
-impl Question {
-    fn new(node: &str, message: &Element) -> Question {
+impl SyncRequestId {
+    fn new(node: &str, message: &Element) -> SyncRequestId {
         let text = |name: &str| message.get(name).unwrap_or("").to_owned();
         let node = node.to_ascii_lowercase();
-        Question { node, client: text("cib_clientid"), call: text("cib_callid") }
+        SyncRequestId { node, client: text("cib_clientid"), call: text("cib_callid") }
     }
 }
 
 /// A copy that was requested and has not arrived yet.
 #[derive(Debug)]
-struct Awaited {
-    question: Question,
+struct PendingSync {
+    request_id: SyncRequestId,
     until: Time,
     /// The CIB at the time of the request.
     document: Arc<Element>,
@@ -48,9 +48,9 @@ struct Awaited {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Copies(Vec<Awaited>);
+pub(super) struct PendingSyncs(Vec<PendingSync>);
 
-impl Copies {
+impl PendingSyncs {
     pub(super) fn note(&mut self, now: Time, op: Op, message: &Element) {
         self.0.retain(|copy| copy.until > now && copy.changes.len() < CHANGES_MAX);
         for copy in &mut self.0 {
@@ -69,22 +69,22 @@ impl Based {
     pub(super) fn await_copy(&mut self, now: Time, node: &str, request: &Element) {
         let copies = &mut self.copies.0;
         copies.retain(|copy| copy.until > now);
-        if copies.len() >= AWAITED_MAX {
+        if copies.len() >= PENDING_MAX {
             copies.remove(0);
         }
-        copies.push(Awaited {
-            question: Question::new(node, request),
-            until: now + PATIENCE,
+        copies.push(PendingSync {
+            request_id: SyncRequestId::new(node, request),
+            until: now + SYNC_TIMEOUT,
             document: Arc::clone(&self.cib),
             changes: Vec::new(),
         });
     }
 
     /// Applies a copy; `answer` is true if a local client requested it.
-    pub(super) fn take_copy(&mut self, now: Now, mut message: Element, answer: bool) {
+    pub(super) fn on_copy(&mut self, now: Now, mut message: Element, answer: bool) {
         let node = message.get("cib_isreplyto").unwrap_or("");
-        let question = Question::new(node, &message);
-        let awaited = self.copies.0.iter().position(|copy| copy.question == question);
+        let request_id = SyncRequestId::new(node, &message);
+        let awaited = self.copies.0.iter().position(|copy| copy.request_id == request_id);
         let awaited = awaited.map(|at| self.copies.0.remove(at));
         let copy = messages::field(&message, "cib_calldata").cloned();
         if let (Some(awaited), Some(copy)) = (awaited, copy)

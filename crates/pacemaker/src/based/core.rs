@@ -19,7 +19,7 @@ use cib::settings::{CLUSTER_IPC_LIMIT, Values};
 use cib::{CibVersion, Op, Rc};
 use xml::Element;
 
-use super::copies::Copies;
+use super::copies::PendingSyncs;
 use super::messages;
 
 /// Patches carry a digest at most this often.
@@ -146,7 +146,7 @@ pub struct Based {
     pub(super) ping: super::peers::Ping,
     /// Set while a requested full copy is outstanding; counts the patches rejected meanwhile.
     pub(super) waiting_for_copy: Option<u32>,
-    pub(super) copies: Copies,
+    pub(super) copies: PendingSyncs,
     last_digest: Option<Time>,
     pub(super) exit_at: Option<Time>,
     pub(super) stopping: bool,
@@ -173,7 +173,7 @@ impl Based {
             n_active: 1,
             ping: super::peers::Ping::default(),
             waiting_for_copy: None,
-            copies: Copies::default(),
+            copies: PendingSyncs::default(),
             last_digest: None,
             exit_at: None,
             stopping: false,
@@ -243,7 +243,7 @@ impl Based {
     fn on_disconnected(&mut self, now: Now, client: u64) {
         self.clients.remove(&client);
         if self.stopping {
-            self.leave_if_alone(now);
+            self.leave_when_idle(now);
         }
     }
 

@@ -22,9 +22,9 @@ const RETRY: Duration = Duration::from_secs(10);
 
 /// After a write, pause for this multiple of its duration. Otherwise a large CIB that changes often
 /// would keep the disk and a CPU busy.
-const REST_TIMES: u32 = 7;
+const PAUSE_FACTOR: u32 = 7;
 /// The longest pause. An acknowledged change is on disk within this time plus two writes.
-const REST_MAX: Duration = Duration::from_secs(3);
+const PAUSE_MAX: Duration = Duration::from_secs(3);
 
 /// A handle to the writer thread.
 #[derive(Debug)]
@@ -42,7 +42,7 @@ impl Disk {
         let (queue, documents) = channel();
         let thread = std::thread::Builder::new()
             .name("disk".into())
-            .spawn(move || write(&store, &documents, Chronicle::new(&store, loaded)))?;
+            .spawn(move || write(&store, &documents, JournalWriter::new(&store, loaded)))?;
         Ok(Disk { queue: Some(queue), thread: Some(thread) })
     }
 
@@ -69,26 +69,26 @@ impl Drop for Disk {
 }
 
 /// Records each new version in the journal.
-struct Chronicle {
+struct JournalWriter {
     journal: Journal,
     last: Arc<Element>,
-    has_news: bool,
+    is_dirty: bool,
 }
 
-impl Chronicle {
-    fn new(store: &Store, loaded: Arc<Element>) -> Chronicle {
+impl JournalWriter {
+    fn new(store: &Store, loaded: Arc<Element>) -> JournalWriter {
         // If the file was edited while the daemon was down, earlier changes cannot be undone.
         let journal = store.journal().and_then(|journal| journal.back_to(&loaded));
-        Chronicle { journal: journal.unwrap_or_default(), last: loaded, has_news: false }
+        JournalWriter { journal: journal.unwrap_or_default(), last: loaded, is_dirty: false }
     }
 
-    fn follow(&mut self, document: &Arc<Element>) {
-        self.has_news |= self.journal.record(&self.last, document);
+    fn record(&mut self, document: &Arc<Element>) {
+        self.is_dirty |= self.journal.record(&self.last, document);
         self.last = document.clone();
     }
 
     fn write(&mut self, store: &Store) {
-        if std::mem::take(&mut self.has_news)
+        if std::mem::take(&mut self.is_dirty)
             && let Err(error) = store.write_journal(&self.journal)
         {
             base::warning!("Cannot write the journal of changes: {error}");
@@ -96,12 +96,12 @@ impl Chronicle {
     }
 }
 
-fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chronicle) {
+fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut journal_writer: JournalWriter) {
     // Set once another program has modified the file.
     let mut disabled = false;
     // The version whose write failed.
     let mut pending: Option<Arc<Element>> = None;
-    let mut rest_until = Instant::now();
+    let mut pause_until = Instant::now();
     loop {
         let next = match &pending {
             None => documents.recv().map_err(|_| RecvTimeoutError::Disconnected),
@@ -111,7 +111,8 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chron
         let mut ends = next == Err(RecvTimeoutError::Disconnected);
         let document = match (next, pending.take()) {
             (Ok(first), _) => {
-                let (newest, ended) = newest_after(first, documents, rest_until, &mut chronicle);
+                let (newest, ended) =
+                    newest_after(first, documents, pause_until, &mut journal_writer);
                 ends |= ended;
                 newest
             }
@@ -122,23 +123,23 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chron
         if disabled {
             continue;
         }
-        chronicle.write(store);
+        journal_writer.write(store);
         match store.write(&document, &format_date(jiff::Timestamp::now().as_second())) {
             Ok(()) => base::info!(
                 "Wrote version {} of the CIB to disk (digest: {})",
                 cib::CibVersion::of(&document),
                 cib::digest::v2(&document),
             ),
-            Err(trouble @ Trouble::Modified) => {
+            Err(error @ Trouble::Modified) => {
                 disabled = true;
                 base::crit!(
-                    "Disabling disk writes after a failure to write {}: {trouble}",
+                    "Disabling disk writes after a failure to write {}: {error}",
                     store.path().display(),
                 );
             }
-            Err(trouble) => {
+            Err(error) => {
                 base::crit!(
-                    "Cannot write {}: {trouble}; the configuration is in memory only, trying again in \
+                    "Cannot write {}: {error}; the configuration is in memory only, trying again in \
                      {} seconds",
                     store.path().display(),
                     RETRY.as_secs()
@@ -149,7 +150,7 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chron
         if ends {
             return;
         }
-        rest_until = Instant::now() + (began.elapsed() * REST_TIMES).min(REST_MAX);
+        pause_until = Instant::now() + (began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
     }
 }
 
@@ -157,13 +158,13 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chron
 fn newest_after(
     first: Arc<Element>,
     documents: &Receiver<Arc<Element>>,
-    rest_until: Instant,
-    chronicle: &mut Chronicle,
+    pause_until: Instant,
+    journal_writer: &mut JournalWriter,
 ) -> (Arc<Element>, bool) {
     let mut newest = first;
     loop {
-        chronicle.follow(&newest);
-        match documents.recv_timeout(rest_until.saturating_duration_since(Instant::now())) {
+        journal_writer.record(&newest);
+        match documents.recv_timeout(pause_until.saturating_duration_since(Instant::now())) {
             Ok(document) => newest = document,
             Err(RecvTimeoutError::Timeout) => return (newest, false),
             Err(RecvTimeoutError::Disconnected) => return (newest, true),
@@ -182,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_document_is_on_disk_at_the_end_and_not_every_one_before() {
+    fn writes_are_coalesced_and_flushed_on_drop() {
         let dir = std::env::temp_dir().join(format!("quorate-disk-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         let document = |epoch: u32| {

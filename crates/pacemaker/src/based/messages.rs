@@ -9,7 +9,7 @@ use cib::{CibVersion, FeatureSet, Rc, digest, schema};
 use xml::Element;
 
 /// The cluster's feature set, which the DC writes into the CIB.
-pub fn spoken_set(document: &Element) -> FeatureSet {
+pub fn cluster_feature_set(document: &Element) -> FeatureSet {
     FeatureSet::of(document).unwrap_or(FeatureSet::MIN).within_supported()
 }
 
@@ -86,7 +86,7 @@ pub fn diff_notification(
 /// Both source and target of its patch are the new version. A client with an older copy gets
 /// `DIFF_RESYNC` and queries the CIB again, subject to ACLs. A client with a newer copy ignores the
 /// patch (`spec/cib.md` §9.4, step 1).
-pub fn veiled_notification(op: &str, rc: Rc, document: &Element) -> Element {
+pub fn redacted_notification(op: &str, rc: Rc, document: &Element) -> Element {
     let version = CibVersion::of(document);
     let counters = |name: &str| {
         let mut element = Element::new(name);
@@ -129,11 +129,11 @@ pub fn shortened(message: &Element) -> Element {
     };
     let versions =
         Element::new("version").with_child(counters("source")).with_child(counters("target"));
-    let mut told = Element::new("diff").with("format", "2").with_child(versions);
+    let mut summary = Element::new("diff").with("format", "2").with_child(versions);
     for part in changed_parts(patch) {
         let name = part.rsplit('/').next().unwrap_or_default();
         let result = Element::new("change-result").with_child(Element::new(name));
-        told.push(
+        summary.push(
             Element::new("change")
                 .with("operation", "modify")
                 .with("path", &part)
@@ -144,7 +144,7 @@ pub fn shortened(message: &Element) -> Element {
     if let Some(generation) = message.child("cib_generation") {
         short.push(generation.clone());
     }
-    short.push(Element::new("cib_update_result").with_child(told));
+    short.push(Element::new("cib_update_result").with_child(summary));
     short
 }
 
@@ -200,7 +200,7 @@ pub fn full_copy(request: &Element, requester: &str, document: &Arc<Element>) ->
         copy.set("original_cib_op", op);
     }
     copy.set("cib_update", "true");
-    let set = spoken_set(document);
+    let set = cluster_feature_set(document);
     copy.set("crm_feature_set", set.to_string());
     if let Some(digest) = digest::common(document, set) {
         copy.set("digest", digest);
@@ -213,15 +213,15 @@ pub fn full_copy(request: &Element, requester: &str, document: &Arc<Element>) ->
 
 /// The reply to a ping. The digest is computed the way the ping's sender computes it.
 pub fn ping_response(request: &Element, document: &Element) -> Element {
-    let set = spoken_set(document);
-    let asker = FeatureSet::of(request).unwrap_or(set);
+    let set = cluster_feature_set(document);
+    let requester = FeatureSet::of(request).unwrap_or(set);
     let mut root = Element::new("cib");
     for (name, value) in document.attrs() {
         root.set(name, value);
     }
     Element::new("ping_response")
         .with("crm_feature_set", set.to_string())
-        .with("digest", digest::for_feature_set(document, asker))
+        .with("digest", digest::for_feature_set(document, requester))
         .with("cib_ping_id", request.get("cib_ping_id").unwrap_or(""))
         .with_child(Element::new("cib_calldata").with_child(root))
 }
@@ -246,7 +246,7 @@ pub fn newer_schemas(request: &Element) -> Option<Element> {
 
 /// Which sections of the configuration and status differ: bits 1 nodes, 2 alerts, 4 status.
 pub fn changed_sections(old: &Element, new: &Element) -> u32 {
-    let differs = |way: &[&str]| match (old.at(way), new.at(way)) {
+    let differs = |path: &[&str]| match (old.at(path), new.at(path)) {
         (Some(old), Some(new)) => !cib::diff::same(old, new),
         (None, None) => false,
         _ => true,

@@ -61,7 +61,7 @@ impl Based {
                 let ours = if message.has("cib_isreplyto") { is_reply } else { delegated };
                 self.waiting_for_copy = None;
                 if message.get("cib_update") == Some("true") {
-                    return self.take_copy(now, message, ours);
+                    return self.on_copy(now, message, ours);
                 }
                 self.copies.note(now.mono, op, &message);
                 self.execute(now, op, &message, ours);
@@ -77,7 +77,7 @@ impl Based {
                     self.execute(now, op, &message, false);
                 }
             }
-            Op::Ping if is_reply => self.ping_answered(from, &message),
+            Op::Ping if is_reply => self.on_ping_reply(from, &message),
             Op::Upgrade => self.upgrade(now, message, delegated, is_reply),
             _ if message.get("cib_update") == Some("true") => self.ask_for_copy(None),
             _ if is_reply && op.modifies() => {}
@@ -92,11 +92,18 @@ impl Based {
             }
             _ if is_reply => self.deliver(message),
             _ if host.is_some() && !for_us => {}
-            _ => self.of_peer(now, op, from, &message, delegated),
+            _ => self.on_peer_request(now, op, from, &message, delegated),
         }
     }
 
-    fn of_peer(&mut self, now: Now, op: Op, from: &str, message: &Element, delegated: bool) {
+    fn on_peer_request(
+        &mut self,
+        now: Now,
+        op: Op,
+        from: &str,
+        message: &Element,
+        delegated: bool,
+    ) {
         if op.modifies() {
             self.copies.note(now.mono, op, message);
         }
@@ -112,9 +119,9 @@ impl Based {
             // Only the local controller may change this instance's role.
             Op::Secondary | Op::AllSecondary | Op::Noop => {}
             Op::SyncOne => {
-                let asker = message.get("cib_delegated_from").unwrap_or(from);
-                if asker.eq_ignore_ascii_case(&self.node) {
-                    self.await_copy(now.mono, asker, message);
+                let requester = message.get("cib_delegated_from").unwrap_or(from);
+                if requester.eq_ignore_ascii_case(&self.node) {
+                    self.await_copy(now.mono, requester, message);
                 } else {
                     self.execute(now, op, message, false);
                 }
@@ -123,7 +130,7 @@ impl Based {
                 let response = messages::ping_response(message, &self.cib);
                 self.answer_peer(from, message, Rc::OK, Some(Arc::new(response)));
             }
-            Op::Kept => self.look_up_kept(Some(from), message),
+            Op::Kept => self.read_history(Some(from), message),
             Op::IsPrimary => {
                 let rc = if self.primary { Rc::OK } else { Rc::EPERM };
                 self.answer_peer(from, message, rc, None);
@@ -159,8 +166,8 @@ impl Based {
     fn transaction(&mut self, now: Now, message: &Element, delegated: bool) {
         let before = Arc::clone(&self.cib);
         self.execute(now, Op::Transaction, message, delegated);
-        let all_know_it = messages::spoken_set(&self.cib).has_transactions();
-        if delegated && !all_know_it && !Arc::ptr_eq(&before, &self.cib) {
+        let is_supported = messages::cluster_feature_set(&self.cib).has_transactions();
+        if delegated && !is_supported && !Arc::ptr_eq(&before, &self.cib) {
             let request = Element::new("copy").with("cib_op", Op::Transaction.as_str());
             self.send_copy(&request, true);
         }
@@ -200,7 +207,7 @@ impl Based {
             return;
         }
         // Pacemaker 3.0.2 dropped this request. The primary's next ping finds the difference.
-        if messages::spoken_set(&self.cib) >= FeatureSet::new(3, 20, 5) {
+        if messages::cluster_feature_set(&self.cib) >= FeatureSet::new(3, 20, 5) {
             return self.log(Priority::Notice, "Waiting for the DC to send a full copy of the CIB");
         }
         self.waiting_for_copy = Some(0);
@@ -225,11 +232,11 @@ impl Based {
             .with("t", "cib")
             .with("cib_op", Op::Ping.as_str())
             .with("cib_ping_id", self.ping.sequence.to_string())
-            .with("crm_feature_set", messages::spoken_set(&self.cib).to_string());
+            .with("crm_feature_set", messages::cluster_feature_set(&self.cib).to_string());
         self.push(Output::Send { to: None, xml: ping });
     }
 
-    fn ping_answered(&mut self, from: &str, reply: &Element) {
+    fn on_ping_reply(&mut self, from: &str, reply: &Element) {
         if !self.primary || self.ping.stale || from.eq_ignore_ascii_case(&self.node) {
             return;
         }
@@ -238,7 +245,7 @@ impl Based {
             return;
         }
         let Some(theirs) = response.get("digest") else { return };
-        let set = FeatureSet::of(response).unwrap_or(messages::spoken_set(&self.cib));
+        let set = FeatureSet::of(response).unwrap_or(messages::cluster_feature_set(&self.cib));
         if digest::is_for_feature_set(&self.cib, set, theirs) {
             return;
         }
@@ -292,7 +299,7 @@ impl Based {
         let origin = origin.unwrap_or(&self.node).to_owned();
         let level =
             |document: &Element| schema::index_of(document.get("validate-with").unwrap_or(""));
-        let limit = schema::name_of(schema::newest_for(messages::spoken_set(&self.cib)));
+        let limit = schema::name_of(schema::newest_for(messages::cluster_feature_set(&self.cib)));
         let upgraded = cib::upgrade::upgrade(&self.cib, Some(&limit));
         let (tag, result) = match &upgraded {
             Ok(new) if level(new) > level(&self.cib) => ("cib", Ok(new)),
@@ -348,11 +355,11 @@ impl Based {
         for client in clients {
             self.push(Output::Disconnect(client));
         }
-        self.leave_if_alone(now);
+        self.leave_when_idle(now);
     }
 
     /// Announces the shutdown once the last client has disconnected.
-    pub(super) fn leave_if_alone(&mut self, now: Now) {
+    pub(super) fn leave_when_idle(&mut self, now: Now) {
         if !self.clients.is_empty() || self.exit_at.is_some() {
             return;
         }
@@ -360,9 +367,9 @@ impl Based {
             return self.push(Output::Exit(CrmExit::Ok.code()));
         }
         self.exit_at = Some(now.mono + EXIT_AFTER);
-        let goodbye = Element::new("exit-notification")
+        let notification = Element::new("exit-notification")
             .with("t", "cib")
             .with("cib_op", Op::Shutdown.as_str());
-        self.push(Output::Send { to: None, xml: goodbye });
+        self.push(Output::Send { to: None, xml: notification });
     }
 }

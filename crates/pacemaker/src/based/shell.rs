@@ -18,7 +18,7 @@ use qb::mainloop::{Interest, Loop, Signals, Token};
 use super::core::{Based, Input, NewClient, Output};
 use super::disk::{Disk, format_date};
 use super::messages;
-use super::remote::doors::{Change, Doors, FIRST_TOKEN};
+use super::remote::listeners::{ClientEvent, FIRST_TOKEN, RemoteListeners};
 use super::remote::login;
 use crate::cluster::group::{Event as GroupEvent, Group};
 use crate::cluster::message::Kind;
@@ -29,10 +29,10 @@ use cib::settings::Daemon;
 
 const SERVICES: [Door; 3] = [Door::CibRo, Door::CibRw, Door::CibShm];
 /// The IPC endpoints plus TCP. A client's number is `connection * N_ENDPOINTS + endpoint`.
-const N_WAYS: u64 = SERVICES.len() as u64 + 1;
+const N_ENDPOINTS: u64 = SERVICES.len() as u64 + 1;
 const REMOTE: u64 = SERVICES.len() as u64;
 /// Limit on remote requests per pass of the event loop.
-const REMOTE_TURNS: usize = 64;
+const REMOTE_BATCH: usize = 64;
 const CLUSTER: Token = Token(10);
 const SIGNALS: Token = Token(11);
 
@@ -91,7 +91,7 @@ pub fn main(args: &[String]) -> i32 {
         return CrmExit::Ok.code();
     }
     // Internal: the daemon re-executes itself to check a password.
-    if args.rest.get(1).is_some_and(|word| word == login::WORD) {
+    if args.rest.get(1).is_some_and(|word| word == login::SUBCOMMAND) {
         return login::main();
     }
     if let Err(exit) = daemon::start("pacemaker-based", &args.rest) {
@@ -113,30 +113,30 @@ struct Shell {
     cluster: Option<(Wire, Group)>,
     core: Based,
     disk: Disk,
-    doors: Doors,
-    length: Length,
+    listeners: RemoteListeners,
+    length: CachedSize,
     exit: Option<i32>,
 }
 
 /// The size of the serialized CIB. It is cached because measuring costs more than a change.
 #[derive(Debug, Default)]
-struct Length {
+struct CachedSize {
     bytes: usize,
     version: Option<CibVersion>,
     not_before: Time,
 }
 
 /// After measuring, wait for this multiple of the time it took.
-const MEASURING: u32 = 500;
+const MEASURE_PAUSE_FACTOR: u32 = 500;
 
-impl Length {
+impl CachedSize {
     fn of(&mut self, document: &xml::Element) -> usize {
         let (now, version) = (qb::mainloop::now(), Some(CibVersion::of(document)));
         if self.version != version && now >= self.not_before {
             self.bytes = document.to_text().len();
             self.version = version;
             let end = qb::mainloop::now();
-            self.not_before = end + end.since(now) * MEASURING;
+            self.not_before = end + end.since(now) * MEASURE_PAUSE_FACTOR;
         }
         self.bytes
     }
@@ -178,8 +178,8 @@ fn run(args: &Args) -> io::Result<i32> {
         cluster,
         core,
         disk,
-        doors: Doors::default(),
-        length: Length::default(),
+        listeners: RemoteListeners::default(),
+        length: CachedSize::default(),
         exit: None,
     };
     if let Some((wire, _)) = &mut shell.cluster {
@@ -201,7 +201,7 @@ impl Shell {
         let mut events = Vec::new();
         loop {
             let group = self.cluster.as_ref().and_then(|(_, group)| group.next_deadline());
-            let remote = self.doors.next_deadline(qb::mainloop::now());
+            let remote = self.listeners.next_deadline(qb::mainloop::now());
             let deadline = self.core.next_deadline().into_iter().chain(group).chain(remote).min();
             self.lp.wait(deadline, &mut events)?;
             for event in &events {
@@ -209,7 +209,7 @@ impl Shell {
                     CLUSTER => self.on_cluster(),
                     SIGNALS => self.on_signals(signals),
                     token if token.0 >= FIRST_TOKEN => {
-                        self.doors.on_event(&self.lp, qb::mainloop::now(), event);
+                        self.listeners.on_event(&self.lp, qb::mainloop::now(), event);
                     }
                     Token(at) => self.on_ipc(at as usize),
                 }
@@ -237,7 +237,7 @@ impl Shell {
                 for service in &mut self.services {
                     service.refuse_new_clients();
                 }
-                self.doors.shut(&self.lp);
+                self.listeners.shut_down(&self.lp);
                 self.handle_input(Input::Shutdown);
             }
         }
@@ -245,29 +245,29 @@ impl Shell {
 
     /// Handles the requests of TCP clients and flushes their output.
     fn on_remote(&mut self) {
-        let number = |conn: u64| conn * N_WAYS + REMOTE;
+        let number = |conn: u64| conn * N_ENDPOINTS + REMOTE;
         let now = qb::mainloop::now();
-        self.doors.follow(&self.lp, now, self.core.document());
-        self.doors.handle_timeout(&self.lp, now);
-        let mut turns = REMOTE_TURNS;
+        self.listeners.configure(&self.lp, now, self.core.document());
+        self.listeners.handle_timeout(&self.lp, now);
+        let mut turns = REMOTE_BATCH;
         loop {
-            let changes = self.doors.changes();
+            let changes = self.listeners.changes();
             let nothing_new = changes.is_empty();
             for change in changes {
                 match change {
-                    Change::Came { conn, uuid, user } => {
+                    ClientEvent::Connected { conn, uuid, user } => {
                         let privileged = account::is_privileged(&user);
                         let new = NewClient { uuid, user, pid: 0, privileged, is_remote: true };
                         self.handle_input(Input::Connected(number(conn), new));
                     }
-                    Change::Went(conn) => {
+                    ClientEvent::Disconnected(conn) => {
                         self.handle_input(Input::Disconnected(number(conn)));
                     }
                 }
             }
-            let request = if turns > 0 { self.doors.next_request() } else { None };
+            let request = if turns > 0 { self.listeners.next_request() } else { None };
             let Some((conn, xml)) = request else {
-                self.doors.settle(&self.lp, now);
+                self.listeners.flush(&self.lp, now);
                 if nothing_new {
                     return;
                 }
@@ -284,7 +284,7 @@ impl Shell {
     }
 
     fn on_ipc(&mut self, at: usize) {
-        let number = |conn: u64| conn * N_WAYS + at as u64;
+        let number = |conn: u64| conn * N_ENDPOINTS + at as u64;
         let length = self.length.of(self.core.document());
         if let Some(service) = self.services.get_mut(at) {
             service.expect_documents(length);
@@ -353,15 +353,15 @@ impl Shell {
     }
 
     fn service_of(&mut self, client: u64) -> Option<(&mut Service, u64)> {
-        let service = self.services.get_mut((client % N_WAYS) as usize)?;
-        Some((service, client / N_WAYS))
+        let service = self.services.get_mut((client % N_ENDPOINTS) as usize)?;
+        Some((service, client / N_ENDPOINTS))
     }
 
     fn drain(&mut self) {
         while let Some(output) = self.core.poll_output() {
             match output {
-                Output::Respond { client, xml, .. } if client % N_WAYS == REMOTE => {
-                    self.doors.send(client / N_WAYS, &xml);
+                Output::Respond { client, xml, .. } if client % N_ENDPOINTS == REMOTE => {
+                    self.listeners.send(client / N_ENDPOINTS, &xml);
                 }
                 Output::Respond { client, id, flags, xml } => {
                     if let Some((service, conn)) = self.service_of(client)
@@ -371,14 +371,14 @@ impl Shell {
                     }
                 }
                 Output::Notify { clients, xml } => {
-                    for client in clients.iter().filter(|client| **client % N_WAYS == REMOTE) {
-                        self.doors.send(client / N_WAYS, &xml);
+                    for client in clients.iter().filter(|client| **client % N_ENDPOINTS == REMOTE) {
+                        self.listeners.send(client / N_ENDPOINTS, &xml);
                     }
                     for (at, service) in self.services.iter_mut().enumerate() {
                         let own: Vec<u64> = clients
                             .iter()
-                            .filter(|client| **client % N_WAYS == at as u64)
-                            .map(|client| client / N_WAYS)
+                            .filter(|client| **client % N_ENDPOINTS == at as u64)
+                            .map(|client| client / N_ENDPOINTS)
                             .collect();
                         if own.is_empty() {
                             continue;
@@ -394,8 +394,8 @@ impl Shell {
                         service.set_backlog_limit(conn, limit);
                     }
                 }
-                Output::Disconnect(client) if client % N_WAYS == REMOTE => {
-                    self.doors.disconnect(client / N_WAYS);
+                Output::Disconnect(client) if client % N_ENDPOINTS == REMOTE => {
+                    self.listeners.disconnect(client / N_ENDPOINTS);
                 }
                 Output::Disconnect(client) => {
                     if let Some((service, conn)) = self.service_of(client) {

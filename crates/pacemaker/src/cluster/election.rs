@@ -23,7 +23,7 @@ const LOSS_DAMPENING: Duration = Duration::from_secs(2);
 /// How long the age is cached. Without caching, processing a vote would raise it, and two processes
 /// of equal age would outbid each other endlessly.
 /// Source: `spec/pacemaker-cluster.md` §3.1.
-const AGE_HOLDS: Duration = Duration::from_secs(2);
+const AGE_CACHE_TIME: Duration = Duration::from_secs(2);
 
 /// A node's election state. The numbers are upstream's and are sent as `attr_writer`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,7 +62,7 @@ pub struct Election {
     phase: Phase,
     round: u32,
     /// Whether the group has delivered the vote of this round.
-    is_heard: bool,
+    is_vote_delivered: bool,
     voted: BTreeSet<String>,
     period: Duration,
     deadline: Option<Time>,
@@ -88,7 +88,7 @@ impl Election {
             own_uuid: own_uuid.to_owned(),
             phase: Phase::Start,
             round: 0,
-            is_heard: false,
+            is_vote_delivered: false,
             voted: BTreeSet::new(),
             period,
             deadline: None,
@@ -144,7 +144,7 @@ impl Election {
     /// Returns the cached age, or caches the current one, `looked_up`.
     fn age(&mut self, now: Time, looked_up: Age) -> Age {
         match self.age {
-            Some((at, age)) if now.since(at) < AGE_HOLDS => age,
+            Some((at, age)) if now.since(at) < AGE_CACHE_TIME => age,
             _ => {
                 self.age = Some((now, looked_up));
                 looked_up
@@ -162,7 +162,7 @@ impl Election {
         self.phase = Phase::InProgress;
         self.voted_as = self.feature_set;
         self.round += 1;
-        self.is_heard = false;
+        self.is_vote_delivered = false;
         self.deadline = Some(now + self.period);
         let mut vote = self.envelope("vote", None, epoch);
         vote.set("election-owner", self.own_uuid.as_str());
@@ -200,7 +200,7 @@ impl Election {
         } else if (ours && ballot.round != self.round) || !peers.is_active(ballot.src) {
             return Outcome::default();
         } else if ballot.age.is_none() || ours {
-            self.is_heard |= ballot.age.is_some();
+            self.is_vote_delivered |= ballot.age.is_some();
             if !ours {
                 self.phase = Phase::Error;
             } else if self.phase == Phase::InProgress {
@@ -211,7 +211,7 @@ impl Election {
             let own_age = self.age(now, own_age);
             self.beaten_by(&ballot, own_age)
         };
-        if !lost && self.phase == Phase::InProgress && !self.is_heard {
+        if !lost && self.phase == Phase::InProgress && !self.is_vote_delivered {
             // Our pending vote is delivered after this one and already answers it. Voting again
             // would flood the group when many nodes start together.
             return Outcome::default();
@@ -317,7 +317,7 @@ mod tests {
     }
 
     /// Nodes that receive all broadcasts in the same order, as with CPG.
-    struct Room {
+    struct Cluster {
         nodes: Vec<(String, Election, Age, PeerCache)>,
         wire: VecDeque<(usize, Option<String>, Element)>,
         winner: Option<usize>,
@@ -325,8 +325,8 @@ mod tests {
         reading_costs: bool,
     }
 
-    impl Room {
-        fn new(ages: &[u64]) -> Room {
+    impl Cluster {
+        fn new(ages: &[u64]) -> Cluster {
             let names: Vec<String> = (1..=ages.len()).map(|n| format!("n{n}")).collect();
             let nodes = ages.iter().enumerate().map(|(at, age)| {
                 let mut peers = PeerCache::new(false);
@@ -340,7 +340,7 @@ mod tests {
                 let election = Election::new(&names[at], &uuid, Duration::from_secs(120));
                 (names[at].clone(), election, (*age, 0), peers)
             });
-            Room {
+            Cluster {
                 nodes: nodes.collect(),
                 wire: VecDeque::new(),
                 winner: None,
@@ -394,44 +394,44 @@ mod tests {
     }
 
     #[test]
-    fn the_greatest_age_wins_whoever_calls() {
+    fn the_greatest_age_always_wins() {
         for (ages, winner) in
             [(vec![5, 9, 1], 1), (vec![5, 5, 5], 0), (vec![0, 0], 0), (vec![1, 2, 3, 4], 3)]
         {
             for caller in 0..ages.len() {
-                let mut room = Room::new(&ages);
-                room.call(caller, ms(0));
-                room.run(ms(1));
-                assert_eq!(room.winner, Some(winner), "ages {ages:?}, called by {caller}");
+                let mut cluster = Cluster::new(&ages);
+                cluster.call(caller, ms(0));
+                cluster.run(ms(1));
+                assert_eq!(cluster.winner, Some(winner), "ages {ages:?}, called by {caller}");
             }
         }
     }
 
     #[test]
     fn all_may_call_at_once() {
-        let mut room = Room::new(&[3, 7, 5]);
+        let mut cluster = Cluster::new(&[3, 7, 5]);
         for at in 0..3 {
-            room.call(at, ms(0));
+            cluster.call(at, ms(0));
         }
-        room.run(ms(1));
-        assert_eq!(room.winner, Some(1));
+        cluster.run(ms(1));
+        assert_eq!(cluster.winner, Some(1));
     }
 
     /// Two processes of nearly the same age, each older with every vote it reads.
     #[test]
     fn votes_that_cost_time_end_too() {
-        let mut room = Room::new(&[0, 0]);
-        room.reading_costs = true;
-        room.call(0, ms(0));
-        room.run(ms(1));
-        assert!(room.winner.is_some());
+        let mut cluster = Cluster::new(&[0, 0]);
+        cluster.reading_costs = true;
+        cluster.call(0, ms(0));
+        cluster.run(ms(1));
+        assert!(cluster.winner.is_some());
     }
 
     #[test]
-    fn who_is_silent_has_no_say() {
-        let mut room = Room::new(&[3, 7]);
-        room.call(0, ms(0));
-        let election = &mut room.nodes[0].1;
+    fn silent_peers_are_ignored_after_the_timeout() {
+        let mut cluster = Cluster::new(&[3, 7]);
+        cluster.call(0, ms(0));
+        let election = &mut cluster.nodes[0].1;
         assert_eq!(election.next_deadline(), Some(ms(120_000)));
         assert!(!election.timed_out(ms(119_999)).won);
         assert!(election.timed_out(ms(120_000)).won);
@@ -439,8 +439,8 @@ mod tests {
 
     #[test]
     fn an_older_feature_set_beats_age() {
-        let mut room = Room::new(&[100, 0]);
-        let (_, election, age, peers) = &mut room.nodes[0];
+        let mut cluster = Cluster::new(&[100, 0]);
+        let (_, election, age, peers) = &mut cluster.nodes[0];
         let vote = xml::parse(
             "<v crm_task='vote' src='n2' version='3.15.9' election-owner='2' election-id='1' \
              election-age-sec='0' election-age-nano-sec='0'/>",
@@ -456,20 +456,20 @@ mod tests {
     /// A peer has compared its set with the one in our vote: both must find the same winner.
     #[test]
     fn a_vote_counts_as_it_was_sent() {
-        let mut room = Room::new(&[0, 100]);
-        room.nodes[0].1.speak(FeatureSet::MIN);
-        room.nodes[1].1.speak(FeatureSet::MAX);
-        room.call(0, ms(0));
-        room.call(1, ms(0));
-        room.nodes[0].1.speak(FeatureSet::MAX);
-        room.run(ms(1));
-        assert_eq!(room.winner, Some(0));
+        let mut cluster = Cluster::new(&[0, 100]);
+        cluster.nodes[0].1.speak(FeatureSet::MIN);
+        cluster.nodes[1].1.speak(FeatureSet::MAX);
+        cluster.call(0, ms(0));
+        cluster.call(1, ms(0));
+        cluster.nodes[0].1.speak(FeatureSet::MAX);
+        cluster.run(ms(1));
+        assert_eq!(cluster.winner, Some(0));
     }
 
     #[test]
-    fn nonsense_is_an_error_not_a_vote() {
-        let mut room = Room::new(&[1, 1]);
-        let (_, election, age, peers) = &mut room.nodes[0];
+    fn an_invalid_vote_is_an_error() {
+        let mut cluster = Cluster::new(&[1, 1]);
+        let (_, election, age, peers) = &mut cluster.nodes[0];
         for text in [
             "<v crm_task='vote'/>",
             "<v crm_task='vote' src='n2' version='3.16.1' election-owner='2' election-id='-1'/>",

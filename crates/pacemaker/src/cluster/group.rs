@@ -9,7 +9,7 @@ use std::time::Duration;
 use base::{NodeId, Time};
 use xml::Element;
 
-use super::message::{self, Drop, Kind, To};
+use super::message::{self, DropReason, Kind, To};
 use super::peers::{PeerCache, PeerChange};
 
 /// Limit on the messages sent per flush.
@@ -33,7 +33,7 @@ pub enum Event {
     /// An invalid message was dropped.
     Refused {
         from: NodeId,
-        why: Drop,
+        why: DropReason,
     },
     /// We are no longer a member of the group.
     Evicted,
@@ -155,14 +155,14 @@ impl Group {
     pub fn deliver(&mut self, from: NodeId, bytes: &[u8]) -> Vec<Event> {
         let decoded = match message::decode(bytes, from, self.own.node, &self.own_name) {
             Ok(decoded) => decoded,
-            Err(Drop::NotForUs) => return Vec::new(),
+            Err(DropReason::NotForUs) => return Vec::new(),
             Err(why) => return vec![Event::Refused { from, why }],
         };
-        let told = Some(decoded.sender_name.as_str()).filter(|name| !name.is_empty());
+        let claimed = Some(decoded.sender_name.as_str()).filter(|name| !name.is_empty());
         let configured = self.names.get(&from).map(String::as_str);
-        self.peers.ensure(from, told.or(configured));
+        self.peers.ensure(from, claimed.or(configured));
         let mut events = self.take_peer_events();
-        let name = match told {
+        let name = match claimed {
             Some(name) => name.to_owned(),
             None => self.name_of(from).unwrap_or_default().to_owned(),
         };
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn what_one_sends_the_other_gets() {
+    fn messages_reach_the_peer() {
         let mut a = group();
         let mut b = Group::new(B, "b", true);
         let xml = xml::parse("<x src='forged'/>").unwrap();
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_forgotten_is_in_no_list() {
+    fn removed_nodes_lose_their_names() {
         let mut a = group();
         a.confchg(Time::ZERO, &[A, B], &[]);
         a.set_names([(A.node, "a".into()), (B.node, "b".into()), (NodeId(3), "c".into())].into());
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_engine_is_asked_again_later() {
+    fn sending_is_retried_when_corosync_is_busy() {
         let mut a = group();
         for _ in 0..3 {
             a.send(&To::All, Kind::Attrd, &Element::new("x"));

@@ -81,7 +81,7 @@ pub struct Decoded {
 
 /// Why a delivered message is dropped.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum Drop {
+pub enum DropReason {
     /// It is for another node; nothing is wrong.
     #[error("message is for another node")]
     NotForUs,
@@ -129,49 +129,54 @@ pub fn encode(seq: u32, pid: u32, own_name: &str, kind: Kind, to: &To, xml: &Ele
 }
 
 /// Reads a message that CPG delivered from `from`, if it is meant for this node.
-pub fn decode(bytes: &[u8], from: NodeId, own_id: NodeId, own_name: &str) -> Result<Decoded, Drop> {
+pub fn decode(
+    bytes: &[u8],
+    from: NodeId,
+    own_id: NodeId,
+    own_name: &str,
+) -> Result<Decoded, DropReason> {
     if bytes.len() <= HEADER_SIZE {
-        return Err(Drop::Malformed("shorter than its header"));
+        return Err(DropReason::Malformed("shorter than its header"));
     }
     let claimed = get(bytes, SENDER_OFF);
     if claimed != 0 && claimed != from.0 {
-        return Err(Drop::Forged { claimed, actual: from });
+        return Err(DropReason::Forged { claimed, actual: from });
     }
     let host_id = get(bytes, HOST_OFF);
     if host_id != 0 && host_id != own_id.0 {
-        return Err(Drop::NotForUs);
+        return Err(DropReason::NotForUs);
     }
     if get(bytes, HOST_OFF + 16) != 0
         && !get_name(bytes, HOST_OFF).eq_ignore_ascii_case(own_name.as_bytes())
     {
-        return Err(Drop::NotForUs);
+        return Err(DropReason::NotForUs);
     }
     if get(bytes, 16) != HEADER_OK as u32 {
-        return Err(Drop::Malformed("error mark in the header"));
+        return Err(DropReason::Malformed("error mark in the header"));
     }
     let payload = &bytes[HEADER_SIZE..];
     let (size, compressed_size) = (get(bytes, 584) as usize, get(bytes, 588) as usize);
     let compressed = get(bytes, 28) != 0;
     let expected = if compressed { compressed_size } else { size };
     if get(bytes, 8) as usize != HEADER_SIZE + expected || payload.len() < expected {
-        return Err(Drop::Malformed("sizes do not match"));
+        return Err(DropReason::Malformed("sizes do not match"));
     }
     let payload = &payload[..expected];
     let restored;
     let text = if compressed {
-        restored = decompress(payload, size).ok_or(Drop::Compression)?;
+        restored = decompress(payload, size).ok_or(DropReason::Compression)?;
         restored.as_slice()
     } else {
         payload
     };
     let Some((0, text)) = text.split_last() else {
-        return Err(Drop::Malformed("text without its end mark"));
+        return Err(DropReason::Malformed("text without its end mark"));
     };
     if text.last().is_none_or(|byte| *byte == 0) {
-        return Err(Drop::Malformed("empty text"));
+        return Err(DropReason::Malformed("empty text"));
     }
     let text = String::from_utf8_lossy(text);
-    let xml = xml::parse(&text).map_err(|error| Drop::Xml(error.to_string()))?;
+    let xml = xml::parse(&text).map_err(|error| DropReason::Xml(error.to_string()))?;
     let sender_name = String::from_utf8_lossy(get_name(bytes, SENDER_OFF)).into_owned();
     Ok(Decoded { sender_name, xml })
 }
@@ -256,8 +261,8 @@ mod tests {
         let bytes = encode(1, 9, "node1", Kind::Cib, &to, &sample());
         let got = decode(&bytes, PEER, US, "NODE2").unwrap();
         assert_eq!((got.sender_name.as_str(), &got.xml), ("node1", &sample()));
-        assert_eq!(decode(&bytes, PEER, NodeId(3), "node2"), Err(Drop::NotForUs));
-        assert_eq!(decode(&bytes, PEER, US, "other"), Err(Drop::NotForUs));
+        assert_eq!(decode(&bytes, PEER, NodeId(3), "node2"), Err(DropReason::NotForUs));
+        assert_eq!(decode(&bytes, PEER, US, "other"), Err(DropReason::NotForUs));
     }
 
     /// At startup a daemon may know a peer's name but not its id.
@@ -266,7 +271,7 @@ mod tests {
         let to = To::Node { id: NodeId(0), name: "node2".into() };
         let bytes = encode(1, 9, "node1", Kind::Cib, &to, &sample());
         assert_eq!(decode(&bytes, PEER, US, "node2").unwrap().xml, sample());
-        assert_eq!(decode(&bytes, PEER, NodeId(3), "node3"), Err(Drop::NotForUs));
+        assert_eq!(decode(&bytes, PEER, NodeId(3), "node3"), Err(DropReason::NotForUs));
     }
 
     #[test]
@@ -284,7 +289,7 @@ mod tests {
         put(&mut bytes, SENDER_OFF, 5);
         assert_eq!(
             decode(&bytes, PEER, US, "node2"),
-            Err(Drop::Forged { claimed: 5, actual: PEER })
+            Err(DropReason::Forged { claimed: 5, actual: PEER })
         );
     }
 

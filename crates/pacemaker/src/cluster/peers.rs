@@ -273,7 +273,7 @@ mod tests {
     const A: NodeId = NodeId(1);
     const B: NodeId = NodeId(2);
 
-    fn whats(cache: &mut PeerCache) -> Vec<(NodeId, Change)> {
+    fn changes(cache: &mut PeerCache) -> Vec<(NodeId, Change)> {
         cache.take_changes().into_iter().map(|change| (change.peer.id, change.what)).collect()
     }
 
@@ -287,11 +287,11 @@ mod tests {
         cache.set_online(A, true);
         cache.set_online(B, true);
         assert_eq!(cache.n_active(), 2);
-        let _ = whats(&mut cache);
+        let _ = changes(&mut cache);
         cache.set_online(B, false);
         cache.set_members(8, &[A]);
         assert_eq!(
-            whats(&mut cache),
+            changes(&mut cache),
             [(B, Change::Online(true)), (B, Change::State(Some(State::Member)))]
         );
         assert!(!cache.is_active("B") && cache.by_name("B").is_some());

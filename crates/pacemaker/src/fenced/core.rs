@@ -14,11 +14,11 @@ use xml::Element;
 
 use super::config::{Config, Level};
 use super::device::Device;
-use super::down::Down;
+use super::down::FencedNodes;
 use super::execute::{Job, Search};
-use super::lives::Lives;
+use super::incarnations::PeerIncarnations;
 use super::operation::{self, Operation};
-use super::told::Told;
+use super::unacknowledged::UnacknowledgedResults;
 use super::watchdog::{self, Watchdog};
 use super::wire::{self, options};
 use crate::service::acknowledgement;
@@ -62,7 +62,7 @@ pub enum Input<'a> {
         stderr: String,
     },
     /// An agent's metadata was read, or could not be.
-    Learned {
+    MetadataRead {
         agent: String,
         abilities: Option<Abilities>,
     },
@@ -98,7 +98,7 @@ pub enum Output {
         timeout: Duration,
     },
     /// Read an agent's metadata and report [`Input::MetadataRead`].
-    Learn {
+    ReadMetadata {
         agent: String,
     },
     /// Reset this host immediately: it is the target of watchdog fencing.
@@ -122,8 +122,8 @@ pub(super) struct Client {
     pub(super) name: Option<String>,
     pub(super) pid: u32,
     pub(super) privileged: bool,
-    pub(super) wants: BTreeSet<String>,
-    pub(super) told: Told,
+    pub(super) subscriptions: BTreeSet<String>,
+    pub(super) unacknowledged: UnacknowledgedResults,
 }
 
 impl Client {
@@ -141,22 +141,22 @@ pub struct Core {
     pub(super) clients: BTreeMap<u64, Client>,
     pub(super) devices: BTreeMap<String, Device>,
     pub(super) abilities: BTreeMap<String, Abilities>,
-    pub(super) learning: BTreeSet<String>,
+    pub(super) reading_metadata: BTreeSet<String>,
     /// Per agent: when to retry a failed metadata read, and the next retry delay.
-    pub(super) relearn: BTreeMap<String, (Time, Duration)>,
+    pub(super) metadata_retries: BTreeMap<String, (Time, Duration)>,
     /// Registrations whose answer waits for the agent's metadata.
     pub(super) registering: Vec<(String, ReplyTo, Element)>,
     pub(super) cib_levels: Vec<Level>,
     pub(super) api_levels: Vec<Level>,
     pub(super) node_attributes: BTreeMap<String, BTreeMap<String, String>>,
     pub(super) peers: BTreeMap<String, u32>,
-    pub(super) lives: Lives,
+    pub(super) incarnations: PeerIncarnations,
     pub(super) jobs: BTreeMap<u64, Job>,
     pub(super) last_job: u64,
     pub(super) searches: BTreeMap<u64, Search>,
     pub(super) last_search: u64,
     pub(super) operations: BTreeMap<String, Operation>,
-    pub(super) down: Down,
+    pub(super) down: FencedNodes,
     /// Local clients that wait for an operation, with its id and their request.
     pub(super) awaiting: Vec<(String, ReplyTo, Element)>,
     pub(super) watchdog: Watchdog,
@@ -173,20 +173,20 @@ impl Core {
             clients: BTreeMap::new(),
             devices: BTreeMap::new(),
             abilities: BTreeMap::new(),
-            learning: BTreeSet::new(),
-            relearn: BTreeMap::new(),
+            reading_metadata: BTreeSet::new(),
+            metadata_retries: BTreeMap::new(),
             registering: Vec::new(),
             cib_levels: Vec::new(),
             api_levels: Vec::new(),
             node_attributes: BTreeMap::new(),
             peers: BTreeMap::new(),
-            lives: Lives::default(),
+            incarnations: PeerIncarnations::default(),
             jobs: BTreeMap::new(),
             last_job: 0,
             searches: BTreeMap::new(),
             last_search: 0,
             operations: BTreeMap::new(),
-            down: Down::default(),
+            down: FencedNodes::default(),
             awaiting: Vec::new(),
             watchdog: Watchdog::default(),
             random: seed | 1,
@@ -203,21 +203,23 @@ impl Core {
 
     /// Sets the id of this fencer process, which must be unique.
     #[must_use]
-    pub fn with_life(mut self, id: String) -> Core {
-        self.lives = Lives::new(id);
+    pub fn with_incarnation(mut self, id: String) -> Core {
+        self.incarnations = PeerIncarnations::new(id);
         self
     }
 
     /// The message to broadcast when peers join or leave.
     pub fn hello(&self) -> Element {
-        self.lives.hello()
+        self.incarnations.hello()
     }
 
     pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
         match input {
             Input::Connected { client, uuid, pid, privileged } => {
-                let (wants, told) = (BTreeSet::new(), Told::default());
-                let known = Client { uuid, name: None, pid, privileged, wants, told };
+                let (subscriptions, unacknowledged) =
+                    (BTreeSet::new(), UnacknowledgedResults::default());
+                let known =
+                    Client { uuid, name: None, pid, privileged, subscriptions, unacknowledged };
                 self.clients.insert(client, known);
             }
             Input::Disconnected { client } => {
@@ -237,13 +239,13 @@ impl Core {
             Input::Peers(peers) => {
                 let before = std::mem::replace(&mut self.peers, peers);
                 self.peers_came_back(&before);
-                self.tell_newcomers(&before);
+                self.sync_new_peers(&before);
                 self.peers_changed(now);
             }
             Input::Ended { job, ended, stdout, stderr } => {
                 self.on_ended(now, job, &ended, &stdout, &stderr);
             }
-            Input::Learned { agent, abilities } => self.on_learned(now, &agent, abilities),
+            Input::MetadataRead { agent, abilities } => self.on_metadata(now, &agent, abilities),
             Input::Configured(mut config) => {
                 // The watchdog resource only lists nodes; its agent is never run.
                 config
@@ -259,13 +261,13 @@ impl Core {
 
     pub fn handle_timeout(&mut self, now: Now) {
         let due: Vec<String> = self
-            .relearn
+            .metadata_retries
             .iter()
-            .filter(|(agent, (at, _))| *at <= now.mono && !self.learning.contains(*agent))
+            .filter(|(agent, (at, _))| *at <= now.mono && !self.reading_metadata.contains(*agent))
             .map(|(agent, _)| agent.clone())
             .collect();
         for agent in due {
-            self.learn(&agent);
+            self.read_metadata(&agent);
         }
         self.start_waiting_jobs(now);
         self.operations_timed_out(now);
@@ -276,14 +278,14 @@ impl Core {
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
-        let relearn = self
-            .relearn
+        let metadata_retries = self
+            .metadata_retries
             .iter()
-            .filter(|(agent, _)| !self.learning.contains(*agent))
+            .filter(|(agent, _)| !self.reading_metadata.contains(*agent))
             .map(|(_, (at, _))| *at);
         let jobs = self.jobs.values().filter_map(|job| job.not_before);
         let operations = self.operations.values().filter_map(Operation::next_deadline);
-        relearn.chain(jobs).chain(operations).min()
+        metadata_retries.chain(jobs).chain(operations).min()
     }
 
     /// Whether an agent job or an operation of this fencer is pending.
@@ -295,7 +297,7 @@ impl Core {
         self.outputs.push_back(Output::Log(priority, text.into()));
     }
 
-    pub(super) fn peer(&mut self, to: Option<&str>, message: Element) {
+    pub(super) fn send(&mut self, to: Option<&str>, message: Element) {
         self.outputs.push_back(Output::Send { to: to.map(str::to_owned), message });
     }
 
@@ -312,7 +314,7 @@ impl Core {
             },
             ReplyTo::Peer(peer) => {
                 let peer = peer.clone();
-                self.peer(Some(&peer), message);
+                self.send(Some(&peer), message);
             }
         }
     }
@@ -329,10 +331,10 @@ impl Core {
     }
 
     /// Notifies the clients that subscribed to `kind`.
-    pub(super) fn tell(&mut self, kind: &str, outcome: &Outcome, data: Option<Element>) {
+    pub(super) fn notify(&mut self, kind: &str, outcome: &Outcome, data: Option<Element>) {
         let message = wire::notification(kind, outcome, data);
         for (client, known) in &self.clients {
-            if known.wants.contains(kind) {
+            if known.subscriptions.contains(kind) {
                 let message = message.clone();
                 self.outputs.push_back(Output::Notify { client: *client, message });
             }
@@ -358,7 +360,7 @@ impl Core {
         let name = known.name.clone().unwrap_or_default();
         if request.get("crm_task") == Some("rm_node_cache") {
             let message = request.clone().with("t", "stonith-ng").with("st_op", "rm_node_cache");
-            return self.peer(None, message);
+            return self.send(None, message);
         }
         let op = request.get("st_op").unwrap_or_default();
         let respond = |core: &mut Core, message: Element| {
@@ -374,10 +376,10 @@ impl Core {
             "st_notify" => {
                 if let Some(known) = self.clients.get_mut(&client) {
                     if let Some(kind) = request.get("st_notify_activate") {
-                        known.wants.insert(kind.to_owned());
+                        known.subscriptions.insert(kind.to_owned());
                     }
                     if let Some(kind) = request.get("st_notify_deactivate") {
-                        known.wants.remove(kind);
+                        known.subscriptions.remove(kind);
                     }
                 }
                 if ticket.is_some() {
@@ -444,7 +446,7 @@ impl Core {
                 let outcome = self.change_levels(request, op == "st_level_add");
                 self.answer(to, request, &outcome, None);
             }
-            "st_timeout_update" => self.on_patience(now, request),
+            "st_timeout_update" => self.on_timeout_update(now, request),
             other => {
                 let reason = format!("Unknown IPC request type '{other}' (bug?)");
                 self.answer(to, request, &wire::invalid(76, reason), None);

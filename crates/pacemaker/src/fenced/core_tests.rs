@@ -1,8 +1,8 @@
-//! Tests of connected fencers with fake agents. [`leading`] has the end-to-end tests.
+//! Tests of connected fencers with fake agents. [`operations`] has the end-to-end tests.
 
-mod leading;
 mod net;
-mod storm;
+mod operations;
+mod random;
 
 use std::collections::BTreeMap;
 
@@ -32,7 +32,7 @@ const ALL: Abilities = Abilities {
 struct Net {
     nodes: BTreeMap<String, Core>,
     /// Messages to clients: node, client or ticket, message.
-    said: Vec<(String, String, Element)>,
+    client_messages: Vec<(String, String, Element)>,
     /// Runs of agents: node, agent's input.
     runs: Vec<(String, String)>,
     /// The agents' exit status.
@@ -55,7 +55,7 @@ impl Net {
                 Input::Connected { client: 1, uuid, pid: 42, privileged: true },
             );
         }
-        Net { nodes, said: Vec::new(), runs: Vec::new(), exit: 0, fresh: 0 }
+        Net { nodes, client_messages: Vec::new(), runs: Vec::new(), exit: 0, fresh: 0 }
     }
 
     fn ask(&mut self, now: Now, node: &str, text: &str) {
@@ -103,10 +103,10 @@ impl Net {
                         }
                     }
                     Output::Respond { ticket, message } => {
-                        self.said.push((from, format!("ticket {ticket}"), message));
+                        self.client_messages.push((from, format!("ticket {ticket}"), message));
                     }
                     Output::Notify { client, message } => {
-                        self.said.push((from, format!("client {client}"), message));
+                        self.client_messages.push((from, format!("client {client}"), message));
                     }
                     Output::Run { job, call, .. } => {
                         self.runs.push((from.clone(), call.input()));
@@ -115,9 +115,9 @@ impl Net {
                         let input = Input::Ended { job, ended, stdout, stderr };
                         self.nodes.get_mut(&from).unwrap().handle_input(now, input);
                     }
-                    Output::Learn { agent } => {
+                    Output::ReadMetadata { agent } => {
                         let abilities = (agent != "fence_broken").then_some(ALL);
-                        let input = Input::Learned { agent, abilities };
+                        let input = Input::MetadataRead { agent, abilities };
                         self.nodes.get_mut(&from).unwrap().handle_input(now, input);
                     }
                     Output::Panic(_) | Output::Log(..) => {}
@@ -132,7 +132,7 @@ impl Net {
              <st_device_id id='{id}' agent='fence_x'><attributes {params}/></st_device_id></st_calldata></stonith_command>"
         );
         self.ask(at(1), node, &text);
-        let (_, _, reply) = self.said.pop().unwrap();
+        let (_, _, reply) = self.client_messages.pop().unwrap();
         assert_eq!(reply.get("rc-code"), Some("0"));
     }
 
@@ -145,7 +145,7 @@ impl Net {
     }
 
     fn last(&self) -> (&str, &str, Option<&str>, Option<&str>) {
-        let (node, to, message) = self.said.last().unwrap();
+        let (node, to, message) = self.client_messages.last().unwrap();
         (node, to, message.get("op-status"), message.get("rc-code"))
     }
 }
@@ -155,39 +155,41 @@ fn without_a_device_a_request_fails_at_once() {
     let mut net = Net::new(3);
     net.fence(at(1), "n1", "n2", "reboot", 0x1000);
     assert_eq!(net.last(), ("n1", "ticket 9", Some("10"), Some("1")));
-    assert_eq!(net.said.last().unwrap().2.get("st_rc"), Some("-19"));
+    assert_eq!(net.client_messages.last().unwrap().2.get("st_rc"), Some("-19"));
     assert!(net.nodes.values().all(|node| !node.is_busy()));
 }
 
 #[test]
-fn another_node_does_it_and_all_know() {
+fn a_peer_executes_and_all_nodes_record_it() {
     let mut net = Net::new(3);
     net.register("n3", "dev", "pcmk_host_list='n2' ip='1'");
     for node in ["n1", "n2", "n3"] {
         net.ask(at(1), node, "<stonith_command st_op='st_notify' st_notify_activate='st_notify_fence' st_callopt='4096'/>");
     }
-    net.said.clear();
+    net.client_messages.clear();
     net.fence(at(2), "n1", "n2", "off", 0);
     assert_eq!(net.runs.len(), 1);
     assert_eq!(net.runs[0].0, "n3");
     assert!(net.runs[0].1.contains("action=off\nnodename=n2\n"), "{}", net.runs[0].1);
-    let replies: Vec<_> = net.said.iter().filter(|(.., m)| m.name() == "st-reply").collect();
+    let replies: Vec<_> =
+        net.client_messages.iter().filter(|(.., m)| m.name() == "st-reply").collect();
     assert_eq!(replies.len(), 1);
     assert_eq!((replies[0].0.as_str(), replies[0].2.get("st_callid")), ("n1", Some("5")));
-    let news: Vec<_> = net.said.iter().filter(|(.., m)| m.name() == "notify").collect();
-    assert_eq!(news.len(), 3);
-    let data = news[2].2.child("st_calldata").unwrap().children().next().unwrap();
+    let notifications: Vec<_> =
+        net.client_messages.iter().filter(|(.., m)| m.name() == "notify").collect();
+    assert_eq!(notifications.len(), 3);
+    let data = notifications[2].2.child("st_calldata").unwrap().children().next().unwrap();
     assert_eq!(data.get("st_delegate"), Some("n3"));
     for node in ["n1", "n2", "n3"] {
         net.ask(at(3), node, "<stonith_command st_op='st_fence_history' st_callopt='4096' st_callid='7'><st_calldata><st_fence_history/></st_calldata></stonith_command>");
-        let (_, _, reply) = net.said.last().unwrap();
+        let (_, _, reply) = net.client_messages.last().unwrap();
         let entry = super::wire::with_attr(reply, "st_state").unwrap();
         assert_eq!((entry.get("st_state"), entry.get("st_target")), (Some("2"), Some("n2")));
     }
 }
 
 #[test]
-fn failures_go_round_and_are_told() {
+fn failures_are_retried_on_all_peers_and_reported() {
     let mut net = Net::new(3);
     net.register("n1", "dev", "pcmk_host_list='n2'");
     net.register("n3", "dev", "pcmk_host_list='n2'");
@@ -217,7 +219,7 @@ fn a_topology_takes_all_devices_of_a_level() {
 }
 
 #[test]
-fn nobody_fences_itself_unless_allowed() {
+fn self_fencing_must_be_allowed() {
     let mut net = Net::new(2);
     net.register("n2", "dev", "pcmk_host_list='n2'");
     net.fence(at(2), "n1", "n2", "off", 0x1000);
@@ -242,7 +244,7 @@ fn dynamic_lists_are_asked_for_once_a_minute() {
     let query = "<stonith_command st_op='st_query' st_callopt='4096'><st_calldata><st_device_id st_target='n2' st_device_action='off'/></st_calldata></stonith_command>";
     for _ in 0..3 {
         net.ask(at(2), "n1", query);
-        let (_, _, reply) = net.said.last().unwrap();
+        let (_, _, reply) = net.client_messages.last().unwrap();
         assert_eq!(super::wire::attr(reply, "st-available-devices"), Some("1"));
     }
     assert_eq!(net.runs.len(), 1);
@@ -251,7 +253,7 @@ fn dynamic_lists_are_asked_for_once_a_minute() {
 }
 
 #[test]
-fn nonsense_and_strangers_are_refused() {
+fn invalid_and_unprivileged_requests_are_rejected() {
     let mut net = Net::new(1);
     for (text, status, rc) in [
         ("<stonith_command st_op='odd' st_callopt='4096'/>", "9", "76"),
@@ -344,30 +346,30 @@ fn random_messages_are_survived() {
     let mut net = Net::new(2);
     net.register("n2", "dev", "pcmk_host_list='n1'");
     let mut state = 88_172_645_463_325_252_u64;
-    let mut roll = |sides: usize| {
+    let mut random_below = |sides: usize| {
         state ^= state << 13;
         state ^= state >> 7;
         state ^= state << 17;
         (state % sides as u64) as usize
     };
     for round in 0..5_000u64 {
-        let mut element = Element::new(TAGS[roll(TAGS.len())]);
+        let mut element = Element::new(TAGS[random_below(TAGS.len())]);
         for _ in 0..3 {
-            let mut outer = Element::new(TAGS[roll(TAGS.len())]);
-            for _ in 0..roll(6) {
-                outer.set(NAMES[roll(NAMES.len())], VALUES[roll(VALUES.len())]);
+            let mut outer = Element::new(TAGS[random_below(TAGS.len())]);
+            for _ in 0..random_below(6) {
+                outer.set(NAMES[random_below(NAMES.len())], VALUES[random_below(VALUES.len())]);
             }
             outer.push(element);
             element = outer;
         }
-        element.set("st_op", VALUES[roll(12)]);
-        net.exit = roll(3) as i32;
+        element.set("st_op", VALUES[random_below(12)]);
+        net.exit = random_below(3) as i32;
         let now = at(round);
         let fresh_id = format!("random-{round}");
         let node = net.nodes.get_mut("n1").unwrap();
         let message = &element;
-        if roll(2) == 0 {
-            let ticket = (roll(2) == 0).then_some(9);
+        if random_below(2) == 0 {
+            let ticket = (random_below(2) == 0).then_some(9);
             node.handle_input(
                 now,
                 Input::Request { client: 1, ticket, request: message, fresh_id },
@@ -376,10 +378,10 @@ fn random_messages_are_survived() {
             node.handle_input(now, Input::Peer { from: "n2", message, fresh_id });
         }
         net.settle(now);
-        if roll(10) == 0 {
+        if random_below(10) == 0 {
             net.time(now);
         }
-        net.said.clear();
+        net.client_messages.clear();
         net.runs.clear();
     }
     for later in 0..2000 {

@@ -29,7 +29,7 @@ pub enum HostCheck {
 
 /// Whether a device can fence a target, or which agent action decides that.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Can {
+pub enum Capability {
     Yes,
     No,
     /// The agent has to be asked for its list.
@@ -123,22 +123,22 @@ impl Device {
     }
 
     /// Whether the device supports `action` on `target`, or on any target if `None`.
-    pub fn can(&self, now: Time, target: Option<&str>, action: &str) -> Can {
-        let Some(abilities) = self.abilities else { return Can::No };
+    pub fn can(&self, now: Time, target: Option<&str>, action: &str) -> Capability {
+        let Some(abilities) = self.abilities else { return Capability::No };
         if action == "on" && !abilities.on {
-            return Can::No;
+            return Capability::No;
         }
-        let Some(target) = target else { return Can::Yes };
+        let Some(target) = target else { return Capability::Yes };
         match self.host_check() {
-            HostCheck::Always => Can::Yes,
-            HostCheck::Unknown => Can::No,
-            HostCheck::Status => Can::AskStatus,
+            HostCheck::Always => Capability::Yes,
+            HostCheck::Unknown => Capability::No,
+            HostCheck::Status => Capability::AskStatus,
             HostCheck::Static => {
                 let listed = targets(self.param("pcmk_host_list").unwrap_or_default());
                 let mapped = host_map(self.param("pcmk_host_map").unwrap_or_default());
                 let mut names = listed.into_iter().chain(mapped.into_keys());
                 let found = names.any(|name| name.eq_ignore_ascii_case(target));
-                if found { Can::Yes } else { Can::No }
+                if found { Capability::Yes } else { Capability::No }
             }
             HostCheck::Dynamic => match &self.listed {
                 Some((at, names)) if now.since(*at) < LIST_LIFETIME => {
@@ -146,9 +146,9 @@ impl Device {
                     let alias = self.alias(target);
                     let wanted = alias.as_deref().unwrap_or(target);
                     let known = names.iter().any(|name| name.eq_ignore_ascii_case(wanted));
-                    if known { Can::Yes } else { Can::No }
+                    if known { Capability::Yes } else { Capability::No }
                 }
-                _ => Can::AskList,
+                _ => Capability::AskList,
             },
         }
     }
@@ -212,15 +212,15 @@ mod tests {
         let none = Abilities::default();
         let now = Time::from_millis(1000);
         for (params, abilities, target, action, want) in [
-            (&[("pcmk_host_list", "a b")][..], all, "A", "off", Can::Yes),
-            (&[("pcmk_host_list", "a b")][..], all, "c", "off", Can::No),
-            (&[("pcmk_host_map", "a:1;b:2")][..], all, "b", "reboot", Can::Yes),
-            (&[][..], all, "a", "off", Can::AskList),
-            (&[("pcmk_host_check", "status")][..], all, "a", "off", Can::AskStatus),
-            (&[("pcmk_host_check", "none")][..], none, "a", "off", Can::Yes),
-            (&[("pcmk_host_check", "nonsense")][..], all, "a", "off", Can::No),
-            (&[][..], none, "a", "off", Can::Yes),
-            (&[][..], none, "a", "on", Can::No),
+            (&[("pcmk_host_list", "a b")][..], all, "A", "off", Capability::Yes),
+            (&[("pcmk_host_list", "a b")][..], all, "c", "off", Capability::No),
+            (&[("pcmk_host_map", "a:1;b:2")][..], all, "b", "reboot", Capability::Yes),
+            (&[][..], all, "a", "off", Capability::AskList),
+            (&[("pcmk_host_check", "status")][..], all, "a", "off", Capability::AskStatus),
+            (&[("pcmk_host_check", "none")][..], none, "a", "off", Capability::Yes),
+            (&[("pcmk_host_check", "nonsense")][..], all, "a", "off", Capability::No),
+            (&[][..], none, "a", "off", Capability::Yes),
+            (&[][..], none, "a", "on", Capability::No),
         ] {
             assert_eq!(
                 device(params, abilities).can(now, Some(target), action),
@@ -230,18 +230,18 @@ mod tests {
         }
         let mut listing = device(&[], all);
         listing.set_listed(now, Some("a,1\nb"));
-        assert_eq!(listing.can(now, Some("b"), "off"), Can::Yes);
-        assert_eq!(listing.can(now, Some("c"), "off"), Can::No);
-        assert_eq!(listing.can(now + LIST_LIFETIME, Some("b"), "off"), Can::AskList);
+        assert_eq!(listing.can(now, Some("b"), "off"), Capability::Yes);
+        assert_eq!(listing.can(now, Some("c"), "off"), Capability::No);
+        assert_eq!(listing.can(now + LIST_LIFETIME, Some("b"), "off"), Capability::AskList);
         let dynamic = [("pcmk_host_check", "dynamic-list"), ("pcmk_host_map", "b:plug;c:2")];
         let mut mapped = device(&dynamic, all);
         mapped.set_listed(now, Some("plug\nc"));
-        assert_eq!(mapped.can(now, Some("b"), "off"), Can::Yes);
-        assert_eq!(mapped.can(now, Some("c"), "off"), Can::No, "it is called 2 there");
+        assert_eq!(mapped.can(now, Some("b"), "off"), Capability::Yes);
+        assert_eq!(mapped.can(now, Some("c"), "off"), Capability::No, "it is called 2 there");
         listing.set_listed(now, None);
-        assert_eq!(listing.can(now, Some("b"), "off"), Can::AskStatus);
+        assert_eq!(listing.can(now, Some("b"), "off"), Capability::AskStatus);
         let unknown = Device::new("d", "x", BTreeMap::new());
-        assert_eq!(unknown.can(now, None, "off"), Can::No);
+        assert_eq!(unknown.can(now, None, "off"), Capability::No);
     }
 
     #[test]

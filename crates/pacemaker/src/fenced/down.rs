@@ -16,9 +16,9 @@ struct Fencing {
 
 /// The last fencing of each target that is down for certain.
 #[derive(Debug, Default)]
-pub(super) struct Down(BTreeMap<String, Fencing>);
+pub(super) struct FencedNodes(BTreeMap<String, Fencing>);
 
-impl Down {
+impl FencedNodes {
     /// Records a fencing; `is_known` is true if the local controller was notified.
     pub(super) fn fenced(&mut self, target: &str, id: &str, is_known: bool) {
         self.0.insert(target.to_owned(), Fencing { id: id.to_owned(), is_known });
@@ -31,7 +31,7 @@ impl Down {
 
     /// Clears all records. The new peer may be a target, or come from a partition where one is
     /// running.
-    pub(super) fn somebody_came(&mut self) {
+    pub(super) fn peer_joined(&mut self) {
         self.0.clear();
     }
 
@@ -42,7 +42,7 @@ impl Down {
 
     /// Returns the id of a fencing that the controller was not notified of, and marks it as
     /// notified.
-    pub(super) fn tell(&mut self, target: &str) -> Option<&str> {
+    pub(super) fn take_unreported(&mut self, target: &str) -> Option<&str> {
         let fencing = self.0.get_mut(target)?;
         let was_known = std::mem::replace(&mut fencing.is_known, true);
         (!was_known).then_some(fencing.id.as_str())

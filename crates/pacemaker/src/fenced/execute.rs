@@ -14,12 +14,12 @@ use base::{Now, Time};
 use xml::Element;
 
 use super::core::{Core, Output, ReplyTo};
-use super::offer::{self, Delays};
 use super::operation::is_good;
+use super::query::{self, Delays};
 use super::{watchdog, wire};
 
 pub(super) use search::Search;
-use search::Then;
+use search::SearchPurpose;
 
 /// For actions without a specific timeout.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -53,7 +53,7 @@ pub(super) struct Job {
     /// The target has rejoined, or may have, since the last attempt began.
     pub(super) target_is_back: bool,
     /// The target's known incarnation when the last attempt began.
-    pub(super) target_life: Option<String>,
+    pub(super) target_incarnation: Option<String>,
 }
 
 impl Job {
@@ -97,26 +97,26 @@ impl Core {
     }
 
     /// A peer asks this node to do an operation's current step.
-    pub(super) fn on_fence_order(&mut self, now: Now, from: &str, request: &Element) {
+    pub(super) fn on_step_request(&mut self, now: Now, from: &str, request: &Element) {
         let to = ReplyTo::Peer(from.to_owned());
         let target = wire::attr(request, "st_target").unwrap_or_default().to_owned();
         let action = wire::attr(request, "st_device_action").unwrap_or("off").to_owned();
         match wire::attr(request, "st_device_id").filter(|id| !id.is_empty()) {
             Some(id) if self.devices.contains_key(id) => {
-                self.do_with(now, to, request, &target, &action, [id.to_owned()].into());
+                self.execute_with(now, to, request, &target, &action, [id.to_owned()].into());
             }
             Some(id) => {
                 let outcome = wire::no_device(format!("Requested device '{id}' not found"));
                 self.finish_action(&to, request, &outcome, "", None);
             }
             None => {
-                let then = Then::Do(to, request.clone());
+                let then = SearchPurpose::Do(to, request.clone());
                 self.search(now, Some(target), &action, then);
             }
         }
     }
 
-    fn do_with(
+    fn execute_with(
         &mut self,
         now: Now,
         to: ReplyTo,
@@ -174,7 +174,7 @@ impl Core {
             not_before: Some(now.mono + pause),
             running: false,
             target_is_back: false,
-            target_life: None,
+            target_incarnation: None,
         };
         if !pause.is_zero() {
             let text = format!("Delaying '{action}' using {id} for {}s", pause.as_secs());
@@ -190,7 +190,7 @@ impl Core {
         let Some(device) = self.devices.get(id) else { return Duration::ZERO };
         let delays = Delays::of(device, target);
         let spread = delays.max.saturating_sub(delays.base).as_secs();
-        let random = Duration::from_secs(self.roll(spread));
+        let random = Duration::from_secs(self.random_below(spread));
         Duration::from_secs(u64::try_from(requested_s).unwrap_or(0)) + delays.base + random
     }
 
@@ -244,7 +244,8 @@ impl Core {
             let alias = job.target.as_deref().and_then(|target| device.alias(target));
             let nodeid = job.target.as_ref().and_then(|target| self.peers.get(target)).copied();
             job.target_is_back = false;
-            job.target_life = job.target.as_ref().and_then(|target| self.lives.of(target)).cloned();
+            job.target_incarnation =
+                job.target.as_ref().and_then(|target| self.incarnations.of(target)).cloned();
             let call = FenceCall {
                 action: job.action.clone(),
                 target: job.target.clone(),
@@ -309,7 +310,7 @@ impl Core {
                         if let Some(device) = self.devices.get_mut(&job.device) {
                             device.set_listed(now.mono, good.then_some(stdout));
                         }
-                        return self.look_again(now, search, &job.device);
+                        return self.check_device(now, search, &job.device);
                     }
                     _ => matches!(outcome.rc, 0 | 2) && outcome.status != ExecStatus::Timeout,
                 };
@@ -318,8 +319,9 @@ impl Core {
             Purpose::Action { to, request, mut then } => {
                 // Unfencing needs every required device to succeed. For other actions, the next
                 // device is only a fallback.
-                let is_required =
-                    |id: &String| self.devices.get(id).is_some_and(offer::must_switch_on);
+                let is_required = |id: &String| {
+                    self.devices.get(id).is_some_and(query::is_required_for_unfencing)
+                };
                 let next = match (job.action == "on", good) {
                     (true, true) => {
                         then.retain(is_required);
@@ -336,13 +338,13 @@ impl Core {
                     return self.enqueue(now, &next, &job.action, target, purpose, seconds, -1);
                 }
                 self.finish_action(&to, &request, outcome, stdout, Some(&job));
-                self.finish_same(&job, outcome, stdout);
+                self.finish_duplicates(&job, outcome, stdout);
             }
         }
     }
 
     /// Completes the queued jobs that duplicate `done`.
-    fn finish_same(&mut self, done: &Job, outcome: &Outcome, stdout: &str) {
+    fn finish_duplicates(&mut self, done: &Job, outcome: &Outcome, stdout: &str) {
         if !matches!(done.action.as_str(), "off" | "reboot" | "on") {
             return;
         }
@@ -405,7 +407,7 @@ impl Core {
                 // The originator is the target or was lost, so broadcast the result.
                 reply.set("subt", "broadcast");
                 reply.set("st_op", "st_notify");
-                return self.peer(None, reply);
+                return self.send(None, reply);
             }
         }
         self.deliver(to, reply);

@@ -7,7 +7,7 @@ use base::Now;
 use xml::Element;
 
 use super::core::{Core, ReplyTo};
-use super::operation::{Asker, Operation, State};
+use super::operation::{Operation, Requester, State};
 use super::wire::{self, options};
 
 /// Above `ENTRIES_MAX`, the history is trimmed to `ENTRIES_KEPT`.
@@ -29,11 +29,11 @@ impl Core {
                 data.set("st_target", target.as_str());
             }
             let options = options::CLEANUP | options::DISCARD_REPLY;
-            self.peer(None, history_message(options, data));
+            self.send(None, history_message(options, data));
             return self.answer(to, request, &wire::done(), None);
         }
         if callopt & options::BROADCAST != 0 {
-            self.tell("st_notify_history_synced", &wire::done(), None);
+            self.notify("st_notify_history_synced", &wire::done(), None);
             self.share_history(None);
             return self.answer(to, request, &wire::done(), None);
         }
@@ -67,7 +67,7 @@ impl Core {
         }
         let data = Element::new("stonith_send_broadcast_history").with_child(list);
         let options = options::BROADCAST | options::DISCARD_REPLY;
-        self.peer(None, history_message(options, data));
+        self.send(None, history_message(options, data));
     }
 
     /// Handles a peer's history or cleanup request.
@@ -80,7 +80,7 @@ impl Core {
                     || target.is_some_and(|target| !target.eq_ignore_ascii_case(&op.target))
             });
             if self.operations.len() != before {
-                self.tell("st_notify_history", &wire::done(), None);
+                self.notify("st_notify_history", &wire::done(), None);
             }
             return;
         }
@@ -123,7 +123,7 @@ impl Core {
         // This node missed the result during a partition.
         changed |= !ended.is_empty();
         for theirs in ended {
-            self.was_over(&theirs);
+            self.finish_from_history(&theirs);
         }
         if !is_difference {
             let missing = self.operations.values().filter(|op| !known_there.contains(&op.id));
@@ -134,7 +134,7 @@ impl Core {
         }
         if changed {
             self.trim_history();
-            self.tell("st_notify_history", &wire::done(), None);
+            self.notify("st_notify_history", &wire::done(), None);
         }
     }
 
@@ -170,13 +170,14 @@ fn history_message(options: u32, data: Element) -> Element {
 fn read_entry(entry: &Element) -> Option<Operation> {
     let id = entry.get("st_remote_op").filter(|id| !id.is_empty())?;
     let get = |name: &str| entry.get(name).unwrap_or_default();
-    let asker = Asker { client_name: get("st_clientname").to_owned(), ..Asker::default() };
+    let requester =
+        Requester { client_name: get("st_clientname").to_owned(), ..Requester::default() };
     let mut op = Operation::new(
         id.to_owned(),
         get("st_target"),
         get("st_device_action"),
         get("st_origin"),
-        asker,
+        requester,
     );
     op.unseen = true;
     op.state = State::from_code(wire::number(entry, "st_state"));

@@ -7,7 +7,7 @@ use agents::judge::ExecStatus;
 use base::Time;
 use xml::Element;
 
-use super::lead::Lead;
+use super::plan::Plan;
 
 /// The state of an operation (`st_state`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,7 +41,7 @@ impl State {
 
 /// The client that requested an operation.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Asker {
+pub struct Requester {
     /// The client's id at its fencer.
     pub client_id: String,
     /// The name shown in logs and in the history.
@@ -52,9 +52,9 @@ pub struct Asker {
     pub node: String,
 }
 
-impl Asker {
+impl Requester {
     /// Compares name and id, since all requests relayed by one fencer have the same client name.
-    pub fn is_same(&self, other: &Asker) -> bool {
+    pub fn is_same(&self, other: &Requester) -> bool {
         self.client_name == other.client_name && self.client_id == other.client_id
     }
 }
@@ -67,21 +67,21 @@ pub enum Role {
         /// When the originator was lost. A step that it started may still succeed.
         orphaned: Option<Time>,
         /// The total timeout in seconds, if the originator announced it.
-        told_s: Option<u32>,
+        announced_timeout_s: Option<u32>,
     },
     /// This fencer coordinates the operation.
-    Leader(Box<Lead>),
+    Originator(Box<Plan>),
     /// This node is the target, so the request was relayed to a peer.
-    HandedOn {
+    Relayed {
         to: String,
         request: Element,
         /// When the request times out.
         until: Time,
         /// The id of the peer's operation, once it has started.
-        led_as: Option<String>,
+        peer_operation: Option<String>,
     },
     /// Merged with another operation for the same target and action.
-    Twin {
+    Duplicate {
         /// The other operation's id.
         of: String,
         /// Kept in case this fencer has to take over.
@@ -91,7 +91,7 @@ pub enum Role {
 
 impl Role {
     /// A follower whose originator is alive.
-    pub const FOLLOWER: Role = Role::Follower { orphaned: None, told_s: None };
+    pub const FOLLOWER: Role = Role::Follower { orphaned: None, announced_timeout_s: None };
 }
 
 /// The record of an operation.
@@ -103,7 +103,7 @@ pub struct Operation {
     pub action: String,
     /// The node whose fencer coordinates the operation.
     pub originator: String,
-    pub asker: Asker,
+    pub requester: Requester,
     pub state: State,
     /// The node that ran the device.
     pub delegate: Option<String>,
@@ -117,7 +117,7 @@ pub struct Operation {
     /// The target's fencer has rejoined since this record was created.
     pub target_is_back: bool,
     /// The target is known to have been powered off after it last rejoined.
-    pub struck_last: bool,
+    pub off_after_rejoin: bool,
 }
 
 impl Operation {
@@ -127,14 +127,14 @@ impl Operation {
         target: &str,
         action: &str,
         originator: &str,
-        asker: Asker,
+        requester: Requester,
     ) -> Operation {
         Operation {
             id,
             target: target.to_owned(),
             action: action.to_owned(),
             originator: originator.to_owned(),
-            asker,
+            requester,
             state: State::Query,
             delegate: None,
             completed: 0,
@@ -142,7 +142,7 @@ impl Operation {
             role: Role::FOLLOWER,
             unseen: false,
             target_is_back: false,
-            struck_last: false,
+            off_after_rejoin: false,
         }
     }
 
@@ -151,45 +151,45 @@ impl Operation {
         // A controller only needs the node to have been off. The client that requested `off` may
         // need it to stay off, which a reboot would undo.
         let is_safe = action == "off" && self.action == "reboot";
-        action == self.action || (is_safe && is_controller(&self.asker.client_name))
+        action == self.action || (is_safe && is_controller(&self.requester.client_name))
     }
 
     /// The plan, while this fencer coordinates the operation.
-    pub fn lead(&mut self) -> Option<&mut Lead> {
+    pub fn plan(&mut self) -> Option<&mut Plan> {
         match &mut self.role {
-            Role::Leader(lead) if !self.state.is_final() => Some(lead),
+            Role::Originator(plan) if !self.state.is_final() => Some(plan),
             _ => None,
         }
     }
 
     /// Whether this record duplicates a peer's operation, and only serves the waiting client.
     pub fn is_shadow(&self) -> bool {
-        matches!(self.role, Role::HandedOn { led_as: Some(_), .. })
+        matches!(self.role, Role::Relayed { peer_operation: Some(_), .. })
     }
 
     /// The next timeout that this fencer must handle.
     pub fn next_deadline(&self) -> Option<Time> {
         match &self.role {
             _ if self.state.is_final() => None,
-            Role::Leader(lead) => lead.next_deadline(),
-            Role::HandedOn { until, led_as: None, .. } => Some(*until),
-            Role::HandedOn { .. } | Role::Follower { .. } | Role::Twin { .. } => None,
+            Role::Originator(plan) => plan.next_deadline(),
+            Role::Relayed { until, peer_operation: None, .. } => Some(*until),
+            Role::Relayed { .. } | Role::Follower { .. } | Role::Duplicate { .. } => None,
         }
     }
 
     /// The total timeout in seconds, if known.
-    pub fn told_s(&self) -> Option<u32> {
+    pub fn announced_timeout_s(&self) -> Option<u32> {
         match &self.role {
-            Role::Follower { told_s, .. } => *told_s,
-            Role::Leader(lead) => lead.told_s,
-            Role::HandedOn { .. } | Role::Twin { .. } => None,
+            Role::Follower { announced_timeout_s, .. } => *announced_timeout_s,
+            Role::Originator(plan) => plan.announced_timeout_s,
+            Role::Relayed { .. } | Role::Duplicate { .. } => None,
         }
     }
 
     /// Whether the target may have rebooted and rejoined before the result arrived. The result then
     /// does not cover a later loss of the node.
     pub fn is_outlived(&self) -> bool {
-        self.target_is_back && !self.struck_last
+        self.target_is_back && !self.off_after_rejoin
     }
 
     /// Whether the operation is pending and this fencer is responsible for it.
@@ -217,7 +217,7 @@ impl Operation {
         if let Some(delegate) = &self.delegate {
             entry.set("st_delegate", delegate.as_str());
         }
-        entry.set("st_clientname", self.asker.client_name.as_str());
+        entry.set("st_clientname", self.requester.client_name.as_str());
         entry.set("st_date", self.completed.to_string());
         entry.set("st_date_nsec", "0");
         entry.set("st_state", (self.state as u8).to_string());
@@ -236,9 +236,9 @@ impl Operation {
         }
         element.set("st_remote_op", self.id.as_str());
         element.set("st_origin", self.originator.as_str());
-        element.set("st_clientid", self.asker.client_id.as_str());
-        element.set("st_clientname", self.asker.client_name.as_str());
-        if self.struck_last {
+        element.set("st_clientid", self.requester.client_id.as_str());
+        element.set("st_clientname", self.requester.client_name.as_str());
+        if self.off_after_rejoin {
             element.set("st_struck_last", "true");
         }
         super::wire::put_outcome(&mut element, &self.outcome, None);
@@ -260,15 +260,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_are_told_apart_by_name_and_id() {
-        let asker = |name: &str, id: &str| Asker {
+    fn clients_are_identified_by_name_and_id() {
+        let requester = |name: &str, id: &str| Requester {
             client_name: name.into(),
             client_id: id.into(),
-            ..Asker::default()
+            ..Requester::default()
         };
-        let first = asker("pacemaker-fenced.45", "a");
+        let first = requester("pacemaker-fenced.45", "a");
         assert!(first.is_same(&first));
-        assert!(!first.is_same(&asker("pacemaker-fenced.45", "b")));
-        assert!(!first.is_same(&asker("pacemaker-controld.49", "a")));
+        assert!(!first.is_same(&requester("pacemaker-fenced.45", "b")));
+        assert!(!first.is_same(&requester("pacemaker-controld.49", "a")));
     }
 }

@@ -7,18 +7,18 @@
 //! Source: `spec/pacemaker-cluster.md` §15.2, §15.3; `spec/remote-and-fencing.md` §10.
 
 mod end;
-mod patience;
 mod peers;
 mod steps;
+mod timeouts;
 
 use base::Now;
 use base::log::Priority;
 use xml::Element;
 
 use super::core::{Core, ReplyTo};
-use super::lead::{Lead, patience};
-use super::offer::Offer;
-use super::operation::{Asker, Operation, Role, State};
+use super::operation::{Operation, Requester, Role, State};
+use super::plan::{Plan, with_margin};
+use super::query::QueryResult;
 use super::wire::{self, options};
 
 /// The timeout per device if the request has none.
@@ -26,7 +26,7 @@ const DEFAULT_TIMEOUT_S: u32 = 60;
 
 /// A parsed fencing request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Wish {
+struct FenceRequest {
     target: String,
     action: String,
     /// The timeout per device.
@@ -38,8 +38,8 @@ struct Wish {
     options: u32,
 }
 
-impl Wish {
-    fn read(core: &Core, request: &Element) -> Result<Wish, String> {
+impl FenceRequest {
+    fn read(core: &Core, request: &Element) -> Result<FenceRequest, String> {
         let data = wire::with_attr(request, "st_target");
         let get = |name: &str| data.and_then(|data| data.get(name)).or_else(|| request.get(name));
         let options = wire::number(request, "st_callopt");
@@ -48,7 +48,7 @@ impl Wish {
         if target.is_empty() || !matches!(action, "off" | "reboot" | "on") {
             return Err(format!("Cannot '{action}' target '{target}'"));
         }
-        Ok(Wish {
+        Ok(FenceRequest {
             target: core.name_of(target, options),
             action: action.to_owned(),
             timeout_s: match wire::number(request, "st_timeout") {
@@ -73,27 +73,27 @@ impl Core {
         request: &Element,
         id: String,
     ) {
-        let wish = match Wish::read(self, request) {
-            Ok(wish) => wish,
+        let parsed = match FenceRequest::read(self, request) {
+            Ok(parsed) => parsed,
             Err(reason) => return self.answer(to, request, &wire::invalid(2, reason), None),
         };
-        let (target, action) = (wish.target.as_str(), wish.action.as_str());
+        let (target, action) = (parsed.target.as_str(), parsed.action.as_str());
         let get = |name: &str| request.get(name).unwrap_or_default().to_owned();
         let (client_name, node) = match to {
             ReplyTo::Client { .. } => (get("st_clientname"), self.own.clone()),
             ReplyTo::Peer(peer) => (format!("pacemaker-fenced.{}", self.pid), peer.clone()),
         };
-        let asker = Asker {
+        let requester = Requester {
             client_id: get("st_clientid"),
             client_name,
             call_id: request.get("st_callid").unwrap_or("0").to_owned(),
-            options: wish.options,
+            options: parsed.options,
             node,
         };
         let text = match to {
             ReplyTo::Client { .. } => format!(
                 "Client {} wants to fence ({action}) {target} using any device",
-                asker.client_name
+                requester.client_name
             ),
             ReplyTo::Peer(peer) => {
                 format!(
@@ -102,8 +102,8 @@ impl Core {
             }
         };
         self.log(Priority::Notice, text);
-        let mut op = Operation::new(id.clone(), target, action, &self.own, asker);
-        if wish.options & options::MANUAL_ACK != 0 {
+        let mut op = Operation::new(id.clone(), target, action, &self.own, requester);
+        if parsed.options & options::MANUAL_ACK != 0 {
             op.action = "off".into();
             op.state = State::Exec;
             op.delegate = Some("a human".into());
@@ -111,36 +111,36 @@ impl Core {
             self.await_end(&id, to, request);
             return self.announce(&id, wire::done());
         }
-        if wish.tolerance_s > 0
-            && self.was_fenced_since(target, action, now.epoch - i64::from(wish.tolerance_s))
+        if parsed.tolerance_s > 0
+            && self.was_fenced_since(target, action, now.epoch - i64::from(parsed.tolerance_s))
         {
             let text = format!(
                 "Target {target} was fenced ({action}) less than {}s ago",
-                wish.tolerance_s
+                parsed.tolerance_s
             );
             self.log(Priority::Notice, text);
             return self.answer(to, request, &wire::done(), None);
         }
-        if self.is_news_to(to, request, &op) {
+        if self.has_unread_result(to, request, &op) {
             let text = format!(
                 "{target} was fenced ({action}) just now: {} has yet to hear it",
-                op.asker.client_name
+                op.requester.client_name
             );
             self.log(Priority::Notice, text);
             return self.answer(to, request, &wire::done(), None);
         }
-        let twin = self.twin_of(now, &op);
+        let original = self.find_original(now, &op);
         self.operations.insert(id.clone(), op);
         self.await_end(&id, to, request);
-        let is_handed_on = matches!(to, ReplyTo::Peer(_));
-        if !is_handed_on && self.hand_on(now, &id, request) {
+        let is_relayed = matches!(to, ReplyTo::Peer(_));
+        if !is_relayed && self.relay(now, &id, request) {
             return;
         }
-        if let Some(twin) = twin {
-            return self.join_twin(&id, twin, request);
+        if let Some(original) = original {
+            return self.merge_into(&id, original, request);
         }
-        let relayed = request.get("st_remote_op").filter(|_| is_handed_on);
-        self.lead(now, &id, request, relayed);
+        let relayed = request.get("st_remote_op").filter(|_| is_relayed);
+        self.originate(now, &id, request, relayed);
     }
 
     /// Registers a local client for the result. Other fencers reply to their clients on the
@@ -153,7 +153,7 @@ impl Core {
 
     /// Relays a request that targets this node to a peer that will survive it. Returns false if
     /// there is none.
-    fn hand_on(&mut self, now: Now, id: &str, request: &Element) -> bool {
+    fn relay(&mut self, now: Now, id: &str, request: &Element) -> bool {
         let own = self.own.clone();
         let Some(op) = self.operations.get_mut(id) else { return false };
         let Some(peer) = self.peers.keys().find(|peer| !peer.eq_ignore_ascii_case(&own)) else {
@@ -164,9 +164,9 @@ impl Core {
         }
         let peer = peer.clone();
         // Clients wait one minute longer than the requested or announced timeout.
-        let until = now.mono + patience(wire::number(request, "st_timeout")) + patience(60);
+        let until = now.mono + with_margin(wire::number(request, "st_timeout")) + with_margin(60);
         let (to, request) = (peer.clone(), request.clone());
-        op.role = Role::HandedOn { to, request: request.clone(), until, led_as: None };
+        op.role = Role::Relayed { to, request: request.clone(), until, peer_operation: None };
         let relay = request
             .with("st_op", "st_relay")
             .with("st_remote_op", id)
@@ -175,20 +175,20 @@ impl Core {
             "Forwarding complex self fencing request to peer {peer} | id={id}, target={own}"
         );
         self.log(Priority::Notice, text);
-        self.tell("st_notify_history", &wire::done(), None);
-        self.peer(Some(&peer), relay);
+        self.notify("st_notify_history", &wire::done(), None);
+        self.send(Some(&peer), relay);
         true
     }
 
     /// Finds another client's pending operation that satisfies `new`.
-    fn twin_of(&mut self, now: Now, new: &Operation) -> Option<String> {
+    fn find_original(&mut self, now: Now, new: &Operation) -> Option<String> {
         let mut forgotten = false;
         let mut found = None;
         for other in self.operations.values_mut() {
             let is_same = matches!(other.state, State::Query | State::Exec)
                 && other.target.eq_ignore_ascii_case(&new.target)
                 && new.is_done_by(&other.action)
-                && !other.asker.is_same(&new.asker)
+                && !other.requester.is_same(&new.requester)
                 && !other.originator.eq_ignore_ascii_case(&new.target);
             if !is_same {
                 continue;
@@ -203,94 +203,104 @@ impl Core {
             }
         }
         if forgotten {
-            self.tell("st_notify_history", &wire::done(), None);
+            self.notify("st_notify_history", &wire::done(), None);
         }
         found
     }
 
     /// Merges an operation into a pending one, whose result it will share.
-    fn join_twin(&mut self, id: &str, twin: String, request: &Element) {
-        let told_s = self.operations.get(&twin).and_then(Operation::told_s);
+    fn merge_into(&mut self, id: &str, original: String, request: &Element) {
+        let announced_timeout_s =
+            self.operations.get(&original).and_then(Operation::announced_timeout_s);
         let Some(op) = self.operations.get_mut(id) else { return };
         let text = format!(
             "Merging fencing action '{}' targeting {} for client {} with an existing one | id={id} \
-             with={twin}",
-            op.action, op.target, op.asker.client_name
+             with={original}",
+            op.action, op.target, op.requester.client_name
         );
         op.state = State::Duplicate;
-        op.role = Role::Twin { of: twin, request: request.clone() };
-        let is_remote = op.asker.node != self.own;
+        op.role = Role::Duplicate { of: original, request: request.clone() };
+        let is_remote = op.requester.node != self.own;
         self.log(Priority::Notice, text);
-        match told_s {
-            Some(seconds) if is_remote => self.spread_patience(id, seconds),
-            Some(seconds) => self.tell_patience(id, seconds),
+        match announced_timeout_s {
+            Some(seconds) if is_remote => self.broadcast_timeout(id, seconds),
+            Some(seconds) => self.notify_timeout(id, seconds),
             None => {}
         }
     }
 
     /// Starts an operation by querying all fencers. `relayed` is the id of the target's own record,
     /// which this operation replaces.
-    pub(super) fn lead(&mut self, now: Now, id: &str, request: &Element, relayed: Option<&str>) {
-        let Ok(wish) = Wish::read(self, request) else { return };
-        let levels = self.levels_of(&wish.target);
+    pub(super) fn originate(
+        &mut self,
+        now: Now,
+        id: &str,
+        request: &Element,
+        relayed: Option<&str>,
+    ) {
+        let Ok(parsed) = FenceRequest::read(self, request) else { return };
+        let levels = self.levels_of(&parsed.target);
         let asked = self.peers.keys().cloned().collect();
-        let mut lead = Lead::new(
+        let mut plan = Plan::new(
             now.mono,
-            &wish.target,
-            &wish.action,
+            &parsed.target,
+            &parsed.action,
             &levels,
             asked,
-            wish.timeout_s,
-            wish.delay_s,
+            parsed.timeout_s,
+            parsed.delay_s,
         );
         let last = self.operations.values().filter(|op| {
             op.state == State::Done
                 && op.action != "on"
-                && op.target.eq_ignore_ascii_case(&wish.target)
+                && op.target.eq_ignore_ascii_case(&parsed.target)
         });
-        lead.in_halves = last.max_by_key(|op| op.completed).is_some_and(Operation::is_outlived);
+        plan.needs_split = last.max_by_key(|op| op.completed).is_some_and(Operation::is_outlived);
         let Some(op) = self.operations.get_mut(id) else { return };
-        op.role = Role::Leader(Box::new(lead));
+        op.role = Role::Originator(Box::new(plan));
         op.state = State::Query;
         let mut query = Element::new("stonith_command")
             .with("__name__", "stonith_command")
             .with("t", "stonith-ng")
             .with("st_async_id", id)
             .with("st_op", "st_query")
-            .with("st_callid", op.asker.call_id.as_str())
-            .with("st_callopt", wish.options.to_string())
-            .with("st_timeout", wish.timeout_s.to_string())
+            .with("st_callid", op.requester.call_id.as_str())
+            .with("st_callopt", parsed.options.to_string())
+            .with("st_timeout", parsed.timeout_s.to_string())
             .with("st_remote_op", id)
-            .with("st_target", wish.target.as_str())
-            .with("st_device_action", wish.action.as_str())
+            .with("st_target", parsed.target.as_str())
+            .with("st_device_action", parsed.action.as_str())
             .with("st_origin", self.own.as_str())
-            .with("st_clientid", op.asker.client_id.as_str())
-            .with("st_clientname", op.asker.client_name.as_str());
+            .with("st_clientid", op.requester.client_id.as_str())
+            .with("st_clientname", op.requester.client_name.as_str());
         if let Some(relayed) = relayed {
             query.set("st_remote_op_relay", relayed);
         }
         let text = format!(
             "Requesting peer fencing ({}) targeting {} | id={id}",
-            wish.action, wish.target
+            parsed.action, parsed.target
         );
         self.log(Priority::Notice, text);
-        self.tell("st_notify_history", &wire::done(), None);
-        self.peer(None, query);
+        self.notify("st_notify_history", &wire::done(), None);
+        self.send(None, query);
         self.advance(now, id);
     }
 
     /// Whether the target was already fenced, and the client has not read that notification yet.
-    fn is_news_to(&mut self, to: &ReplyTo, request: &Element, new: &Operation) -> bool {
+    fn has_unread_result(&mut self, to: &ReplyTo, request: &Element, new: &Operation) -> bool {
         let data = wire::with_attr(request, "st_heard");
-        let heard = data.and_then(|data| data.get("st_heard"));
-        let (ReplyTo::Client { client, .. }, Some(heard)) = (to, heard) else { return false };
+        let acknowledged = data.and_then(|data| data.get("st_heard"));
+        let (ReplyTo::Client { client, .. }, Some(acknowledged)) = (to, acknowledged) else {
+            return false;
+        };
         if new.action == "on" {
             return false;
         }
         let Some(client) = self.clients.get_mut(client) else { return false };
-        let unknown = if client.is_controller() { self.down.tell(&new.target) } else { None };
-        let unheard = client.told.after(heard).chain(unknown);
-        unheard.filter_map(|id| self.operations.get(id)).any(|op| {
+        let unknown =
+            if client.is_controller() { self.down.take_unreported(&new.target) } else { None };
+        let unread = client.unacknowledged.after(acknowledged).chain(unknown);
+        unread.filter_map(|id| self.operations.get(id)).any(|op| {
             op.state == State::Done
                 && op.target.eq_ignore_ascii_case(&new.target)
                 && op.action != "on"
@@ -314,7 +324,7 @@ impl Core {
         let op = message.get("st_op").unwrap_or_default();
         if is_reply {
             match op {
-                "st_query" => self.on_offer(now, from, message),
+                "st_query" => self.on_query_reply(now, from, message),
                 "st_notify" => self.on_result(now, from, message),
                 "st_fence" => self.on_step_result(now, from, message),
                 _ => {}
@@ -327,10 +337,10 @@ impl Core {
                 self.remember(from, message);
                 self.on_query(now, &to, message);
             }
-            "st_fence" => self.on_fence_order(now, from, message),
+            "st_fence" => self.on_step_request(now, from, message),
             "st_relay" => self.on_fence_request(now, &to, message, fresh_id),
             "st_fence_history" => self.on_history_message(now, from, message),
-            "st_timeout_update" => self.on_patience(now, message),
+            "st_timeout_update" => self.on_timeout_update(now, message),
             "poke" => self.on_hello(from, message),
             // `rm_node_cache` only concerns cached names.
             _ => {}
@@ -345,11 +355,11 @@ impl Core {
             return;
         }
         let relayed = message.get("st_remote_op_relay").and_then(|id| self.operations.get_mut(id));
-        if let Some(Role::HandedOn { led_as, .. }) = relayed.map(|op| &mut op.role) {
+        if let Some(Role::Relayed { peer_operation, .. }) = relayed.map(|op| &mut op.role) {
             // Link the relayed request to the operation that the peer started for it.
-            *led_as = Some(id.to_owned());
+            *peer_operation = Some(id.to_owned());
         }
-        let asker = Asker {
+        let requester = Requester {
             client_id: get("st_clientid").to_owned(),
             client_name: get("st_clientname").to_owned(),
             call_id: get("st_callid").to_owned(),
@@ -362,20 +372,21 @@ impl Core {
             get("st_target"),
             get("st_device_action"),
             originator,
-            asker,
+            requester,
         );
         self.operations.insert(id.to_owned(), op);
-        self.tell("st_notify_history", &wire::done(), None);
+        self.notify("st_notify_history", &wire::done(), None);
     }
 
     /// Handles a peer's reply to the query.
-    fn on_offer(&mut self, now: Now, from: &str, message: &Element) {
+    fn on_query_reply(&mut self, now: Now, from: &str, message: &Element) {
         let id = wire::attr(message, "st_remote_op").unwrap_or_default().to_owned();
-        let Some(lead) = self.operations.get_mut(&id).and_then(Operation::lead) else { return };
+        let Some(plan) = self.operations.get_mut(&id).and_then(Operation::plan) else { return };
         let list = wire::with_attr(message, "st-available-devices");
         let devices = list.into_iter().flat_map(Element::children);
-        let offers = devices.filter(|element| element.has("agent")).filter_map(Offer::read);
-        lead.heard(from, offers.collect());
+        let candidates =
+            devices.filter(|element| element.has("agent")).filter_map(QueryResult::read);
+        plan.record(from, candidates.collect());
         self.advance(now, &id);
     }
 }

@@ -47,7 +47,7 @@ impl Core {
         }
         if device.abilities.is_none() {
             let agent = device.agent.clone();
-            self.learn(&agent);
+            self.read_metadata(&agent);
         }
         self.devices.insert(device.id.clone(), device);
     }
@@ -69,20 +69,25 @@ impl Core {
         let data = Element::new(kind)
             .with("st_device_id", id)
             .with("st_active", self.devices.len().to_string());
-        self.tell(kind, outcome, Some(data));
+        self.notify(kind, outcome, Some(data));
     }
 
-    pub(super) fn learn(&mut self, agent: &str) {
-        if self.learning.insert(agent.to_owned()) {
-            self.outputs.push_back(Output::Learn { agent: agent.to_owned() });
+    pub(super) fn read_metadata(&mut self, agent: &str) {
+        if self.reading_metadata.insert(agent.to_owned()) {
+            self.outputs.push_back(Output::ReadMetadata { agent: agent.to_owned() });
         }
     }
 
-    pub(super) fn on_learned(&mut self, now: base::Now, agent: &str, abilities: Option<Abilities>) {
-        self.learning.remove(agent);
+    pub(super) fn on_metadata(
+        &mut self,
+        now: base::Now,
+        agent: &str,
+        abilities: Option<Abilities>,
+    ) {
+        self.reading_metadata.remove(agent);
         match abilities {
             Some(abilities) => {
-                self.relearn.remove(agent);
+                self.metadata_retries.remove(agent);
                 self.abilities.insert(agent.to_owned(), abilities);
                 for device in self.devices.values_mut().filter(|device| device.agent == agent) {
                     device.abilities = Some(abilities);
@@ -90,10 +95,12 @@ impl Core {
             }
             None => {
                 // Retry with back-off.
-                let wait =
-                    self.relearn.get(agent).map_or(Duration::from_secs(10), |(_, last)| *last);
+                let wait = self
+                    .metadata_retries
+                    .get(agent)
+                    .map_or(Duration::from_secs(10), |(_, last)| *last);
                 let next = (wait * 2).min(Duration::from_secs(160));
-                self.relearn.insert(agent.to_owned(), (now.mono + wait, next));
+                self.metadata_retries.insert(agent.to_owned(), (now.mono + wait, next));
                 self.log(
                     Priority::Warning,
                     format!("Could not get metadata of fence agent {agent}"),
@@ -110,7 +117,7 @@ impl Core {
             self.device_changed("st_device_register", &id, &wire::done());
             self.answer(&to, &request, &wire::done(), None);
         }
-        self.searches_learned(now);
+        self.resume_searches(now);
     }
 
     pub(super) fn on_config(&mut self, config: Config) {
@@ -181,7 +188,7 @@ impl Core {
         let data = Element::new(kind)
             .with("st_device_id", format!("{}[{index}]", selector.describe()))
             .with("st_active", self.api_levels.len().to_string());
-        self.tell(kind, &wire::done(), Some(data));
+        self.notify(kind, &wire::done(), Some(data));
         wire::done()
     }
 
@@ -201,7 +208,7 @@ impl Core {
     }
 
     /// A pseudo-random number below `limit`.
-    pub(super) fn roll(&mut self, limit: u64) -> u64 {
+    pub(super) fn random_below(&mut self, limit: u64) -> u64 {
         self.random ^= self.random << 13;
         self.random ^= self.random >> 7;
         self.random ^= self.random << 17;
@@ -240,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_is_one_whoever_names_it() {
+    fn cib_and_client_registrations_share_a_device() {
         let mut core = Core::new("n1", 1);
         core.handle_input(NOW, Input::Configured(configured(7, &[("ip", "1")])));
         assert_eq!(notes(&mut core), ["Added 'd' to device list"]);

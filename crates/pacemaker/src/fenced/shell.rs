@@ -40,7 +40,7 @@ const CIB: Token = Token(4);
 /// The first event loop token for running agents.
 const RUNS: u64 = 1000;
 /// The first run number for metadata calls.
-const LESSONS: u64 = 1 << 48;
+const METADATA_RUNS: u64 = 1 << 48;
 
 const CIB_RETRY: Duration = Duration::from_millis(200);
 const METADATA_TIMEOUT: Duration = Duration::from_secs(30);
@@ -49,7 +49,7 @@ struct Run {
     process: Process,
     deadline: Option<Time>,
     /// The agent's name, if this is a metadata call.
-    learns: Option<String>,
+    metadata_of: Option<String>,
 }
 
 struct Shell {
@@ -60,7 +60,7 @@ struct Shell {
     core: Core,
     places: Places,
     runs: BTreeMap<u64, Run>,
-    last_lesson: u64,
+    last_metadata_run: u64,
     tickets: BTreeMap<u64, (u64, i32, u32)>,
     last_ticket: u64,
     cib: CibLink,
@@ -114,10 +114,10 @@ fn run() -> io::Result<CrmExit> {
         service,
         wire,
         group,
-        core: Core::new(&own, seed).with_pid(std::process::id()).with_life(uuid()),
+        core: Core::new(&own, seed).with_pid(std::process::id()).with_incarnation(uuid()),
         places: Places::system(),
         runs: BTreeMap::new(),
-        last_lesson: LESSONS,
+        last_metadata_run: METADATA_RUNS,
         tickets: BTreeMap::new(),
         last_ticket: 0,
         cib: CibLink::new(None, CIB_RETRY),
@@ -208,7 +208,7 @@ impl Shell {
                 Output::Run { job, device, agent, call, timeout } => {
                     self.start(job, &device, &agent, call, timeout);
                 }
-                Output::Learn { agent } => self.learn(agent),
+                Output::ReadMetadata { agent } => self.read_metadata(agent),
                 Output::Panic(why) => {
                     base::log!(Priority::Emerg, "Signaling parent to panic: {why}");
                     self.exit = Some(CrmExit::Panic);
@@ -331,20 +331,26 @@ impl Shell {
         }
     }
 
-    fn learn(&mut self, agent: String) {
+    fn read_metadata(&mut self, agent: String) {
         let Some(program) = self.places.fence_program(&agent) else {
-            return self.core.handle_input(now(), Input::Learned { agent, abilities: None });
+            return self.core.handle_input(now(), Input::MetadataRead { agent, abilities: None });
         };
-        self.last_lesson += 1;
-        self.run(self.last_lesson, &program.lesson(), METADATA_TIMEOUT, Some(agent));
+        self.last_metadata_run += 1;
+        self.run(self.last_metadata_run, &program.lesson(), METADATA_TIMEOUT, Some(agent));
     }
 
-    fn run(&mut self, number: u64, command: &Command, timeout: Duration, learns: Option<String>) {
+    fn run(
+        &mut self,
+        number: u64,
+        command: &Command,
+        timeout: Duration,
+        metadata_of: Option<String>,
+    ) {
         match Process::start(command) {
             Ok(process) => {
                 let token = Token(RUNS + number);
                 let deadline = Some(qb::mainloop::now() + timeout);
-                let mut run = Run { process, deadline, learns };
+                let mut run = Run { process, deadline, metadata_of };
                 let watched = run
                     .process
                     .wakers()
@@ -357,31 +363,31 @@ impl Shell {
                 self.runs.insert(number, run);
                 self.on_run(number);
             }
-            Err(ended) => self.ended(number, learns, ended, String::new(), String::new()),
+            Err(ended) => self.ended(number, metadata_of, ended, String::new(), String::new()),
         }
     }
 
     fn on_run(&mut self, number: u64) {
         let Some(run) = self.runs.get_mut(&number) else { return };
         let Some(finished) = run.process.advance() else { return };
-        let learns = self.runs.remove(&number).and_then(|run| run.learns);
-        self.ended(number, learns, finished.ended, finished.stdout, finished.stderr);
+        let metadata_of = self.runs.remove(&number).and_then(|run| run.metadata_of);
+        self.ended(number, metadata_of, finished.ended, finished.stdout, finished.stderr);
         self.drain();
     }
 
     fn ended(
         &mut self,
         number: u64,
-        learns: Option<String>,
+        metadata_of: Option<String>,
         ended: Ended,
         stdout: String,
         stderr: String,
     ) {
-        let input = match learns {
+        let input = match metadata_of {
             Some(agent) => {
                 let good = ended == Ended::Exited(0);
                 let meta = if good { Metadata::parse(&stdout).ok() } else { None };
-                Input::Learned { agent, abilities: meta.as_ref().map(Abilities::of) }
+                Input::MetadataRead { agent, abilities: meta.as_ref().map(Abilities::of) }
             }
             None => Input::Ended { job: number, ended, stdout, stderr },
         };

@@ -20,8 +20,8 @@ use xml::Element;
 
 use super::core::{Core, Output, ReplyTo};
 use super::device::Device;
-use super::lead::Doing;
 use super::operation::{Operation, State};
+use super::plan::StepState;
 use super::wire;
 
 /// The id of the device.
@@ -189,15 +189,15 @@ impl Core {
             timeout.as_secs(),
             op.target,
             op.action,
-            op.asker.client_name
+            op.requester.client_name
         );
         op.state = State::Exec;
         op.delegate = Some(own);
-        let Some(lead) = Operation::lead(op) else { return };
+        let Some(plan) = Operation::plan(op) else { return };
         let until = now.mono + timeout;
-        lead.doing = Doing::Watchdog { peer: peer.map(str::to_owned), until };
+        plan.step_state = StepState::Watchdog { peer: peer.map(str::to_owned), until };
         // The total timeout must not expire first, since the wait ends in success.
-        lead.total_until = lead.total_until.map(|total| total.max(until + Duration::from_secs(1)));
+        plan.total_until = plan.total_until.map(|total| total.max(until + Duration::from_secs(1)));
         self.log(Priority::Notice, text);
     }
 }
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn the_fencer_reads_the_options_that_the_table_says() {
+    fn options_match_the_settings_table() {
         let differences = cib::settings::Reader::Fencer.check(|options| {
             Settings::read(&Element::new("cib"), options);
         });

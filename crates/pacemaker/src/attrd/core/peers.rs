@@ -12,7 +12,7 @@ impl Attrd {
     pub(super) fn on_peer_message(&mut self, now: Now, message: &Element) {
         let from = message.get("src").unwrap_or("").to_owned();
         if message.has("crm_task") {
-            self.ballot(now, &from, message);
+            self.on_ballot(now, &from, message);
             return;
         }
         let call = message.get("call-id").and_then(|call| call.parse().ok());
@@ -45,7 +45,7 @@ impl Attrd {
                 }
             }
             Some("sync") => self.send_all(Some(&from)),
-            Some("sync-response") => self.sync_response(now, &from, message),
+            Some("sync-response") => self.on_sync_response(now, &from, message),
             Some("confirm") => {
                 if let Some(call) = call {
                     self.confirmed(call, &from);
@@ -77,11 +77,11 @@ impl Attrd {
         }
     }
 
-    pub(super) fn ballot(&mut self, now: Now, from: &str, message: &Element) {
+    pub(super) fn on_ballot(&mut self, now: Now, from: &str, message: &Element) {
         let before = self.election.phase();
         let outcome =
             self.election.count(now.mono, epoch(now), self.age, &self.peers, message, true);
-        self.vote_out(outcome);
+        self.send_votes(outcome);
         match self.election.phase() {
             Phase::Start => {
                 self.writer = None;
@@ -97,7 +97,7 @@ impl Attrd {
         }
     }
 
-    pub(super) fn vote_out(&mut self, outcome: Outcome) {
+    pub(super) fn send_votes(&mut self, outcome: Outcome) {
         if let Some(vote) = outcome.vote {
             self.outputs.push_back(Output::Send { to: None, xml: vote });
         }
@@ -111,7 +111,7 @@ impl Attrd {
             return;
         }
         let outcome = self.election.vote(now.mono, epoch(now), self.age, &self.peers);
-        self.vote_out(outcome);
+        self.send_votes(outcome);
     }
 
     pub(super) fn check_election(&mut self, now: Now) {
@@ -161,7 +161,7 @@ impl Attrd {
         }
     }
 
-    pub(super) fn sync_response(&mut self, now: Now, from: &str, message: &Element) {
+    pub(super) fn on_sync_response(&mut self, now: Now, from: &str, message: &Element) {
         let sender_won = message.get("attr_writer") == Some("3");
         let own = from.eq_ignore_ascii_case(&self.own_name);
         if sender_won {
@@ -351,9 +351,10 @@ impl Attrd {
         let Some(attribute) = self.attributes.get_mut(name) else { return };
         let value = attribute.entry(host);
         value.seen = true;
-        let told: u32 = update.get("attr_host_id").and_then(|id| id.parse().ok()).unwrap_or(0);
-        if value.node_id == 0 && told != 0 && !is_remote {
-            value.node_id = told;
+        let reported_id: u32 =
+            update.get("attr_host_id").and_then(|id| id.parse().ok()).unwrap_or(0);
+        if value.node_id == 0 && reported_id != 0 && !is_remote {
+            value.node_id = reported_id;
             if is_writer && attribute.unknown_peer {
                 self.write(name, false);
             }

@@ -25,7 +25,7 @@ impl Based {
                 return self.send_copy(request, op == Op::Sync);
             }
             Op::Sync | Op::SyncOne | Op::Shutdown | Op::Noop => (Rc::OK, None),
-            Op::Kept => return self.look_up_kept(None, request),
+            Op::Kept => return self.read_history(None, request),
             _ => self.perform(now, op, request),
         };
         if answer {
@@ -35,7 +35,7 @@ impl Based {
 
     /// Logs and scheduler inputs may contain data that ACLs hide, so with ACLs enabled only root
     /// and the cluster user may read them. TCP clients never may.
-    pub(in crate::based) fn look_up_kept(&mut self, to: Option<&str>, request: &Element) {
+    pub(in crate::based) fn read_history(&mut self, to: Option<&str>, request: &Element) {
         let user = request.get("cib_user").unwrap_or("");
         let client = request.get("cib_clientid").unwrap_or("");
         let is_remote = to.is_none()
@@ -77,8 +77,8 @@ impl Based {
         op: Op,
         message: &Element,
     ) -> (Rc, Option<Arc<Element>>) {
-        let mends = matches!(op, Op::Replace | Op::Erase | Op::Upgrade);
-        if !self.status.is_ok() && !mends && op != Op::Noop {
+        let repairs = matches!(op, Op::Replace | Op::Erase | Op::Upgrade);
+        if !self.status.is_ok() && !repairs && op != Op::Noop {
             return (self.status, Some(Arc::clone(&self.cib)));
         }
         let input = messages::field(message, "cib_calldata").cloned();
@@ -86,7 +86,7 @@ impl Based {
         let outcome = self.outcome(now, op, message, input.as_ref(), &self.cib, want_digest);
         let (rc, output) = (outcome.rc, outcome.output.clone());
         if op.modifies() {
-            self.settle(now, op, message, input, outcome, want_digest);
+            self.commit(now, op, message, input, outcome, want_digest);
         }
         let is_dry = messages::number(message, "cib_callopt") & call::DRYRUN != 0;
         if rc.is_ok() && is_dry && output.is_none() { (rc, None) } else { (rc, output) }
@@ -115,7 +115,7 @@ impl Based {
             schema_max: message.get("cib_schema_max"),
             digest: message.get("digest"),
             counters_given: is_copy,
-            as_in: Some(messages::spoken_set(document)),
+            as_in: Some(messages::cluster_feature_set(document)),
             origin: message.get("src"),
             client: message.get("cib_clientname"),
             now: &date,
@@ -125,7 +125,7 @@ impl Based {
     }
 
     /// Adopts the new CIB, persists it, and notifies subscribers.
-    pub(super) fn settle(
+    pub(super) fn commit(
         &mut self,
         now: Now,
         op: Op,
@@ -186,11 +186,11 @@ impl Based {
             && let Some(diff) = &outcome.diff
         {
             let clients = self.subscribers("cib_diff_notify");
-            let (veiled, clients): (Vec<u64>, Vec<u64>) =
-                clients.into_iter().partition(|client| self.sees_little(*client, &before));
-            if !veiled.is_empty() {
-                let xml = messages::veiled_notification(op.as_str(), outcome.rc, &self.cib);
-                self.push(Output::Notify { clients: veiled, xml });
+            let (redacted, clients): (Vec<u64>, Vec<u64>) =
+                clients.into_iter().partition(|client| self.is_restricted(*client, &before));
+            if !redacted.is_empty() {
+                let xml = messages::redacted_notification(op.as_str(), outcome.rc, &self.cib);
+                self.push(Output::Notify { clients: redacted, xml });
             }
             if !clients.is_empty() {
                 // For a transaction, the resulting patch is more useful than the input.
@@ -219,7 +219,7 @@ impl Based {
     }
 
     /// Whether access control applies to a client, before a change or after it.
-    fn sees_little(&self, client: u64, before: &Element) -> bool {
+    fn is_restricted(&self, client: u64, before: &Element) -> bool {
         self.clients.get(&client).is_some_and(|state| {
             cib::acl::applies(before, &state.user) || cib::acl::applies(&self.cib, &state.user)
         })

@@ -11,29 +11,29 @@ use std::process::{Child, Command, Stdio};
 use qb::mainloop::{ChildExit, ChildWatch};
 use rustix::process::Signal;
 
-use super::gate::Verdict;
 use super::pam::{self, PamError};
+use super::sessions::AuthResult;
 
 /// The argument that selects this mode.
-pub const WORD: &str = "check-login";
+pub const SUBCOMMAND: &str = "check-login";
 /// Larger than any user name plus password.
 const INPUT_MAX: u64 = 8192;
-const EXIT_WRONG: i32 = 1;
-const EXIT_UNABLE: i32 = 2;
+const EXIT_REJECTED: i32 = 1;
+const EXIT_UNAVAILABLE: i32 = 2;
 
 /// The child's entry point.
 pub fn main() -> i32 {
     let mut input = String::new();
     if io::stdin().lock().take(INPUT_MAX).read_to_string(&mut input).is_err() {
-        return EXIT_UNABLE;
+        return EXIT_UNAVAILABLE;
     }
-    let Some((user, password)) = input.split_once('\0') else { return EXIT_UNABLE };
+    let Some((user, password)) = input.split_once('\0') else { return EXIT_UNAVAILABLE };
     let service = std::env::var("CIB_pam_service").ok().filter(|name| !name.is_empty());
     match pam::check(service.as_deref().unwrap_or("login"), user, password) {
         Ok(()) => 0,
         Err(error) => {
             eprintln!("{error}");
-            if matches!(error, PamError::Unable(_)) { EXIT_UNABLE } else { EXIT_WRONG }
+            if matches!(error, PamError::Unavailable(_)) { EXIT_UNAVAILABLE } else { EXIT_REJECTED }
         }
     }
 }
@@ -55,7 +55,7 @@ impl Check {
         let mut command = Command::new("/proc/self/exe");
         command
             .arg0("pacemaker-based")
-            .arg(WORD)
+            .arg(SUBCOMMAND)
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::piped());
@@ -84,17 +84,17 @@ impl Check {
     }
 
     /// The result and the error text; `None` while the child runs.
-    pub fn verdict(&mut self) -> Option<(Verdict, String)> {
+    pub fn auth_result(&mut self) -> Option<(AuthResult, String)> {
         let exit = match self.watch.try_reap() {
             Ok(None) => return None,
             Ok(Some(exit)) => exit,
             Err(error) => {
                 self.done = true;
-                return Some((Verdict::Unable, error.to_string()));
+                return Some((AuthResult::Unavailable, error.to_string()));
             }
         };
         self.done = true;
-        let mut words = Vec::new();
+        let mut reason = Vec::new();
         if let Some(stderr) = self.child.stderr.take() {
             // The child has exited, so its output is in the pipe. Do not wait for EOF: processes
             // spawned by a PAM module may hold the pipe open.
@@ -102,16 +102,16 @@ impl Check {
             if rustix::io::ioctl_fionread(&stderr).is_ok_and(|n| n > 0)
                 && let Ok(n) = rustix::io::read(&stderr, &mut buffer)
             {
-                words.extend_from_slice(buffer.get(..n).unwrap_or(&[]));
+                reason.extend_from_slice(buffer.get(..n).unwrap_or(&[]));
             }
         }
-        let words = String::from_utf8_lossy(&words).trim().to_owned();
-        let verdict = match exit {
-            ChildExit::Code(0) => Verdict::Right,
-            ChildExit::Code(EXIT_WRONG) => Verdict::Wrong,
-            ChildExit::Code(_) | ChildExit::Signal(_) => Verdict::Unable,
+        let reason = String::from_utf8_lossy(&reason).trim().to_owned();
+        let auth_result = match exit {
+            ChildExit::Code(0) => AuthResult::Accepted,
+            ChildExit::Code(EXIT_REJECTED) => AuthResult::Rejected,
+            ChildExit::Code(_) | ChildExit::Signal(_) => AuthResult::Unavailable,
         };
-        Some((verdict, words))
+        Some((auth_result, reason))
     }
 }
 

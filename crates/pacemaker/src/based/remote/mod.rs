@@ -8,9 +8,9 @@
 //!
 //! Source: `spec/pacemaker-ipc.md` §4.8.
 
-pub mod doors;
-pub mod gate;
+pub mod listeners;
 pub mod login;
 pub mod pam;
+pub mod sessions;
 #[cfg(test)]
 mod tests;

@@ -88,8 +88,8 @@ unsafe extern "C" fn converse(
     // SAFETY: `data` is the `Answers` of `check`, which outlives the PAM transaction.
     let answers = unsafe { &*data.cast::<Answers>() };
     // SAFETY: a plain zeroed allocation. PAM frees it and the strings in it.
-    let room = unsafe { libc::calloc(count, size_of::<Response>()) }.cast::<Response>();
-    if room.is_null() {
+    let buffer = unsafe { libc::calloc(count, size_of::<Response>()) }.cast::<Response>();
+    if buffer.is_null() {
         return PAM_BUF_ERR;
     }
     for at in 0..count {
@@ -106,10 +106,10 @@ unsafe extern "C" fn converse(
         };
         // SAFETY: `answer` is NUL-terminated and `at` is within `buffer`. If strdup fails, the
         // field stays null, which modules treat as no response.
-        unsafe { (*room.add(at)).text = libc::strdup(answer.as_ptr()) };
+        unsafe { (*buffer.add(at)).text = libc::strdup(answer.as_ptr()) };
     }
     // SAFETY: `responses` is valid for writing a pointer; PAM owns `buffer` from here on.
-    unsafe { *responses = room };
+    unsafe { *responses = buffer };
     PAM_SUCCESS
 }
 
@@ -122,7 +122,7 @@ struct Answers {
 pub enum PamError {
     /// PAM is missing or failed to start.
     #[error("cannot ask PAM: {0}")]
-    Unable(String),
+    Unavailable(String),
     /// PAM rejected the login with this message.
     #[error("{0}")]
     Refused(String),
@@ -136,7 +136,7 @@ pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> 
     let text = |text: &str| {
         CString::new(text).map_err(|_| PamError::Refused("a NUL in a name or password".to_owned()))
     };
-    let f = load().map_err(|error| PamError::Unable(error.to_string()))?;
+    let f = load().map_err(|error| PamError::Unavailable(error.to_string()))?;
     let service = text(service)?;
     let answers = Answers { user: text(user)?, password: text(password)? };
     let conv = Conv { call: converse, data: ptr::from_ref(&answers).cast_mut().cast() };
@@ -145,7 +145,7 @@ pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> 
     // that live until pam_end; `converse` only reads the answers.
     let started = unsafe { (f.start)(service.as_ptr(), answers.user.as_ptr(), &conv, &mut handle) };
     if started != PAM_SUCCESS || handle.is_null() {
-        return Err(PamError::Unable(format!("pam_start gives {started}")));
+        return Err(PamError::Unavailable(format!("pam_start gives {started}")));
     }
     // SAFETY: the handle of a started transaction.
     let mut result = unsafe { (f.authenticate)(handle, 0) };
@@ -154,17 +154,17 @@ pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> 
         result = unsafe { (f.account)(handle, 0) };
     }
     // SAFETY: pam_strerror returns a static string or null for any code.
-    let words = unsafe {
-        let words = (f.strerror)(handle, result);
-        if words.is_null() {
+    let reason = unsafe {
+        let reason = (f.strerror)(handle, result);
+        if reason.is_null() {
             result.to_string()
         } else {
-            CStr::from_ptr(words).to_string_lossy().into_owned()
+            CStr::from_ptr(reason).to_string_lossy().into_owned()
         }
     };
     // SAFETY: the transaction is ended once, after its last use.
     unsafe { (f.end)(handle, result) };
-    if result == PAM_SUCCESS { Ok(()) } else { Err(PamError::Refused(words)) }
+    if result == PAM_SUCCESS { Ok(()) } else { Err(PamError::Refused(reason)) }
 }
 
 #[cfg(test)]
@@ -172,29 +172,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn questions_are_answered_and_nothing_else() {
+    fn only_prompts_get_responses() {
         let answers = Answers { user: c"ann".into(), password: c"geheim".into() };
         let data = ptr::from_ref(&answers).cast_mut().cast::<c_void>();
         let ask = |styles: &[c_int]| {
             let messages: Vec<Message> =
                 styles.iter().map(|style| Message { style: *style, text: c"?".as_ptr() }).collect();
             let pointers: Vec<*const Message> = messages.iter().map(ptr::from_ref).collect();
-            let mut room = ptr::null_mut();
+            let mut buffer = ptr::null_mut();
             let n = c_int::try_from(styles.len()).unwrap();
             // SAFETY: the arguments are valid as in a call from PAM; the result is read and freed
             // here.
             unsafe {
-                assert_eq!(converse(n, pointers.as_ptr(), &mut room, data), PAM_SUCCESS);
+                assert_eq!(converse(n, pointers.as_ptr(), &mut buffer, data), PAM_SUCCESS);
                 let texts: Vec<Option<String>> = (0..styles.len())
                     .map(|at| {
-                        let text = (*room.add(at)).text;
+                        let text = (*buffer.add(at)).text;
                         let copy = (!text.is_null())
                             .then(|| CStr::from_ptr(text).to_string_lossy().into_owned());
                         libc::free(text.cast());
                         copy
                     })
                     .collect();
-                libc::free(room.cast());
+                libc::free(buffer.cast());
                 texts
             }
         };
@@ -204,10 +204,10 @@ mod tests {
             ask(&[PAM_PROMPT_ECHO_ON, 3, 4, PAM_PROMPT_ECHO_OFF]),
             [some("ann"), None, None, some("geheim")]
         );
-        let mut room = ptr::null_mut();
+        let mut buffer = ptr::null_mut();
         for n in [-1, 0, 33] {
             // SAFETY: the arguments are rejected before any pointer is dereferenced.
-            let refused = unsafe { converse(n, ptr::null(), &mut room, data) };
+            let refused = unsafe { converse(n, ptr::null(), &mut buffer, data) };
             assert_eq!(refused, PAM_CONV_ERR);
         }
     }

@@ -5,7 +5,7 @@ use crate::based::messages;
 
 /// A full patch would reveal data that ACLs hide.
 #[test]
-fn notifications_tell_nothing_to_who_may_not_see_everything() {
+fn notifications_are_redacted_under_acls() {
     let mut world = World::new(1);
     world.connect(0, 1, "root");
     world.connect(0, 2, "ann");
@@ -42,7 +42,7 @@ fn notifications_tell_nothing_to_who_may_not_see_everything() {
 
 /// If even the compressed message is too large, the client must neither hang nor miss the change.
 #[test]
-fn who_has_no_room_for_a_message_is_told_so() {
+fn oversized_messages_are_shortened() {
     let mut world = World::new(1);
     world.connect(0, 1, "root");
     let follow = "<cib-callback cib_op='cib_notify' cib_notify_type='cib_diff_notify' \
@@ -68,7 +68,7 @@ fn who_has_no_room_for_a_message_is_told_so() {
 
 /// Like upstream's library, this uses one synchronous and one asynchronous connection.
 #[test]
-fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
+fn tcp_clients_get_only_operation_replies_and_obey_acls() {
     let mut world = World::new(2);
     world.connect(0, 1, "root");
     for (client, user) in [(3, "hacluster"), (7, "hacluster"), (11, "ann")] {

@@ -93,16 +93,16 @@ fn digests_are_compared_and_sent_so_that_all_releases_agree() {
         world.call(0, 1, "cib_op='cib_master'", "<x/>");
         world.call(0, 1, "cib_op='cib_create' cib_section='nodes'", APOSTROPHE);
         let document = Element::clone(world.nodes[0].based.document());
-        for (asker, escaping) in [
+        for (requester, escaping) in [
             ("3.16.1", digest::Escaping::Old),
             ("3.19.0", digest::Escaping::Old),
             ("3.19.5", digest::Escaping::New),
             ("3.20.5", digest::Escaping::New),
         ] {
-            let ping = Element::new("ping").with("crm_feature_set", asker);
+            let ping = Element::new("ping").with("crm_feature_set", requester);
             let response = messages::ping_response(&ping, &document);
             let expected = digest::v2_as(&document, escaping);
-            assert_eq!(response.get("digest"), Some(expected.as_str()), "{asker}");
+            assert_eq!(response.get("digest"), Some(expected.as_str()), "{requester}");
             // The primary accepts either digest.
             world.now = world.now + std::time::Duration::from_secs(6);
             world.timeout(0);
@@ -116,7 +116,7 @@ fn digests_are_compared_and_sent_so_that_all_releases_agree() {
                 .with("cib_isreplyto", "node1")
                 .with_child(Element::new("cib_calldata").with_child(response));
             world.input(0, Input::Peer("node2", reply));
-            assert!(world.group.is_empty(), "{asker}: {:?}", world.group);
+            assert!(world.group.is_empty(), "{requester}: {:?}", world.group);
         }
         let copy = messages::full_copy(&Element::new("x"), "node2", &document.into());
         assert_eq!((copy.get("digest"), copy.get("crm_feature_set")), (None, Some(set)));

@@ -43,7 +43,7 @@ pub(super) struct Net {
     /// When the loss of a host is seen.
     losses: Vec<u64>,
     /// Messages to clients: time in seconds, node, client, message.
-    pub(super) said: Vec<(u64, String, u64, Element)>,
+    pub(super) client_messages: Vec<(u64, String, u64, Element)>,
     pub(super) runs: Vec<Run>,
     /// Hosts that lost power, in order.
     pub(super) dead: Vec<String>,
@@ -64,12 +64,12 @@ impl Net {
             wire: VecDeque::new(),
             agents: Vec::new(),
             losses: Vec::new(),
-            said: Vec::new(),
+            client_messages: Vec::new(),
             runs: Vec::new(),
             dead: Vec::new(),
             fresh: 0,
         };
-        net.tell_peers();
+        net.update_peers();
         for name in net.names() {
             net.connect(&name, 1, "controller");
         }
@@ -86,7 +86,7 @@ impl Net {
     }
 
     /// Sends `node` a history update in which its operations have succeeded.
-    pub(super) fn learns_the_end(&mut self, node: &str) {
+    pub(super) fn sync_success(&mut self, node: &str) {
         let epoch = self.now().epoch;
         let mut list = Element::new("st_history").with("st_differential", "true");
         for op in self.nodes[node].operations.values() {
@@ -115,17 +115,27 @@ impl Net {
             match output {
                 Output::Send { to, message } => self.wire.push_back((node.to_owned(), to, message)),
                 Output::Respond { ticket, message } => {
-                    self.said.push((self.now_ms / 1000, node.to_owned(), ticket, message));
+                    self.client_messages.push((
+                        self.now_ms / 1000,
+                        node.to_owned(),
+                        ticket,
+                        message,
+                    ));
                 }
                 Output::Notify { client, message } => {
-                    self.said.push((self.now_ms / 1000, node.to_owned(), client, message));
+                    self.client_messages.push((
+                        self.now_ms / 1000,
+                        node.to_owned(),
+                        client,
+                        message,
+                    ));
                 }
                 Output::Run { job, call, timeout, .. } => {
                     self.run(node, job, &call.input(), timeout)
                 }
-                Output::Learn { agent } => {
+                Output::ReadMetadata { agent } => {
                     let abilities = Some(abilities(&agent));
-                    self.input(node, Input::Learned { agent, abilities });
+                    self.input(node, Input::MetadataRead { agent, abilities });
                 }
                 Output::Panic(_) => self.kill(node),
                 Output::Log(..) => {}
@@ -172,15 +182,15 @@ impl Net {
     }
 
     /// A host starts again.
-    pub(super) fn back(&mut self, node: &str) {
+    pub(super) fn restart(&mut self, node: &str) {
         let core = Core::new(node, 7).with_pid(140 + self.ids[node]);
         self.nodes.insert(node.to_owned(), core);
-        self.tell_peers();
+        self.update_peers();
         self.connect(node, 1, "controller");
     }
 
     /// Partitions a host from the others.
-    pub(super) fn parts(&mut self, node: &str) {
+    pub(super) fn isolate(&mut self, node: &str) {
         let apart = self.ids[node];
         let others: BTreeMap<String, u32> = self
             .ids
@@ -194,18 +204,18 @@ impl Net {
     }
 
     /// Heals all partitions.
-    pub(super) fn meet(&mut self) {
-        self.tell_peers();
+    pub(super) fn heal(&mut self) {
+        self.update_peers();
     }
 
     /// Broadcasts a fencer's incarnation id.
-    pub(super) fn says_hello(&mut self, node: &str, life: &str) {
-        let hello = Core::new(node, 1).with_life(life.to_owned()).hello();
+    pub(super) fn send_hello(&mut self, node: &str, incarnation: &str) {
+        let hello = Core::new(node, 1).with_incarnation(incarnation.to_owned()).hello();
         self.wire.push_back((node.to_owned(), None, hello));
         self.wait(0);
     }
 
-    fn tell_peers(&mut self) {
+    fn update_peers(&mut self) {
         let names = self.names();
         let peers = self.ids.iter().filter(|(name, _)| names.contains(name));
         let peers: BTreeMap<String, u32> = peers.map(|(name, id)| (name.clone(), *id)).collect();
@@ -215,7 +225,7 @@ impl Net {
     }
 
     /// Processes one due event; false if there is none.
-    fn happen(&mut self) -> bool {
+    fn step(&mut self) -> bool {
         if let Some((from, to, message)) = self.wire.pop_front() {
             for name in self.names() {
                 if to.as_ref().is_none_or(|to| *to == name) {
@@ -228,7 +238,7 @@ impl Net {
         }
         if let Some(at) = self.losses.iter().position(|at| *at <= self.now_ms) {
             self.losses.remove(at);
-            self.tell_peers();
+            self.update_peers();
             return true;
         }
         if let Some(at) = self.agents.iter().position(|agent| agent.ends_ms <= self.now_ms) {
@@ -248,7 +258,7 @@ impl Net {
     pub(super) fn wait(&mut self, seconds: u64) {
         let end = self.now_ms + seconds * 1000;
         loop {
-            while self.happen() {}
+            while self.step() {}
             let deadlines = self.nodes.values().filter_map(Core::next_deadline);
             let next = deadlines
                 .map(|at| at.as_nanos().div_ceil(1_000_000))
@@ -287,7 +297,7 @@ impl Net {
         self.fresh += 1;
         let fresh_id = format!("op-{}", self.fresh);
         self.input(node, Input::Request { client, ticket: None, request: &request, fresh_id });
-        while self.happen() {}
+        while self.step() {}
     }
 
     /// Registers a device on the given nodes.
@@ -337,7 +347,7 @@ impl Net {
     /// How a client's request ended, and after how many seconds: `None` if it has not.
     pub(super) fn answer(&self, from: (&str, u64), call: u32) -> Option<(u64, String)> {
         let call = call.to_string();
-        let mut answers = self.said.iter().filter(|(_, node, client, message)| {
+        let mut answers = self.client_messages.iter().filter(|(_, node, client, message)| {
             (node.as_str(), *client) == from
                 && message.name() == "st-reply"
                 && message.get("st_op") == Some("st_fence")
@@ -350,18 +360,18 @@ impl Net {
     }
 
     /// The timeout updates that a client received.
-    pub(super) fn patience(&self, from: (&str, u64)) -> Vec<u32> {
-        let told = self.said.iter().filter(|(_, node, client, message)| {
+    pub(super) fn timeout_updates(&self, from: (&str, u64)) -> Vec<u32> {
+        let received = self.client_messages.iter().filter(|(_, node, client, message)| {
             (node.as_str(), *client) == from && message.name() == "st-async-timeout-value"
         });
-        told.map(|(.., message)| message.get("st_timeout").unwrap().parse().unwrap()).collect()
+        received.map(|(.., message)| message.get("st_timeout").unwrap().parse().unwrap()).collect()
     }
 
     /// The history of a node: `action target state delegate client`.
     pub(super) fn history(&mut self, node: &str) -> Vec<String> {
-        let before = self.said.len();
+        let before = self.client_messages.len();
         self.ask(node, 1, "<stonith_command st_op='st_fence_history' st_callid='9'/>");
-        let (.., reply) = &self.said[before];
+        let (.., reply) = &self.client_messages[before];
         let entries = reply.descendants().filter(|element| element.name() == "st_execute");
         let line = |entry: &Element| {
             let of = |name: &str| attr(entry, name).unwrap_or("-").to_owned();
@@ -373,10 +383,10 @@ impl Net {
     }
 
     /// The runs so far: `node: action target by device`.
-    pub(super) fn deeds(&self) -> Vec<String> {
-        let deed =
+    pub(super) fn agent_runs(&self) -> Vec<String> {
+        let line =
             |run: &Run| format!("{}: {} {} by {}", run.node, run.action, run.target, run.tag);
-        self.runs.iter().map(deed).collect()
+        self.runs.iter().map(line).collect()
     }
 
     pub(super) fn is_busy(&self) -> bool {

@@ -8,8 +8,8 @@ use base::Now;
 use xml::Element;
 
 use super::super::core::{Core, ReplyTo};
-use super::super::device::Can;
-use super::super::offer::{self, Place};
+use super::super::device::Capability;
+use super::super::query::{self, TargetRelation};
 use super::super::wire::{self, options};
 use super::Purpose;
 
@@ -19,16 +19,16 @@ pub(in crate::fenced) struct Search {
     target: Option<String>,
     action: String,
     /// Whether this node is the target, and may fence itself.
-    place: Place,
+    relation: TargetRelation,
     /// Devices whose answer is awaited.
     open: BTreeSet<String>,
     found: Vec<String>,
-    then: Then,
+    then: SearchPurpose,
 }
 
 /// What a search is for.
 #[derive(Clone, Debug)]
-pub(super) enum Then {
+pub(super) enum SearchPurpose {
     /// To answer a query.
     Answer(ReplyTo, Element),
     /// To perform the action with one of the devices.
@@ -45,65 +45,71 @@ impl Core {
                 .map(str::to_owned)
         };
         let action = get("st_device_action").unwrap_or_else(|| "off".into());
-        let then = Then::Answer(to.clone(), request.clone());
+        let then = SearchPurpose::Answer(to.clone(), request.clone());
         self.search(now, get("st_target"), &action, then);
     }
 
-    pub(super) fn search(&mut self, now: Now, target: Option<String>, action: &str, then: Then) {
+    pub(super) fn search(
+        &mut self,
+        now: Now,
+        target: Option<String>,
+        action: &str,
+        then: SearchPurpose,
+    ) {
         self.last_search += 1;
         let number = self.last_search;
-        let place = match &target {
+        let relation = match &target {
             Some(target) if target.eq_ignore_ascii_case(&self.own) => {
                 // The originator has already checked whether self-fencing is allowed.
                 let allowed = match &then {
-                    Then::Do(..) => true,
-                    Then::Answer(_, request) => {
+                    SearchPurpose::Do(..) => true,
+                    SearchPurpose::Answer(_, request) => {
                         wire::number(request, "st_callopt") & options::ALLOW_SELF != 0
                     }
                 };
-                if allowed { Place::SelfAllowed } else { Place::SelfForbidden }
+                if allowed { TargetRelation::SelfAllowed } else { TargetRelation::SelfForbidden }
             }
-            _ => Place::Other,
+            _ => TargetRelation::Other,
         };
         let open = self.devices.keys().cloned().collect();
         let (action, found) = (action.to_owned(), Vec::new());
-        let search = Search { target, action, place, open, found, then };
+        let search = Search { target, action, relation, open, found, then };
         self.searches.insert(number, search);
         let ids: Vec<String> = self.devices.keys().cloned().collect();
         for id in ids {
-            self.look_again(now, number, &id);
+            self.check_device(now, number, &id);
         }
         self.finish_search(now, number);
     }
 
     /// Checks one device, running its agent if necessary.
-    pub(super) fn look_again(&mut self, now: Now, number: u64, id: &str) {
+    pub(super) fn check_device(&mut self, now: Now, number: u64, id: &str) {
         let Some(search) = self.searches.get(&number) else { return };
         let Some(device) = self.devices.get(id) else {
             return self.search_answered(now, number, id, false);
         };
-        if device.abilities.is_none() && self.learning.contains(&device.agent) {
+        if device.abilities.is_none() && self.reading_metadata.contains(&device.agent) {
             // Its metadata is being read.
             return;
         }
         let target = search.target.clone();
         let abilities = device.abilities.unwrap_or_default();
-        if target.is_some() && !offer::may_any(abilities, &search.action, search.place) {
+        if target.is_some() && !query::is_any_allowed(abilities, &search.action, search.relation) {
             // Omit devices that may not act from this node.
             return self.search_answered(now, number, id, false);
         }
         let action = match device.can(now.mono, target.as_deref(), &search.action) {
-            Can::Yes => return self.search_answered(now, number, id, true),
-            Can::No => return self.search_answered(now, number, id, false),
-            Can::AskList => "list",
-            Can::AskStatus => "status",
+            Capability::Yes => return self.search_answered(now, number, id, true),
+            Capability::No => return self.search_answered(now, number, id, false),
+            Capability::AskList => "list",
+            Capability::AskStatus => "status",
         };
         let target = target.filter(|_| action == "status");
         let id = id.to_owned();
         self.enqueue(now, &id, action, target, Purpose::Check { search: number }, 20, -1);
     }
 
-    pub(in crate::fenced) fn searches_learned(&mut self, now: Now) {
+    pub(in crate::fenced) fn resume_searches(&mut self, now: Now) {
         let open: Vec<(u64, Vec<String>)> = self
             .searches
             .iter()
@@ -116,7 +122,7 @@ impl Core {
                         && matches!(job.purpose, Purpose::Check { search } if search == number)
                 });
                 if !asked {
-                    self.look_again(now, number, &id);
+                    self.check_device(now, number, &id);
                 }
             }
         }
@@ -139,7 +145,7 @@ impl Core {
         let priority = |id: &String| self.devices.get(id).map_or(0, |device| device.priority);
         found.sort_by_key(|id| (std::cmp::Reverse(priority(id)), id.clone()));
         match search.then {
-            Then::Answer(to, request) => {
+            SearchPurpose::Answer(to, request) => {
                 let mut list = Element::new("stonith_query_capable_device_cb");
                 if let Some(target) = &search.target {
                     list.set("st_target", target.as_str());
@@ -147,8 +153,9 @@ impl Core {
                 list.set("st-available-devices", found.len().to_string());
                 for device in found.iter().filter_map(|id| self.devices.get(id)) {
                     let target = search.target.as_deref();
-                    let asked = target.map(|target| (search.action.as_str(), target, search.place));
-                    let mut element = offer::describe(device, asked);
+                    let asked =
+                        target.map(|target| (search.action.as_str(), target, search.relation));
+                    let mut element = query::describe(device, asked);
                     if search.target.is_none() {
                         element.push(crate::execd::wire::params_to(&device.params));
                     }
@@ -156,9 +163,9 @@ impl Core {
                 }
                 self.answer(&to, &request, &wire::done(), Some(list));
             }
-            Then::Do(to, request) => {
+            SearchPurpose::Do(to, request) => {
                 let target = search.target.unwrap_or_default();
-                self.do_with(now, to, &request, &target, &search.action, found.into());
+                self.execute_with(now, to, &request, &target, &search.action, found.into());
             }
         }
     }

@@ -6,7 +6,7 @@ use base::log::Priority;
 use xml::Element;
 
 use super::super::core::Core;
-use super::super::operation::{Asker, Operation, Role, State, is_good};
+use super::super::operation::{Operation, Requester, Role, State, is_good};
 use super::super::wire;
 
 impl Core {
@@ -17,7 +17,7 @@ impl Core {
         op.role = Role::FOLLOWER;
         op.outcome = outcome;
         let message = result_message(op, false);
-        self.peer(None, message);
+        self.send(None, message);
     }
 
     /// Handles a broadcast result.
@@ -39,34 +39,34 @@ impl Core {
         let delegate = result.get("st_delegate");
         // A merged result is only broadcast for its client; the original already has a record.
         if is_good(&outcome) && !merged && !self.operations.contains_key(&id) {
-            let asker = Asker {
+            let requester = Requester {
                 client_id: get("st_clientid").to_owned(),
                 client_name: get("st_clientname").to_owned(),
                 node: from.to_owned(),
-                ..Asker::default()
+                ..Requester::default()
             };
             let originator = result.get("st_origin").unwrap_or(from);
             let (target, action) = (get("st_target"), get("st_device_action"));
-            let mut op = Operation::new(id.clone(), target, action, originator, asker);
+            let mut op = Operation::new(id.clone(), target, action, originator, requester);
             op.unseen = true;
             self.operations.insert(id.clone(), op);
         }
         if let Some(op) = self.operations.get_mut(&id) {
             let is_orphan = matches!(op.role, Role::Follower { orphaned: Some(_), .. });
-            op.struck_last = !is_orphan && result.get("st_struck_last") == Some("true");
+            op.off_after_rejoin = !is_orphan && result.get("st_struck_last") == Some("true");
         }
         self.finish(now, &id, &outcome, delegate);
         // A relayed request that the peer merged has no query that would link it to our record, so
         // match it by target and action.
-        let is_handed_on = |op: &&Operation| {
-            matches!(op.role, Role::HandedOn { .. })
+        let is_relayed = |op: &&Operation| {
+            matches!(op.role, Role::Relayed { .. })
                 && op.target.eq_ignore_ascii_case(get("st_target"))
                 && op.action == get("st_device_action")
-                && (is_good(&outcome) || op.asker.client_id == get("st_clientid"))
+                && (is_good(&outcome) || op.requester.client_id == get("st_clientid"))
         };
-        let handed_on: Vec<String> =
-            self.operations.values().filter(is_handed_on).map(|op| op.id.clone()).collect();
-        for id in handed_on {
+        let relayed_ids: Vec<String> =
+            self.operations.values().filter(is_relayed).map(|op| op.id.clone()).collect();
+        for id in relayed_ids {
             self.finish(now, &id, &outcome, delegate);
         }
     }
@@ -76,7 +76,7 @@ impl Core {
     fn on_last_step(&mut self, now: Now, from: &str, message: &Element) {
         let Some(id) = wire::attr(message, "st_remote_op").map(str::to_owned) else { return };
         let Some(op) = self.operations.get_mut(&id) else { return };
-        if op.lead().is_some() {
+        if op.plan().is_some() {
             return self.on_step_result(now, from, message);
         }
         let outcome = wire::outcome_of(message);
@@ -87,10 +87,10 @@ impl Core {
 
     /// Completes an operation and those that wait for it.
     pub(super) fn finish(&mut self, now: Now, id: &str, outcome: &Outcome, delegate: Option<&str>) {
-        let struck_last = self.operations.get(id).is_some_and(|op| op.struck_last);
-        for id in self.with_those_that_wait(id) {
+        let off_after_rejoin = self.operations.get(id).is_some_and(|op| op.off_after_rejoin);
+        for id in self.with_dependents(id) {
             if let Some(op) = self.operations.get_mut(&id) {
-                op.struck_last = struck_last;
+                op.off_after_rejoin = off_after_rejoin;
             }
             self.finish_one(now, &id, outcome, delegate);
         }
@@ -99,8 +99,8 @@ impl Core {
 
     /// Completes an operation from a peer's history. Waiting clients get a reply. Subscribers are
     /// not notified, since the result is old and the target may have rejoined.
-    pub(in crate::fenced) fn was_over(&mut self, theirs: &Operation) {
-        for id in self.with_those_that_wait(&theirs.id) {
+    pub(in crate::fenced) fn finish_from_history(&mut self, theirs: &Operation) {
+        for id in self.with_dependents(&theirs.id) {
             let Some(op) = self.operations.get_mut(&id).filter(|op| !op.state.is_final()) else {
                 continue;
             };
@@ -108,21 +108,21 @@ impl Core {
             op.end(theirs.outcome.clone(), theirs.completed);
             op.delegate.clone_from(&theirs.delegate);
             let message = result_message(op, merged);
-            self.answer_who_waits(&id, &theirs.outcome, &message);
+            self.reply_to_waiters(&id, &theirs.outcome, &message);
         }
     }
 
-    fn with_those_that_wait(&self, id: &str) -> Vec<String> {
-        let is_twin = |op: &&Operation| match &op.role {
-            Role::Twin { of, .. } => of == id,
-            Role::HandedOn { led_as: Some(led_as), .. } => led_as == id,
+    fn with_dependents(&self, id: &str) -> Vec<String> {
+        let is_duplicate = |op: &&Operation| match &op.role {
+            Role::Duplicate { of, .. } => of == id,
+            Role::Relayed { peer_operation: Some(peer_operation), .. } => peer_operation == id,
             _ => false,
         };
-        let twins = self.operations.values().filter(is_twin).map(|op| op.id.clone());
-        std::iter::once(id.to_owned()).chain(twins).collect()
+        let duplicates = self.operations.values().filter(is_duplicate).map(|op| op.id.clone());
+        std::iter::once(id.to_owned()).chain(duplicates).collect()
     }
 
-    fn answer_who_waits(&mut self, id: &str, outcome: &Outcome, message: &Element) {
+    fn reply_to_waiters(&mut self, id: &str, outcome: &Outcome, message: &Element) {
         let op = self.operations.get(id);
         let delegate = op.and_then(|op| op.delegate.clone());
         let is_outlived = op.is_some_and(Operation::is_outlived);
@@ -148,7 +148,7 @@ impl Core {
         let merged = op.state == State::Duplicate;
         // The peer has its own record of a relayed request, unless the relay failed.
         let is_shadow =
-            op.is_shadow() || (matches!(op.role, Role::HandedOn { .. }) && is_good(outcome));
+            op.is_shadow() || (matches!(op.role, Role::Relayed { .. }) && is_good(outcome));
         op.end(outcome.clone(), now.epoch);
         if let Some(delegate) = delegate {
             op.delegate = Some(delegate.to_owned());
@@ -158,7 +158,7 @@ impl Core {
             op.action,
             op.target,
             op.delegate.as_deref().unwrap_or("unknown node"),
-            op.asker.client_name,
+            op.requester.client_name,
             op.originator,
             if is_good(outcome) {
                 "OK"
@@ -175,40 +175,42 @@ impl Core {
         data.set("st_outlived", op.is_outlived().to_string());
         // Local monotonic time, for clients that read the notification late.
         data.set("st_ended", now.mono.as_millis().to_string());
-        let is_remote = merged && op.asker.node != self.own;
+        let is_remote = merged && op.requester.node != self.own;
         let target = op.target.clone();
         let is_down = is_good(outcome) && op.action != "on" && !op.is_outlived();
-        self.answer_who_waits(id, outcome, &message);
+        self.reply_to_waiters(id, outcome, &message);
         if is_shadow {
             self.operations.remove(id);
             return;
         }
         let priority = if is_good(outcome) { Priority::Notice } else { Priority::Error };
         self.log(priority, text);
-        self.tell("st_notify_fence", outcome, Some(data));
+        self.notify("st_notify_fence", outcome, Some(data));
         let mut has_controller = false;
-        for client in self.clients.values_mut().filter(|c| c.wants.contains("st_notify_fence")) {
-            client.told.add(id);
+        for client in
+            self.clients.values_mut().filter(|c| c.subscriptions.contains("st_notify_fence"))
+        {
+            client.unacknowledged.add(id);
             has_controller |= client.is_controller();
         }
         // Without a known incarnation, as for remote nodes, the target could return unnoticed.
-        if is_down && self.lives.of(&target).is_some() {
+        if is_down && self.incarnations.of(&target).is_some() {
             self.down.fenced(&target, id, has_controller);
         } else {
             self.down.forget(&target);
         }
-        self.tell("st_notify_history", &wire::done(), None);
+        self.notify("st_notify_history", &wire::done(), None);
         if is_remote {
             // The client is connected to the fencer that relayed the request.
-            self.peer(None, message);
+            self.send(None, message);
         }
     }
 }
 
 /// Builds the broadcast of the final result.
 fn result_message(op: &Operation, merged: bool) -> Element {
-    let mut told = op.clone();
-    told.state = if is_good(&op.outcome) { State::Done } else { State::Failed };
+    let mut finished = op.clone();
+    finished.state = if is_good(&op.outcome) { State::Done } else { State::Failed };
     let mut message = Element::new("st-reply")
         .with("t", "st_notify")
         .with("subt", "broadcast")
@@ -217,5 +219,5 @@ fn result_message(op: &Operation, merged: bool) -> Element {
     if merged {
         message.set("st_op_merged", "true");
     }
-    message.with_child(Element::new("st_calldata").with_child(told.result_element()))
+    message.with_child(Element::new("st_calldata").with_child(finished.result_element()))
 }

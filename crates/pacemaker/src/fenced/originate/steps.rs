@@ -7,8 +7,8 @@ use base::log::Priority;
 use xml::Element;
 
 use super::super::core::Core;
-use super::super::lead::{Choice, Doing, Phase, patience};
 use super::super::operation::{Operation, State, is_good};
+use super::super::plan::{Choice, Phase, StepState, with_margin};
 use super::super::watchdog;
 use super::super::wire::{self, options};
 
@@ -19,42 +19,42 @@ impl Core {
             let Some(op) = self.operations.get_mut(id) else { return };
             let was_tried = op.delegate.is_some();
             let last = op.outcome.clone();
-            let Some(lead) = op.lead() else { return };
-            if lead.doing != Doing::Choosing || !lead.can_begin(now.mono) {
+            let Some(plan) = op.plan() else { return };
+            if plan.step_state != StepState::Choosing || !plan.can_begin(now.mono) {
                 return;
             }
-            if lead.total_until.is_none() {
-                lead.add_required();
-                lead.reboot_in_halves();
+            if plan.total_until.is_none() {
+                plan.add_required();
+                plan.split_reboot();
             }
-            let Some(step) = lead.step().cloned() else { return };
+            let Some(step) = plan.step().cloned() else { return };
             let device = step.device.as_ref().and_then(|id| self.devices.get(id));
             let only_off = device
                 .and_then(|device| device.params.get("pcmk_reboot_action"))
                 .is_some_and(|action| action == "off");
-            let choice = if step.phase == Phase::On && (only_off || lead.is_idle_step()) {
-                Choice::Nobody
+            let choice = if step.phase == Phase::On && (only_off || plan.is_skipped_step()) {
+                Choice::NoPeer
             } else {
-                lead.choose(now.mono)
+                plan.choose(now.mono)
             };
             match choice {
                 Choice::Peer(peer) => return self.order(now, id, &peer),
                 Choice::Wait => return,
-                Choice::Nobody => {}
+                Choice::NoPeer => {}
             }
             if step.phase == Phase::On {
-                if lead.step_done() {
+                if plan.step_done() {
                     return self.announce(id, wire::done());
                 }
                 continue;
             }
-            let all_answered = lead.all_answered();
+            let all_answered = plan.all_answered();
             let by_watchdog = step.device.as_deref().is_none_or(|id| id == watchdog::DEVICE);
             if all_answered && by_watchdog && self.watchdog_resets(id) {
                 return self.await_watchdog(now, id, None);
             }
-            let Some(lead) = self.operations.get_mut(id).and_then(Operation::lead) else { return };
-            if lead.has_topology && lead.next_level() {
+            let Some(plan) = self.operations.get_mut(id).and_then(Operation::plan) else { return };
+            if plan.has_topology && plan.next_level() {
                 continue;
             }
             let outcome = if !was_tried && !all_answered {
@@ -79,26 +79,26 @@ impl Core {
             .get(id)
             .is_some_and(|op| peer.eq_ignore_ascii_case(&op.target) && self.watchdog_resets(id));
         let Some(op) = self.operations.get_mut(id) else { return };
-        let Some(lead) = op.lead() else { return };
-        let Some(step) = lead.step().cloned() else { return };
-        let delay_s = lead.delay_s;
-        let action = lead.action_of(step.phase).to_owned();
+        let Some(plan) = op.plan() else { return };
+        let Some(step) = plan.step().cloned() else { return };
+        let delay_s = plan.delay_s;
+        let action = plan.action_of(step.phase).to_owned();
         let timeout_s = match &step.device {
-            Some(_) => lead.step_time_s(peer),
+            Some(_) => plan.step_time_s(peer),
             // The peer applies its devices' timeouts itself.
-            None => lead.base_timeout_s,
+            None => plan.base_timeout_s,
         };
         // The first step sets the total timeout; an unplanned step extends it.
-        let total = match lead.total_until {
-            None => Some(lead.total_time_s(peer)),
+        let total = match plan.total_until {
+            None => Some(plan.total_time_s(peer)),
             Some(until) => {
-                let more = lead.step_time_s(peer);
-                (until < now.mono + patience(more)).then_some(more)
+                let more = plan.step_time_s(peer);
+                (until < now.mono + with_margin(more)).then_some(more)
             }
         };
-        lead.ordered(now.mono, peer);
+        plan.start_step(now.mono, peer);
         if let Some(seconds) = total {
-            lead.total_until = Some(now.mono + patience(seconds));
+            plan.total_until = Some(now.mono + with_margin(seconds));
         }
         op.delegate = Some(peer.to_owned());
         op.state = State::Exec;
@@ -108,14 +108,14 @@ impl Core {
             .with("t", "stonith-ng")
             .with("st_async_id", id)
             .with("st_op", "st_fence")
-            .with("st_callid", op.asker.call_id.as_str())
-            .with("st_callopt", (op.asker.options | topology).to_string())
+            .with("st_callid", op.requester.call_id.as_str())
+            .with("st_callopt", (op.requester.options | topology).to_string())
             .with("st_remote_op", id)
             .with("st_target", op.target.as_str())
             .with("st_device_action", action.as_str())
             .with("st_origin", self.own.as_str())
-            .with("st_clientid", op.asker.client_id.as_str())
-            .with("st_clientname", op.asker.client_name.as_str())
+            .with("st_clientid", op.requester.client_id.as_str())
+            .with("st_clientname", op.requester.client_name.as_str())
             .with("st_timeout", timeout_s.to_string())
             .with("st_delay", delay_s.to_string());
         if let Some(device) = &step.device {
@@ -125,16 +125,16 @@ impl Core {
         let text = format!(
             "Requesting that {peer} perform '{action}' action targeting {}{using} | for client {} \
              ({timeout_s}s, {delay_s}s)",
-            op.target, op.asker.client_name
+            op.target, op.requester.client_name
         );
         self.log(Priority::Notice, text);
         if let Some(seconds) = total {
-            self.spread_patience(
+            self.broadcast_timeout(
                 id,
-                u32::try_from(patience(seconds).as_secs()).unwrap_or(u32::MAX),
+                u32::try_from(with_margin(seconds).as_secs()).unwrap_or(u32::MAX),
             );
         }
-        self.peer(Some(peer), order);
+        self.send(Some(peer), order);
         if by_target {
             self.await_watchdog(now, id, Some(peer));
         }
@@ -145,21 +145,21 @@ impl Core {
         let id = wire::attr(message, "st_remote_op").unwrap_or_default().to_owned();
         let device = message.get("st_device_id");
         let outcome = wire::outcome_of(message);
-        let Some(lead) = self.operations.get_mut(&id).and_then(Operation::lead) else { return };
-        let expected = match &lead.doing {
-            Doing::Ordered { peer, .. } | Doing::Watchdog { peer: Some(peer), .. } => {
+        let Some(plan) = self.operations.get_mut(&id).and_then(Operation::plan) else { return };
+        let expected = match &plan.step_state {
+            StepState::Executing { peer, .. } | StepState::Watchdog { peer: Some(peer), .. } => {
                 peer.eq_ignore_ascii_case(from)
             }
             _ => false,
         };
         // Ignore a late result for an earlier device.
-        let outdated = lead.step().is_none_or(|step| {
+        let outdated = plan.step().is_none_or(|step| {
             step.device.as_deref().is_some_and(|id| device.is_some_and(|device| device != id))
         });
-        let switches_off = lead.step().is_some_and(|step| step.phase != Phase::On);
+        let switches_off = plan.step().is_some_and(|step| step.phase != Phase::On);
         if expected && !outdated {
             if switches_off && let Some(op) = self.operations.get_mut(&id) {
-                op.struck_last = message.get("st_struck_last") == Some("true");
+                op.off_after_rejoin = message.get("st_struck_last") == Some("true");
             }
             self.step_ended(now, &id, outcome, false);
         }
@@ -169,17 +169,17 @@ impl Core {
     pub(super) fn step_ended(&mut self, now: Now, id: &str, outcome: Outcome, silent: bool) {
         let Some(op) = self.operations.get_mut(id) else { return };
         op.outcome = outcome.clone();
-        let Some(lead) = op.lead() else { return };
-        lead.doing = Doing::Choosing;
+        let Some(plan) = op.plan() else { return };
+        plan.step_state = StepState::Choosing;
         let good = is_good(&outcome);
-        if good || lead.step().is_some_and(|step| step.phase == Phase::On) {
-            if lead.step_done() {
+        if good || plan.step().is_some_and(|step| step.phase == Phase::On) {
+            if plan.step_done() {
                 return self.announce(id, wire::done());
             }
         } else if silent {
             // Another peer may reach the device.
-        } else if lead.has_topology {
-            if !lead.next_level() {
+        } else if plan.has_topology {
+            if !plan.next_level() {
                 return self.announce(id, outcome);
             }
         } else if outcome.status == ExecStatus::Timeout {
@@ -200,14 +200,14 @@ impl Core {
 
     fn operation_timed_out(&mut self, now: Now, id: &str) {
         let Some(op) = self.operations.get_mut(id) else { return };
-        let Some(lead) = op.lead() else {
+        let Some(plan) = op.plan() else {
             // The relayed request got no result.
             let outcome = Outcome::new(1, ExecStatus::Timeout)
                 .because("No peer reported the end of this node's fencing");
             return self.finish(now, id, &outcome, None);
         };
-        match lead.doing.clone() {
-            Doing::Watchdog { until, .. } if until <= now.mono => {
+        match plan.step_state.clone() {
+            StepState::Watchdog { until, .. } if until <= now.mono => {
                 let text = format!(
                     "Target {} is reset by its watchdog by now: taken as fenced | id={id}",
                     op.target
@@ -215,13 +215,13 @@ impl Core {
                 self.log(Priority::Notice, text);
                 self.step_ended(now, id, wire::done(), false);
             }
-            Doing::Ordered { until, .. } if until <= now.mono => {
+            StepState::Executing { until, .. } if until <= now.mono => {
                 let outcome = Outcome::new(1, ExecStatus::Timeout)
                     .because("Peer did not return fence result within timeout");
                 self.step_ended(now, id, outcome, true);
             }
-            _ if lead.total_until.is_some_and(|until| until <= now.mono) => {
-                let is_off = lead.step().is_some_and(|step| step.phase == Phase::On);
+            _ if plan.total_until.is_some_and(|until| until <= now.mono) => {
+                let is_off = plan.step().is_some_and(|step| step.phase == Phase::On);
                 let outcome = if is_off {
                     wire::done()
                 } else {

@@ -15,21 +15,21 @@ use xml::Element;
 
 /// Message size limit before authentication; fits the longest user name and password.
 const LOGIN_LEN_MAX: usize = 4096;
-const LOGIN_TIME: Duration = Duration::from_secs(10);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The timeout of a password check. PAM delays its answer to a wrong password.
-const CHECK_TIME: Duration = Duration::from_secs(30);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Limits on unauthenticated connections, in total and per address.
-const STRANGERS_MAX: usize = 64;
-const STRANGERS_OF_ADDRESS_MAX: usize = 16;
+const PENDING_MAX: usize = 64;
+const PENDING_PER_ADDRESS_MAX: usize = 16;
 /// Limit on concurrent password checks.
 const CHECKS_MAX: usize = 4;
 /// Limit on authenticated clients.
 const CLIENTS_MAX: usize = 500;
 /// Rate limit for new connections. Each TLS handshake delays other clients by milliseconds.
-const ARRIVALS_AT_ONCE: u32 = 64;
-const ARRIVALS_PER_SECOND: u32 = 32;
+const ACCEPT_BURST: u32 = 64;
+const ACCEPTS_PER_SECOND: u32 = 32;
 /// Rate limit for log lines about unauthenticated connections, which could flood the log.
-const LINES_AT_ONCE: u32 = 100;
+const LOG_BURST: u32 = 100;
 const LINES_PER_SECOND: u32 = 2;
 /// A client's requests are paused while it has this many unread bytes.
 const UNREAD_HIGH: usize = 1024 * 1024;
@@ -41,7 +41,7 @@ const UNREAD_MAX: usize = 64 * 1024 * 1024;
 pub enum Input<'a> {
     Received(u64, &'a [u8]),
     /// The result of [`Output::Check`].
-    Checked(u64, Verdict),
+    Checked(u64, AuthResult),
     /// An I/O or TLS error, with its text.
     Failed(u64, &'a str),
     Disconnected(u64),
@@ -56,7 +56,7 @@ pub enum Output {
         password: Password,
     },
     /// Authentication succeeded.
-    Admitted {
+    Authenticated {
         conn: u64,
         /// The new client's id.
         uuid: String,
@@ -72,18 +72,18 @@ pub enum Output {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum AuthResult {
     /// The password is correct and the account is usable.
-    Right,
-    Wrong,
+    Accepted,
+    Rejected,
     /// The check could not be performed.
-    Unable,
+    Unavailable,
 }
 
 #[derive(Debug)]
 enum State {
     /// The TLS handshake or the login message is incomplete.
-    Stranger,
+    Unauthenticated,
     /// Queued for a password check.
     Waiting { user: String, password: Password },
     /// The password check is running.
@@ -100,7 +100,7 @@ struct Conn {
     deadline: Option<Time>,
     decoder: Decoder,
     /// The decoder may hold a complete message.
-    fresh: bool,
+    has_input: bool,
     /// The send queue. Header and body are separate entries, because upstream's clients expect them
     /// in separate TLS records.
     out: VecDeque<Vec<u8>>,
@@ -113,35 +113,35 @@ struct Conn {
 impl Conn {
     /// Whether to try decoding a request.
     fn is_ready(&self) -> bool {
-        matches!(self.state, State::Client) && self.fresh && self.unread < UNREAD_HIGH
+        matches!(self.state, State::Client) && self.has_input && self.unread < UNREAD_HIGH
     }
 }
 
 /// A rate limiter.
 #[derive(Debug)]
-struct Budget {
-    most: u32,
+struct TokenBucket {
+    burst: u32,
     per_second: u32,
     /// Available tokens, in thousandths.
     left: u64,
-    then: Option<Time>,
+    refilled_at: Option<Time>,
 }
 
-impl Budget {
-    fn new(most: u32, per_second: u32) -> Budget {
-        Budget { most, per_second, left: u64::from(most) * 1000, then: None }
+impl TokenBucket {
+    fn new(burst: u32, per_second: u32) -> TokenBucket {
+        TokenBucket { burst, per_second, left: u64::from(burst) * 1000, refilled_at: None }
     }
 
     /// Takes a token if one is available.
     fn take(&mut self, now: Time) -> bool {
         // Refill only after a whole millisecond, or frequent calls would round every refill to
         // zero.
-        let millis = self.then.map_or(0, |then| now.since(then).as_millis());
+        let millis = self.refilled_at.map_or(0, |refilled_at| now.since(refilled_at).as_millis());
         let millis = u64::try_from(millis).unwrap_or(u64::MAX);
-        if millis > 0 || self.then.is_none() {
+        if millis > 0 || self.refilled_at.is_none() {
             let gained = millis.saturating_mul(u64::from(self.per_second));
-            self.left = self.left.saturating_add(gained).min(u64::from(self.most) * 1000);
-            self.then = Some(now);
+            self.left = self.left.saturating_add(gained).min(u64::from(self.burst) * 1000);
+            self.refilled_at = Some(now);
         }
         match self.left.checked_sub(1000) {
             Some(left) => {
@@ -154,16 +154,16 @@ impl Budget {
 }
 
 #[derive(Debug)]
-pub struct Gate {
+pub struct RemoteSessions {
     conns: BTreeMap<u64, Conn>,
     /// Whether a user may administer the cluster at all.
-    may_enter: fn(&str) -> bool,
+    is_authorized: fn(&str) -> bool,
     waiting: VecDeque<u64>,
     /// The round-robin position of `next_request`.
     last_served: u64,
-    arrivals: Budget,
-    lines: Budget,
-    n_untold: u64,
+    accept_limit: TokenBucket,
+    log_limit: TokenBucket,
+    n_suppressed: u64,
     out: VecDeque<Output>,
 }
 
@@ -172,17 +172,17 @@ fn printable(text: &str) -> String {
     text.chars().take(64).flat_map(char::escape_debug).collect()
 }
 
-impl Gate {
+impl RemoteSessions {
     /// `is_authorized` decides which users may log in.
-    pub fn new(may_enter: fn(&str) -> bool) -> Gate {
-        Gate {
+    pub fn new(is_authorized: fn(&str) -> bool) -> RemoteSessions {
+        RemoteSessions {
             conns: BTreeMap::new(),
-            may_enter,
+            is_authorized,
             waiting: VecDeque::new(),
             last_served: 0,
-            arrivals: Budget::new(ARRIVALS_AT_ONCE, ARRIVALS_PER_SECOND),
-            lines: Budget::new(LINES_AT_ONCE, LINES_PER_SECOND),
-            n_untold: 0,
+            accept_limit: TokenBucket::new(ACCEPT_BURST, ACCEPTS_PER_SECOND),
+            log_limit: TokenBucket::new(LOG_BURST, LINES_PER_SECOND),
+            n_suppressed: 0,
             out: VecDeque::new(),
         }
     }
@@ -190,7 +190,7 @@ impl Gate {
     pub fn handle_input(&mut self, now: Time, input: Input<'_>) {
         match input {
             Input::Received(conn, bytes) => self.on_received(now, conn, bytes),
-            Input::Checked(conn, verdict) => self.on_checked(now, conn, verdict),
+            Input::Checked(conn, auth_result) => self.on_checked(now, conn, auth_result),
             Input::Failed(conn, why) => self.on_failed(now, conn, why),
             Input::Disconnected(conn) => self.on_disconnected(now, conn),
         }
@@ -205,14 +205,17 @@ impl Gate {
     }
 
     /// Logs a line about an unauthenticated connection, subject to the rate limit.
-    fn tell(&mut self, now: Time, priority: Priority, text: String) {
-        if !self.lines.take(now) {
-            self.n_untold += 1;
+    fn log_limited(&mut self, now: Time, priority: Priority, text: String) {
+        if !self.log_limit.take(now) {
+            self.n_suppressed += 1;
             return;
         }
-        let n_untold = std::mem::take(&mut self.n_untold);
-        if n_untold > 0 {
-            self.log(Priority::Warning, format!("{n_untold} lines like the next were left out"));
+        let n_suppressed = std::mem::take(&mut self.n_suppressed);
+        if n_suppressed > 0 {
+            self.log(
+                Priority::Warning,
+                format!("{n_suppressed} lines like the next were left out"),
+            );
         }
         self.log(priority, text);
     }
@@ -220,31 +223,31 @@ impl Gate {
     /// Registers a new connection. Returns false if a limit is reached; the caller must then close
     /// it.
     pub fn accept(&mut self, now: Time, conn: u64, uuid: String, address: IpAddr) -> bool {
-        let strangers = || self.conns.values().filter(|conn| !matches!(conn.state, State::Client));
-        let n_strangers = strangers().count();
-        let n_from_there = strangers().filter(|other| other.address == address).count();
-        let n_clients = self.conns.len() - n_strangers;
-        if n_strangers >= STRANGERS_MAX
-            || n_from_there >= STRANGERS_OF_ADDRESS_MAX
+        let pending = || self.conns.values().filter(|conn| !matches!(conn.state, State::Client));
+        let n_pending = pending().count();
+        let n_from_there = pending().filter(|other| other.address == address).count();
+        let n_clients = self.conns.len() - n_pending;
+        if n_pending >= PENDING_MAX
+            || n_from_there >= PENDING_PER_ADDRESS_MAX
             || n_clients >= CLIENTS_MAX
-            || !self.arrivals.take(now)
+            || !self.accept_limit.take(now)
         {
             let text = format!(
                 "Refusing remote CIB client from {address}: there are {n_clients}, and \
-                 {n_strangers} pending authentication ({n_from_there} from there)"
+                 {n_pending} pending authentication ({n_from_there} from there)"
             );
-            self.tell(now, Priority::Warning, text);
+            self.log_limited(now, Priority::Warning, text);
             return false;
         }
         let text = format!("Remote CIB client pending authentication | {address} id: {uuid}");
-        self.tell(now, Priority::Info, text);
+        self.log_limited(now, Priority::Info, text);
         let state = Conn {
             uuid,
             address,
-            state: State::Stranger,
-            deadline: Some(now + LOGIN_TIME),
+            state: State::Unauthenticated,
+            deadline: Some(now + LOGIN_TIMEOUT),
             decoder: Decoder::strict(LOGIN_LEN_MAX),
-            fresh: false,
+            has_input: false,
             out: VecDeque::new(),
             written: 0,
             unread: 0,
@@ -257,28 +260,28 @@ impl Gate {
     /// Whether the caller should read from this connection.
     pub fn wants_bytes(&self, conn: u64) -> bool {
         self.conns.get(&conn).is_some_and(|conn| match conn.state {
-            State::Stranger => true,
+            State::Unauthenticated => true,
             State::Waiting { .. } | State::Checking { .. } => false,
             // Process buffered requests first.
-            State::Client => conn.unread < UNREAD_HIGH && !conn.fresh,
+            State::Client => conn.unread < UNREAD_HIGH && !conn.has_input,
         })
     }
 
     fn on_received(&mut self, now: Time, number: u64, bytes: &[u8]) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         conn.decoder.push(bytes);
-        conn.fresh = true;
-        if matches!(conn.state, State::Stranger) {
-            self.listen_to_stranger(now, number);
+        conn.has_input = true;
+        if matches!(conn.state, State::Unauthenticated) {
+            self.read_login(now, number);
         }
     }
 
-    fn listen_to_stranger(&mut self, now: Time, number: u64) {
+    fn read_login(&mut self, now: Time, number: u64) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         let text = match conn.decoder.next() {
             Ok(Some(text)) => text,
             Ok(None) => {
-                conn.fresh = false;
+                conn.has_input = false;
                 return;
             }
             Err(error) => {
@@ -295,21 +298,21 @@ impl Gate {
         let (Some(user), Some(password)) = (given("user"), given("password")) else {
             return self.on_failed(now, number, "missing auth credentials");
         };
-        if !(self.may_enter)(&user) {
+        if !(self.is_authorized)(&user) {
             let why = format!("user '{}' is not in the group haclient", printable(&user));
             return self.on_failed(now, number, &why);
         }
         conn.state = State::Waiting { user, password: Password::new(password) };
-        conn.deadline = Some(now + CHECK_TIME);
+        conn.deadline = Some(now + CHECK_TIMEOUT);
         self.waiting.push_back(number);
-        self.judge_next(now);
+        self.start_checks(now);
     }
 
     /// Starts queued password checks, up to [`CHECKS_MAX`].
-    fn judge_next(&mut self, now: Time) {
-        let judged =
+    fn start_checks(&mut self, now: Time) {
+        let checking =
             self.conns.values().filter(|conn| matches!(conn.state, State::Checking { .. }));
-        let mut free = CHECKS_MAX.saturating_sub(judged.count());
+        let mut free = CHECKS_MAX.saturating_sub(checking.count());
         while free > 0
             && let Some(number) = self.waiting.pop_front()
         {
@@ -317,19 +320,19 @@ impl Gate {
             if let State::Waiting { user, password } = &conn.state {
                 let (user, password) = (user.clone(), password.clone());
                 conn.state = State::Checking { user: user.clone() };
-                conn.deadline = Some(now + CHECK_TIME);
+                conn.deadline = Some(now + CHECK_TIMEOUT);
                 self.out.push_back(Output::Check { conn: number, user, password });
                 free -= 1;
             }
         }
     }
 
-    fn on_checked(&mut self, now: Time, number: u64, verdict: Verdict) {
+    fn on_checked(&mut self, now: Time, number: u64, auth_result: AuthResult) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         let State::Checking { user } = &conn.state else { return };
         let (user, address, uuid) = (user.clone(), conn.address, conn.uuid.clone());
-        match verdict {
-            Verdict::Right => {
+        match auth_result {
+            AuthResult::Accepted => {
                 conn.state = State::Client;
                 conn.deadline = None;
                 conn.decoder.trust();
@@ -343,15 +346,15 @@ impl Gate {
                         printable(&user)
                     ),
                 );
-                self.out.push_back(Output::Admitted { conn: number, uuid, user });
+                self.out.push_back(Output::Authenticated { conn: number, uuid, user });
                 self.send(number, &welcome);
             }
-            Verdict::Wrong | Verdict::Unable => {
+            AuthResult::Rejected | AuthResult::Unavailable => {
                 let why = format!("authentication of user '{}' failed", printable(&user));
                 self.on_failed(now, number, &why);
             }
         }
-        self.judge_next(now);
+        self.start_checks(now);
     }
 
     /// Whether [`next_request`](Self::next_request) may return a request.
@@ -372,7 +375,7 @@ impl Gate {
                     Err(error) => error.to_string(),
                 },
                 Ok(None) => {
-                    conn.fresh = false;
+                    conn.has_input = false;
                     continue;
                 }
                 Err(error) => error.to_string(),
@@ -431,7 +434,7 @@ impl Gate {
             match conn.state {
                 // Tools often disconnect abruptly.
                 State::Client => self.log(Priority::Info, text),
-                _ => self.tell(now, Priority::Error, text),
+                _ => self.log_limited(now, Priority::Error, text),
             }
         }
         self.on_disconnected(now, number);
@@ -439,7 +442,7 @@ impl Gate {
 
     fn on_disconnected(&mut self, now: Time, number: u64) {
         self.close(number);
-        self.judge_next(now);
+        self.start_checks(now);
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
@@ -456,7 +459,7 @@ impl Gate {
             .collect();
         for (number, address) in &late {
             let text = format!("Remote client authentication timed out | {address}");
-            self.tell(now, Priority::Error, text);
+            self.log_limited(now, Priority::Error, text);
             self.on_disconnected(now, *number);
         }
     }

@@ -12,12 +12,12 @@ use agents::fence::{Abilities, host_map};
 use xml::Element;
 
 use super::device::Device;
-use super::lead::Phase;
+use super::plan::Phase;
 use super::wire;
 
 /// The properties of one action of a device.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Terms {
+pub struct ActionProperties {
     /// The replying node may not execute it.
     pub disallowed: bool,
     /// It must run when a node starts (automatic unfencing).
@@ -30,23 +30,23 @@ pub struct Terms {
 
 /// A device in a peer's reply.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Offer {
+pub struct QueryResult {
     pub id: String,
     /// The agent has succeeded before.
     pub verified: bool,
     /// The agent supports `on`.
     pub can_on: bool,
     /// For the requested action.
-    pub requested: Terms,
+    pub requested: ActionProperties,
     /// For the first half of a reboot by several devices.
-    pub off: Terms,
+    pub off: ActionProperties,
     /// For the second half.
-    pub on: Terms,
+    pub on: ActionProperties,
 }
 
 /// How the executing node relates to the target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Place {
+pub enum TargetRelation {
     /// The target is another node.
     Other,
     /// It is the target, and the request allows self-fencing.
@@ -56,31 +56,33 @@ pub enum Place {
 }
 
 /// Whether this node may execute `action` with the device.
-pub fn may(abilities: Abilities, action: &str, place: Place) -> bool {
+pub fn is_allowed(abilities: Abilities, action: &str, relation: TargetRelation) -> bool {
     if action == "on" && abilities.on_target {
-        return place != Place::Other;
+        return relation != TargetRelation::Other;
     }
-    place != Place::SelfForbidden
+    relation != TargetRelation::SelfForbidden
 }
 
 /// Whether this node may execute `action` or one of its phases.
-pub fn may_any(abilities: Abilities, action: &str, place: Place) -> bool {
+pub fn is_any_allowed(abilities: Abilities, action: &str, relation: TargetRelation) -> bool {
     match action {
-        "reboot" => ["reboot", "off", "on"].iter().any(|part| may(abilities, part, place)),
-        action => may(abilities, action, place),
+        "reboot" => {
+            ["reboot", "off", "on"].iter().any(|part| is_allowed(abilities, part, relation))
+        }
+        action => is_allowed(abilities, action, relation),
     }
 }
 
 /// The `on` phase of a reboot never runs on the target, even if self-fencing is allowed.
-fn half_place(place: Place, half: &str) -> Place {
-    match place {
-        Place::SelfAllowed if half == "on" => Place::SelfForbidden,
-        place => place,
+fn phase_relation(relation: TargetRelation, half: &str) -> TargetRelation {
+    match relation {
+        TargetRelation::SelfAllowed if half == "on" => TargetRelation::SelfForbidden,
+        relation => relation,
     }
 }
 
 /// Whether unfencing must include this device.
-pub fn must_switch_on(device: &Device) -> bool {
+pub fn is_required_for_unfencing(device: &Device) -> bool {
     device.provides_unfencing || device.abilities.is_some_and(|abilities| abilities.automatic)
 }
 
@@ -114,7 +116,7 @@ impl Delays {
 }
 
 /// Builds a device's entry in a query reply. Without `action`, it omits the action properties.
-pub fn describe(device: &Device, action: Option<(&str, &str, Place)>) -> Element {
+pub fn describe(device: &Device, action: Option<(&str, &str, TargetRelation)>) -> Element {
     let abilities = device.abilities.unwrap_or_default();
     let mut element = Element::new("st_device_id")
         .with("id", device.id.as_str())
@@ -122,9 +124,9 @@ pub fn describe(device: &Device, action: Option<(&str, &str, Place)>) -> Element
         .with("agent", device.agent.as_str())
         .with("st_monitor_verified", if device.verified { "1" } else { "0" })
         .with("st_device_support_flags", abilities.support_flags().to_string());
-    let Some((action, target, place)) = action else { return element };
-    let terms = |element: &mut Element, action: &str, place: Place| {
-        if action == "on" && must_switch_on(device) {
+    let Some((action, target, relation)) = action else { return element };
+    let properties = |element: &mut Element, action: &str, relation: TargetRelation| {
+        if action == "on" && is_required_for_unfencing(device) {
             element.set("st_required", "1");
         }
         if let Some(seconds) = device.custom_timeout_s(action) {
@@ -135,32 +137,32 @@ pub fn describe(device: &Device, action: Option<(&str, &str, Place)>) -> Element
             element.set("st_delay_max", delays.max.as_secs().to_string());
             element.set("st_delay_base", delays.base.as_secs().to_string());
         }
-        if !may(abilities, action, place) {
+        if !is_allowed(abilities, action, relation) {
             element.set("st_action_disallowed", "true");
         }
     };
-    terms(&mut element, action, place);
+    properties(&mut element, action, relation);
     if action == "reboot" {
         for half in ["off", "on"] {
             let mut child = Element::new("st_device_action").with("id", half);
-            terms(&mut child, half, half_place(place, half));
+            properties(&mut child, half, phase_relation(relation, half));
             element.push(child);
         }
     }
     element
 }
 
-impl Offer {
+impl QueryResult {
     /// Parses an entry of a query reply.
-    pub fn read(element: &Element) -> Option<Offer> {
-        let requested = Terms::read(element);
+    pub fn read(element: &Element) -> Option<QueryResult> {
+        let requested = ActionProperties::read(element);
         let half = |name: &str| {
             let found = element
                 .children_named("st_device_action")
                 .find(|child| child.get("id").is_some_and(|id| id.eq_ignore_ascii_case(name)));
-            found.map_or_else(|| requested.clone(), Terms::read)
+            found.map_or_else(|| requested.clone(), ActionProperties::read)
         };
-        Some(Offer {
+        Some(QueryResult {
             id: element.id()?.to_owned(),
             verified: is_true(element, "st_monitor_verified"),
             can_on: wire::number(element, "st_device_support_flags") & 32 != 0,
@@ -171,7 +173,7 @@ impl Offer {
     }
 
     /// The properties for one phase.
-    pub fn terms(&self, phase: Phase) -> &Terms {
+    pub fn properties(&self, phase: Phase) -> &ActionProperties {
         match phase {
             Phase::Whole => &self.requested,
             Phase::Off => &self.off,
@@ -180,10 +182,10 @@ impl Offer {
     }
 }
 
-impl Terms {
-    fn read(element: &Element) -> Terms {
+impl ActionProperties {
+    fn read(element: &Element) -> ActionProperties {
         let seconds = |name: &str| element.get(name).and_then(|text| text.trim().parse().ok());
-        Terms {
+        ActionProperties {
             disallowed: is_true(element, "st_action_disallowed"),
             required: is_true(element, "st_required"),
             timeout_s: seconds("st_action_timeout").filter(|seconds| *seconds > 0),
@@ -223,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_execute_is_judged_by_action_and_place() {
+    fn permission_depends_on_action_and_target() {
         let reserving = Abilities { on_target: true, automatic: true, ..PLAIN };
         for (abilities, action, other, allowed, forbidden) in [
             (PLAIN, "on", true, true, false),
@@ -234,9 +236,13 @@ mod tests {
             // The reboot of such a device may need its `on`, which only the target can do.
             (reserving, "reboot", true, true, true),
         ] {
-            let can = |place| may_any(abilities, action, place);
+            let can = |relation| is_any_allowed(abilities, action, relation);
             assert_eq!(
-                (can(Place::Other), can(Place::SelfAllowed), can(Place::SelfForbidden)),
+                (
+                    can(TargetRelation::Other),
+                    can(TargetRelation::SelfAllowed),
+                    can(TargetRelation::SelfForbidden)
+                ),
                 (other, allowed, forbidden),
                 "{action} {abilities:?}"
             );
@@ -244,25 +250,33 @@ mod tests {
     }
 
     #[test]
-    fn an_offer_survives_the_way() {
+    fn query_results_survive_a_round_trip() {
         let reserving = Abilities { on_target: true, automatic: true, ..PLAIN };
         let params = [("pcmk_off_timeout", "300"), ("pcmk_delay_max", "7s")];
         let there = device(reserving, &params);
-        let offer =
-            Offer::read(&describe(&there, Some(("reboot", "n", Place::SelfForbidden)))).unwrap();
-        assert!(offer.requested.disallowed && offer.off.disallowed && !offer.on.disallowed);
-        assert!(offer.on.required && !offer.off.required && !offer.requested.required);
-        assert_eq!((offer.off.timeout_s, offer.requested.timeout_s), (Some(300), None));
-        assert_eq!((offer.off.delay_max_s, offer.on.delay_max_s), (7, 0));
-        let offer =
-            Offer::read(&describe(&there, Some(("on", "n", Place::SelfForbidden)))).unwrap();
-        assert!(!offer.requested.disallowed && offer.requested.required && offer.can_on);
+        let candidate = QueryResult::read(&describe(
+            &there,
+            Some(("reboot", "n", TargetRelation::SelfForbidden)),
+        ))
+        .unwrap();
+        assert!(
+            candidate.requested.disallowed && candidate.off.disallowed && !candidate.on.disallowed
+        );
+        assert!(candidate.on.required && !candidate.off.required && !candidate.requested.required);
+        assert_eq!((candidate.off.timeout_s, candidate.requested.timeout_s), (Some(300), None));
+        assert_eq!((candidate.off.delay_max_s, candidate.on.delay_max_s), (7, 0));
+        let candidate =
+            QueryResult::read(&describe(&there, Some(("on", "n", TargetRelation::SelfForbidden))))
+                .unwrap();
+        assert!(
+            !candidate.requested.disallowed && candidate.requested.required && candidate.can_on
+        );
         // An upstream peer's reply for a device on the target itself.
         let text = "<st_device_id id='f' agent='a' st_monitor_verified='1' \
                     st_device_support_flags='63' st_action_disallowed='true'><st_device_action \
                     id='off' st_action_disallowed='true'/><st_device_action id='on'/></st_device_id>";
-        let offer = Offer::read(&xml::parse(text).unwrap()).unwrap();
-        assert!(offer.verified && offer.requested.disallowed && !offer.on.disallowed);
+        let candidate = QueryResult::read(&xml::parse(text).unwrap()).unwrap();
+        assert!(candidate.verified && candidate.requested.disallowed && !candidate.on.disallowed);
     }
 
     #[test]

@@ -16,8 +16,8 @@ use pacemaker_client::remote::key::Key;
 use qb::mainloop::{Event, Interest, Loop, Token};
 use xml::Element;
 
-use super::gate::{Gate, Input, Output, Verdict};
 use super::login::Check;
+use super::sessions::{AuthResult, Input, Output, RemoteSessions};
 
 /// This module owns all event loop tokens from this value up.
 pub const FIRST_TOKEN: u64 = 1000;
@@ -28,49 +28,49 @@ const RETRY: Duration = Duration::from_secs(10);
 /// Bytes read at a time.
 const CHUNK: usize = 64 * 1024;
 /// Limit on accepts, and on reads per connection, in one pass of the event loop.
-const TURNS_MAX: usize = 16;
+const BATCH_MAX: usize = 16;
 
 #[derive(Debug)]
-pub enum Change {
-    Came { conn: u64, uuid: String, user: String },
-    Went(u64),
+pub enum ClientEvent {
+    Connected { conn: u64, uuid: String, user: String },
+    Disconnected(u64),
 }
 
 /// A configured port and its socket.
 #[derive(Debug)]
-struct Door {
+struct Port {
     /// The attribute of `<cib>` that names the port.
     attribute: &'static str,
     is_tls: bool,
     /// The attribute's text, as last seen.
-    wanted: Option<String>,
+    configured: Option<String>,
     listener: Option<TcpListener>,
     retry_at: Option<Time>,
-    told: bool,
+    failure_logged: bool,
 }
 
 #[derive(Debug)]
 struct Conn {
     channel: Channel,
-    shaking: bool,
+    in_handshake: bool,
     interest: Interest,
 }
 
 /// The sockets and sessions of remote access.
 #[derive(Debug)]
-pub struct Doors {
-    gate: Gate,
-    doors: [Door; 2],
+pub struct RemoteListeners {
+    sessions: RemoteSessions,
+    ports: [Port; 2],
     conns: BTreeMap<u64, Conn>,
     checks: BTreeMap<u64, Check>,
     /// Connections that may have buffered input even if their descriptor is not readable.
-    again: BTreeSet<u64>,
-    changes: Vec<Change>,
+    pending_reads: BTreeSet<u64>,
+    changes: Vec<ClientEvent>,
     next: u64,
     is_shut: bool,
 }
 
-fn may_enter(user: &str) -> bool {
+fn is_authorized(user: &str) -> bool {
     account::groups_of_user(user).iter().any(|group| group == account::DAEMON_GROUP)
 }
 
@@ -94,22 +94,22 @@ fn credentials() -> io::Result<Rc<Credentials>> {
     }
 }
 
-impl Default for Doors {
-    fn default() -> Doors {
-        let door = |attribute, is_tls| Door {
+impl Default for RemoteListeners {
+    fn default() -> RemoteListeners {
+        let entry = |attribute, is_tls| Port {
             attribute,
             is_tls,
-            wanted: None,
+            configured: None,
             listener: None,
             retry_at: None,
-            told: false,
+            failure_logged: false,
         };
-        Doors {
-            gate: Gate::new(may_enter),
-            doors: [door("remote-tls-port", true), door("remote-clear-port", false)],
+        RemoteListeners {
+            sessions: RemoteSessions::new(is_authorized),
+            ports: [entry("remote-tls-port", true), entry("remote-clear-port", false)],
             conns: BTreeMap::new(),
             checks: BTreeMap::new(),
-            again: BTreeSet::new(),
+            pending_reads: BTreeSet::new(),
             changes: Vec::new(),
             next: 0,
             is_shut: false,
@@ -117,66 +117,70 @@ impl Default for Doors {
     }
 }
 
-impl Doors {
+impl RemoteListeners {
     /// Opens and closes ports to match the CIB.
-    pub fn follow(&mut self, lp: &Loop, now: Time, document: &Element) {
+    pub fn configure(&mut self, lp: &Loop, now: Time, document: &Element) {
         if self.is_shut {
             return;
         }
-        for (at, door) in self.doors.iter_mut().enumerate() {
-            let wanted = document.get(door.attribute).filter(|text| !text.is_empty());
-            let is_new = wanted != door.wanted.as_deref();
-            let is_due = door.retry_at.is_some_and(|at| at <= now);
+        for (at, entry) in self.ports.iter_mut().enumerate() {
+            let configured = document.get(entry.attribute).filter(|text| !text.is_empty());
+            let is_new = configured != entry.configured.as_deref();
+            let is_due = entry.retry_at.is_some_and(|at| at <= now);
             if !is_new && !is_due {
                 continue;
             }
             if is_new {
-                door.close(lp);
-                door.told = false;
-                door.wanted = wanted.map(str::to_owned);
+                entry.close(lp);
+                entry.failure_logged = false;
+                entry.configured = configured.map(str::to_owned);
             }
-            door.retry_at = None;
-            if let Some(text) = &door.wanted {
-                match open(text, door.is_tls) {
+            entry.retry_at = None;
+            if let Some(text) = &entry.configured {
+                match open(text, entry.is_tls) {
                     Ok(listener) => {
                         let token = Token(FIRST_TOKEN + at as u64);
                         match lp.add(&listener, token, Interest::READ) {
-                            Ok(()) => door.listener = Some(listener),
-                            Err(error) => door.failed(now, &error),
+                            Ok(()) => entry.listener = Some(listener),
+                            Err(error) => entry.failed(now, &error),
                         }
                     }
-                    Err(error) => door.failed(now, &error),
+                    Err(error) => entry.failed(now, &error),
                 }
             }
         }
     }
 
     /// Closes the listeners permanently.
-    pub fn shut(&mut self, lp: &Loop) {
+    pub fn shut_down(&mut self, lp: &Loop) {
         self.is_shut = true;
-        for door in &mut self.doors {
-            door.close(lp);
-            door.retry_at = None;
+        for entry in &mut self.ports {
+            entry.close(lp);
+            entry.retry_at = None;
         }
     }
 
     pub fn next_deadline(&self, now: Time) -> Option<Time> {
-        let more = self.again.iter().any(|number| self.gate.wants_bytes(*number));
-        let again = (more || self.gate.has_request()).then_some(now);
-        let doors = self.doors.iter().filter_map(|door| door.retry_at);
-        self.gate.next_deadline().into_iter().chain(again).chain(doors).min()
+        let more = self.pending_reads.iter().any(|number| self.sessions.wants_bytes(*number));
+        let pending_reads = (more || self.sessions.has_request()).then_some(now);
+        let retries = self.ports.iter().filter_map(|entry| entry.retry_at);
+        self.sessions.next_deadline().into_iter().chain(pending_reads).chain(retries).min()
     }
 
     /// Expires pending logins and resumes interrupted reads.
     pub fn handle_timeout(&mut self, lp: &Loop, now: Time) {
-        self.gate.handle_timeout(now);
-        let more: Vec<u64> =
-            self.again.iter().copied().filter(|number| self.gate.wants_bytes(*number)).collect();
+        self.sessions.handle_timeout(now);
+        let more: Vec<u64> = self
+            .pending_reads
+            .iter()
+            .copied()
+            .filter(|number| self.sessions.wants_bytes(*number))
+            .collect();
         for number in more {
-            self.again.remove(&number);
-            self.go_on(now, number);
+            self.pending_reads.remove(&number);
+            self.read(now, number);
         }
-        self.settle(lp, now);
+        self.flush(lp, now);
     }
 
     pub fn on_event(&mut self, lp: &Loop, now: Time, event: &Event) {
@@ -185,43 +189,43 @@ impl Doors {
             0 | 1 => self.accept(lp, now, ours as usize),
             _ => {
                 let (number, is_check) = ((ours - 2) / 2, ours % 2 == 1);
-                let is_deaf = self.conns.get(&number).is_some_and(|conn| !conn.interest.read);
+                let is_paused = self.conns.get(&number).is_some_and(|conn| !conn.interest.read);
                 if is_check {
                     self.on_check(lp, now, number);
-                } else if is_deaf && (event.hangup || event.error) {
+                } else if is_paused && (event.hangup || event.error) {
                     // epoll keeps reporting hangups regardless of the interest set, so handle them
                     // even while reading is paused.
-                    self.gate.handle_input(now, Input::Disconnected(number));
+                    self.sessions.handle_input(now, Input::Disconnected(number));
                 } else {
-                    self.go_on(now, number);
+                    self.read(now, number);
                 }
             }
         }
-        self.settle(lp, now);
+        self.flush(lp, now);
     }
 
     pub fn next_request(&mut self) -> Option<(u64, Element)> {
-        self.gate.next_request()
+        self.sessions.next_request()
     }
 
     /// Takes the connects and disconnects since the last call.
-    pub fn changes(&mut self) -> Vec<Change> {
+    pub fn changes(&mut self) -> Vec<ClientEvent> {
         std::mem::take(&mut self.changes)
     }
 
     /// Queues a message. Call [`flush`](Self::flush) afterwards.
     pub fn send(&mut self, conn: u64, message: &Element) {
-        self.gate.send(conn, message);
+        self.sessions.send(conn, message);
     }
 
     pub fn disconnect(&mut self, conn: u64) {
-        self.gate.close(conn);
+        self.sessions.close(conn);
     }
 
     fn accept(&mut self, lp: &Loop, now: Time, at: usize) {
-        for _ in 0..TURNS_MAX {
-            let Some(door) = self.doors.get_mut(at) else { return };
-            let Some(listener) = &door.listener else { return };
+        for _ in 0..BATCH_MAX {
+            let Some(entry) = self.ports.get_mut(at) else { return };
+            let Some(listener) = &entry.listener else { return };
             let (stream, address) = match listener.accept() {
                 Ok(accepted) => accepted,
                 Err(error) => match error.kind() {
@@ -229,15 +233,15 @@ impl Doors {
                     io::ErrorKind::Interrupted | io::ErrorKind::ConnectionAborted => continue,
                     // No descriptors left: trying again at once would only spin.
                     _ => {
-                        door.close(lp);
-                        return door.failed(now, &error);
+                        entry.close(lp);
+                        return entry.failed(now, &error);
                     }
                 },
             };
-            let is_tls = door.is_tls;
+            let is_tls = entry.is_tls;
             let number = self.next;
             self.next += 1;
-            if !self.gate.accept(now, number, crate::service::uuid(), address.ip()) {
+            if !self.sessions.accept(now, number, crate::service::uuid(), address.ip()) {
                 continue;
             }
             let token = Token(FIRST_CONN + 2 * number);
@@ -245,11 +249,11 @@ impl Doors {
                 .and_then(|channel| lp.add(&channel, token, Interest::READ).map(|()| channel));
             match made {
                 Ok(channel) => {
-                    let conn = Conn { channel, shaking: is_tls, interest: Interest::READ };
+                    let conn = Conn { channel, in_handshake: is_tls, interest: Interest::READ };
                     self.conns.insert(number, conn);
                 }
                 Err(error) => {
-                    self.gate.handle_input(now, Input::Failed(number, &error.to_string()))
+                    self.sessions.handle_input(now, Input::Failed(number, &error.to_string()))
                 }
             }
         }
@@ -257,56 +261,60 @@ impl Doors {
 
     fn on_check(&mut self, lp: &Loop, now: Time, number: u64) {
         let Some(check) = self.checks.get_mut(&number) else { return };
-        let Some((verdict, words)) = check.verdict() else { return };
-        if verdict != Verdict::Right && !words.is_empty() {
-            base::error!("PAM: {words}");
+        let Some((auth_result, reason)) = check.auth_result() else { return };
+        if auth_result != AuthResult::Accepted && !reason.is_empty() {
+            base::error!("PAM: {reason}");
         }
         if let Some(check) = self.checks.remove(&number) {
             // Errors are harmless: closing the descriptor also removes it.
             let _ = lp.remove(check.watch());
         }
-        self.gate.handle_input(now, Input::Checked(number, verdict));
+        self.sessions.handle_input(now, Input::Checked(number, auth_result));
     }
 
     /// Continues the TLS handshake, or reads.
-    fn go_on(&mut self, now: Time, number: u64) {
+    fn read(&mut self, now: Time, number: u64) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
-        if conn.shaking {
+        if conn.in_handshake {
             match conn.channel.handshake() {
-                Ok(()) => conn.shaking = false,
+                Ok(()) => conn.in_handshake = false,
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
                 Err(error) => {
-                    return self.gate.handle_input(now, Input::Failed(number, &error.to_string()));
+                    return self
+                        .sessions
+                        .handle_input(now, Input::Failed(number, &error.to_string()));
                 }
             }
         }
         let mut buffer = vec![0; CHUNK];
-        for _ in 0..TURNS_MAX {
-            if !self.gate.wants_bytes(number) {
+        for _ in 0..BATCH_MAX {
+            if !self.sessions.wants_bytes(number) {
                 break;
             }
             match conn.channel.read(&mut buffer) {
-                Ok(0) => return self.gate.handle_input(now, Input::Disconnected(number)),
+                Ok(0) => return self.sessions.handle_input(now, Input::Disconnected(number)),
                 Ok(n) => self
-                    .gate
+                    .sessions
                     .handle_input(now, Input::Received(number, buffer.get(..n).unwrap_or(&[]))),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
                 Err(error) => {
-                    return self.gate.handle_input(now, Input::Failed(number, &error.to_string()));
+                    return self
+                        .sessions
+                        .handle_input(now, Input::Failed(number, &error.to_string()));
                 }
             }
         }
         // Data buffered by TLS does not make the descriptor readable.
-        self.again.insert(number);
+        self.pending_reads.insert(number);
     }
 
     /// Writes queued data, performs the sessions' outputs, and updates the poll interests.
-    pub fn settle(&mut self, lp: &Loop, now: Time) {
+    pub fn flush(&mut self, lp: &Loop, now: Time) {
         let numbers: Vec<u64> = self.conns.keys().copied().collect();
         for number in &numbers {
             self.write(now, *number);
         }
-        while let Some(output) = self.gate.poll_output() {
+        while let Some(output) = self.sessions.poll_output() {
             match output {
                 Output::Check { conn, user, password } => {
                     let started = Check::start(&user, password.reveal()).and_then(|check| {
@@ -319,22 +327,23 @@ impl Doors {
                         }
                         Err(error) => {
                             base::error!("Cannot judge a password: {error}");
-                            self.gate.handle_input(now, Input::Checked(conn, Verdict::Unable));
+                            self.sessions
+                                .handle_input(now, Input::Checked(conn, AuthResult::Unavailable));
                         }
                     }
                 }
-                Output::Admitted { conn, uuid, user } => {
-                    self.changes.push(Change::Came { conn, uuid, user });
+                Output::Authenticated { conn, uuid, user } => {
+                    self.changes.push(ClientEvent::Connected { conn, uuid, user });
                     self.write(now, conn);
                 }
                 Output::Close { conn, was_client } => {
                     self.checks.remove(&conn);
-                    self.again.remove(&conn);
+                    self.pending_reads.remove(&conn);
                     if let Some(mut closed) = self.conns.remove(&conn) {
                         closed.channel.bye();
                     }
                     if was_client {
-                        self.changes.push(Change::Went(conn));
+                        self.changes.push(ClientEvent::Disconnected(conn));
                     }
                 }
                 Output::Log(priority, text) => base::log!(priority, "{text}"),
@@ -347,16 +356,18 @@ impl Doors {
 
     fn write(&mut self, now: Time, number: u64) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
-        if conn.shaking {
+        if conn.in_handshake {
             return;
         }
-        while let Some(bytes) = self.gate.to_write(number) {
+        while let Some(bytes) = self.sessions.to_write(number) {
             match conn.channel.write(bytes) {
                 Ok(0) => break,
-                Ok(n) => self.gate.wrote(number, n),
+                Ok(n) => self.sessions.wrote(number, n),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
                 Err(error) => {
-                    return self.gate.handle_input(now, Input::Failed(number, &error.to_string()));
+                    return self
+                        .sessions
+                        .handle_input(now, Input::Failed(number, &error.to_string()));
                 }
             }
         }
@@ -364,25 +375,25 @@ impl Doors {
 
     fn watch(&mut self, lp: &Loop, number: u64) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
-        let wish = if conn.shaking {
+        let interest = if conn.in_handshake {
             let write = conn.channel.wants_write();
             Interest { read: !write, write }
         } else {
             Interest {
-                read: self.gate.wants_bytes(number),
-                write: self.gate.to_write(number).is_some(),
+                read: self.sessions.wants_bytes(number),
+                write: self.sessions.to_write(number).is_some(),
             }
         };
-        if wish != conn.interest {
-            match lp.modify(&conn.channel, Token(FIRST_CONN + 2 * number), wish) {
-                Ok(()) => conn.interest = wish,
+        if interest != conn.interest {
+            match lp.modify(&conn.channel, Token(FIRST_CONN + 2 * number), interest) {
+                Ok(()) => conn.interest = interest,
                 Err(error) => base::error!("Cannot watch a remote CIB client: {error}"),
             }
         }
     }
 }
 
-impl Door {
+impl Port {
     fn close(&mut self, lp: &Loop) {
         if let Some(listener) = self.listener.take() {
             base::notice!("Closing the listener of {}", self.attribute);
@@ -394,9 +405,9 @@ impl Door {
     fn failed(&mut self, now: Time, error: &io::Error) {
         self.listener = None;
         self.retry_at = Some(now + RETRY);
-        let priority = if self.told { Priority::Debug } else { Priority::Error };
-        self.told = true;
-        let port = self.wanted.as_deref().unwrap_or("");
+        let priority = if self.failure_logged { Priority::Debug } else { Priority::Error };
+        self.failure_logged = true;
+        let port = self.configured.as_deref().unwrap_or("");
         base::log!(priority, "Cannot listen on {} {port}: {error}", self.attribute);
     }
 }

@@ -8,23 +8,23 @@
 use std::collections::VecDeque;
 
 /// How many results are kept per client.
-const KEPT: usize = 100;
+const RESULTS_MAX: usize = 100;
 
 /// The operation ids of the results sent to a client, oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Told(VecDeque<String>);
+pub(super) struct UnacknowledgedResults(VecDeque<String>);
 
-impl Told {
+impl UnacknowledgedResults {
     pub(super) fn add(&mut self, operation: &str) {
-        if self.0.len() == KEPT {
+        if self.0.len() == RESULTS_MAX {
             self.0.pop_front();
         }
         self.0.push_back(operation.to_owned());
     }
 
     /// Drops the results up to and including `acknowledged`, and returns the rest.
-    pub(super) fn after(&mut self, heard: &str) -> impl Iterator<Item = &str> {
-        if let Some(at) = self.0.iter().position(|told| told == heard) {
+    pub(super) fn after(&mut self, acknowledged: &str) -> impl Iterator<Item = &str> {
+        if let Some(at) = self.0.iter().position(|sent| sent == acknowledged) {
             self.0.drain(..=at);
         }
         self.0.iter().map(String::as_str)
@@ -36,14 +36,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_told_after_the_last_news_is_unheard() {
-        let mut told = Told::default();
+    fn results_after_the_acknowledged_one_remain() {
+        let mut sent = UnacknowledgedResults::default();
         for id in ["1", "2", "3"] {
-            told.add(id);
+            sent.add(id);
         }
-        assert_eq!(told.after("").collect::<Vec<_>>(), ["1", "2", "3"], "nothing yet");
-        assert_eq!(told.after("2").collect::<Vec<_>>(), ["3"]);
-        assert_eq!(told.after("of another fencer").collect::<Vec<_>>(), ["3"]);
-        assert_eq!(told.after("3").count(), 0);
+        assert_eq!(sent.after("").collect::<Vec<_>>(), ["1", "2", "3"], "nothing yet");
+        assert_eq!(sent.after("2").collect::<Vec<_>>(), ["3"]);
+        assert_eq!(sent.after("of another fencer").collect::<Vec<_>>(), ["3"]);
+        assert_eq!(sent.after("3").count(), 0);
     }
 }

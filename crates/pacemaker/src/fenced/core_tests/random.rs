@@ -3,10 +3,10 @@
 
 use super::net::Net;
 
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn roll(&mut self, sides: u64) -> u64 {
+impl Rng {
+    fn random_below(&mut self, sides: u64) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -14,53 +14,53 @@ impl Dice {
     }
 
     fn of<'a, T: ?Sized>(&mut self, choices: &[&'a T]) -> &'a T {
-        choices[self.roll(choices.len() as u64) as usize]
+        choices[self.random_below(choices.len() as u64) as usize]
     }
 }
 
 #[test]
-fn storms_end_and_everybody_is_answered() {
+fn random_runs_end_and_answer_all_clients() {
     let (mut runs, mut cuts) = (0, 0);
     for seed in 1..=150 {
-        let net = storm(seed);
+        let net = random_run(seed);
         runs += net.runs.len();
         cuts += net.dead.len();
     }
     assert!(runs > 500 && cuts > 150, "a calm: {runs} runs, {cuts} hosts lost");
 }
 
-fn storm(seed: u64) -> Net {
-    let mut dice = Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+fn random_run(seed: u64) -> Net {
+    let mut rng = Rng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     let mut net = Net::new(4);
     let names = ["n1", "n2", "n3", "n4"];
     for id in ["a", "b", "c"] {
-        let there: Vec<&str> = names.into_iter().filter(|_| dice.roll(3) > 0).collect();
-        let behave = dice.of(&["", "", "behave='fail'", "behave='mute'"]);
-        let slow = dice.of(&["", "slow='3'", "slow='90' pcmk_off_timeout='200'"]);
-        let real = dice.of(&["", "real='1'"]);
-        let agent = dice.of(&["fence_x", "fence_x", "fence_reserve"]);
+        let there: Vec<&str> = names.into_iter().filter(|_| rng.random_below(3) > 0).collect();
+        let behave = rng.of(&["", "", "behave='fail'", "behave='mute'"]);
+        let slow = rng.of(&["", "slow='3'", "slow='90' pcmk_off_timeout='200'"]);
+        let real = rng.of(&["", "real='1'"]);
+        let agent = rng.of(&["fence_x", "fence_x", "fence_reserve"]);
         let params = format!("pcmk_host_list='n1 n2 n3 n4' {behave} {slow} {real}");
         net.device(&there, id, agent, &params);
     }
     for target in ["n1", "n2"] {
-        let levels = dice.of(&[&[][..], &["a", "b"], &["a,b", "c"]]);
+        let levels = rng.of(&[&[][..], &["a", "b"], &["a,b", "c"]]);
         for (index, devices) in (1..).zip(levels) {
             net.level(target, index, devices);
         }
     }
     let mut asked = Vec::new();
     for call in 10..16 {
-        let from = dice.of(&names);
-        let target = dice.of(&["n1", "n2"]);
-        let action = dice.of(&["off", "reboot", "on"]);
+        let from = rng.of(&names);
+        let target = rng.of(&["n1", "n2"]);
+        let action = rng.of(&["off", "reboot", "on"]);
         if net.names().iter().any(|name| name == from) {
             net.fence((from, 1), call, action, target);
             asked.push((from, call));
         }
-        if dice.roll(5) == 0 {
-            net.kill(dice.of(&names));
+        if rng.random_below(5) == 0 {
+            net.kill(rng.of(&names));
         }
-        net.wait(dice.roll(8));
+        net.wait(rng.random_below(8));
     }
     net.wait(10_000);
     let alive = net.names();

@@ -10,15 +10,15 @@ use xml::Element;
 
 /// The incarnation ids of this fencer and its peers.
 #[derive(Debug, Default)]
-pub struct Lives {
+pub struct PeerIncarnations {
     own: String,
     peers: BTreeMap<String, String>,
 }
 
-impl Lives {
+impl PeerIncarnations {
     /// `own` must be unique to this process.
-    pub fn new(own: String) -> Lives {
-        Lives { own, peers: BTreeMap::new() }
+    pub fn new(own: String) -> PeerIncarnations {
+        PeerIncarnations { own, peers: BTreeMap::new() }
     }
 
     /// Upstream's `poke` message, which announces the node name, extended with our id.
@@ -30,9 +30,9 @@ impl Lives {
         if self.own.is_empty() { hello } else { hello.with("st_life", self.own.as_str()) }
     }
 
-    pub fn heard(&mut self, peer: &str, hello: &Element) {
+    pub fn record(&mut self, peer: &str, hello: &Element) {
         match hello.get("st_life") {
-            Some(life) => self.peers.insert(peer.to_owned(), life.to_owned()),
+            Some(incarnation) => self.peers.insert(peer.to_owned(), incarnation.to_owned()),
             None => self.peers.remove(peer),
         };
     }
@@ -40,7 +40,7 @@ impl Lives {
     /// The id in a peer's latest hello.
     pub fn of(&self, peer: &str) -> Option<&String> {
         let found = self.peers.iter().find(|(name, _)| name.eq_ignore_ascii_case(peer));
-        found.map(|(_, life)| life)
+        found.map(|(_, incarnation)| incarnation)
     }
 }
 
@@ -50,11 +50,11 @@ mod tests {
 
     #[test]
     fn a_peer_is_known_by_its_last_hello() {
-        let mut lives = Lives::new("a".into());
-        assert_eq!(lives.hello().get("st_life"), Some("a"));
-        lives.heard("n2", &Lives::new("b".into()).hello());
-        assert_eq!(lives.of("N2").map(String::as_str), Some("b"));
-        lives.heard("n2", &Lives::default().hello());
-        assert_eq!(lives.of("n2"), None);
+        let mut incarnations = PeerIncarnations::new("a".into());
+        assert_eq!(incarnations.hello().get("st_life"), Some("a"));
+        incarnations.record("n2", &PeerIncarnations::new("b".into()).hello());
+        assert_eq!(incarnations.of("N2").map(String::as_str), Some("b"));
+        incarnations.record("n2", &PeerIncarnations::default().hello());
+        assert_eq!(incarnations.of("n2"), None);
     }
 }

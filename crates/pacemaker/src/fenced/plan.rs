@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use base::Time;
 
-use super::offer::Offer;
+use super::query::QueryResult;
 
 /// The phase of a step. A reboot with several devices turns all of them off and then all on.
 /// Otherwise the first would restore power before the second had cut it.
@@ -35,11 +35,11 @@ pub struct Step {
 
 /// The state of the current step.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Doing {
+pub enum StepState {
     /// No peer has been selected yet.
     Choosing,
     /// `peer` is executing the step, which times out at `until`.
-    Ordered { peer: String, until: Time },
+    Executing { peer: String, until: Time },
     /// Waiting for the target's watchdog to reset it.
     Watchdog {
         /// The target, if it was asked to self-fence.
@@ -56,12 +56,12 @@ pub enum Choice {
     /// A peer that has not replied yet may be a better choice.
     Wait,
     /// No peer can execute the step.
-    Nobody,
+    NoPeer,
 }
 
 /// The originator's state for one operation.
 #[derive(Clone, Debug)]
-pub struct Lead {
+pub struct Plan {
     target: String,
     action: String,
     /// Levels still to be tried.
@@ -69,32 +69,32 @@ pub struct Lead {
     /// The levels come from a fencing topology.
     pub has_topology: bool,
     /// The devices that each peer reported.
-    offers: BTreeMap<String, Vec<Offer>>,
+    candidates: BTreeMap<String, Vec<QueryResult>>,
     /// Peers that were asked and have not answered.
     silent: BTreeSet<String>,
     /// Peers that tried the current step.
     tried: BTreeSet<String>,
-    pub doing: Doing,
+    pub step_state: StepState,
     /// The deadline for query replies.
     pub query_until: Time,
     /// The deadline of the operation; `None` before the first step.
     pub total_until: Option<Time>,
     /// The timeout announced to clients, in seconds.
-    pub told_s: Option<u32>,
+    pub announced_timeout_s: Option<u32>,
     /// The default timeout per device, in seconds.
     pub base_timeout_s: u32,
     /// The delay before the first step, in seconds; -1 disables all delays.
     pub delay_s: i64,
     /// Whether [`Plan::split_reboot`] applies.
-    pub in_halves: bool,
+    pub needs_split: bool,
 }
 
 /// Adds 20% to a timeout, as upstream does.
-pub fn patience(seconds: u32) -> Duration {
+pub fn with_margin(seconds: u32) -> Duration {
     Duration::from_millis(u64::from(seconds).saturating_mul(1200))
 }
 
-impl Lead {
+impl Plan {
     /// `levels` is the target's topology and may be empty. `asked` are the peers being queried.
     pub fn new(
         now: Time,
@@ -104,7 +104,7 @@ impl Lead {
         asked: BTreeSet<String>,
         base_timeout_s: u32,
         delay_s: i64,
-    ) -> Lead {
+    ) -> Plan {
         let steps = |devices: &[String], phase: Phase| {
             let step = |device: &String| Step { device: Some(device.clone()), phase };
             devices.iter().map(step).collect::<Vec<_>>()
@@ -124,21 +124,21 @@ impl Lead {
         } else {
             [VecDeque::from([Step { device: None, phase: Phase::Whole }])].into()
         };
-        Lead {
+        Plan {
             target: target.to_owned(),
             action: action.to_owned(),
             levels,
             has_topology,
-            offers: BTreeMap::new(),
+            candidates: BTreeMap::new(),
             silent: asked,
             tried: BTreeSet::new(),
-            doing: Doing::Choosing,
-            query_until: now + patience(base_timeout_s),
+            step_state: StepState::Choosing,
+            query_until: now + with_margin(base_timeout_s),
             total_until: None,
-            told_s: None,
+            announced_timeout_s: None,
             base_timeout_s,
             delay_s,
-            in_halves: false,
+            needs_split: false,
         }
     }
 
@@ -147,17 +147,18 @@ impl Lead {
     /// If a node rejoins while a slow device is rebooting it, the order of reset and rejoin is
     /// unknown, so the node is fenced again. With a device as slow as the node's boot, this would
     /// repeat endlessly. A node that is powered off cannot rejoin.
-    pub fn reboot_in_halves(&mut self) {
-        if !std::mem::take(&mut self.in_halves) || self.action != "reboot" {
+    pub fn split_reboot(&mut self) {
+        if !std::mem::take(&mut self.needs_split) || self.action != "reboot" {
             return;
         }
-        let offers: Vec<&Offer> = self.offers.values().flatten().collect();
+        let candidates: Vec<&QueryResult> = self.candidates.values().flatten().collect();
         for level in &mut self.levels {
             let [Step { device, phase: Phase::Whole }] = level.make_contiguous() else { continue };
             let device = device.clone();
-            let mut known =
-                offers.iter().filter(|offer| device.as_ref().is_none_or(|id| *id == offer.id));
-            if known.clone().count() > 0 && known.all(|offer| offer.can_on) {
+            let mut known = candidates
+                .iter()
+                .filter(|candidate| device.as_ref().is_none_or(|id| *id == candidate.id));
+            if known.clone().count() > 0 && known.all(|candidate| candidate.can_on) {
                 let half = |phase| Step { device: device.clone(), phase };
                 *level = [half(Phase::Off), half(Phase::On)].into();
             }
@@ -182,12 +183,12 @@ impl Lead {
     }
 
     /// Records a peer's reply to the query.
-    pub fn heard(&mut self, peer: &str, offers: Vec<Offer>) {
+    pub fn record(&mut self, peer: &str, candidates: Vec<QueryResult>) {
         self.silent.remove(peer);
-        if offers.is_empty() {
-            self.offers.remove(peer);
+        if candidates.is_empty() {
+            self.candidates.remove(peer);
         } else {
-            self.offers.insert(peer.to_owned(), offers);
+            self.candidates.insert(peer.to_owned(), candidates);
         }
     }
 
@@ -195,8 +196,8 @@ impl Lead {
     /// removed.
     pub fn keep_peers(&mut self, left: impl Fn(&str) -> bool) -> bool {
         self.silent.retain(|peer| left(peer));
-        self.offers.retain(|peer, _| left(peer));
-        matches!(&self.doing, Doing::Ordered { peer, .. } if !left(peer))
+        self.candidates.retain(|peer, _| left(peer));
+        matches!(&self.step_state, StepState::Executing { peer, .. } if !left(peer))
     }
 
     /// Whether all queried peers have replied.
@@ -219,14 +220,16 @@ impl Lead {
         if self.action == "on" {
             return false;
         }
-        let mut others = self.offers.iter().filter(|(peer, _)| !self.is_target(peer));
+        let mut others = self.candidates.iter().filter(|(peer, _)| !self.is_target(peer));
         if !self.has_topology {
-            return others.any(|(_, offers)| {
-                offers.iter().any(|offer| offer.verified && !offer.requested.disallowed)
+            return others.any(|(_, candidates)| {
+                candidates
+                    .iter()
+                    .any(|candidate| candidate.verified && !candidate.requested.disallowed)
             });
         }
         let known: BTreeSet<&String> =
-            others.flat_map(|(_, offers)| offers).map(|offer| &offer.id).collect();
+            others.flat_map(|(_, candidates)| candidates).map(|candidate| &candidate.id).collect();
         self.levels
             .iter()
             .flatten()
@@ -239,11 +242,11 @@ impl Lead {
             return;
         }
         let required: BTreeSet<String> = self
-            .offers
+            .candidates
             .values()
             .flatten()
-            .filter(|offer| offer.requested.required && !offer.requested.disallowed)
-            .map(|offer| offer.id.clone())
+            .filter(|candidate| candidate.requested.required && !candidate.requested.disallowed)
+            .map(|candidate| candidate.id.clone())
             .collect();
         for level in &mut self.levels {
             let missing: Vec<Step> = required
@@ -262,28 +265,30 @@ impl Lead {
     fn usable<'a>(
         &'a self,
         step: &'a Step,
-        offers: &'a [Offer],
-    ) -> impl Iterator<Item = &'a Offer> {
-        offers.iter().filter(move |offer| {
-            !offer.terms(step.phase).disallowed
-                && step.device.as_ref().is_none_or(|device| *device == offer.id)
-                && (self.action_of(step.phase) != "on" || offer.can_on)
+        candidates: &'a [QueryResult],
+    ) -> impl Iterator<Item = &'a QueryResult> {
+        candidates.iter().filter(move |candidate| {
+            !candidate.properties(step.phase).disallowed
+                && step.device.as_ref().is_none_or(|device| *device == candidate.id)
+                && (self.action_of(step.phase) != "on" || candidate.can_on)
         })
     }
 
     /// Selects a peer for the current step. Prefers verified devices, and uses the target last.
     pub fn choose(&self, now: Time) -> Choice {
-        let Some(step) = self.step() else { return Choice::Nobody };
+        let Some(step) = self.step() else { return Choice::NoPeer };
         let mut best: Option<(bool, bool, usize, &String)> = None;
-        for (peer, offers) in self.offers.iter().filter(|(peer, _)| !self.tried.contains(*peer)) {
+        for (peer, candidates) in
+            self.candidates.iter().filter(|(peer, _)| !self.tried.contains(*peer))
+        {
             let is_target = self.is_target(peer);
             if is_target && step.phase == Phase::On {
                 continue;
             }
             let (mut count, mut verified) = (0_usize, false);
-            for offer in self.usable(step, offers) {
+            for candidate in self.usable(step, candidates) {
                 count += 1;
-                verified |= offer.verified;
+                verified |= candidate.verified;
             }
             let rank = (is_target, !verified, usize::MAX - count, peer);
             if count > 0 && best.is_none_or(|known| rank < known) {
@@ -295,34 +300,40 @@ impl Lead {
             Some((false, false, _, peer)) => Choice::Peer(peer.clone()),
             _ if !over => Choice::Wait,
             Some((_, _, _, peer)) => Choice::Peer(peer.clone()),
-            None => Choice::Nobody,
+            None => Choice::NoPeer,
         }
     }
 
     /// Whether to skip the `on` step of a reboot, because the device does not support it or
     /// unfences automatically at node startup.
-    pub fn is_idle_step(&self) -> bool {
+    pub fn is_skipped_step(&self) -> bool {
         let Some(Step { device: Some(device), phase: Phase::On }) = self.step() else {
             return false;
         };
-        let known: Vec<&Offer> =
-            self.offers.values().flatten().filter(|offer| offer.id == *device).collect();
-        known.iter().any(|offer| offer.on.required)
-            || (!known.is_empty() && known.iter().all(|offer| !offer.can_on))
+        let known: Vec<&QueryResult> = self
+            .candidates
+            .values()
+            .flatten()
+            .filter(|candidate| candidate.id == *device)
+            .collect();
+        known.iter().any(|candidate| candidate.on.required)
+            || (!known.is_empty() && known.iter().all(|candidate| !candidate.can_on))
     }
 
     /// Seconds a peer may need for the current step. Without topology it may try all its devices.
     pub fn step_time_s(&self, peer: &str) -> u32 {
         let Some(step) = self.step() else { return self.base_timeout_s };
-        let offers = self.offers.get(peer).map(Vec::as_slice).unwrap_or_default();
-        let times = self.usable(step, offers).map(|offer| self.device_time_s(offer, step.phase));
+        let candidates = self.candidates.get(peer).map(Vec::as_slice).unwrap_or_default();
+        let times = self
+            .usable(step, candidates)
+            .map(|candidate| self.device_time_s(candidate, step.phase));
         let all = times.fold(0_u32, u32::saturating_add);
         if all == 0 { self.base_timeout_s } else { all }
     }
 
-    fn device_time_s(&self, offer: &Offer, phase: Phase) -> u32 {
-        let terms = offer.terms(phase);
-        terms.timeout_s.unwrap_or(self.base_timeout_s).saturating_add(terms.delay_max_s)
+    fn device_time_s(&self, candidate: &QueryResult, phase: Phase) -> u32 {
+        let properties = candidate.properties(phase);
+        properties.timeout_s.unwrap_or(self.base_timeout_s).saturating_add(properties.delay_max_s)
     }
 
     /// The timeout in seconds for all remaining steps, if `peer` executes the first.
@@ -332,27 +343,28 @@ impl Lead {
             return self.step_time_s(peer).saturating_add(delay);
         }
         let time = |step: &Step| {
-            let offers = self.offers.values().flatten();
-            let mut own = offers.filter(|offer| Some(&offer.id) == step.device.as_ref());
+            let candidates = self.candidates.values().flatten();
+            let mut own =
+                candidates.filter(|candidate| Some(&candidate.id) == step.device.as_ref());
             // A device that no peer reported is skipped.
-            own.next().map_or(0, |offer| self.device_time_s(offer, step.phase))
+            own.next().map_or(0, |candidate| self.device_time_s(candidate, step.phase))
         };
         self.levels.iter().flatten().map(time).fold(delay, u32::saturating_add)
     }
 
     /// Records that `peer` was asked to execute the current step.
-    pub fn ordered(&mut self, now: Time, peer: &str) {
-        let wait = patience(self.step_time_s(peer));
+    pub fn start_step(&mut self, now: Time, peer: &str) {
+        let wait = with_margin(self.step_time_s(peer));
         let delay = Duration::from_secs(u64::try_from(self.delay_s).unwrap_or(0));
         self.tried.insert(peer.to_owned());
-        self.doing = Doing::Ordered { peer: peer.to_owned(), until: now + wait + delay };
+        self.step_state = StepState::Executing { peer: peer.to_owned(), until: now + wait + delay };
         // The delay decides a fencing race, so it only applies to the first step.
         self.delay_s = self.delay_s.min(0);
     }
 
     /// Advances to the next step. Returns true if the operation is complete.
     pub fn step_done(&mut self) -> bool {
-        self.doing = Doing::Choosing;
+        self.step_state = StepState::Choosing;
         self.tried.clear();
         if let Some(level) = self.levels.front_mut() {
             level.pop_front();
@@ -366,7 +378,7 @@ impl Lead {
 
     /// Abandons the current level. Returns false if it was the last.
     pub fn next_level(&mut self) -> bool {
-        self.doing = Doing::Choosing;
+        self.step_state = StepState::Choosing;
         self.tried.clear();
         self.levels.pop_front();
         !self.levels.is_empty()
@@ -374,9 +386,9 @@ impl Lead {
 
     /// The earliest pending timeout.
     pub fn next_deadline(&self) -> Option<Time> {
-        let step = match &self.doing {
-            Doing::Choosing => (!self.silent.is_empty()).then_some(self.query_until),
-            Doing::Ordered { until, .. } | Doing::Watchdog { until, .. } => Some(*until),
+        let step = match &self.step_state {
+            StepState::Choosing => (!self.silent.is_empty()).then_some(self.query_until),
+            StepState::Executing { until, .. } | StepState::Watchdog { until, .. } => Some(*until),
         };
         step.into_iter().chain(self.total_until).min()
     }
@@ -384,22 +396,23 @@ impl Lead {
 
 #[cfg(test)]
 mod tests {
-    use super::super::offer::Terms;
+    use super::super::query::ActionProperties;
     use super::*;
 
     const START: Time = Time::from_millis(1000);
 
-    fn lead(action: &str, levels: &[&[&str]], peers: &[&str]) -> Lead {
+    fn plan(action: &str, levels: &[&[&str]], peers: &[&str]) -> Plan {
         let levels = levels.iter().enumerate().map(|(at, devices)| {
             (at as u32 + 1, devices.iter().map(|device| (*device).to_owned()).collect())
         });
         let peers = peers.iter().map(|peer| (*peer).to_owned()).collect();
-        Lead::new(START, "t", action, &levels.collect(), peers, 60, 0)
+        Plan::new(START, "t", action, &levels.collect(), peers, 60, 0)
     }
 
-    fn offer(id: &str, verified: bool) -> Offer {
-        let (requested, off, on) = (Terms::default(), Terms::default(), Terms::default());
-        Offer { id: id.into(), verified, can_on: true, requested, off, on }
+    fn candidate(id: &str, verified: bool) -> QueryResult {
+        let (requested, off, on) =
+            (ActionProperties::default(), ActionProperties::default(), ActionProperties::default());
+        QueryResult { id: id.into(), verified, can_on: true, requested, off, on }
     }
 
     fn peer(name: &str) -> Choice {
@@ -407,28 +420,28 @@ mod tests {
     }
 
     #[test]
-    fn the_target_is_the_last_choice_and_the_proven_the_first() {
-        let mut lead = lead("reboot", &[], &["t", "a", "b", "c"]);
-        lead.heard("t", vec![offer("x", true)]);
-        assert_eq!(lead.choose(START), Choice::Wait);
-        lead.heard("a", vec![offer("x", false), offer("y", false)]);
-        assert!(!lead.can_begin(START));
-        assert_eq!(lead.choose(START), Choice::Wait);
-        lead.heard("b", vec![offer("x", true)]);
-        assert!(lead.can_begin(START));
-        assert_eq!(lead.choose(START), peer("b"));
-        lead.heard("c", vec![]);
-        lead.ordered(START, "b");
-        assert_eq!(lead.choose(START), peer("a"));
-        lead.ordered(START, "a");
-        assert_eq!(lead.choose(START), peer("t"));
-        lead.ordered(START, "t");
-        assert_eq!(lead.choose(START), Choice::Nobody);
+    fn verified_peers_come_first_and_the_target_last() {
+        let mut plan = plan("reboot", &[], &["t", "a", "b", "c"]);
+        plan.record("t", vec![candidate("x", true)]);
+        assert_eq!(plan.choose(START), Choice::Wait);
+        plan.record("a", vec![candidate("x", false), candidate("y", false)]);
+        assert!(!plan.can_begin(START));
+        assert_eq!(plan.choose(START), Choice::Wait);
+        plan.record("b", vec![candidate("x", true)]);
+        assert!(plan.can_begin(START));
+        assert_eq!(plan.choose(START), peer("b"));
+        plan.record("c", vec![]);
+        plan.start_step(START, "b");
+        assert_eq!(plan.choose(START), peer("a"));
+        plan.start_step(START, "a");
+        assert_eq!(plan.choose(START), peer("t"));
+        plan.start_step(START, "t");
+        assert_eq!(plan.choose(START), Choice::NoPeer);
     }
 
     #[test]
     fn several_devices_go_off_before_any_goes_on() {
-        let mut op = lead("reboot", &[&["p1", "p2"], &["q"]], &[]);
+        let mut op = plan("reboot", &[&["p1", "p2"], &["q"]], &[]);
         let mut seen = Vec::new();
         loop {
             let step = op.step().unwrap().clone();
@@ -438,7 +451,7 @@ mod tests {
             }
         }
         assert_eq!(seen, ["off p1", "off p2", "on p1", "on p2"]);
-        let mut op = lead("reboot", &[&["p"], &["q"]], &[]);
+        let mut op = plan("reboot", &[&["p"], &["q"]], &[]);
         assert!(op.next_level());
         assert_eq!(op.step().unwrap().device.as_deref(), Some("q"));
         assert!(!op.next_level());
@@ -446,29 +459,29 @@ mod tests {
 
     #[test]
     fn the_second_half_never_goes_to_the_target() {
-        let mut op = lead("reboot", &[&["p", "q"]], &["t"]);
-        op.heard("t", vec![offer("p", true), offer("q", true)]);
+        let mut op = plan("reboot", &[&["p", "q"]], &["t"]);
+        op.record("t", vec![candidate("p", true), candidate("q", true)]);
         assert_eq!(op.choose(START), peer("t"));
         op.step_done();
         op.step_done();
-        assert_eq!(op.choose(START), Choice::Nobody);
+        assert_eq!(op.choose(START), Choice::NoPeer);
         // An explicitly requested `on` may run on the target.
-        let mut op = lead("on", &[&["p"]], &["t"]);
-        op.heard("t", vec![offer("p", true)]);
+        let mut op = plan("on", &[&["p"]], &["t"]);
+        op.record("t", vec![candidate("p", true)]);
         assert_eq!(op.choose(START), peer("t"));
     }
 
     #[test]
-    fn what_switches_on_by_itself_is_left_out() {
-        let mut op = lead("reboot", &[&["p", "q", "r"]], &["a"]);
-        let mut automatic = offer("q", true);
+    fn automatic_unfencing_is_skipped_in_a_reboot() {
+        let mut op = plan("reboot", &[&["p", "q", "r"]], &["a"]);
+        let mut automatic = candidate("q", true);
         automatic.on.required = true;
-        let mut mute = offer("r", true);
+        let mut mute = candidate("r", true);
         mute.can_on = false;
-        op.heard("a", vec![offer("p", true), automatic, mute]);
+        op.record("a", vec![candidate("p", true), automatic, mute]);
         let mut idle = Vec::new();
         while op.step().is_some() {
-            idle.push(op.is_idle_step());
+            idle.push(op.is_skipped_step());
             op.step_done();
         }
         assert_eq!(idle, [false, false, false, false, true, true]);
@@ -477,17 +490,17 @@ mod tests {
     #[test]
     fn every_required_device_is_switched_on() {
         let required = |id: &str| {
-            let mut offer = offer(id, true);
-            offer.requested.required = true;
-            offer
+            let mut candidate = candidate(id, true);
+            candidate.requested.required = true;
+            candidate
         };
         for (levels, want) in
             [(&[][..], &["u1", "u2"][..]), (&[&["u2", "p"][..]][..], &["u2", "p", "u1"][..])]
         {
-            let mut op = lead("on", levels, &["t", "a"]);
-            op.heard("a", vec![offer("p", true)]);
+            let mut op = plan("on", levels, &["t", "a"]);
+            op.record("a", vec![candidate("p", true)]);
             assert!(!op.can_begin(START), "the target may have devices that are needed");
-            op.heard("t", vec![required("u1"), required("u2")]);
+            op.record("t", vec![required("u1"), required("u2")]);
             assert!(op.can_begin(START));
             op.add_required();
             let mut steps = Vec::new();
@@ -502,24 +515,27 @@ mod tests {
     #[test]
     fn time_is_the_sum_of_what_may_be_tried() {
         let slow = |id: &str, seconds: u32| {
-            let mut offer = offer(id, true);
-            offer.requested =
-                Terms { timeout_s: Some(seconds), delay_max_s: 5, ..Terms::default() };
-            offer.off = Terms { timeout_s: Some(7), ..Terms::default() };
-            offer
+            let mut candidate = candidate(id, true);
+            candidate.requested = ActionProperties {
+                timeout_s: Some(seconds),
+                delay_max_s: 5,
+                ..ActionProperties::default()
+            };
+            candidate.off = ActionProperties { timeout_s: Some(7), ..ActionProperties::default() };
+            candidate
         };
         // One peer tries its devices one after the other.
-        let mut op = lead("reboot", &[], &["a"]);
-        op.heard("a", vec![slow("x", 300), offer("y", false)]);
+        let mut op = plan("reboot", &[], &["a"]);
+        op.record("a", vec![slow("x", 300), candidate("y", false)]);
         assert_eq!(op.total_time_s("a"), 365);
         op.delay_s = 10;
         assert_eq!(op.total_time_s("a"), 375);
-        op.ordered(START, "a");
-        let until = START + patience(365) + Duration::from_secs(10);
-        assert_eq!(op.doing, Doing::Ordered { peer: "a".into(), until });
+        op.start_step(START, "a");
+        let until = START + with_margin(365) + Duration::from_secs(10);
+        assert_eq!(op.step_state, StepState::Executing { peer: "a".into(), until });
         // The timeouts of all levels, and of both halves of a reboot, add up.
-        let mut op = lead("reboot", &[&["x"], &["x", "y"], &["unknown"]], &["a"]);
-        op.heard("a", vec![slow("x", 300), offer("y", false)]);
+        let mut op = plan("reboot", &[&["x"], &["x", "y"], &["unknown"]], &["a"]);
+        op.record("a", vec![slow("x", 300), candidate("y", false)]);
         assert_eq!(op.total_time_s("a"), 305 + 7 + 60 + 60 + 60);
         assert_eq!(op.step_time_s("a"), 305);
     }

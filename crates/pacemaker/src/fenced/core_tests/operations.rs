@@ -44,7 +44,7 @@ fn the_second_level_does_what_the_first_cannot() {
 
 /// A node without peers originates its own fencing, and still falls back to later levels.
 #[test]
-fn a_lonely_target_goes_through_all_levels() {
+fn a_target_without_peers_tries_all_levels() {
     let mut net = Net::new(1);
     net.device(&["n1"], "bad", "fence_x", &format!("{ANY} behave='fail' pcmk_off_retries='1'"));
     net.device(&["n1"], "good", "fence_x", ANY);
@@ -52,7 +52,7 @@ fn a_lonely_target_goes_through_all_levels() {
     net.level("n1", 2, "good");
     net.fence_with(("n1", 1), 5, "off", "n1", ALLOW_SELF);
     net.wait(30);
-    assert_eq!(net.deeds(), ["n1: off n1 by bad", "n1: off n1 by good"]);
+    assert_eq!(net.agent_runs(), ["n1: off n1 by bad", "n1: off n1 by good"]);
     assert_eq!(net.answer(("n1", 1), 5), ok(0));
 }
 
@@ -92,7 +92,7 @@ fn a_target_that_survives_answers_its_client() {
 /// Two clients on the target make the same request. Both are relayed and answered, and the device
 /// runs once.
 #[test]
-fn requests_that_were_handed_on_are_merged_too() {
+fn relayed_requests_are_merged() {
     let mut net = Net::new(3);
     net.connect("n1", 2, "admin");
     net.device(&ALL, "d", "fence_x", &format!("{ANY} slow='5'"));
@@ -108,7 +108,7 @@ fn requests_that_were_handed_on_are_merged_too() {
 
 /// Another fencer takes over when the originator is lost.
 #[test]
-fn lost_leaders_are_replaced() {
+fn lost_originators_are_replaced() {
     let mut net = Net::new(3);
     net.device(&["n1", "n3"], "d", "fence_x", &format!("{ANY} slow='5' real='1'"));
     net.fence(("n2", 1), 5, "off", "n1");
@@ -122,7 +122,7 @@ fn lost_leaders_are_replaced() {
 
 /// The target's request is retried when the peer that it was relayed to is lost.
 #[test]
-fn a_client_of_the_target_outlives_the_leader() {
+fn a_relayed_request_survives_its_originator() {
     let mut net = Net::new(3);
     net.device(&["n3"], "d", "fence_x", &format!("{ANY} slow='5'"));
     net.fence(("n1", 1), 5, "off", "n1");
@@ -137,7 +137,7 @@ fn a_client_of_the_target_outlives_the_leader() {
 /// A device runs one action at a time. A queued action that the originator has timed out must not
 /// run, or the target would be fenced twice.
 #[test]
-fn an_order_that_was_given_up_is_not_carried_out() {
+fn an_expired_step_is_not_executed() {
     let mut net = Net::new(4);
     net.device(&["n1"], "d", "fence_x", "pcmk_host_list='n3 n4' slow='50'");
     net.fence(("n2", 1), 5, "off", "n3");
@@ -152,19 +152,19 @@ fn an_order_that_was_given_up_is_not_carried_out() {
 
 /// The originator misses the result during a partition. Its client must still get a reply.
 #[test]
-fn a_leader_that_missed_the_end_learns_it_from_the_history() {
+fn a_missed_result_is_taken_from_the_history() {
     let mut net = Net::new(3);
     net.device(&["n2"], "d", "fence_x", &format!("{ANY} slow='50'"));
     net.fence(("n1", 1), 5, "off", "n3");
     net.wait(2);
     assert_eq!(net.answer(("n1", 1), 5), None);
-    net.learns_the_end("n1");
+    net.sync_success("n1");
     assert_eq!(net.answer(("n1", 1), 5), ok(2));
 }
 
 /// A result counts even if it arrives after the originator was lost.
 #[test]
-fn answers_about_a_dead_leader_count() {
+fn results_count_after_the_originator_is_lost() {
     let mut net = Net::new(3);
     net.device(&["n3"], "d", "fence_x", &format!("{ANY} slow='8' real='1'"));
     let subscribe = "<stonith_command st_op='st_notify' st_notify_activate='st_notify_fence'/>";
@@ -174,10 +174,14 @@ fn answers_about_a_dead_leader_count() {
     net.kill("n2");
     net.wait(3);
     assert_eq!(net.history("n3"), ["off n1 0 - controller.101"], "nobody knows yet");
-    net.said.clear();
+    net.client_messages.clear();
     net.wait(30);
     assert_eq!(net.history("n3"), ["off n1 2 n3 controller.101"]);
-    assert!(net.said.iter().any(|(.., message)| message.get("subt") == Some("st_notify_fence")));
+    assert!(
+        net.client_messages
+            .iter()
+            .any(|(.., message)| message.get("subt") == Some("st_notify_fence"))
+    );
     // An orphaned operation fails when a new request for the same action arrives.
     let mut net = Net::new(3);
     net.device(&["n3"], "d", "fence_x", &format!("{ANY} behave='mute'"));
@@ -206,9 +210,9 @@ fn unfencing_runs_on_the_node_that_is_unfenced() {
             net.fence((from, 1), 5, "on", "n2");
             net.wait(60);
             assert_eq!(net.answer((from, 1), 5), ok(0));
-            let mut deeds = net.deeds();
-            deeds.sort();
-            assert_eq!(deeds, ["n2: on n2 by u1", "n2: on n2 by u2"], "{from} {levels:?}");
+            let mut agent_runs = net.agent_runs();
+            agent_runs.sort();
+            assert_eq!(agent_runs, ["n2: on n2 by u1", "n2: on n2 by u2"], "{from} {levels:?}");
         }
     }
     let mut net = Net::new(3);
@@ -229,30 +233,30 @@ fn a_reboot_by_several_devices() {
     net.level("n2", 1, "disk,p1,p2");
     net.fence(("n1", 1), 5, "reboot", "n2");
     net.wait(60);
-    let deeds: Vec<String> =
+    let agent_runs: Vec<String> =
         net.runs.iter().map(|run| format!("{} {}", run.action, run.tag)).collect();
-    assert_eq!(deeds, ["off disk", "off p1", "off p2", "on p1"]);
+    assert_eq!(agent_runs, ["off disk", "off p1", "off p2", "on p1"]);
     assert!(net.runs.iter().all(|run| run.node != "n2"));
     assert_eq!(net.answer(("n1", 1), 5), ok(0));
 }
 
 /// Waiting clients receive a slow device's timeout, whichever node they are connected to.
 #[test]
-fn clients_are_told_how_long_it_may_take() {
+fn clients_receive_timeout_updates() {
     let mut net = Net::new(3);
     net.connect("n3", 2, "admin");
     let slow = format!("{ANY} slow='200' pcmk_reboot_timeout='300'");
     net.device(&ALL, "d", "fence_x", &slow);
     // Relayed by the target.
     net.fence(("n1", 1), 5, "reboot", "n1");
-    assert_eq!(net.patience(("n1", 1)), [360]);
+    assert_eq!(net.timeout_updates(("n1", 1)), [360]);
     net.wait(100);
     // Merged, by the same fencer and by another one.
     net.fence(("n2", 1), 6, "reboot", "n1");
     net.fence(("n3", 1), 7, "reboot", "n1");
     net.fence(("n3", 2), 8, "reboot", "n1");
     for client in [("n2", 1), ("n3", 1), ("n3", 2)] {
-        assert_eq!(net.patience(client), [360], "{client:?}");
+        assert_eq!(net.timeout_updates(client), [360], "{client:?}");
     }
     net.wait(200);
     assert_eq!(net.runs.len(), 1);
@@ -271,13 +275,13 @@ fn levels_have_their_own_time() {
     net.level("n1", 2, "slow");
     net.fence(("n2", 1), 5, "off", "n1");
     // 1.2 times 100 and 60 seconds.
-    assert_eq!(net.patience(("n2", 1)), [192]);
+    assert_eq!(net.timeout_updates(("n2", 1)), [192]);
     net.wait(1000);
     assert_eq!(net.answer(("n2", 1), 5), ok(150));
     assert!(!net.is_busy());
 }
 
-fn guarded(net: &mut Net, seconds: u64, nodes: Option<&[&str]>) {
+fn enable_watchdog(net: &mut Net, seconds: u64, nodes: Option<&[&str]>) {
     let nodes = nodes.map(|nodes| nodes.iter().map(|node| (*node).to_owned()).collect());
     let watchdog = Watchdog::new(Duration::from_secs(seconds), nodes);
     for name in net.names() {
@@ -289,7 +293,7 @@ fn guarded(net: &mut Net, seconds: u64, nodes: Option<&[&str]>) {
 fn a_lost_node_with_a_watchdog_counts_as_fenced_after_its_time() {
     for nodes in [None, Some(&["n1"][..])] {
         let mut net = Net::new(3);
-        guarded(&mut net, 10, nodes);
+        enable_watchdog(&mut net, 10, nodes);
         net.kill("n1");
         net.wait(2);
         net.fence(("n2", 1), 5, "reboot", "n1");
@@ -302,7 +306,7 @@ fn a_lost_node_with_a_watchdog_counts_as_fenced_after_its_time() {
     }
     // Watchdog fencing does not apply to unlisted nodes.
     let mut net = Net::new(3);
-    guarded(&mut net, 10, Some(&["n2", "n3"]));
+    enable_watchdog(&mut net, 10, Some(&["n2", "n3"]));
     net.kill("n1");
     net.wait(2);
     net.fence(("n2", 1), 5, "reboot", "n1");
@@ -314,7 +318,7 @@ fn a_lost_node_with_a_watchdog_counts_as_fenced_after_its_time() {
 fn a_living_node_with_a_watchdog_resets_itself() {
     for from in ["n1", "n2"] {
         let mut net = Net::new(3);
-        guarded(&mut net, 10, None);
+        enable_watchdog(&mut net, 10, None);
         net.fence_with((from, 1), 5, "reboot", "n1", ALLOW_SELF);
         net.wait(1);
         assert_eq!(net.dead, ["n1"]);
@@ -329,14 +333,17 @@ fn a_living_node_with_a_watchdog_resets_itself() {
 #[test]
 fn real_devices_go_before_the_watchdog() {
     let mut net = Net::new(3);
-    guarded(&mut net, 10, None);
+    enable_watchdog(&mut net, 10, None);
     net.device(&ALL, "d", "fence_x", &format!("{ANY} real='1'"));
     net.fence(("n2", 1), 5, "reboot", "n1");
     net.wait(1);
-    assert_eq!((net.deeds(), net.answer(("n2", 1), 5)), (vec!["n2: reboot n1 by d".into()], ok(0)));
+    assert_eq!(
+        (net.agent_runs(), net.answer(("n2", 1), 5)),
+        (vec!["n2: reboot n1 by d".into()], ok(0))
+    );
     // In a topology, the watchdog is an ordinary device.
     let mut net = Net::new(3);
-    guarded(&mut net, 10, None);
+    enable_watchdog(&mut net, 10, None);
     net.device(&ALL, "d", "fence_x", &format!("{ANY} behave='fail' pcmk_reboot_retries='1'"));
     net.level("n1", 1, "d");
     net.level("n1", 2, "watchdog");
@@ -349,24 +356,24 @@ fn real_devices_go_before_the_watchdog() {
 
 /// The host reboots before the device reports its result.
 #[test]
-fn a_host_that_is_back_hears_that_its_fencing_began_without_it() {
+fn fencing_from_before_a_reboot_is_marked_unseen() {
     let mut net = Net::new(3);
     net.device(&["n1"], "slow", "fence_x", &format!("{ANY} slow='8'"));
     net.fence(("n2", 1), 5, "reboot", "n3");
     net.wait(1);
     net.kill("n3");
     net.wait(3);
-    net.back("n3");
+    net.restart("n3");
     for node in ALL {
         let follow = "<stonith_command st_op='st_notify' st_notify_activate='st_notify_fence'/>";
         net.ask(node, 1, follow);
     }
     net.wait(10);
     for (node, unseen) in [("n1", None), ("n2", None), ("n3", Some("true"))] {
-        let told = net.said.iter().find(|(_, at, _, message)| {
+        let received = net.client_messages.iter().find(|(_, at, _, message)| {
             at == node && message.get("subt") == Some("st_notify_fence")
         });
-        let (.., message) = told.expect(node);
+        let (.., message) = received.expect(node);
         let result = message.descendants().find(|element| element.has("st_target")).unwrap();
         assert_eq!((result.get("st_target"), result.get("st_unseen")), (Some("n3"), unseen));
     }
@@ -375,7 +382,7 @@ fn a_host_that_is_back_hears_that_its_fencing_began_without_it() {
 /// If the target rejoins during its fencing, the power may have been cut before or after the
 /// rejoin. The order is known only if the agent started after the rejoin.
 #[test]
-fn clients_hear_whether_the_target_may_have_outlived_its_fencing() {
+fn results_report_whether_the_target_rejoined() {
     // Seconds of delay before the agent begins, and whether the host comes back at all.
     for (delay, returns, outlived) in
         [(0, false, "false"), (0, true, "true"), (10, true, "false"), (10, false, "false")]
@@ -394,45 +401,48 @@ fn clients_hear_whether_the_target_may_have_outlived_its_fencing() {
         net.fence(("n2", 1), 5, "reboot", "n3");
         net.wait(2);
         if returns {
-            net.back("n3");
+            net.restart("n3");
         }
         net.wait(30);
-        let told: Vec<&str> = net
-            .said
+        let received: Vec<&str> = net
+            .client_messages
             .iter()
             .filter(|(_, at, ..)| at == "n2")
             .flat_map(|(.., message)| message.descendants())
             .filter_map(|element| element.get("st_outlived"))
             .collect();
-        assert_eq!(told, [outlived; 2], "delay {delay}, returns: {returns}; the answer, the news");
+        assert_eq!(
+            received, [outlived; 2],
+            "delay {delay}, returns: {returns}; the answer, the news"
+        );
     }
 }
 
 /// A target that rejoins after a partition has not been powered off, so the running agent will
 /// fence this same incarnation.
 #[test]
-fn a_target_that_was_only_out_of_hearing_cannot_have_outlived_its_fencing() {
-    for (life, outlived) in [("of-n3", "false"), ("another", "true")] {
+fn a_healed_partition_does_not_count_as_a_reboot() {
+    for (incarnation, outlived) in [("of-n3", "false"), ("another", "true")] {
         let mut net = Net::new(3);
         net.device(&["n1"], "slow", "fence_x", &format!("{ANY} slow='8'"));
-        net.says_hello("n3", "of-n3");
-        net.parts("n3");
+        net.send_hello("n3", "of-n3");
+        net.isolate("n3");
         net.fence(("n2", 1), 5, "reboot", "n3");
         net.wait(2);
-        net.meet();
-        net.says_hello("n3", life);
+        net.heal();
+        net.send_hello("n3", incarnation);
         net.wait(30);
-        let told = net.said.iter().filter(|(_, at, ..)| at == "n2");
-        let told = told.filter_map(|(.., message)| message.get("st_outlived")).next();
-        assert_eq!(told, Some(outlived), "{life}");
+        let received = net.client_messages.iter().filter(|(_, at, ..)| at == "n2");
+        let received = received.filter_map(|(.., message)| message.get("st_outlived")).next();
+        assert_eq!(received, Some(outlived), "{incarnation}");
     }
 }
 
 /// A controller requests fencing of a lost node before reading the notification that it was fenced.
 #[test]
-fn who_has_not_heard_of_a_fencing_does_not_get_another() {
+fn an_unread_result_satisfies_a_request() {
     // The last notification that the client acknowledges; `None` omits `st_heard`.
-    for (heard, shots) in
+    for (acknowledged, n_fencings) in
         [(None, 2), (Some(""), 1), (Some("of-another-fencer"), 1), (Some("it"), 2)]
     {
         let mut net = Net::new(3);
@@ -442,23 +452,23 @@ fn who_has_not_heard_of_a_fencing_does_not_get_another() {
         net.fence(("n1", 1), 5, "reboot", "n3");
         net.wait(5);
         let id = {
-            let news = net.said.iter().filter(|(_, at, ..)| at == "n2");
-            let mut news = news.flat_map(|(.., message)| message.descendants());
-            news.find_map(|element| element.get("st_remote_op")).unwrap().to_owned()
+            let notifications = net.client_messages.iter().filter(|(_, at, ..)| at == "n2");
+            let mut notifications = notifications.flat_map(|(.., message)| message.descendants());
+            notifications.find_map(|element| element.get("st_remote_op")).unwrap().to_owned()
         };
-        let heard = heard.map_or(String::new(), |heard| {
-            format!("st_heard='{}'", if heard == "it" { &id } else { heard })
+        let acknowledged = acknowledged.map_or(String::new(), |acknowledged| {
+            format!("st_heard='{}'", if acknowledged == "it" { &id } else { acknowledged })
         });
         net.ask(
             "n2",
             1,
             &format!(
                 "<m st_op='st_fence' st_callid='6' st_timeout='60'><st_calldata><st_fence \
-                 st_target='n3' st_device_action='reboot' {heard}/></st_calldata></m>"
+                 st_target='n3' st_device_action='reboot' {acknowledged}/></st_calldata></m>"
             ),
         );
         net.wait(5);
-        assert_eq!(net.runs.len(), shots, "{heard}");
+        assert_eq!(net.runs.len(), n_fencings, "{acknowledged}");
         assert_eq!(net.answer(("n2", 1), 6).map(|(_, result)| result), Some("0/0".to_owned()));
     }
 }
@@ -475,20 +485,20 @@ enum Meanwhile {
 
 /// A restarted controller, perhaps with a restarted CIB manager, considers unknown nodes unclean.
 #[test]
-fn a_controller_that_did_not_hear_of_a_fencing_does_not_get_another() {
+fn a_restarted_controller_does_not_fence_again() {
     use Meanwhile::{Newcomer, Nothing, Return};
     // A node without a fencer, such as a remote node, may have returned unnoticed.
-    for (has_fencer, meanwhile, shots) in
+    for (has_fencer, meanwhile, n_fencings) in
         [(true, Nothing, 1), (true, Return, 2), (true, Newcomer, 2), (false, Nothing, 2)]
     {
         // Whether an earlier controller received the notification.
-        for was_heard in [false, true] {
+        for was_notified in [false, true] {
             let mut net = Net::new(4);
             net.device(&["n1"], "f", "fence_x", ANY);
             if has_fencer {
-                net.says_hello("n3", "of-n3");
+                net.send_hello("n3", "of-n3");
             }
-            if was_heard {
+            if was_notified {
                 net.connect("n2", 8, "pacemaker-controld");
                 net.ask("n2", 8, "<m st_op='st_notify' st_notify_activate='st_notify_fence'/>");
             }
@@ -498,13 +508,13 @@ fn a_controller_that_did_not_hear_of_a_fencing_does_not_get_another() {
             match meanwhile {
                 Nothing => {}
                 Return => {
-                    net.back("n3");
+                    net.restart("n3");
                     net.kill("n3");
                 }
                 Newcomer => {
                     net.kill("n4");
                     net.wait(5);
-                    net.back("n4");
+                    net.restart("n4");
                 }
             }
             net.wait(5);
@@ -521,8 +531,8 @@ fn a_controller_that_did_not_hear_of_a_fencing_does_not_get_another() {
                 assert_eq!(answer, Some("0/0".to_owned()));
                 net.runs.len()
             };
-            assert_eq!(ask(6), shots, "{has_fencer} {meanwhile:?} {was_heard}");
-            if shots == 1 {
+            assert_eq!(ask(6), n_fencings, "{has_fencer} {meanwhile:?} {was_notified}");
+            if n_fencings == 1 {
                 assert_eq!(ask(7), 2, "it knows now, and wants it all the same");
             }
         }
@@ -534,16 +544,16 @@ fn a_controller_that_did_not_hear_of_a_fencing_does_not_get_another() {
 #[test]
 fn a_node_that_is_being_switched_off_is_not_rebooted_by_the_cluster() {
     let device = format!("{ANY} slow='8' real='1'");
-    let off = |asker: &str, action: &str| {
+    let off = |requester: &str, action: &str| {
         let mut net = Net::new(3);
         net.device(&["n1"], "f", "fence_x", &device);
-        net.connect("n2", 9, asker);
+        net.connect("n2", 9, requester);
         net.fence(("n1", 1), 5, "off", "n3");
         net.wait(1);
         net.fence(("n2", 9), 6, action, "n3");
         net.wait(30);
         assert_eq!(net.answer(("n2", 9), 6).map(|(_, result)| result), Some("0/0".to_owned()));
-        net.deeds()
+        net.agent_runs()
     };
     assert_eq!(off("pacemaker-controld", "reboot"), ["n1: off n3 by f"]);
     assert_eq!(off("stonith_admin", "reboot"), ["n1: off n3 by f", "n1: reboot n3 by f"]);
@@ -565,7 +575,7 @@ fn a_client_gets_no_answer_of_its_predecessor() {
 
 /// The originator dies while its action is queued. The next originator requests the action again.
 #[test]
-fn what_a_lost_leader_ordered_is_not_begun_any_more() {
+fn queued_jobs_of_a_lost_originator_are_dropped() {
     let mut net = Net::new(4);
     net.device(&["n1"], "f", "fence_x", "pcmk_host_list='n1 n2 n3 n4' slow='8'");
     net.fence(("n1", 1), 5, "reboot", "n3");
@@ -573,7 +583,7 @@ fn what_a_lost_leader_ordered_is_not_begun_any_more() {
     net.wait(2);
     net.kill("n2");
     net.wait(30);
-    assert_eq!(net.deeds(), ["n1: reboot n3 by f"]);
+    assert_eq!(net.agent_runs(), ["n1: reboot n3 by f"]);
 }
 
 /// The device takes as long as the node's boot, so each reboot hits a node that has just rejoined.
@@ -584,13 +594,13 @@ fn after_a_reboot_that_its_target_outlived_the_node_is_switched_off_and_on() {
     net.kill("n3");
     net.fence(("n2", 1), 5, "reboot", "n3");
     net.wait(2);
-    net.back("n3");
+    net.restart("n3");
     net.wait(10);
     net.fence(("n2", 1), 6, "reboot", "n3");
     net.wait(30);
-    assert_eq!(net.deeds(), ["n1: reboot n3 by f", "n1: off n3 by f", "n1: on n3 by f"]);
+    assert_eq!(net.agent_runs(), ["n1: reboot n3 by f", "n1: off n3 by f", "n1: on n3 by f"]);
     let outlived = |call: &str| {
-        let answers = net.said.iter().map(|(.., message)| message);
+        let answers = net.client_messages.iter().map(|(.., message)| message);
         let mut answers = answers.filter(|message| message.get("st_callid") == Some(call));
         answers.find_map(|message| message.get("st_outlived")).map(str::to_owned)
     };
@@ -599,31 +609,35 @@ fn after_a_reboot_that_its_target_outlived_the_node_is_switched_off_and_on() {
 
 /// Originator and target were partitioned away, but neither has restarted.
 #[test]
-fn a_leader_that_was_only_out_of_hearing_is_believed_again() {
-    for (life, outlived) in [("of-n2", "false"), ("another", "true")] {
+fn an_originator_resumes_after_a_partition() {
+    for (incarnation, outlived) in [("of-n2", "false"), ("another", "true")] {
         let mut net = Net::new(4);
         net.device(&["n1"], "slow", "fence_x", "pcmk_host_list='n3' slow='8'");
-        net.says_hello("n2", "of-n2");
-        net.says_hello("n3", "of-n3");
+        net.send_hello("n2", "of-n2");
+        net.send_hello("n3", "of-n3");
         net.ask("n4", 1, "<m st_op='st_notify' st_notify_activate='st_notify_fence'/>");
         net.fence(("n2", 1), 5, "reboot", "n3");
         net.wait(1);
-        net.parts("n2");
-        net.parts("n3");
+        net.isolate("n2");
+        net.isolate("n3");
         net.wait(1);
-        net.meet();
-        net.says_hello("n3", "of-n3");
-        net.says_hello("n2", life);
+        net.heal();
+        net.send_hello("n3", "of-n3");
+        net.send_hello("n2", incarnation);
         net.wait(30);
-        let news = net.said.iter().filter(|(_, at, ..)| at == "n4");
-        let mut news = news.flat_map(|(.., message)| message.descendants());
-        assert_eq!(news.find_map(|element| element.get("st_outlived")), Some(outlived), "{life}");
+        let notifications = net.client_messages.iter().filter(|(_, at, ..)| at == "n4");
+        let mut notifications = notifications.flat_map(|(.., message)| message.descendants());
+        assert_eq!(
+            notifications.find_map(|element| element.get("st_outlived")),
+            Some(outlived),
+            "{incarnation}"
+        );
     }
 }
 
 /// A fencer that starts during an operation makes the same request. The node is fenced once.
 #[test]
-fn who_comes_later_waits_for_what_is_under_way() {
+fn a_new_fencer_merges_with_a_pending_operation() {
     let mut net = Net::new(3);
     let slow = format!("{ANY} slow='5'");
     net.device(&["n2", "n3"], "slow", "fence_x", &slow);
@@ -631,12 +645,12 @@ fn who_comes_later_waits_for_what_is_under_way() {
     net.wait(2);
     net.fence(("n3", 1), 5, "reboot", "n2");
     net.wait(1);
-    net.back("n1");
+    net.restart("n1");
     net.device(&["n1"], "slow", "fence_x", &slow);
     net.wait(1);
     net.fence(("n1", 1), 6, "reboot", "n2");
     net.wait(30);
-    assert_eq!(net.deeds(), ["n3: reboot n2 by slow"]);
+    assert_eq!(net.agent_runs(), ["n3: reboot n2 by slow"]);
     for asked in [(("n3", 1), 5), (("n1", 1), 6)] {
         assert!(net.answer(asked.0, asked.1).is_some_and(|(_, result)| result == "0/0"));
     }
