@@ -11,7 +11,7 @@
 //! Messages of several fragments are exempt where a node joined after their first fragment was
 //! sent (upstream's format has no way to repeat it).
 
-use crate::node::{Life, MessageId, Seen};
+use crate::node::{Incarnation, MessageId, Seen};
 use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 use totem::{ConfigKind, RingId};
@@ -30,36 +30,36 @@ pub enum Violation {
 }
 
 /// Returns all violations.
-pub fn check(lives: &[Life]) -> Vec<Violation> {
+pub fn check(incarnations: &[Incarnation]) -> Vec<Violation> {
     let mut found = Vec::new();
-    for life in lives {
-        check_life(life, &mut found);
+    for incarnation in incarnations {
+        check_incarnation(incarnation, &mut found);
     }
-    check_order(lives, &mut found);
-    check_members(lives, &mut found);
-    check_synchrony(lives, &mut found);
+    check_order(incarnations, &mut found);
+    check_members(incarnations, &mut found);
+    check_synchrony(incarnations, &mut found);
     found
 }
 
-fn name(life: &Life) -> String {
-    format!("node {} life {}", life.node, life.number)
+fn name(incarnation: &Incarnation) -> String {
+    format!("node {} life {}", incarnation.node, incarnation.number)
 }
 
-fn messages(life: &Life) -> impl Iterator<Item = MessageId> {
-    life.seen.iter().filter_map(|seen| match seen {
+fn messages(incarnation: &Incarnation) -> impl Iterator<Item = MessageId> {
+    incarnation.seen.iter().filter_map(|seen| match seen {
         Seen::Message(id) => Some(*id),
         Seen::Garbled | Seen::Config(_) => None,
     })
 }
 
-fn check_life(life: &Life, found: &mut Vec<Violation>) {
+fn check_incarnation(incarnation: &Incarnation, found: &mut Vec<Violation>) {
     let mut all = BTreeSet::new();
     let mut last: BTreeMap<(u32, u32), u32> = BTreeMap::new();
     let mut together: BTreeSet<NodeId> = BTreeSet::new();
     let mut long_gap = BTreeSet::new();
-    for seen in &life.seen {
+    for seen in &incarnation.seen {
         match seen {
-            Seen::Garbled => found.push(Violation::Garbled(name(life))),
+            Seen::Garbled => found.push(Violation::Garbled(name(incarnation))),
             Seen::Config(change) if change.kind == ConfigKind::Transitional => {
                 together = change.members.iter().copied().collect();
             }
@@ -70,43 +70,51 @@ fn check_life(life: &Life, found: &mut Vec<Violation>) {
             }
             Seen::Message(id) => {
                 if !all.insert(*id) {
-                    found.push(Violation::Twice(format!("{}: {id:?}", name(life))));
+                    found.push(Violation::Twice(format!("{}: {id:?}", name(incarnation))));
                 }
-                let key = (id.sender, id.life);
+                let key = (id.sender, id.incarnation);
                 let previous = last.insert(key, id.count);
                 if let Some(previous) = previous
                     && id.count != previous + 1
                     && !(id.count > previous && long_gap.contains(&id.sender))
                 {
-                    found.push(Violation::Gap(format!("{}: {previous} then {id:?}", name(life))));
+                    found.push(Violation::Gap(format!(
+                        "{}: {previous} then {id:?}",
+                        name(incarnation)
+                    )));
                 }
             }
         }
     }
-    let own: Vec<u32> = messages(life)
-        .filter(|id| id.sender == life.node && id.life == life.number)
+    let own: Vec<u32> = messages(incarnation)
+        .filter(|id| id.sender == incarnation.node && id.incarnation == incarnation.number)
         .map(|id| id.count)
         .collect();
     let complete = own.iter().copied().eq(0..own.len() as u32);
-    if !complete || (life.survived && own.len() != life.sent as usize) {
-        let text = format!("{}: sent {}, delivered {} of them", name(life), life.sent, own.len());
+    if !complete || (incarnation.survived && own.len() != incarnation.sent as usize) {
+        let text = format!(
+            "{}: sent {}, delivered {} of them",
+            name(incarnation),
+            incarnation.sent,
+            own.len()
+        );
         found.push(Violation::OwnMissing(text));
     }
 }
 
-fn check_order(lives: &[Life], found: &mut Vec<Violation>) {
-    let places: Vec<BTreeMap<MessageId, usize>> = lives
+fn check_order(incarnations: &[Incarnation], found: &mut Vec<Violation>) {
+    let places: Vec<BTreeMap<MessageId, usize>> = incarnations
         .iter()
-        .map(|life| messages(life).enumerate().map(|(n, id)| (id, n)).collect())
+        .map(|incarnation| messages(incarnation).enumerate().map(|(n, id)| (id, n)).collect())
         .collect();
-    for (a, life) in lives.iter().enumerate() {
-        for (b, other) in lives.iter().enumerate().take(a) {
+    for (a, incarnation) in incarnations.iter().enumerate() {
+        for (b, other) in incarnations.iter().enumerate().take(a) {
             let common =
-                messages(life).filter_map(|id| places[b].get(&id).map(|place| (id, *place)));
+                messages(incarnation).filter_map(|id| places[b].get(&id).map(|place| (id, *place)));
             let mut last = None;
             for (id, place) in common {
                 if last.is_some_and(|last| place < last) {
-                    let text = format!("{} and {}: {id:?}", name(life), name(other));
+                    let text = format!("{} and {}: {id:?}", name(incarnation), name(other));
                     found.push(Violation::Order(text));
                     break;
                 }
@@ -116,33 +124,34 @@ fn check_order(lives: &[Life], found: &mut Vec<Violation>) {
     }
 }
 
-fn check_members(lives: &[Life], found: &mut Vec<Violation>) {
+fn check_members(incarnations: &[Incarnation], found: &mut Vec<Violation>) {
     let mut rings: BTreeMap<RingId, &[NodeId]> = BTreeMap::new();
-    for life in lives {
+    for incarnation in incarnations {
         let mut mine = BTreeSet::new();
-        for seen in &life.seen {
+        for seen in &incarnation.seen {
             let Seen::Config(change) = seen else { continue };
             if change.kind != ConfigKind::Regular {
                 continue;
             }
             let known = rings.entry(change.ring_id).or_insert(&change.members);
             if **known != *change.members || !mine.insert(change.ring_id) {
-                let text = format!("{}: {:?} in {}", name(life), change.members, change.ring_id);
+                let text =
+                    format!("{}: {:?} in {}", name(incarnation), change.members, change.ring_id);
                 found.push(Violation::Members(text));
             }
         }
     }
 }
 
-fn check_synchrony(lives: &[Life], found: &mut Vec<Violation>) {
+fn check_synchrony(incarnations: &[Incarnation], found: &mut Vec<Violation>) {
     // (old ring, new ring, survivors) -> deliveries between the two rings
     let mut known: BTreeMap<(RingId, RingId, Vec<NodeId>), (String, Vec<Option<MessageId>>)> =
         BTreeMap::new();
-    for life in lives {
+    for incarnation in incarnations {
         let mut from: Option<RingId> = None;
         let mut survivors = Vec::new();
         let mut between = Vec::new();
-        for seen in &life.seen {
+        for seen in &incarnation.seen {
             match seen {
                 Seen::Garbled => {}
                 Seen::Message(id) if id.long => {}
@@ -155,13 +164,14 @@ fn check_synchrony(lives: &[Life], found: &mut Vec<Violation>) {
                     let between = std::mem::take(&mut between);
                     if let Some(from) = from {
                         let key = (from, change.ring_id, survivors.clone());
-                        let (who, expected) =
-                            known.entry(key).or_insert_with(|| (name(life), between.clone()));
+                        let (who, expected) = known
+                            .entry(key)
+                            .or_insert_with(|| (name(incarnation), between.clone()));
                         if *expected != between {
                             let text = format!(
                                 "{} and {who} from {from} to {}: {} and {} things, first \
                                  difference at {:?}",
-                                name(life),
+                                name(incarnation),
                                 change.ring_id,
                                 between.len(),
                                 expected.len(),

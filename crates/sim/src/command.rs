@@ -3,9 +3,9 @@
 //! A failing seed is printed with the command that replays it. Seeds run in parallel, and each run
 //! is deterministic.
 
-use crate::cable::Links;
-use crate::stack::{StackStorm, run_stack_storm};
-use crate::storm::{Outcome, Storm, run_storm};
+use crate::run::{Outcome, RunConfig, run_ring};
+use crate::stack::{StackConfig, run_stack};
+use crate::transport::Links;
 use base::Applet;
 use base::options::{self, Arg, Opt, UsageError, flag, old, value};
 use knet::Policy;
@@ -57,13 +57,13 @@ const OPTIONS: &[Opt] = &[
 ];
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Wish {
+struct Args {
     seeds: Range<u64>,
     seconds: Option<u64>,
     nodes: Option<usize>,
     faults: Option<usize>,
     threads: usize,
-    talk: bool,
+    verbose: bool,
     knet: bool,
     stack: bool,
     fencing: bool,
@@ -88,29 +88,29 @@ fn links_of(seed: u64) -> Links {
 
 /// The fixed packet latency, for seeds without jitter. With a longer token rotation, the ring would
 /// not have delivered everything by the end of the run.
-fn steady_of(seed: u64, nodes: usize) -> Option<Duration> {
+fn latency_for(seed: u64, nodes: usize) -> Option<Duration> {
     let round = Duration::from_millis([1, 5, 10, 30][(seed / 6 % 4) as usize]);
     (seed % 6 == 3).then(|| round / nodes as u32)
 }
 
 /// The run parameters for a seed.
-fn storm_of(seed: u64, nodes: usize) -> Storm {
-    Storm {
+fn config_for(seed: u64, nodes: usize) -> RunConfig {
+    RunConfig {
         seed,
         nodes,
         faults: 12,
         long_messages: !seed.is_multiple_of(2),
-        dialogues: seed % 5 == 1,
-        laggards: seed % 5 == 2,
+        ping_pong: seed % 5 == 1,
+        slow_clients: seed % 5 == 2,
         bad_network: !seed.is_multiple_of(3),
-        steady: steady_of(seed, nodes),
+        fixed_latency: latency_for(seed, nodes),
         links: None,
-        talk: false,
+        verbose: false,
     }
 }
 
-impl Wish {
-    fn parse(args: &[String]) -> Result<Option<Wish>, String> {
+impl Args {
+    fn parse(args: &[String]) -> Result<Option<Args>, String> {
         let parsed = match options::parse(OPTIONS, args) {
             Ok(parsed) => parsed,
             Err(UsageError::Unknown(option)) if option == "--help" || option == "-h" => {
@@ -122,13 +122,13 @@ impl Wish {
             return Err(format!("unexpected argument `{word}`; see --help"));
         }
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let mut wish = Wish {
+        let mut settings = Args {
             seeds: 0..200,
             seconds: None,
             nodes: None,
             faults: None,
             threads: cores,
-            talk: parsed.has("verbose"),
+            verbose: parsed.has("verbose"),
             knet: parsed.has("knet"),
             stack: parsed.has("stack"),
             fencing: parsed.has("fencing"),
@@ -141,76 +141,82 @@ impl Wish {
             match item.name {
                 "seed" => {
                     let seed = number()?;
-                    wish.seeds =
+                    settings.seeds =
                         seed..seed.checked_add(1).ok_or_else(|| bad("a smaller number"))?;
                 }
                 "seeds" => {
-                    wish.seeds = value
+                    settings.seeds = value
                         .split_once("..")
                         .and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?))
                         .filter(|seeds: &Range<u64>| !seeds.is_empty())
                         .ok_or_else(|| bad("FROM..TO, as 0..1000"))?;
                 }
-                "seconds" => wish.seconds = Some(number()?),
+                "seconds" => settings.seconds = Some(number()?),
                 "nodes" => {
                     let nodes = usize::try_from(number()?).ok().filter(|n| (1..=64).contains(n));
-                    wish.nodes = Some(nodes.ok_or_else(|| bad("1 to 64 nodes"))?);
+                    settings.nodes = Some(nodes.ok_or_else(|| bad("1 to 64 nodes"))?);
                 }
                 "faults" => {
-                    wish.faults = Some(usize::try_from(number()?).map_err(|_| bad("a number"))?);
+                    settings.faults =
+                        Some(usize::try_from(number()?).map_err(|_| bad("a number"))?);
                 }
                 "threads" => {
                     let threads = usize::try_from(number()?).ok().filter(|n| (1..=256).contains(n));
-                    wish.threads = threads.ok_or_else(|| bad("1 to 256"))?;
+                    settings.threads = threads.ok_or_else(|| bad("1 to 256"))?;
                 }
                 _ => {}
             }
         }
-        if wish.knet && wish.stack {
+        if settings.knet && settings.stack {
             return Err("--stack has a perfect ring: --knet does not go with it".into());
         }
-        if wish.fencing && !wish.stack {
+        if settings.fencing && !settings.stack {
             return Err("--fencing is for whole clusters: it needs --stack".into());
         }
-        if wish.remotes && !wish.fencing {
+        if settings.remotes && !settings.fencing {
             return Err("--remotes is for clusters that fence: it needs --fencing".into());
         }
-        Ok(Some(wish))
+        Ok(Some(settings))
     }
 
-    fn stack_storm(&self, seed: u64) -> StackStorm {
-        StackStorm {
+    fn stack_config(&self, seed: u64) -> StackConfig {
+        StackConfig {
             seed,
             nodes: self.nodes.unwrap_or(2 + (seed % 4) as usize),
             faults: self.faults.unwrap_or(12),
             fencing: self.fencing,
             remotes: self.remotes,
-            talk: self.talk,
+            verbose: self.verbose,
         }
     }
 
-    fn storm(&self, seed: u64) -> Storm {
-        let storm = storm_of(seed, self.nodes.unwrap_or_else(|| nodes_of(seed)));
+    fn ring_config(&self, seed: u64) -> RunConfig {
+        let run_config = config_for(seed, self.nodes.unwrap_or_else(|| nodes_of(seed)));
         let links = self.knet.then(|| links_of(seed));
-        Storm { links, faults: self.faults.unwrap_or(storm.faults), talk: self.talk, ..storm }
+        RunConfig {
+            links,
+            faults: self.faults.unwrap_or(run_config.faults),
+            verbose: self.verbose,
+            ..run_config
+        }
     }
 }
 
 /// The result of one run.
 struct Report {
     summary: String,
-    wrong: Vec<String>,
+    problems: Vec<String>,
     /// The command that replays it.
-    again: String,
+    replay: String,
     delivered: usize,
     events: u64,
     lasted: Duration,
 }
 
-fn ring(storm: &Storm) -> Report {
-    let Outcome { violations, delivered, configurations, trace, lasted } = run_storm(storm);
-    let Storm { seed, nodes, faults, .. } = storm;
-    let knet = if storm.links.is_some() { " --knet" } else { "" };
+fn ring(run_config: &RunConfig) -> Report {
+    let Outcome { violations, delivered, configurations, trace, lasted } = run_ring(run_config);
+    let RunConfig { seed, nodes, faults, .. } = run_config;
+    let knet = if run_config.links.is_some() { " --knet" } else { "" };
     Report {
         summary: format!(
             "seed {seed}, {nodes} nodes, {faults} faults: {delivered} deliveries, \
@@ -219,17 +225,17 @@ fn ring(storm: &Storm) -> Report {
             lasted.as_secs(),
             trace.1
         ),
-        wrong: violations.iter().map(|violation| format!("{violation:?}")).collect(),
-        again: format!("quorate sim{knet} --seed {seed} --nodes {nodes} --faults {faults}"),
+        problems: violations.iter().map(|violation| format!("{violation:?}")).collect(),
+        replay: format!("quorate sim{knet} --seed {seed} --nodes {nodes} --faults {faults}"),
         delivered,
         events: trace.0,
         lasted,
     }
 }
 
-fn stack(storm: &StackStorm) -> Report {
-    let outcome = run_stack_storm(storm);
-    let StackStorm { seed, nodes, faults, fencing, remotes, .. } = storm;
+fn stack(run_config: &StackConfig) -> Report {
+    let outcome = run_stack(run_config);
+    let StackConfig { seed, nodes, faults, fencing, remotes, .. } = run_config;
     let options = match (fencing, remotes) {
         (true, true) => "--stack --fencing --remotes",
         (true, false) => "--stack --fencing",
@@ -243,8 +249,8 @@ fn stack(storm: &StackStorm) -> Report {
             outcome.lasted.as_secs(),
             outcome.trace.1
         ),
-        wrong: outcome.wrong,
-        again: format!("quorate sim {options} --seed {seed} --nodes {nodes} --faults {faults}"),
+        problems: outcome.problems,
+        replay: format!("quorate sim {options} --seed {seed} --nodes {nodes} --faults {faults}"),
         delivered: 0,
         events: outcome.trace.0,
         lasted: outcome.lasted,
@@ -253,47 +259,50 @@ fn stack(storm: &StackStorm) -> Report {
 
 /// Totals over all runs.
 #[derive(Default)]
-struct Sum {
-    storms: u64,
+struct Totals {
+    runs: u64,
     failed: u64,
     delivered: usize,
     events: u64,
     lasted: Duration,
 }
 
-fn run(wish: &Wish) -> Sum {
+fn run(settings: &Args) -> Totals {
     let start = Instant::now();
-    let one = wish.seeds.end - wish.seeds.start == 1;
-    let next = AtomicU64::new(wish.seeds.start);
-    let sum = Mutex::new(Sum::default());
+    let one = settings.seeds.end - settings.seeds.start == 1;
+    let next = AtomicU64::new(settings.seeds.start);
+    let sum = Mutex::new(Totals::default());
     let worker = || {
         loop {
-            let late = wish.seconds.is_some_and(|seconds| start.elapsed().as_secs() >= seconds);
+            let late = settings.seconds.is_some_and(|seconds| start.elapsed().as_secs() >= seconds);
             let seed = next.fetch_add(1, Ordering::Relaxed);
-            if late || seed >= wish.seeds.end {
+            if late || seed >= settings.seeds.end {
                 return;
             }
-            let report =
-                if wish.stack { stack(&wish.stack_storm(seed)) } else { ring(&wish.storm(seed)) };
+            let report = if settings.stack {
+                stack(&settings.stack_config(seed))
+            } else {
+                ring(&settings.ring_config(seed))
+            };
             let Ok(mut sum) = sum.lock() else { return };
-            sum.storms += 1;
+            sum.runs += 1;
             sum.delivered += report.delivered;
             sum.events += report.events;
             sum.lasted += report.lasted;
-            if one || !report.wrong.is_empty() {
+            if one || !report.problems.is_empty() {
                 println!("{}", report.summary);
             }
-            if !report.wrong.is_empty() {
+            if !report.problems.is_empty() {
                 sum.failed += 1;
-                for wrong in &report.wrong {
-                    println!("  {wrong}");
+                for problems in &report.problems {
+                    println!("  {problems}");
                 }
-                println!("  again: {}", report.again);
+                println!("  again: {}", report.replay);
             }
         }
     };
     std::thread::scope(|scope| {
-        for _ in 0..wish.threads {
+        for _ in 0..settings.threads {
             scope.spawn(worker);
         }
     });
@@ -301,8 +310,8 @@ fn run(wish: &Wish) -> Sum {
 }
 
 fn sim(args: &[String]) -> i32 {
-    let wish = match Wish::parse(args.get(1..).unwrap_or_default()) {
-        Ok(Some(wish)) => wish,
+    let settings = match Args::parse(args.get(1..).unwrap_or_default()) {
+        Ok(Some(settings)) => settings,
         Ok(None) => {
             print!("{USAGE}");
             return 0;
@@ -313,10 +322,10 @@ fn sim(args: &[String]) -> i32 {
         }
     };
     let start = Instant::now();
-    let sum = run(&wish);
+    let sum = run(&settings);
     println!(
         "{} storms, {} failed: {} deliveries, {} events, {} s of cluster time in {} s",
-        sum.storms,
+        sum.runs,
         sum.failed,
         sum.delivered,
         sum.events,
@@ -334,10 +343,10 @@ pub(crate) fn applets() -> Vec<Applet> {
 mod tests {
     use super::*;
 
-    fn storms(seeds: Range<u64>, nodes: impl Fn(u64) -> usize) {
+    fn runs(seeds: Range<u64>, nodes: impl Fn(u64) -> usize) {
         let mut delivered = 0;
         for seed in seeds {
-            let outcome = run_storm(&storm_of(seed, nodes(seed)));
+            let outcome = run_ring(&config_for(seed, nodes(seed)));
             let first = &outcome.violations[..outcome.violations.len().min(4)];
             assert!(
                 first.is_empty(),
@@ -351,23 +360,23 @@ mod tests {
 
     // CI runs many more seeds with `quorate sim` (`.ci/parts.sh`).
     #[test]
-    fn promises_hold_in_small_clusters() {
-        storms(0..20, |seed| 2 + (seed % 4) as usize);
+    fn invariants_hold_in_small_clusters() {
+        runs(0..20, |seed| 2 + (seed % 4) as usize);
     }
 
     #[test]
-    fn promises_hold_in_large_clusters() {
-        storms(1000..1002, |_| 16);
-        storms(1002..1003, |_| 32);
+    fn invariants_hold_in_large_clusters() {
+        runs(1000..1002, |_| 16);
+        runs(1002..1003, |_| 32);
     }
 
     #[test]
-    fn promises_hold_over_links() {
+    fn invariants_hold_over_knet() {
         let mut delivered = 0;
         for seed in 0..6 {
             let nodes = 2 + (seed % 4) as usize;
-            let storm = Storm { links: Some(links_of(seed)), ..storm_of(seed, nodes) };
-            let outcome = run_storm(&storm);
+            let run_config = RunConfig { links: Some(links_of(seed)), ..config_for(seed, nodes) };
+            let outcome = run_ring(&run_config);
             let first = &outcome.violations[..outcome.violations.len().min(4)];
             assert!(
                 first.is_empty(),
@@ -382,7 +391,7 @@ mod tests {
     #[test]
     fn large_rings_merge() {
         for (seed, nodes) in [(1, 16), (173, 16), (14, 32)] {
-            let outcome = run_storm(&storm_of(seed, nodes));
+            let outcome = run_ring(&config_for(seed, nodes));
             let first = &outcome.violations[..outcome.violations.len().min(4)];
             assert!(first.is_empty(), "quorate sim --seed {seed} --nodes {nodes}: {first:#?}");
         }
@@ -413,25 +422,34 @@ mod tests {
             (7011, 5, 30),
         ];
         for (seed, nodes, faults) in once_lost {
-            let storm =
-                StackStorm { seed, nodes, faults, fencing: false, remotes: false, talk: false };
-            let outcome = run_stack_storm(&storm);
-            let wrong = outcome.wrong;
+            let run_config =
+                StackConfig { seed, nodes, faults, fencing: false, remotes: false, verbose: false };
+            let outcome = run_stack(&run_config);
+            let problems = outcome.problems;
             assert!(
-                wrong.is_empty(),
-                "quorate sim --stack --seed {seed} --nodes {nodes} --faults {faults}: {wrong:#?}"
+                problems.is_empty(),
+                "quorate sim --stack --seed {seed} --nodes {nodes} --faults {faults}: {problems:#?}"
             );
         }
     }
 
     #[test]
     fn a_seed_replays_exactly() {
-        let cluster =
-            StackStorm { seed: 7, nodes: 3, faults: 6, fencing: true, remotes: true, talk: false };
-        assert_eq!(run_stack_storm(&cluster).trace, run_stack_storm(&cluster).trace);
-        let storm = storm_of(7, 4);
-        assert_eq!(run_storm(&storm).trace, run_storm(&storm).trace);
-        assert_ne!(run_storm(&storm).trace, run_storm(&Storm { seed: 8, ..storm }).trace);
+        let cluster = StackConfig {
+            seed: 7,
+            nodes: 3,
+            faults: 6,
+            fencing: true,
+            remotes: true,
+            verbose: false,
+        };
+        assert_eq!(run_stack(&cluster).trace, run_stack(&cluster).trace);
+        let run_config = config_for(7, 4);
+        assert_eq!(run_ring(&run_config).trace, run_ring(&run_config).trace);
+        assert_ne!(
+            run_ring(&run_config).trace,
+            run_ring(&RunConfig { seed: 8, ..run_config }).trace
+        );
     }
 
     /// Regression test: a thread without work prevented another from running its seed.
@@ -440,31 +458,34 @@ mod tests {
         let words = "--nodes 2 --faults 0 --threads 8 --seed".split(' ').map(str::to_owned);
         for seed in 0..20 {
             let words: Vec<_> = words.clone().chain([seed.to_string()]).collect();
-            let wish = Wish::parse(&words).ok().flatten().expect("a good line");
-            assert_eq!(run(&wish).storms, 1, "seed {seed}");
+            let settings = Args::parse(&words).ok().flatten().expect("a good line");
+            assert_eq!(run(&settings).runs, 1, "seed {seed}");
         }
     }
 
     #[test]
     fn the_command_line_is_checked() {
         let parse = |line: &str| {
-            Wish::parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
+            Args::parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
         };
-        let wish = parse("--seeds 5..9 --nodes 64 --faults 3 --threads 1 --seconds 7");
-        let expected = Wish {
+        let settings = parse("--seeds 5..9 --nodes 64 --faults 3 --threads 1 --seconds 7");
+        let expected = Args {
             seeds: 5..9,
             seconds: Some(7),
             nodes: Some(64),
             faults: Some(3),
             threads: 1,
-            talk: false,
+            verbose: false,
             knet: false,
             stack: false,
             fencing: false,
             remotes: false,
         };
-        assert_eq!(wish, Ok(Some(expected)));
-        assert_eq!(parse("--seed 3").map(|wish| wish.map(|wish| wish.seeds)), Ok(Some(3..4)));
+        assert_eq!(settings, Ok(Some(expected)));
+        assert_eq!(
+            parse("--seed 3").map(|settings| settings.map(|settings| settings.seeds)),
+            Ok(Some(3..4))
+        );
         assert_eq!(parse("--help"), Ok(None));
         for bad in [
             "--seed",

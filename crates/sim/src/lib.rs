@@ -9,17 +9,17 @@
 //! [`transport`] (plain or knet), [`run`] (the fault schedule), [`check`] (the invariants).
 //! [`stack`] simulates the Pacemaker daemons above the ring.
 
-pub mod cable;
 pub mod check;
 mod command;
 pub mod node;
+pub mod run;
 pub mod stack;
-pub mod storm;
+pub mod transport;
 pub mod world;
 
-pub use cable::Links;
 pub use check::{Violation, check};
-pub use storm::{Outcome, Storm, run_storm};
+pub use run::{Outcome, RunConfig, run_ring};
+pub use transport::Links;
 pub use world::{Network, World};
 
 use base::Applet;

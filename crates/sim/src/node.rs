@@ -2,7 +2,7 @@
 //! service. As in corosync, the members exchange barriers after each regular configuration before
 //! application messages flow again.
 
-use crate::cable::{Cable, Links, Posted};
+use crate::transport::{Datagram, Links, Transport};
 use base::{NodeId, Time};
 use std::collections::BTreeSet;
 use totem::{
@@ -13,7 +13,7 @@ use totem::{
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct MessageId {
     pub sender: u32,
-    pub life: u32,
+    pub incarnation: u32,
     /// Counts from 0 in each incarnation.
     pub count: u32,
     /// Whether it was long enough to be cut into fragments.
@@ -23,7 +23,7 @@ pub struct MessageId {
 impl MessageId {
     fn encode(self, size: usize) -> Vec<u8> {
         let mut body = Vec::with_capacity(size.max(16));
-        for word in [self.sender, self.life, self.count, u32::from(self.long)] {
+        for word in [self.sender, self.incarnation, self.count, u32::from(self.long)] {
             body.extend(word.to_le_bytes());
         }
         while body.len() < size {
@@ -36,8 +36,12 @@ impl MessageId {
         let word = |at: usize| {
             body.get(at..at + 4).and_then(|b| b.try_into().ok()).map(u32::from_le_bytes)
         };
-        let id =
-            MessageId { sender: word(0)?, life: word(4)?, count: word(8)?, long: word(12)? != 0 };
+        let id = MessageId {
+            sender: word(0)?,
+            incarnation: word(4)?,
+            count: word(8)?,
+            long: word(12)? != 0,
+        };
         let intact =
             body.iter().enumerate().skip(16).all(|(i, b)| *b == (i as u32 ^ id.count) as u8);
         intact.then_some(id)
@@ -55,7 +59,7 @@ pub enum Seen {
 
 /// The record of a node from one start to the next crash.
 #[derive(Clone, Debug, Default)]
-pub struct Life {
+pub struct Incarnation {
     pub node: u32,
     /// Increases with each restart.
     pub number: u32,
@@ -71,7 +75,7 @@ pub struct Life {
 pub struct Node {
     pub(crate) id: NodeId,
     pub(crate) srp: Option<Srp>,
-    pub(crate) cable: Option<Cable>,
+    pub(crate) transport: Option<Transport>,
     pub(crate) frozen: bool,
     /// What arrived while frozen.
     pub(crate) inbox: Vec<(usize, u8, totem::Bytes)>,
@@ -80,13 +84,13 @@ pub struct Node {
     stored_seq: u64,
     /// Messages that the ping-pong client has yet to send, each after the previous one is
     /// delivered.
-    pub(crate) words: u32,
+    pub(crate) remaining_pings: u32,
     /// The ping-pong client's last message was delivered.
-    pub(crate) goes_on: bool,
+    pub(crate) is_ping_delivered: bool,
     /// Whether to print Totem's log.
-    pub(crate) talkative: bool,
-    life: Life,
-    past: Vec<Life>,
+    pub(crate) verbose: bool,
+    incarnation: Incarnation,
+    past: Vec<Incarnation>,
     sync_ring: RingId,
     sync_members: Vec<NodeId>,
     sync_seen: BTreeSet<NodeId>,
@@ -97,15 +101,15 @@ impl Node {
         Node {
             id: NodeId(id),
             srp: None,
-            cable: None,
+            transport: None,
             frozen: false,
             inbox: Vec::new(),
             wakeup: None,
             stored_seq: 0,
-            words: 0,
-            goes_on: false,
-            talkative: false,
-            life: Life { node: id, ..Life::default() },
+            remaining_pings: 0,
+            is_ping_delivered: false,
+            verbose: false,
+            incarnation: Incarnation { node: id, ..Incarnation::default() },
             past: Vec::new(),
             sync_ring: RingId::default(),
             sync_members: Vec::new(),
@@ -121,7 +125,7 @@ impl Node {
         nodes: usize,
         links: Option<Links>,
     ) {
-        self.cable = Some(Cable::new(now, self.id.0 as usize - 1, nodes, links, seed));
+        self.transport = Some(Transport::new(now, self.id.0 as usize - 1, nodes, links, seed));
         let mut srp = Srp::new(config, self.id, self.stored_seq, seed);
         srp.interface_changed(now);
         self.srp = Some(srp);
@@ -131,14 +135,14 @@ impl Node {
         if self.srp.take().is_none() {
             return;
         }
-        self.cable = None;
+        self.transport = None;
         self.frozen = false;
         self.inbox.clear();
         self.wakeup = None;
-        self.words = 0;
-        let number = self.life.number + 1;
-        let next = Life { node: self.id.0, number, ..Life::default() };
-        self.past.push(std::mem::replace(&mut self.life, next));
+        self.remaining_pings = 0;
+        let number = self.incarnation.number + 1;
+        let next = Incarnation { node: self.id.0, number, ..Incarnation::default() };
+        self.past.push(std::mem::replace(&mut self.incarnation, next));
     }
 
     /// The Totem state machine, while the node is powered on.
@@ -146,10 +150,10 @@ impl Node {
         self.srp.as_ref()
     }
 
-    pub fn lives(&self) -> Vec<Life> {
+    pub fn incarnations(&self) -> Vec<Incarnation> {
         let mut all = self.past.clone();
         if self.srp.is_some() {
-            all.push(Life { survived: true, ..self.life.clone() });
+            all.push(Incarnation { survived: true, ..self.incarnation.clone() });
         }
         all
     }
@@ -167,16 +171,20 @@ impl Node {
             return;
         }
         let long = size > 1000;
-        let id =
-            MessageId { sender: self.id.0, life: self.life.number, count: self.life.sent, long };
+        let id = MessageId {
+            sender: self.id.0,
+            incarnation: self.incarnation.number,
+            count: self.incarnation.sent,
+            long,
+        };
         let mut body = id.encode(size);
         if let Admission::Room(_) = srp.multicast(now, Guarantee::Agreed, b"a", &mut body) {
-            self.life.sent += 1;
+            self.incarnation.sent += 1;
         }
     }
 
     /// Performs Totem's outputs, and returns the packets to send.
-    pub(crate) fn drain(&mut self, now: Time) -> Vec<Posted> {
+    pub(crate) fn drain(&mut self, now: Time) -> Vec<Datagram> {
         let mut packets = Vec::new();
         while let Some(output) = self.srp.as_mut().and_then(Srp::poll_output) {
             match output {
@@ -188,9 +196,9 @@ impl Node {
                     if change.kind == ConfigKind::Regular {
                         self.begin_sync(now, &change);
                     }
-                    self.life.seen.push(Seen::Config(change));
+                    self.incarnation.seen.push(Seen::Config(change));
                 }
-                Output::Event(event) if self.talkative => {
+                Output::Event(event) if self.verbose => {
                     let micros = now.as_nanos() / 1000;
                     let (seconds, micros) = (micros / 1_000_000, micros % 1_000_000);
                     println!("{seconds:3}.{micros:06} node {}: {event}", self.id);
@@ -206,10 +214,10 @@ impl Node {
         now: Time,
         to: Option<NodeId>,
         packet: &totem::Bytes,
-        out: &mut Vec<Posted>,
+        out: &mut Vec<Datagram>,
     ) {
-        if let Some(cable) = &mut self.cable {
-            cable.send(now, to, packet, out);
+        if let Some(transport) = &mut self.transport {
+            transport.send(now, to, packet, out);
         }
     }
 
@@ -220,10 +228,10 @@ impl Node {
         from: usize,
         link: u8,
         packet: &[u8],
-    ) -> Vec<Posted> {
+    ) -> Vec<Datagram> {
         let mut out = Vec::new();
-        let Some(cable) = &mut self.cable else { return out };
-        let message = cable.receive(now, from, link, packet, &mut out);
+        let Some(transport) = &mut self.transport else { return out };
+        let message = transport.receive(now, from, link, packet, &mut out);
         if let (Some(srp), Some(message)) = (&mut self.srp, message) {
             // Only injected packets are invalid, and Totem counts them.
             let _ = srp.handle_packet(now, &message);
@@ -233,15 +241,15 @@ impl Node {
 
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         let ring = self.srp.as_ref().and_then(Srp::next_deadline);
-        let cable = self.cable.as_ref().and_then(Cable::next_deadline);
-        [ring, cable].into_iter().flatten().min()
+        let transport = self.transport.as_ref().and_then(Transport::next_deadline);
+        [ring, transport].into_iter().flatten().min()
     }
 
     /// Runs due timers, and returns the packets to send.
-    pub(crate) fn handle_timeout(&mut self, now: Time) -> Vec<Posted> {
+    pub(crate) fn handle_timeout(&mut self, now: Time) -> Vec<Datagram> {
         let mut out = Vec::new();
-        if let Some(cable) = &mut self.cable {
-            cable.handle_timeout(now, &mut out);
+        if let Some(transport) = &mut self.transport {
+            transport.handle_timeout(now, &mut out);
         }
         if let Some(srp) = &mut self.srp {
             srp.handle_timeout(now);
@@ -261,12 +269,12 @@ impl Node {
 
     fn deliver(&mut self, now: Time, delivery: &Delivery) {
         if delivery.groups.contains(b"a") {
-            if delivery.from == self.id && self.words > 0 {
-                self.words -= 1;
-                self.goes_on = true;
+            if delivery.from == self.id && self.remaining_pings > 0 {
+                self.remaining_pings -= 1;
+                self.is_ping_delivered = true;
             }
             let seen = MessageId::decode(&delivery.payload).map_or(Seen::Garbled, Seen::Message);
-            self.life.seen.push(seen);
+            self.incarnation.seen.push(seen);
             return;
         }
         if *delivery.payload != *self.sync_ring.to_string().as_bytes() {

@@ -1,7 +1,7 @@
 //! The event queue, virtual time and faulty network of a ring simulation.
 
-use crate::cable::{Links, Posted};
-use crate::node::{Life, Node};
+use crate::node::{Incarnation, Node};
+use crate::transport::{Datagram, Links};
 use base::Time;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -20,7 +20,7 @@ const MOST_EVENTS_A_SECOND: u64 = 2_000_000;
 /// The longest UDP payload that paths between linked nodes carry.
 const PATH: usize = 1472;
 /// The delay between a delivery and the ping-pong client's next message.
-const ANSWER: Duration = Duration::from_micros(15);
+const PING_DELAY: Duration = Duration::from_micros(15);
 /// The latency of an immediate wakeup.
 const SCHEDULING: Duration = Duration::from_micros(20);
 
@@ -67,7 +67,7 @@ enum Event {
         node: usize,
     },
     /// The ping-pong client sends its next message.
-    Word {
+    NextPing {
         node: usize,
     },
 }
@@ -127,13 +127,13 @@ impl World {
     }
 
     /// The records of all incarnations of all nodes.
-    pub fn lives(&self) -> Vec<Life> {
-        self.nodes.iter().flat_map(Node::lives).collect()
+    pub fn incarnations(&self) -> Vec<Incarnation> {
+        self.nodes.iter().flat_map(Node::incarnations).collect()
     }
 
     /// Prints every node's log with time stamps.
-    pub fn talk(&mut self) {
-        self.nodes.iter_mut().for_each(|node| node.talkative = true);
+    pub fn verbose(&mut self) {
+        self.nodes.iter_mut().for_each(|node| node.verbose = true);
     }
 
     /// Powers a node on.
@@ -196,16 +196,16 @@ impl World {
     }
 
     /// Sends a series of messages, each as soon as the previous one is delivered.
-    pub fn converse(&mut self, index: usize, words: u32) {
-        self.nodes[index].words = words;
+    pub fn ping_pong(&mut self, index: usize, remaining_pings: u32) {
+        self.nodes[index].remaining_pings = remaining_pings;
         self.send(index, 100);
     }
 
     /// Simulates slow clients by setting the minimum interval between a node's token sends. Zero
     /// removes the delay.
-    pub fn slow_down(&mut self, index: usize, brake: Duration) {
+    pub fn slow_down(&mut self, index: usize, interval: Duration) {
         if let Some(srp) = &mut self.nodes[index].srp {
-            srp.set_brake(brake);
+            srp.set_brake(interval);
         }
     }
 
@@ -246,7 +246,7 @@ impl World {
         let mark = match &event {
             Event::Arrival { to, packet, .. } => (*to as u64) << 32 | packet.len() as u64,
             Event::Wakeup { node } => *node as u64,
-            Event::Word { node } => !(*node as u64),
+            Event::NextPing { node } => !(*node as u64),
         };
         let mixed = self.trace.1.rotate_left(7) ^ mark ^ self.now.as_nanos();
         self.trace = (self.trace.0 + 1, mixed.wrapping_mul(0x9E37_79B9_7F4A_7C15));
@@ -258,7 +258,7 @@ impl World {
                 }
             }
             Event::Arrival { from, to, link, packet } => self.arrive(from, to, link, &packet),
-            Event::Word { node } => self.send(node, 100),
+            Event::NextPing { node } => self.send(node, 100),
             Event::Wakeup { node } => {
                 let due = self.nodes[node].wakeup.is_some_and(|at| at <= self.now);
                 if due && !self.nodes[node].frozen {
@@ -284,8 +284,8 @@ impl World {
             self.post(index, posted);
         }
         let node = &mut self.nodes[index];
-        if std::mem::take(&mut node.goes_on) {
-            self.schedule(now + ANSWER, Event::Word { node: index });
+        if std::mem::take(&mut node.is_ping_delivered) {
+            self.schedule(now + PING_DELAY, Event::NextPing { node: index });
         }
         let node = &mut self.nodes[index];
         let Some(at) = node.next_deadline() else { return };
@@ -296,8 +296,8 @@ impl World {
         }
     }
 
-    fn post(&mut self, from: usize, posted: Posted) {
-        let Posted { to, link, packet } = posted;
+    fn post(&mut self, from: usize, posted: Datagram) {
+        let Datagram { to, link, packet } = posted;
         if to >= self.nodes.len() || (self.links.is_some() && packet.len() > PATH) {
             return;
         }

@@ -8,7 +8,7 @@ use agents::{Call, Outcome};
 
 /// A fault injected into an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Mood {
+pub(super) enum AgentFault {
     /// It fails and changes nothing.
     Fails,
     /// It succeeds after this delay.
@@ -24,9 +24,9 @@ pub(super) struct Running {
     /// How often each was stopped.
     stops: BTreeMap<String, u32>,
     /// Action and resource of each call since the last `take_actions`.
-    deeds: Vec<(String, String)>,
+    actions: Vec<(String, String)>,
     /// By resource and action.
-    moods: BTreeMap<(String, String), Mood>,
+    faults: BTreeMap<(String, String), AgentFault>,
 }
 
 impl Running {
@@ -41,8 +41,8 @@ impl Running {
     }
 
     /// Takes the actions performed since the last call.
-    pub(super) fn take_deeds(&mut self) -> Vec<(String, String)> {
-        std::mem::take(&mut self.deeds)
+    pub(super) fn take_actions(&mut self) -> Vec<(String, String)> {
+        std::mem::take(&mut self.actions)
     }
 
     /// Crashes a resource. Returns false if it was not running.
@@ -51,40 +51,40 @@ impl Running {
     }
 
     /// Sets or clears the fault for an action of a resource.
-    pub(super) fn set_mood(&mut self, resource: &str, action: &str, mood: Option<Mood>) {
+    pub(super) fn set_fault(&mut self, resource: &str, action: &str, fault: Option<AgentFault>) {
         let key = (resource.to_owned(), action.to_owned());
-        match mood {
-            Some(mood) => self.moods.insert(key, mood),
-            None => self.moods.remove(&key),
+        match fault {
+            Some(fault) => self.faults.insert(key, fault),
+            None => self.faults.remove(&key),
         };
     }
 
     /// Whether any fault is set.
-    pub(super) fn has_moods(&self) -> bool {
-        !self.moods.is_empty()
+    pub(super) fn has_faults(&self) -> bool {
+        !self.faults.is_empty()
     }
 
     /// Makes all actions work again.
-    pub(super) fn mend(&mut self) {
-        self.moods.clear();
+    pub(super) fn clear_faults(&mut self) {
+        self.faults.clear();
     }
 
     /// The fault that applies to a call.
-    pub(super) fn mood(&self, call: &Call) -> Option<Mood> {
+    pub(super) fn fault(&self, call: &Call) -> Option<AgentFault> {
         // An empty map is the usual case and needs no key.
-        if self.moods.is_empty() {
+        if self.faults.is_empty() {
             return None;
         }
-        self.moods.get(&(call.resource.clone(), call.action.clone())).copied()
+        self.faults.get(&(call.resource.clone(), call.action.clone())).copied()
     }
 
     /// Performs an action.
     pub(super) fn act(&mut self, call: &Call) -> Outcome {
-        if self.mood(call) == Some(Mood::Fails) {
+        if self.fault(call) == Some(AgentFault::Fails) {
             return Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Done);
         }
         if !matches!(call.action.as_str(), "monitor" | "meta-data" | "notify") {
-            self.deeds.push((call.action.clone(), call.resource.clone()));
+            self.actions.push((call.action.clone(), call.resource.clone()));
         }
         let rc = match call.action.as_str() {
             "start" => {

@@ -53,15 +53,15 @@ impl Host {
                 options: call::XPATH | call::QUORUM_OVERRIDE | call::DISCARD_REPLY,
                 ..Request::default()
             };
-            self.attrd_asks(env, Op::Delete, &erase);
+            self.attrd_send_cib(env, Op::Delete, &erase);
         } else {
-            self.put(env, Port::Look, Mail::Nothing);
+            self.put(env, Port::AttrdReconnect, Mail::Nothing);
         }
         self.posts.push((Party::Attrd, pid, Post::Join));
         self.drain_attrd(env);
     }
 
-    fn attrd_asks(&mut self, env: &mut Env<'_>, op: Op, request: &Request<'_>) -> Option<u32> {
+    fn attrd_send_cib(&mut self, env: &mut Env<'_>, op: Op, request: &Request<'_>) -> Option<u32> {
         let cib = self.attrd()?.cib.connection()?;
         let (number, command) = cib.command(op, request, request.options & !call::SYNC);
         self.put(env, Port::ToCib(ATTRD), Mail::Xml(command));
@@ -89,7 +89,7 @@ impl Host {
                     let (op, section, data, options) = update.request();
                     let user = user.as_deref();
                     let request = Request { section, data: Some(data), options, user, host: None };
-                    if let Some(number) = self.attrd_asks(env, op, &request)
+                    if let Some(number) = self.attrd_send_cib(env, op, &request)
                         && let Some(side) = self.attrd()
                     {
                         side.writes.push((number, tag));
@@ -102,7 +102,7 @@ impl Host {
                         options: call::XPATH | call::MULTIPLE | call::DISCARD_REPLY,
                         ..Request::default()
                     };
-                    self.attrd_asks(env, Op::Delete, &erase);
+                    self.attrd_send_cib(env, Op::Delete, &erase);
                 }
                 Output::Alert(_) | Output::Respond(..) => {}
                 Output::Log(_, text) => self.say(env, format!("attrd: {text}")),
@@ -126,10 +126,10 @@ impl Host {
         self.attrd_input(env, Input::Request(Caller::default(), &update))
     }
 
-    pub(super) fn attrd_hears(&mut self, env: &mut Env<'_>, told: Told) {
+    pub(super) fn attrd_on_group(&mut self, env: &mut Env<'_>, notice: Told) {
         let now = env.now;
         let Some(side) = self.attrd() else { return };
-        let events = super::taken_in(&mut side.group, now, told);
+        let events = super::taken_in(&mut side.group, now, notice);
         side.core.handle_input(env.clocks(), Input::Peers(side.group.peers()));
         for event in events {
             match event {
@@ -148,7 +148,7 @@ impl Host {
         }
     }
 
-    pub(super) fn attrd_reads_cib(&mut self, env: &mut Env<'_>, xml: Element) {
+    pub(super) fn attrd_on_cib(&mut self, env: &mut Env<'_>, xml: Element) {
         match read_event(xml) {
             Event::Reply { call, rc, .. } => {
                 let Some(side) = self.attrd() else { return };
@@ -175,10 +175,10 @@ impl Host {
         side.cib.disconnect(env.now);
         side.writes.clear();
         side.core.handle_input(env.clocks(), Input::CibLost);
-        self.put(env, Port::Look, Mail::Nothing);
+        self.put(env, Port::AttrdReconnect, Mail::Nothing);
     }
 
-    pub(super) fn attrd_looks_for_cib(&mut self, env: &mut Env<'_>) {
+    pub(super) fn attrd_connect_cib(&mut self, env: &mut Env<'_>) {
         if self.attrd().is_none_or(|side| !side.cib.is_retry_due(env.now)) {
             return;
         }
@@ -186,11 +186,11 @@ impl Host {
         if self.attrd().is_some_and(|side| side.cib.record_attempt(env.now, calls)) {
             self.attrd_input(env, Input::CibReconnected);
         } else {
-            self.put(env, Port::Look, Mail::Nothing);
+            self.put(env, Port::AttrdReconnect, Mail::Nothing);
         }
     }
 
-    pub(super) fn attrd_time_passes(&mut self, env: &mut Env<'_>) {
+    pub(super) fn attrd_timeout(&mut self, env: &mut Env<'_>) {
         let age = self.age();
         let Some(side) = self.attrd() else { return };
         side.core.handle_input(env.clocks(), Input::CpuTime(age));

@@ -13,40 +13,40 @@ use super::document::{GUEST, REMOTE};
 
 /// Returns the problems found.
 pub(super) fn check(cluster: &mut Cluster) -> Vec<String> {
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     for host in &mut cluster.hosts {
-        wrong.append(&mut host.troubles);
+        problems.append(&mut host.troubles);
     }
-    controllers(cluster, &mut wrong);
-    if documents(cluster, &mut wrong) {
-        nodes(cluster, &mut wrong);
-        resources(cluster, &mut wrong);
+    controllers(cluster, &mut problems);
+    if documents(cluster, &mut problems) {
+        nodes(cluster, &mut problems);
+        resources(cluster, &mut problems);
     }
-    wrong
+    problems
 }
 
 /// There is exactly one DC, and all other controllers have joined it.
-fn controllers(cluster: &mut Cluster, wrong: &mut Vec<String>) {
+fn controllers(cluster: &mut Cluster, problems: &mut Vec<String>) {
     let mut dcs = Vec::new();
     for host in &mut cluster.hosts {
         let name = host.name.clone();
         let Some(side) = host.controld() else {
-            wrong.push(format!("{name}: no controller runs"));
+            problems.push(format!("{name}: no controller runs"));
             continue;
         };
         match (side.core.state(), side.core.is_dc()) {
             (State::Idle, true) => dcs.push(name),
             (State::NotDc, false) => {}
-            (state, is_dc) => wrong.push(format!("{name}: {state:?}, DC: {is_dc}")),
+            (state, is_dc) => problems.push(format!("{name}: {state:?}, DC: {is_dc}")),
         }
     }
     if dcs.len() != 1 {
-        wrong.push(format!("DCs: {dcs:?}"));
+        problems.push(format!("DCs: {dcs:?}"));
     }
 }
 
 /// All nodes have the same CIB.
-fn documents(cluster: &Cluster, wrong: &mut Vec<String>) -> bool {
+fn documents(cluster: &Cluster, problems: &mut Vec<String>) -> bool {
     let digests: Vec<Option<String>> =
         cluster.hosts.iter().map(|host| host.document().map(cib::digest::v2)).collect();
     if digests.iter().any(|digest| digest.is_none() || *digest != digests[0]) {
@@ -64,12 +64,12 @@ fn documents(cluster: &Cluster, wrong: &mut Vec<String>) -> bool {
                 ),
             })
             .collect();
-        wrong.push(format!("the documents differ: {}", versions.join(", ")));
+        problems.push(format!("the documents differ: {}", versions.join(", ")));
         for host in &cluster.hosts[1..] {
             if let (Some(a), Some(b)) = (cluster.hosts[0].document(), host.document())
                 && let Some(where_) = difference(a, b, "")
             {
-                wrong.push(format!("  n1 and {}: {where_}", host.name));
+                problems.push(format!("  n1 and {}: {where_}", host.name));
             }
         }
         return false;
@@ -110,7 +110,7 @@ fn difference(a: &Element, b: &Element, path: &str) -> Option<String> {
 }
 
 /// The CIB shows every node as a full member.
-fn nodes(cluster: &Cluster, wrong: &mut Vec<String>) {
+fn nodes(cluster: &Cluster, problems: &mut Vec<String>) {
     let Some(cib) = cluster.hosts[0].document() else { return };
     for host in &cluster.hosts {
         let state = cib.child("status").and_then(|status| {
@@ -120,13 +120,13 @@ fn nodes(cluster: &Cluster, wrong: &mut Vec<String>) {
         let join = state.and_then(|state| state.get("join")).unwrap_or("-");
         let found = (is_in(Place::Ring), is_in(Place::Controllers), join);
         if found != (true, true, "member") {
-            wrong.push(format!("{} in the document: {found:?}", host.name));
+            problems.push(format!("{} in the document: {found:?}", host.name));
         }
     }
 }
 
 /// No actions are pending, and each resource has the right number of instances.
-fn resources(cluster: &Cluster, wrong: &mut Vec<String>) {
+fn resources(cluster: &Cluster, problems: &mut Vec<String>) {
     let Some(cib) = cluster.hosts[0].document() else { return };
     let now = 1_780_000_000 + i64::try_from(cluster.now.as_millis() / 1000).unwrap_or(0);
     let plan = scheduler::schedule(
@@ -142,7 +142,7 @@ fn resources(cluster: &Cluster, wrong: &mut Vec<String>) {
         // Resources of a guest node are blocked until a member can run its virtual machine.
         let waits = in_service == 0 && matches!(change, Item::Rsc(change) if change.blocked);
         if !waits {
-            wrong.push(format!("left to do: {}", line.text));
+            problems.push(format!("left to do: {}", line.text));
         }
     }
     // Like a virtual machine, a connection needs a member that is not in standby.
@@ -154,7 +154,7 @@ fn resources(cluster: &Cluster, wrong: &mut Vec<String>) {
     for node in connected {
         let links = cluster.remotes.n_links(node);
         if links != 1 {
-            wrong.push(format!("{links} links lead to {node}"));
+            problems.push(format!("{links} links lead to {node}"));
         }
     }
     for id in expected(cib) {
@@ -169,7 +169,7 @@ fn resources(cluster: &Cluster, wrong: &mut Vec<String>) {
             .chain(cluster.remotes.runs(&id.0))
             .collect();
         if places.len() != id.1.unwrap_or(in_service) {
-            wrong.push(format!("{} runs on {places:?}", id.0));
+            problems.push(format!("{} runs on {places:?}", id.0));
         }
     }
 }

@@ -46,7 +46,7 @@ fn cluster(seed: u64) -> Cluster {
     (0..NODES).for_each(|at| cluster.boot(at));
     cluster.run_for(SETTLED);
     cluster.configure(&resources("", &meta("")));
-    cluster.watch("two resources");
+    cluster.assert_stable("two resources");
     cluster
 }
 
@@ -68,7 +68,7 @@ impl Cluster {
     }
 
     /// Lets the cluster settle, then checks that it is idle and that `a` and `vm` each run once.
-    fn watch(&mut self, when: &str) {
+    fn assert_stable(&mut self, when: &str) {
         self.run_for(SETTLED);
         let before = self.plans();
         self.run_for(SETTLED);
@@ -108,7 +108,7 @@ fn with_remote(seed: u64) -> Cluster {
     let constraints = xml::parse(FAR_IS_REMOTE).unwrap();
     cluster.configure(&resources(REMOTE, &meta("")));
     cluster.administrate(0, Op::Replace, "constraints", constraints);
-    cluster.watch("a remote node");
+    cluster.assert_stable("a remote node");
     assert_eq!(cluster.runs_in("rem"), ["far"]);
     assert_eq!(cluster.holders("rem").len(), 1);
     cluster
@@ -121,7 +121,7 @@ fn a_remote_node_runs_what_belongs_there() {
         let constraints = xml::parse("<constraints/>").unwrap();
         cluster.administrate(0, Op::Replace, "constraints", constraints);
         cluster.configure(&resources("", &meta("")));
-        cluster.watch("no remote node");
+        cluster.assert_stable("no remote node");
         assert_eq!((cluster.runs_in("rem").len(), cluster.holders("rem").len()), (0, 0));
         assert_eq!((cluster.stops("a"), cluster.stops("vm")), (0, 0));
     }
@@ -138,7 +138,7 @@ fn a_remote_node_that_is_lost_comes_back() {
         cluster.remotes.restore("rem");
         // Each node has failed to connect, and may try again after `reconnect_interval`.
         cluster.run_for(SETTLED * 2);
-        cluster.watch("it is back");
+        cluster.assert_stable("it is back");
         assert_eq!(cluster.runs_in("rem"), ["far"]);
         assert_eq!(cluster.place_of("far"), []);
     }
@@ -150,7 +150,7 @@ fn a_link_that_breaks_is_made_again() {
         let mut cluster = with_remote(seed);
         cluster.remotes.break_links(cluster.now, "rem");
         cluster.run_for(SETTLED);
-        cluster.watch("it is connected again");
+        cluster.assert_stable("it is connected again");
         assert_eq!(cluster.runs_in("rem"), ["far"]);
         assert_eq!(cluster.remotes.hosts["rem"].running.stops("far"), 0);
     }
@@ -168,7 +168,7 @@ fn the_host_of_a_connection_may_crash() {
         let now = cluster.holders("rem");
         assert!(now.len() == 1 && now[0] != host, "{now:?}");
         cluster.boot(host);
-        cluster.watch("a node joined");
+        cluster.assert_stable("a node joined");
         assert_eq!(cluster.remotes.hosts["rem"].running.stops("far"), 0);
     }
 }
@@ -178,7 +178,7 @@ fn a_virtual_machine_has_a_guest_node_inside() {
     for seed in 0..4 {
         let mut cluster = cluster(seed);
         cluster.configure(&resources("", &meta(GUEST)));
-        cluster.watch("a guest node");
+        cluster.assert_stable("a guest node");
         assert_eq!(cluster.holders("guest1"), cluster.place_of("vm"));
         cluster.crash(cluster.place_of("vm")[0]);
         cluster.run_for(SETTLED);
@@ -186,9 +186,9 @@ fn a_virtual_machine_has_a_guest_node_inside() {
         for at in 0..NODES {
             cluster.boot(at);
         }
-        cluster.watch("a node joined");
+        cluster.assert_stable("a node joined");
         cluster.configure(&resources("", &meta("")));
-        cluster.watch("no guest node");
+        cluster.assert_stable("no guest node");
         assert_eq!(cluster.holders("guest1"), []);
     }
 }
@@ -201,14 +201,14 @@ fn the_containers_of_a_bundle_run_what_is_inside() {
                       <network ip-range-start='10.0.0.9'/><primitive id='inner' class='ocf' \
                       provider='heartbeat' type='apache'/></bundle>";
         cluster.configure(&resources(bundle, &meta("")));
-        cluster.watch("a bundle");
+        cluster.assert_stable("a bundle");
         for (container, node) in [("web-podman-0", "web-0"), ("web-podman-1", "web-1")] {
             assert_eq!(cluster.place_of(container).len(), 1);
             assert_eq!(cluster.stops(container), 0);
             assert_eq!(cluster.runs_in(node), ["inner"], "{node}");
         }
         cluster.configure(&resources("", &meta("")));
-        cluster.watch("no bundle");
+        cluster.assert_stable("no bundle");
         assert_eq!(cluster.place_of("web-podman-0"), []);
         assert_eq!((cluster.stops("a"), cluster.stops("vm")), (0, 0));
     }
@@ -221,7 +221,7 @@ fn the_controller_with_a_connection_may_die() {
         let host = cluster.holders("rem")[0];
         cluster.with_host(host, |host, env| host.die(env, Party::Controld));
         cluster.run_for(SETTLED);
-        cluster.watch("its controller is back");
+        cluster.assert_stable("its controller is back");
         assert_eq!(cluster.runs_in("rem"), ["far"]);
         assert_eq!(cluster.remotes.hosts["rem"].running.stops("far"), 0);
         assert_eq!(cluster.holders("rem").len(), 1);
@@ -239,10 +239,10 @@ fn a_connection_moves_and_what_runs_there_stays_known() {
         cluster.configure(&resources(&remote, &meta("")));
         let constraints = xml::parse(FAR_IS_REMOTE).unwrap();
         cluster.administrate(0, Op::Replace, "constraints", constraints);
-        cluster.watch("a remote node");
+        cluster.assert_stable("a remote node");
         let host = cluster.holders("rem")[0];
         cluster.standby((host + 1) % NODES, host, true);
-        cluster.watch("its connection has moved");
+        cluster.assert_stable("its connection has moved");
         assert!(!cluster.holders("rem").contains(&host));
         assert_eq!(cluster.remotes.hosts["rem"].running.stops("far"), 0);
         let stopped = remote.replace(
@@ -251,7 +251,7 @@ fn a_connection_moves_and_what_runs_there_stays_known() {
              <nvpair id='f-a1' name='target-role' value='Stopped'/></meta_attributes>",
         );
         cluster.configure(&resources(&stopped, &meta("")));
-        cluster.watch("it is stopped");
+        cluster.assert_stable("it is stopped");
         assert_eq!(cluster.runs_in("rem"), [""; 0]);
         // A monitor that was not cancelled would have reported a failure.
         assert!(cluster.attribute(0, "fail-count-far#monitor_10000").is_empty());
@@ -281,7 +281,7 @@ fn a_remote_node_that_shuts_down_is_emptied_first() {
         let option = "<cluster_property_set id='cib-bootstrap-options'><nvpair id='o-3' \
                       name='cluster-delay' value='50s'/></cluster_property_set>";
         cluster.administrate(0, Op::Modify, "crm_config", xml::parse(option).unwrap());
-        cluster.watch("it is back");
+        cluster.assert_stable("it is back");
         assert_eq!((cluster.runs_in("rem"), cluster.place_of("far")), (vec!["far"], vec![]));
     }
 }

@@ -17,7 +17,7 @@ const RESOURCES: &str = "<primitive id='a' class='ocf' provider='heartbeat' type
     <op id='e-m' name='monitor' interval='7s' timeout='20s'/></operations></primitive></clone>";
 
 /// Characters that a serializer might escape differently or drop.
-const ODD: [char; 32] = [
+const SPECIAL_CHARS: [char; 32] = [
     '\t', '\n', '\r', ' ', '"', '\'', '&', '<', '>', '`', '$', '%', '\\', ';', '=', '#', '/', ']',
     '\u{7f}', '\u{85}', '\u{a0}', '\u{2028}', '\u{200f}', '\u{202e}', '\u{feff}', '\u{301}', 'é',
     'ß', '漢', '😀', 'a', '0',
@@ -41,7 +41,9 @@ fn add_text(parent: &mut Element, random: &mut StdRng) {
             continue;
         }
         let length = random.random_range(0..12);
-        let text: String = (0..length).map(|_| ODD[random.random_range(0..ODD.len())]).collect();
+        let text: String = (0..length)
+            .map(|_| SPECIAL_CHARS[random.random_range(0..SPECIAL_CHARS.len())])
+            .collect();
         let id = resource.id().unwrap_or("").to_owned();
         let pair = Element::new("nvpair")
             .with("id", format!("{id}-text"))
@@ -160,8 +162,8 @@ impl Fencing {
             8 => fencing.devices.push(main.with("mood", "flaky")),
             // A first level that fails or hangs.
             9 | 10 => {
-                let mood = ["fails", "hangs", "flaky"][random.random_range(0..3)];
-                fencing.devices.push(Device::new("f-bad").with("mood", mood).with("takes", 500));
+                let fault = ["fails", "hangs", "flaky"][random.random_range(0..3)];
+                fencing.devices.push(Device::new("f-bad").with("mood", fault).with("takes", 500));
                 fencing.devices.push(Device { id: "f-good".into(), ..main });
                 fencing.levels = vec![vec!["f-bad".into()], vec!["f-good".into()]];
                 fencing.options.push(("stonith-timeout", "20s".into()));

@@ -61,7 +61,7 @@ pub(super) type Listener = (usize, Party);
 /// The corosync state of all hosts.
 pub(super) struct Engine {
     /// Each host's partition; `None` if it is powered off.
-    island: Vec<Option<usize>>,
+    partition: Vec<Option<usize>>,
     ring: Vec<u64>,
     next_ring: u64,
     /// Process ids of the members.
@@ -84,7 +84,7 @@ pub(super) fn id_of(host: usize) -> NodeId {
 impl Engine {
     pub(super) fn new(hosts: usize, two_node: bool) -> Engine {
         Engine {
-            island: vec![None; hosts],
+            partition: vec![None; hosts],
             ring: vec![0; hosts],
             next_ring: 4,
             joined: BTreeMap::new(),
@@ -96,18 +96,18 @@ impl Engine {
     }
 
     pub(super) fn is_on(&self, host: usize) -> bool {
-        self.island[host].is_some()
+        self.partition[host].is_some()
     }
 
     /// The host's partition; `None` if it is powered off.
-    pub(super) fn island_of(&self, host: usize) -> Option<usize> {
-        self.island[host]
+    pub(super) fn partition_of(&self, host: usize) -> Option<usize> {
+        self.partition[host]
     }
 
     /// The hosts in the same partition as `host`, including itself.
     fn members(&self, host: usize) -> Vec<usize> {
-        (0..self.island.len())
-            .filter(|other| self.is_on(*other) && self.island[*other] == self.island[host])
+        (0..self.partition.len())
+            .filter(|other| self.is_on(*other) && self.partition[*other] == self.partition[host])
             .collect()
     }
 
@@ -125,9 +125,10 @@ impl Engine {
         if self.two_node {
             self.has_seen_all[host]
         } else {
-            let island = self.island[host];
-            let members = self.island.iter().filter(|other| island.is_some() && **other == island);
-            members.count() * 2 > self.island.len()
+            let partition = self.partition[host];
+            let members =
+                self.partition.iter().filter(|other| partition.is_some() && **other == partition);
+            members.count() * 2 > self.partition.len()
         }
     }
 
@@ -157,11 +158,11 @@ impl Engine {
         match post {
             Post::Join => {
                 self.joined.insert(who, pid);
-                self.tell_groups(None)
+                self.group_changes(None)
             }
             Post::Leave => {
                 self.forget(who);
-                self.tell_groups(None)
+                self.group_changes(None)
             }
             Post::Message(_) if self.joined.get(&who) != Some(&pid) => Vec::new(),
             Post::Message(bytes) => {
@@ -186,7 +187,7 @@ impl Engine {
     pub(super) fn died(&mut self, who: Listener) -> Vec<(Listener, Told)> {
         self.posts.remove(&who);
         self.forget(who);
-        self.tell_groups(None)
+        self.group_changes(None)
     }
 
     /// Resets a host within the token timeout. A new ring forms with the same members, but the
@@ -196,28 +197,28 @@ impl Engine {
             self.posts.remove(&(host, party));
             self.forget((host, party));
         }
-        let mut told = self.tell_groups(Some(host));
+        let mut events = self.group_changes(Some(host));
         self.next_ring += 4;
         for other in self.members(host) {
             self.ring[other] = self.next_ring;
             if other != host && tracking[other] {
-                told.push(((other, Party::Controld), self.quorum(other)));
+                events.push(((other, Party::Controld), self.quorum(other)));
             }
         }
-        told
+        events
     }
 
     /// Assigns new partitions; `None` means powered off. `tracking` hosts get quorum notifications.
-    pub(super) fn regroup(
+    pub(super) fn repartition(
         &mut self,
-        island: Vec<Option<usize>>,
+        partition: Vec<Option<usize>>,
         tracking: &[bool],
     ) -> Vec<(Listener, Told)> {
-        let before: Vec<Vec<usize>> = (0..island.len()).map(|host| self.members(host)).collect();
-        let was_on: Vec<bool> = (0..island.len()).map(|host| self.is_on(host)).collect();
-        self.island = island;
-        for host in 0..self.island.len() {
-            let sees_all = self.members(host).len() == self.island.len();
+        let before: Vec<Vec<usize>> = (0..partition.len()).map(|host| self.members(host)).collect();
+        let was_on: Vec<bool> = (0..partition.len()).map(|host| self.is_on(host)).collect();
+        self.partition = partition;
+        for host in 0..self.partition.len() {
+            let sees_all = self.members(host).len() == self.partition.len();
             self.has_seen_all[host] = self.is_on(host) && (self.has_seen_all[host] || sees_all);
             if !self.is_on(host) {
                 for party in Party::ALL {
@@ -227,8 +228,8 @@ impl Engine {
             }
         }
         let mut rings: BTreeMap<Vec<usize>, u64> = BTreeMap::new();
-        let mut told = self.tell_groups(None);
-        for host in 0..self.island.len() {
+        let mut events = self.group_changes(None);
+        for host in 0..self.partition.len() {
             let members = self.members(host);
             if !self.is_on(host) || was_on[host] && members == before[host] {
                 continue;
@@ -239,16 +240,16 @@ impl Engine {
                 *next
             });
             if tracking[host] {
-                told.push(((host, Party::Controld), self.quorum(host)));
+                events.push(((host, Party::Controld), self.quorum(host)));
             }
         }
-        told
+        events
     }
 
     /// Returns the pending configuration changes for all group members, leaves before joins.
     /// `reset` is a host that left the ring and has rejoined.
-    fn tell_groups(&mut self, reset: Option<usize>) -> Vec<(Listener, Told)> {
-        let mut told = Vec::new();
+    fn group_changes(&mut self, reset: Option<usize>) -> Vec<(Listener, Told)> {
+        let mut events = Vec::new();
         let listeners: Vec<Listener> = self.joined.keys().copied().collect();
         for listener in listeners {
             let members: Vec<Address> = self
@@ -272,13 +273,13 @@ impl Engine {
                     .collect();
                 let nodes = left.iter().map(|member| member.node);
                 let down = nodes.filter(|node| !here.contains(node)).collect();
-                told.push((listener, Told::Group { members: stay.clone(), left, down }));
+                events.push((listener, Told::Group { members: stay.clone(), left, down }));
             }
             if stay.len() < members.len() {
                 let (left, down) = (Vec::new(), Vec::new());
-                told.push((listener, Told::Group { members, left, down }));
+                events.push((listener, Told::Group { members, left, down }));
             }
         }
-        told
+        events
     }
 }

@@ -12,7 +12,7 @@ use pacemaker::execd::fencer::{Next, Requests, not_connected};
 use rand::RngExt;
 use xml::Element;
 
-use super::agents::Mood;
+use super::agents::AgentFault;
 use super::host::{EXECD, Env, Host, Mail, Port};
 
 impl Host {
@@ -46,7 +46,7 @@ impl Host {
         }
     }
 
-    pub(super) fn executor_time_passes(&mut self, env: &mut Env<'_>) {
+    pub(super) fn executor_timeout(&mut self, env: &mut Env<'_>) {
         if let Some(life) = &mut self.life {
             life.executor.handle_timeout(exec_now(env));
         }
@@ -81,23 +81,23 @@ impl Host {
             self.started.push(call.resource.clone());
         }
         let mut takes = Duration::from_millis(env.random.random_range(5..300));
-        let mood = self.running.mood(&call);
-        if mood.is_some()
+        let fault = self.running.fault(&call);
+        if fault.is_some()
             && let Some(life) = &mut self.life
         {
-            life.odd_jobs.insert(job.0, call.clone());
+            life.faulty_jobs.insert(job.0, call.clone());
         }
-        match mood {
-            Some(Mood::Hangs) => return,
-            Some(Mood::Slow(span)) => takes += span,
-            Some(Mood::Fails) | None => {}
+        match fault {
+            Some(AgentFault::Hangs) => return,
+            Some(AgentFault::Slow(span)) => takes += span,
+            Some(AgentFault::Fails) | None => {}
         }
         self.put_after(env.now + takes, Port::Job(job.0), Mail::Ended(Box::new(call)));
     }
 
     /// Kills a slow or hanging agent. Others are left to finish, which they do quickly.
     fn kill_agent(&mut self, env: &mut Env<'_>, job: JobId) {
-        let Some(call) = self.life.as_mut().and_then(|life| life.odd_jobs.remove(&job.0)) else {
+        let Some(call) = self.life.as_mut().and_then(|life| life.faulty_jobs.remove(&job.0)) else {
             return;
         };
         self.cut(&[Port::Job(job.0)]);
@@ -111,19 +111,19 @@ impl Host {
             self.say(env, format!("{} {}: {}", call.action, call.resource, outcome.rc));
         }
         if let Some(life) = &mut self.life {
-            life.odd_jobs.remove(&job.0);
+            life.faulty_jobs.remove(&job.0);
         }
         self.failed_stops += u64::from(call.action == "stop" && outcome.rc != ocf::OK);
-        self.job_judged(env, job, outcome);
+        self.finish_job(env, job, outcome);
     }
 
     pub(super) fn job_killed(&mut self, env: &mut Env<'_>, job: JobId, call: &Call) {
         self.say(env, format!("{} {}: killed", call.action, call.resource));
         self.failed_stops += u64::from(call.action == "stop");
-        self.job_judged(env, job, Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout));
+        self.finish_job(env, job, Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout));
     }
 
-    fn job_judged(&mut self, env: &mut Env<'_>, job: JobId, outcome: Outcome) {
+    fn finish_job(&mut self, env: &mut Env<'_>, job: JobId, outcome: Outcome) {
         if let Some(life) = &mut self.life {
             let ended = Input::Ended { job, outcome, output: String::new() };
             life.executor.handle_input(exec_now(env), ended);
@@ -139,18 +139,18 @@ impl Host {
         let Some(life) = &mut self.life else { return };
         if !is_connected {
             let outcome = not_connected(&io::Error::from(io::ErrorKind::NotConnected));
-            return self.job_judged(env, job, outcome);
+            return self.finish_job(env, job, outcome);
         }
         match life.fencer_requests.get_or_insert_with(Requests::default).start(job, call) {
             Ok(request) => self.put(env, Port::ToFencer(EXECD), Mail::Xml(request)),
-            Err(outcome) => self.job_judged(env, job, outcome),
+            Err(outcome) => self.finish_job(env, job, outcome),
         }
     }
 
-    pub(super) fn executor_hears_fencer(&mut self, env: &mut Env<'_>, reply: &Element) {
+    pub(super) fn executor_on_fencer_reply(&mut self, env: &mut Env<'_>, reply: &Element) {
         let requests = self.life.as_mut().and_then(|life| life.fencer_requests.as_mut());
         match requests.and_then(|requests| requests.answered(reply)) {
-            Some(Next::Ended(job, outcome)) => self.job_judged(env, job, outcome),
+            Some(Next::Ended(job, outcome)) => self.finish_job(env, job, outcome),
             Some(Next::Ask(request)) => self.put(env, Port::ToFencer(EXECD), Mail::Xml(request)),
             None => {}
         }
@@ -162,7 +162,7 @@ impl Host {
         life.executor.handle_input(exec_now(env), Input::FencerLost);
         for job in requests.abandoned() {
             let outcome = not_connected(&io::Error::from(io::ErrorKind::NotConnected));
-            self.job_judged(env, job, outcome);
+            self.finish_job(env, job, outcome);
         }
     }
 }

@@ -18,7 +18,7 @@ use xml::Element;
 
 use super::engine::{Party, Post, Told};
 use super::host::{ADMIN, Env, FENCER, Host, Mail, Port};
-use super::power::{self, Deed};
+use super::power::{self, PowerAction};
 
 /// The delay between attempts to connect to the CIB manager.
 const CIB_RETRY: Duration = Duration::from_millis(200);
@@ -62,21 +62,21 @@ impl Host {
     }
 
     /// Whether the fencer has a pending operation or agent job.
-    pub(super) fn fences(&self) -> bool {
+    pub(super) fn is_fencing(&self) -> bool {
         let side = self.life.as_ref().and_then(|life| life.fenced.as_ref());
         side.is_some_and(|side| side.core.is_busy())
     }
 
     pub(super) fn start_fenced(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
-        let core = Core::new(&self.name, env.random.random()).with_life(self.fresh_id());
+        let core = Core::new(&self.name, env.random.random()).with_incarnation(self.fresh_id());
         let side =
             FencedSide { core, group, pid, cib: CibLink::new(None, CIB_RETRY), last_request: 0 };
         if let Some(life) = &mut self.life {
             life.fenced = Some(side);
         }
         self.posts.push((Party::Fenced, pid, Post::Join));
-        self.fenced_looks_for_cib(env);
-        self.fenced_counts_peers(env);
+        self.fenced_connect_cib(env);
+        self.fenced_update_peers(env);
     }
 
     fn fenced_input(&mut self, env: &mut Env<'_>, input: Input<'_>) {
@@ -104,7 +104,9 @@ impl Host {
                 Output::Run { job, call, timeout, .. } => {
                     self.run_fence_agent(env, job, &call.input(), timeout);
                 }
-                Output::Learn { agent } => self.put(env, Port::Lesson, Mail::Key(agent)),
+                Output::ReadMetadata { agent } => {
+                    self.put(env, Port::FenceMetadata, Mail::Key(agent))
+                }
                 Output::Panic(why) => {
                     self.say(env, format!("fenced: panic: {why}"));
                     self.panicked = true;
@@ -124,7 +126,7 @@ impl Host {
         self.posts.extend(posts);
     }
 
-    pub(super) fn fenced_time_passes(&mut self, env: &mut Env<'_>) {
+    pub(super) fn fenced_timeout(&mut self, env: &mut Env<'_>) {
         let now = env.clocks();
         if let Some(side) = self.fenced() {
             side.core.handle_timeout(now);
@@ -151,13 +153,13 @@ impl Host {
         let command =
             |op: &str| Element::new("stonith_command").with("t", "stonith-ng").with("st_op", op);
         let hello = command("register").with("st_clientname", name);
-        let wishes = kinds.iter().map(|kind| {
+        let subscriptions = kinds.iter().map(|kind| {
             let options = options::SYNC.to_string();
             command("st_notify").with("st_callopt", options).with("st_notify_activate", *kind)
         });
-        for request in std::iter::once(hello).chain(wishes) {
+        for request in std::iter::once(hello).chain(subscriptions) {
             // The replies are ignored.
-            self.fencer_hears_client(env, client, &request);
+            self.fenced_on_request(env, client, &request);
         }
         true
     }
@@ -166,12 +168,7 @@ impl Host {
         self.fenced_input(env, Input::Disconnected { client });
     }
 
-    pub(super) fn fencer_hears_client(
-        &mut self,
-        env: &mut Env<'_>,
-        client: u64,
-        request: &Element,
-    ) {
+    pub(super) fn fenced_on_request(&mut self, env: &mut Env<'_>, client: u64, request: &Element) {
         let fresh_id = self.fresh_id();
         let Some(side) = self.fenced() else { return };
         side.last_request += 1;
@@ -189,15 +186,15 @@ impl Host {
 
     // --- peers ----------------------------------------------------------------------------------
 
-    pub(super) fn fenced_hears(&mut self, env: &mut Env<'_>, told: Told) {
+    pub(super) fn fenced_on_group(&mut self, env: &mut Env<'_>, notice: Told) {
         let now = env.now;
         let Some(side) = self.fenced() else { return };
         let mut has_changed = false;
-        for event in super::taken_in(&mut side.group, now, told) {
+        for event in super::taken_in(&mut side.group, now, notice) {
             match event {
                 GroupEvent::Message { name, xml, .. } => {
                     if std::mem::take(&mut has_changed) {
-                        self.fenced_counts_peers(env);
+                        self.fenced_update_peers(env);
                     }
                     let fresh_id = self.fresh_id();
                     self.fenced_input(env, Input::Peer { from: &name, message: &xml, fresh_id });
@@ -218,11 +215,11 @@ impl Host {
             }
         }
         if has_changed {
-            self.fenced_counts_peers(env);
+            self.fenced_update_peers(env);
         }
     }
 
-    fn fenced_counts_peers(&mut self, env: &mut Env<'_>) {
+    fn fenced_update_peers(&mut self, env: &mut Env<'_>) {
         let Some(side) = self.fenced() else { return };
         let active = side
             .group
@@ -236,13 +233,13 @@ impl Host {
 
     // --- the CIB --------------------------------------------------------------------------------
 
-    pub(super) fn fenced_looks_for_cib(&mut self, env: &mut Env<'_>) {
+    pub(super) fn fenced_connect_cib(&mut self, env: &mut Env<'_>) {
         if self.fenced().is_none_or(|side| !side.cib.is_retry_due(env.now)) {
             return;
         }
         let calls = self.connect_cib(env, FENCER, "stonith-ng", &["cib_diff_notify"]);
         if !self.fenced().is_some_and(|side| side.cib.record_attempt(env.now, calls)) {
-            return self.put_after(env.now + CIB_RETRY, Port::FencerLook, Mail::Nothing);
+            return self.put_after(env.now + CIB_RETRY, Port::FencerReconnect, Mail::Nothing);
         }
         self.fenced_reads_config(env);
     }
@@ -250,11 +247,11 @@ impl Host {
     pub(super) fn fenced_lost_cib(&mut self, env: &mut Env<'_>) {
         if let Some(side) = self.fenced() {
             side.cib.disconnect(env.now);
-            self.put_after(env.now + CIB_RETRY, Port::FencerLook, Mail::Nothing);
+            self.put_after(env.now + CIB_RETRY, Port::FencerReconnect, Mail::Nothing);
         }
     }
 
-    pub(super) fn fenced_reads_cib(&mut self, env: &mut Env<'_>, xml: Element) {
+    pub(super) fn fenced_on_cib(&mut self, env: &mut Env<'_>, xml: Element) {
         let is_change = match read_event(xml) {
             Event::Diff { patch, .. } => patch.is_some_and(|patch| {
                 patch.descendants().any(|element| {
@@ -284,42 +281,48 @@ impl Host {
 
     fn run_fence_agent(&mut self, env: &mut Env<'_>, job: u64, input: &str, timeout: Duration) {
         let Some(pid) = self.fenced().map(|side| side.pid) else { return };
-        let course = power::course(input, timeout, &self.broken, self.hosts, env.random);
+        let agent_run = power::agent_run(input, timeout, &self.broken, self.hosts, env.random);
         self.next_id += 1;
         let port = Port::FenceAgent(self.next_id);
-        for (after, deed) in course.deeds {
-            self.put_after(env.now + after, port, Mail::Deed(env.now, deed));
+        for (after, power_action) in agent_run.power_actions {
+            self.put_after(env.now + after, port, Mail::PowerAction(env.now, power_action));
         }
-        let (after, ended) = course.end;
-        let (stdout, target, begun) = (course.stdout, course.target, env.now);
+        let (after, ended) = agent_run.end;
+        let (stdout, target, begun) = (agent_run.stdout, agent_run.target, env.now);
         let end = AgentEnd { pid, job, ended, stdout, target, begun };
         self.put_after(env.now + after, port, Mail::AgentEnd(Box::new(end)));
     }
 
     /// Queues a power action for the cluster to apply. `begun` is when its agent started.
-    pub(super) fn throws_switch(&mut self, env: &mut Env<'_>, begun: Time, deed: Deed) {
-        let what = if deed.on { "on" } else { "off" };
-        let supply = deed.supply.map(|supply| format!(" at supply {}", supply + 1));
-        let text = format!("switches n{} {what}{}", deed.target + 1, supply.unwrap_or_default());
+    pub(super) fn queue_power_action(
+        &mut self,
+        env: &mut Env<'_>,
+        begun: Time,
+        power_action: PowerAction,
+    ) {
+        let what = if power_action.on { "on" } else { "off" };
+        let supply = power_action.supply.map(|supply| format!(" at supply {}", supply + 1));
+        let text =
+            format!("switches n{} {what}{}", power_action.target + 1, supply.unwrap_or_default());
         self.say(env, text);
-        self.deeds.push((begun, deed));
+        self.power_actions.push((begun, power_action));
     }
 
     pub(super) fn fence_agent_ended(&mut self, env: &mut Env<'_>, end: AgentEnd) {
         // The result is lost if the fencer has died since it started the agent.
-        let is_heard = self.fenced().is_some_and(|side| side.pid == end.pid);
+        let is_delivered = self.fenced().is_some_and(|side| side.pid == end.pid);
         if let Some(target) = end.target {
-            let is_good = is_heard && end.ended == Ended::Exited(0);
+            let is_good = is_delivered && end.ended == Ended::Exited(0);
             self.reports.push(Report { target, is_good, begun: end.begun });
         }
-        if is_heard {
+        if is_delivered {
             let AgentEnd { job, ended, stdout, .. } = end;
             self.fenced_input(env, Input::Ended { job, ended, stdout, stderr: String::new() });
         }
     }
 
-    pub(super) fn fencer_learns(&mut self, env: &mut Env<'_>, agent: String) {
+    pub(super) fn fenced_on_metadata(&mut self, env: &mut Env<'_>, agent: String) {
         let abilities = Some(power::ABILITIES);
-        self.fenced_input(env, Input::Learned { agent, abilities });
+        self.fenced_input(env, Input::MetadataRead { agent, abilities });
     }
 }

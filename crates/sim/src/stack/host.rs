@@ -29,7 +29,7 @@ use super::clock::epoch_at;
 use super::controld::ControldSide;
 use super::engine::{Party, Post, Told, id_of};
 use super::fenced::{AgentEnd, FencedSide, Report};
-use super::power::Deed;
+use super::power::PowerAction;
 
 /// How long pacemakerd takes to see that a daemon died and to start it again.
 const RESPAWN: Duration = Duration::from_millis(1000);
@@ -76,13 +76,13 @@ pub(super) enum Port {
     /// A fence agent's power actions and exit.
     FenceAgent(u64),
     /// Fence agent metadata to the fencer.
-    Lesson,
+    FenceMetadata,
     /// The fencer's next attempt to connect to the CIB manager.
-    FencerLook,
+    FencerReconnect,
     /// pacemakerd restarts a daemon.
     Respawn(Party),
     /// The attribute manager's next attempt to connect to the CIB manager.
-    Look,
+    AttrdReconnect,
 }
 
 /// An entry in a queue.
@@ -92,7 +92,7 @@ pub(super) enum Mail {
     Document(Arc<Element>),
     Ended(Box<Call>),
     Key(String),
-    Deed(Time, Deed),
+    PowerAction(Time, PowerAction),
     AgentEnd(Box<AgentEnd>),
     Nothing,
 }
@@ -101,7 +101,7 @@ pub(super) enum Mail {
 pub(super) struct Env<'a> {
     pub(super) now: Time,
     pub(super) random: &'a mut StdRng,
-    pub(super) talk: bool,
+    pub(super) verbose: bool,
 }
 
 impl Env<'_> {
@@ -122,7 +122,7 @@ pub(super) struct BasedSide {
 }
 
 /// The daemons of a running host.
-pub(super) struct Life {
+pub(super) struct Daemons {
     pub(super) based: Option<BasedSide>,
     pub(super) attrd: Option<AttrdSide>,
     pub(super) controld: Option<ControldSide>,
@@ -131,7 +131,7 @@ pub(super) struct Life {
     /// The executor's pending requests to the fencer; `None` while disconnected.
     pub(super) fencer_requests: Option<Requests>,
     /// Running agents with an injected fault.
-    pub(super) odd_jobs: BTreeMap<u64, Call>,
+    pub(super) faulty_jobs: BTreeMap<u64, Call>,
     scheduler: Scheduler,
     /// The number of events handled, which serves as CPU time in elections.
     work: u64,
@@ -144,7 +144,7 @@ pub(super) struct Host {
     pub(super) name: String,
     /// The CIB on disk.
     disk: Element,
-    pub(super) life: Option<Life>,
+    pub(super) life: Option<Daemons>,
     pub(super) running: Running,
     /// It does nothing before this time.
     pub(super) frozen_until: Time,
@@ -161,7 +161,7 @@ pub(super) struct Host {
     /// Fence devices that this host cannot reach.
     pub(super) broken: BTreeSet<String>,
     /// This field and the following ones hold effects that the cluster collects after each event.
-    pub(super) deeds: Vec<(Time, Deed)>,
+    pub(super) power_actions: Vec<(Time, PowerAction)>,
     pub(super) reports: Vec<Report>,
     pub(super) started: Vec<String>,
     pub(super) failed_stops: u64,
@@ -190,7 +190,7 @@ impl Host {
             next_pid: 100,
             next_id: 0,
             broken: BTreeSet::new(),
-            deeds: Vec::new(),
+            power_actions: Vec::new(),
             reports: Vec::new(),
             started: Vec::new(),
             failed_stops: 0,
@@ -200,7 +200,7 @@ impl Host {
     }
 
     pub(super) fn say(&self, env: &Env<'_>, text: impl std::fmt::Display) {
-        if env.talk {
+        if env.verbose {
             println!("{:>9.3} {}: {text}", env.now.as_millis() as f64 / 1000.0, self.name);
         }
     }
@@ -233,9 +233,13 @@ impl Host {
     /// The hosts that running fence agents have yet to power off.
     pub(super) fn targets(&self) -> BTreeSet<usize> {
         let mail = self.queues.values().flatten().map(|(_, mail)| mail);
-        let deeds =
-            mail.filter_map(|mail| if let Mail::Deed(_, deed) = mail { Some(deed) } else { None });
-        deeds.filter(|deed| !deed.on).map(|deed| deed.target).collect()
+        let power_actions = mail.filter_map(|mail| {
+            if let Mail::PowerAction(_, power_action) = mail { Some(power_action) } else { None }
+        });
+        power_actions
+            .filter(|power_action| !power_action.on)
+            .map(|power_action| power_action.target)
+            .collect()
     }
 
     pub(super) fn take(&mut self, port: Port) -> Option<Mail> {
@@ -270,14 +274,14 @@ impl Host {
 
     /// Starts the daemons. Corosync is already running.
     pub(super) fn boot(&mut self, env: &mut Env<'_>) {
-        self.life = Some(Life {
+        self.life = Some(Daemons {
             based: None,
             attrd: None,
             controld: None,
             fenced: None,
             executor: Executor::new(),
             fencer_requests: None,
-            odd_jobs: BTreeMap::new(),
+            faulty_jobs: BTreeMap::new(),
             scheduler: Scheduler::default(),
             work: 0,
         });
@@ -338,7 +342,7 @@ impl Host {
             }
             Party::Attrd => {
                 life.attrd = None;
-                self.cut(&[Port::ToCib(ATTRD), Port::FromCib(ATTRD), Port::Look]);
+                self.cut(&[Port::ToCib(ATTRD), Port::FromCib(ATTRD), Port::AttrdReconnect]);
                 self.client_gone(env, ATTRD);
             }
             Party::Controld => {
@@ -356,7 +360,7 @@ impl Host {
                 for client in [CONTROLD, EXECD, ADMIN] {
                     self.cut(&[Port::ToFencer(client), Port::FromFencer(client)]);
                 }
-                self.cut(&[Port::FromCib(FENCER), Port::Lesson, Port::FencerLook]);
+                self.cut(&[Port::FromCib(FENCER), Port::FenceMetadata, Port::FencerReconnect]);
                 self.client_gone(env, FENCER);
             }
         }
@@ -384,11 +388,11 @@ impl Host {
             life.work += 1;
         }
         match (port, mail) {
-            (Port::Group(Party::Based), Mail::Told(told)) => self.based_hears(env, told),
-            (Port::Group(Party::Attrd), Mail::Told(told)) => self.attrd_hears(env, told),
-            (Port::Group(Party::Controld), Mail::Told(told)) => self.controld_hears(env, told),
-            (Port::Group(Party::Fenced), Mail::Told(told)) => self.fenced_hears(env, told),
-            (Port::Quorum, Mail::Told(told)) => self.controld_counts(env, told),
+            (Port::Group(Party::Based), Mail::Told(notice)) => self.based_on_group(env, notice),
+            (Port::Group(Party::Attrd), Mail::Told(notice)) => self.attrd_on_group(env, notice),
+            (Port::Group(Party::Controld), Mail::Told(notice)) => self.controld_hears(env, notice),
+            (Port::Group(Party::Fenced), Mail::Told(notice)) => self.fenced_on_group(env, notice),
+            (Port::Quorum, Mail::Told(notice)) => self.controld_counts(env, notice),
             (Port::ToCib(client), Mail::Xml(xml)) => {
                 self.based_input(
                     env,
@@ -396,12 +400,12 @@ impl Host {
                 );
             }
             (Port::FromCib(CONTROLD), Mail::Xml(xml)) => self.controld_reads_cib(env, xml),
-            (Port::FromCib(ATTRD), Mail::Xml(xml)) => self.attrd_reads_cib(env, xml),
-            (Port::FromCib(FENCER), Mail::Xml(xml)) => self.fenced_reads_cib(env, xml),
-            (Port::FromCib(client), Mail::Xml(xml)) => self.administrator_reads(client, &xml),
-            (Port::ToFencer(client), Mail::Xml(xml)) => self.fencer_hears_client(env, client, &xml),
+            (Port::FromCib(ATTRD), Mail::Xml(xml)) => self.attrd_on_cib(env, xml),
+            (Port::FromCib(FENCER), Mail::Xml(xml)) => self.fenced_on_cib(env, xml),
+            (Port::FromCib(client), Mail::Xml(xml)) => self.on_admin_reply(client, &xml),
+            (Port::ToFencer(client), Mail::Xml(xml)) => self.fenced_on_request(env, client, &xml),
             (Port::FromFencer(CONTROLD), Mail::Xml(xml)) => self.controld_hears_fencer(env, &xml),
-            (Port::FromFencer(EXECD), Mail::Xml(xml)) => self.executor_hears_fencer(env, &xml),
+            (Port::FromFencer(EXECD), Mail::Xml(xml)) => self.executor_on_fencer_reply(env, &xml),
             (Port::FromExecutor, Mail::Xml(xml)) => {
                 self.with_controld(env, |core, clock| core.executor_notification(clock, &xml));
             }
@@ -415,15 +419,17 @@ impl Host {
             (Port::Disk, Mail::Document(document)) => self.disk = (*document).clone(),
             (Port::Job(job), Mail::Ended(call)) => self.job_ended(env, JobId(job), &call),
             (Port::Killed(job), Mail::Ended(call)) => self.job_killed(env, JobId(job), &call),
-            (Port::FenceAgent(_), Mail::Deed(begun, deed)) => self.throws_switch(env, begun, deed),
+            (Port::FenceAgent(_), Mail::PowerAction(begun, power_action)) => {
+                self.queue_power_action(env, begun, power_action)
+            }
             (Port::FenceAgent(_), Mail::AgentEnd(end)) => self.fence_agent_ended(env, *end),
-            (Port::Lesson, Mail::Key(agent)) => self.fencer_learns(env, agent),
-            (Port::FencerLook, _) => self.fenced_looks_for_cib(env),
+            (Port::FenceMetadata, Mail::Key(agent)) => self.fenced_on_metadata(env, agent),
+            (Port::FencerReconnect, _) => self.fenced_connect_cib(env),
             (Port::Respawn(party), _) => {
                 self.say(env, format!("pacemakerd starts {party:?} again"));
                 self.start(env, party);
             }
-            (Port::Look, _) => self.attrd_looks_for_cib(env),
+            (Port::AttrdReconnect, _) => self.attrd_connect_cib(env),
             _ => {}
         }
     }
@@ -446,15 +452,15 @@ impl Host {
     }
 
     /// Runs the timers of all daemons.
-    pub(super) fn time_passes(&mut self, env: &mut Env<'_>) {
+    pub(super) fn handle_timeout(&mut self, env: &mut Env<'_>) {
         if let Some(side) = self.based() {
             side.core.handle_timeout(env.clocks());
         }
         self.drain_based(env);
-        self.attrd_time_passes(env);
+        self.attrd_timeout(env);
         self.controld_time_passes(env);
-        self.fenced_time_passes(env);
-        self.executor_time_passes(env);
+        self.fenced_timeout(env);
+        self.executor_timeout(env);
     }
 
     pub(super) fn age(&self) -> (u64, u64) {
@@ -493,10 +499,10 @@ impl Host {
             },
         );
         for kind in kinds {
-            let wish = calls::subscription(kind, true);
+            let subscription = calls::subscription(kind, true);
             self.based_input(
                 env,
-                BasedInput::Request { client, id: 2, flags: response, xml: Some(wish) },
+                BasedInput::Request { client, id: 2, flags: response, xml: Some(subscription) },
             );
         }
         answers.iter().find_map(Calls::registered)
@@ -507,7 +513,7 @@ impl Host {
     }
 
     /// Records that an administrator's change was acknowledged.
-    fn administrator_reads(&mut self, client: u64, xml: &Element) {
+    fn on_admin_reply(&mut self, client: u64, xml: &Element) {
         if let Event::Reply { rc, .. } = calls::read_event(xml.clone())
             && rc.is_ok()
         {
@@ -572,9 +578,9 @@ impl Host {
         answers
     }
 
-    fn based_hears(&mut self, env: &mut Env<'_>, told: Told) {
+    fn based_on_group(&mut self, env: &mut Env<'_>, notice: Told) {
         let Some(side) = self.life.as_mut().and_then(|life| life.based.as_mut()) else { return };
-        let events = super::taken_in(&mut side.group, env.now, told);
+        let events = super::taken_in(&mut side.group, env.now, notice);
         side.core
             .handle_input(env.clocks(), BasedInput::ActivePeers(side.group.peers().n_active()));
         for event in events {
@@ -599,7 +605,7 @@ impl Host {
         let now = i64::try_from(env.epoch()).unwrap_or(i64::MAX);
         let answer = life.scheduler.calculate(request, cib, now, 0);
         self.plans += 1;
-        if env.talk {
+        if env.verbose {
             for state in cib.child("status").into_iter().flat_map(Element::children) {
                 let facts = ["uname", "in_ccm", "crmd", "join", "expected", "crm-debug-origin"];
                 let facts = facts.map(|name| state.get(name).unwrap_or("-")).join(" ");

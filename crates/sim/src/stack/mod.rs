@@ -21,17 +21,17 @@ mod engine;
 mod execd;
 mod fenced;
 mod host;
+mod invariants;
 mod power;
 mod remotes;
-mod stage;
-mod storm;
-mod watch;
+mod run;
+mod scenario;
 
 pub use document::{Device, Fencing};
 use document::{GUEST, MACHINE, REMOTE};
-pub use stage::Stage;
-pub use storm::{StackOutcome, StackStorm, run_stack_storm};
-pub use watch::{Rule, Violation};
+pub use invariants::{Rule, Violation};
+pub use run::{StackConfig, StackOutcome, run_stack};
+pub use scenario::Scenario;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -44,22 +44,22 @@ use xml::Element;
 
 use engine::{Engine, Listener, Party, Told};
 use host::{Env, Host, Mail, Port};
-use power::Deed;
+use invariants::{Invariants, Repartition};
+use power::PowerAction;
 use remotes::Remotes;
-use watch::{Regrouping, Watch};
 
 /// The token timeout plus the consensus timeout.
 const TOKEN: Duration = Duration::from_millis(2200);
 
 /// How long an administrator waits before powering on a fenced host.
-const HANDS_OFF: Duration = Duration::from_secs(60);
+const POWER_ON_DELAY: Duration = Duration::from_secs(60);
 
 /// The polling interval of a host whose boot waits for its fencing to complete.
-const AGAIN: Duration = Duration::from_millis(100);
+const BOOT_POLL: Duration = Duration::from_millis(100);
 
 /// Applies a corosync event to a daemon's group.
-fn taken_in(group: &mut Group, now: Time, told: Told) -> Vec<GroupEvent> {
-    match told {
+fn taken_in(group: &mut Group, now: Time, notice: Told) -> Vec<GroupEvent> {
+    match notice {
         Told::Message { from, bytes } => group.deliver(from, &bytes),
         Told::Group { members, left, down } => {
             group.nodes_down(&down);
@@ -71,16 +71,16 @@ fn taken_in(group: &mut Group, now: Time, told: Told) -> Vec<GroupEvent> {
 
 /// What a host does when its power comes back.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Return {
+pub enum BootMode {
     /// It is up after this time.
     After(Duration),
     /// It stays down until it is started manually.
-    ByHand,
+    Manual,
 }
 
 /// An event scheduled for a host.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Plan {
+enum HostEvent {
     /// A host that was switched on has booted.
     Boots(usize),
     /// A frozen host rejoins the ring.
@@ -92,7 +92,7 @@ struct Cluster {
     engine: Engine,
     now: Time,
     random: StdRng,
-    talk: bool,
+    verbose: bool,
     /// The number of events handled, and their checksum.
     trace: (u64, u64),
     /// Whether the hosts have fencers and their power has switches.
@@ -102,13 +102,13 @@ struct Cluster {
     /// Whether each host's two supplies have power.
     supplies: Vec<[bool; 2]>,
     /// The supplies that devices have turned off since the host last counted as fenced.
-    struck: Vec<[bool; 2]>,
+    cut_supplies: Vec<[bool; 2]>,
     /// When a device last switched each host's power.
-    touched: Vec<Time>,
-    returns: Vec<Return>,
+    last_switched: Vec<Time>,
+    boot_mode: Vec<BootMode>,
     devices: Vec<Device>,
-    agenda: Vec<(Time, Plan)>,
-    watch: Watch,
+    agenda: Vec<(Time, HostEvent)>,
+    invariants: Invariants,
     /// Hosts that run nothing but an executor.
     remotes: Remotes,
     has_remote: bool,
@@ -122,15 +122,15 @@ impl Cluster {
         seed: u64,
         hosts: usize,
         fencing: Option<Fencing>,
-        talk: bool,
+        verbose: bool,
     ) -> Result<Cluster, xml::ParseError> {
         let mut document = xml::parse(&document::document(hosts, fencing.as_ref()))?;
         document::add_texts(&mut document, seed);
         Ok(match fencing {
-            None => Cluster::new(seed, hosts, &document, talk),
+            None => Cluster::new(seed, hosts, &document, verbose),
             Some(fencing) => {
                 let devices = Some(fencing.devices);
-                let mut cluster = Cluster::with_devices(seed, hosts, &document, devices, talk);
+                let mut cluster = Cluster::with_devices(seed, hosts, &document, devices, verbose);
                 cluster.has_remote = fencing.has_remote;
                 cluster.has_guest = fencing.has_guest;
                 cluster
@@ -139,8 +139,8 @@ impl Cluster {
     }
 
     /// A cluster without fencing that starts from `document`.
-    fn new(seed: u64, hosts: usize, document: &Element, talk: bool) -> Cluster {
-        Cluster::with_devices(seed, hosts, document, None, talk)
+    fn new(seed: u64, hosts: usize, document: &Element, verbose: bool) -> Cluster {
+        Cluster::with_devices(seed, hosts, document, None, verbose)
     }
 
     fn with_devices(
@@ -148,7 +148,7 @@ impl Cluster {
         hosts: usize,
         document: &Element,
         devices: Option<Vec<Device>>,
-        talk: bool,
+        verbose: bool,
     ) -> Cluster {
         let has_fencing = devices.is_some();
         let host = |at| Host::new(at, hosts, document.clone(), has_fencing);
@@ -157,17 +157,17 @@ impl Cluster {
             engine: Engine::new(hosts, has_fencing && hosts == 2),
             now: Time::from_millis(1000),
             random: StdRng::seed_from_u64(seed),
-            talk,
+            verbose,
             trace: (0, seed),
             has_fencing,
             sides: vec![0; hosts],
             supplies: vec![[true; 2]; hosts],
-            struck: vec![[false; 2]; hosts],
-            touched: vec![Time::ZERO; hosts],
-            returns: vec![Return::After(Duration::from_secs(2)); hosts],
+            cut_supplies: vec![[false; 2]; hosts],
+            last_switched: vec![Time::ZERO; hosts],
+            boot_mode: vec![BootMode::After(Duration::from_secs(2)); hosts],
             devices: devices.unwrap_or_default(),
             agenda: Vec::new(),
-            watch: Watch::new(has_fencing),
+            invariants: Invariants::new(has_fencing),
             remotes: Remotes::default(),
             has_remote: false,
             has_guest: false,
@@ -175,7 +175,7 @@ impl Cluster {
     }
 
     fn say(&self, text: impl std::fmt::Display) {
-        if self.talk {
+        if self.verbose {
             println!("{:>9.3} -- {text}", self.now.as_millis() as f64 / 1000.0);
         }
     }
@@ -183,41 +183,41 @@ impl Cluster {
     /// Calls into a host, then applies the effects to the rest of the cluster.
     fn with_host<T>(&mut self, at: usize, call: impl FnOnce(&mut Host, &mut Env<'_>) -> T) -> T {
         let tracked = self.tracks(at);
-        let mut env = Env { now: self.now, random: &mut self.random, talk: self.talk };
+        let mut env = Env { now: self.now, random: &mut self.random, verbose: self.verbose };
         let result = call(&mut self.hosts[at], &mut env);
         for party in std::mem::take(&mut self.hosts[at].deaths) {
             if party == Party::Controld {
                 self.remotes.lose_host(self.now, at);
             }
-            let told = self.engine.died((at, party));
-            self.tell(told);
+            let notice = self.engine.died((at, party));
+            self.deliver(notice);
         }
         for (party, pid, post) in std::mem::take(&mut self.hosts[at].posts) {
             self.engine.post((at, party), pid, post);
         }
         // A new quorum client receives the current state.
         if !tracked && self.tracks(at) {
-            let told = self.engine.quorum(at);
-            self.tell(vec![((at, Party::Controld), told)]);
+            let notice = self.engine.quorum(at);
+            self.deliver(vec![((at, Party::Controld), notice)]);
         }
         if self.hosts[at].panicked {
             self.crash(at);
         }
-        self.hear(at);
+        self.collect_effects(at);
         result
     }
 
     /// Applies a host's side effects and reports them to the invariant checker.
-    fn hear(&mut self, at: usize) {
+    fn collect_effects(&mut self, at: usize) {
         for resource in std::mem::take(&mut self.hosts[at].started) {
-            self.watch.started(self.now, at, &resource);
+            self.invariants.started(self.now, at, &resource);
         }
         for report in std::mem::take(&mut self.hosts[at].reports) {
-            self.watch.reported(&self.islands(), at, report);
-            self.watch.happened();
+            self.invariants.reported(&self.partitions(), at, report);
+            self.invariants.on_external_event();
         }
         for _ in 0..std::mem::take(&mut self.hosts[at].failed_stops) {
-            self.watch.has_reason(at);
+            self.invariants.allow_fencing(at);
         }
         for client in std::mem::take(&mut self.hosts[at].acknowledged) {
             self.acknowledged(format!("change-{client}"));
@@ -225,8 +225,8 @@ impl Cluster {
         for (node, order) in std::mem::take(&mut self.hosts[at].orders) {
             self.remotes.order(self.now, at, &node, order, &mut self.random);
         }
-        for (begun, deed) in std::mem::take(&mut self.hosts[at].deeds) {
-            self.switch(at, begun, deed);
+        for (begun, power_action) in std::mem::take(&mut self.hosts[at].power_actions) {
+            self.switch(at, begun, power_action);
         }
     }
 
@@ -234,29 +234,29 @@ impl Cluster {
         self.hosts[at].controld().is_some_and(|side| side.tracks)
     }
 
-    fn tell(&mut self, told: Vec<(Listener, Told)>) {
-        for ((at, party), told) in told {
+    fn deliver(&mut self, notice: Vec<(Listener, Told)>) {
+        for ((at, party), notice) in notice {
             if self.hosts[at].life.is_none() {
                 continue;
             }
-            let port = match told {
+            let port = match notice {
                 Told::Quorum { .. } => Port::Quorum,
                 _ => Port::Group(party),
             };
-            let mut env = Env { now: self.now, random: &mut self.random, talk: self.talk };
-            self.hosts[at].put(&mut env, port, Mail::Told(told));
+            let mut env = Env { now: self.now, random: &mut self.random, verbose: self.verbose };
+            self.hosts[at].put(&mut env, port, Mail::Told(notice));
         }
     }
 
     // --- host faults ---------------------------------------------------------------------------
 
-    fn islands(&self) -> Vec<Option<usize>> {
-        (0..self.hosts.len()).map(|at| self.engine.island_of(at)).collect()
+    fn partitions(&self) -> Vec<Option<usize>> {
+        (0..self.hosts.len()).map(|at| self.engine.partition_of(at)).collect()
     }
 
-    fn regroup(&mut self, islands: Vec<Option<usize>>) {
+    fn repartition(&mut self, partitions: Vec<Option<usize>>) {
         let running = self.running();
-        self.regroup_from(islands, &running, None);
+        self.repartition_from(partitions, &running, None);
     }
 
     fn running(&self) -> Vec<BTreeSet<String>> {
@@ -265,21 +265,21 @@ impl Cluster {
 
     /// Assigns new partitions. `running` lists each host's resources before the change, and
     /// `fenced` is the host whose fencing caused it.
-    fn regroup_from(
+    fn repartition_from(
         &mut self,
-        islands: Vec<Option<usize>>,
+        partitions: Vec<Option<usize>>,
         running: &[BTreeSet<String>],
-        shot: Option<usize>,
+        fenced: Option<usize>,
     ) {
-        let before = self.islands();
-        let fencing: Vec<bool> = self.hosts.iter().map(Host::fences).collect();
+        let before = self.partitions();
+        let fencing: Vec<bool> = self.hosts.iter().map(Host::is_fencing).collect();
         let change =
-            Regrouping { before: &before, after: &islands, running, fencing: &fencing, shot };
-        self.watch.regrouped(self.now, &change);
-        self.watch.happened();
+            Repartition { before: &before, after: &partitions, running, fencing: &fencing, fenced };
+        self.invariants.on_repartition(self.now, &change);
+        self.invariants.on_external_event();
         let tracking: Vec<bool> = (0..self.hosts.len()).map(|at| self.tracks(at)).collect();
-        let told = self.engine.regroup(islands, &tracking);
-        self.tell(told);
+        let notice = self.engine.repartition(partitions, &tracking);
+        self.deliver(notice);
     }
 
     fn boot(&mut self, at: usize) {
@@ -287,34 +287,34 @@ impl Cluster {
             return;
         }
         self.say(format!("n{} boots", at + 1));
-        let mut islands = self.islands();
-        islands[at] = Some(match self.has_fencing {
+        let mut partitions = self.partitions();
+        partitions[at] = Some(match self.has_fencing {
             true => self.sides[at],
-            false => islands.iter().flatten().min().copied().unwrap_or(0),
+            false => partitions.iter().flatten().min().copied().unwrap_or(0),
         });
-        self.regroup(islands);
+        self.repartition(partitions);
         self.with_host(at, |host, env| host.boot(env));
     }
 
     fn crash(&mut self, at: usize) {
-        self.goes_off(at, None);
+        self.power_off(at, None);
     }
 
     /// Cuts a host's power. `fenced` is set if a device did so.
-    fn goes_off(&mut self, at: usize, shot: Option<usize>) {
+    fn power_off(&mut self, at: usize, fenced: Option<usize>) {
         if self.hosts[at].life.is_none() {
             return;
         }
-        self.say(format!("n{} {}", at + 1, if shot.is_some() { "is off" } else { "crashes" }));
-        self.look_for_changes(Some(at));
-        let leads = self.hosts[at].fences();
-        self.watch.agents_unheard(at, leads);
+        self.say(format!("n{} {}", at + 1, if fenced.is_some() { "is off" } else { "crashes" }));
+        self.check_changes(Some(at));
+        let leads = self.hosts[at].is_fencing();
+        self.invariants.agent_results_lost(at, leads);
         let running = self.running();
         self.hosts[at].crash();
         self.remotes.lose_host(self.now, at);
-        let mut islands = self.islands();
-        islands[at] = None;
-        self.regroup_from(islands, &running, shot);
+        let mut partitions = self.partitions();
+        partitions[at] = None;
+        self.repartition_from(partitions, &running, fenced);
     }
 
     /// Resets a host so quickly that the membership does not change.
@@ -323,22 +323,22 @@ impl Cluster {
             return;
         }
         self.say(format!("n{} is reset and back at once", at + 1));
-        self.look_for_changes(Some(at));
-        let leads = self.hosts[at].fences();
-        self.watch.agents_unheard(at, leads);
-        self.watch.happened();
-        self.watch.has_reason(at);
+        self.check_changes(Some(at));
+        let leads = self.hosts[at].is_fencing();
+        self.invariants.agent_results_lost(at, leads);
+        self.invariants.on_external_event();
+        self.invariants.allow_fencing(at);
         self.hosts[at].crash();
         self.remotes.lose_host(self.now, at);
         let tracking: Vec<bool> = (0..self.hosts.len()).map(|at| self.tracks(at)).collect();
-        let told = self.engine.reset(at, &tracking);
-        self.tell(told);
+        let notice = self.engine.reset(at, &tracking);
+        self.deliver(notice);
         self.with_host(at, |host, env| host.boot(env));
     }
 
     /// Powers a host on manually, unless it is being fenced.
     fn switch_on(&mut self, at: usize) {
-        if self.supplies[at] == [false; 2] && self.touched[at] + HANDS_OFF <= self.now {
+        if self.supplies[at] == [false; 2] && self.last_switched[at] + POWER_ON_DELAY <= self.now {
             self.supplies[at] = [true; 2];
         }
         if !self.is_being_fenced(at) {
@@ -348,49 +348,52 @@ impl Cluster {
 
     /// Whether a device switched the host recently and the result may still be pending.
     fn is_being_fenced(&self, at: usize) -> bool {
-        let touched = self.touched[at];
-        touched > Time::ZERO
-            && touched + HANDS_OFF > self.now
-            && self.hosts.iter().any(Host::fences)
+        let last_switched = self.last_switched[at];
+        last_switched > Time::ZERO
+            && last_switched + POWER_ON_DELAY > self.now
+            && self.hosts.iter().any(Host::is_fencing)
     }
 
     /// Applies a power action of an agent that started on host `by` at `begun`.
-    fn switch(&mut self, by: usize, begun: Time, deed: Deed) {
-        if deed.target >= self.hosts.len() {
-            self.say(format!("{REMOTE} is switched {}", if deed.on { "on" } else { "off" }));
-            return match deed.on {
+    fn switch(&mut self, by: usize, begun: Time, power_action: PowerAction) {
+        if power_action.target >= self.hosts.len() {
+            self.say(format!(
+                "{REMOTE} is switched {}",
+                if power_action.on { "on" } else { "off" }
+            ));
+            return match power_action.on {
                 true => self.remotes.restore(REMOTE),
                 false => self.remotes.cut(self.now, REMOTE),
             };
         }
-        let Some(supplies) = self.supplies.get_mut(deed.target) else { return };
+        let Some(supplies) = self.supplies.get_mut(power_action.target) else { return };
         let had_power = supplies.contains(&true);
         for (at, supply) in supplies.iter_mut().enumerate() {
-            if deed.supply.is_none_or(|supply| supply == at) {
-                *supply = deed.on;
+            if power_action.supply.is_none_or(|supply| supply == at) {
+                *supply = power_action.on;
             }
         }
         let has_power = supplies.contains(&true);
-        self.touched[deed.target] = self.now;
-        if !deed.on {
-            let struck = &mut self.struck[deed.target];
-            for (at, supply) in struck.iter_mut().enumerate() {
-                *supply |= deed.supply.is_none_or(|supply| supply == at);
+        self.last_switched[power_action.target] = self.now;
+        if !power_action.on {
+            let cut_supplies = &mut self.cut_supplies[power_action.target];
+            for (at, supply) in cut_supplies.iter_mut().enumerate() {
+                *supply |= power_action.supply.is_none_or(|supply| supply == at);
             }
             // One fencing switches both supplies, whatever they were before.
-            let is_alive = self.hosts[deed.target].life.is_some();
-            if !has_power && (is_alive || *struck == [true; 2]) {
-                *struck = [false; 2];
-                let islands = self.islands();
-                self.watch.shot(&islands, by, begun, deed.target);
-                self.goes_off(deed.target, Some(deed.target));
+            let is_alive = self.hosts[power_action.target].life.is_some();
+            if !has_power && (is_alive || *cut_supplies == [true; 2]) {
+                *cut_supplies = [false; 2];
+                let partitions = self.partitions();
+                self.invariants.on_fenced(&partitions, by, begun, power_action.target);
+                self.power_off(power_action.target, Some(power_action.target));
             }
         }
-        if deed.on
+        if power_action.on
             && !had_power
-            && let Return::After(span) = self.returns[deed.target]
+            && let BootMode::After(span) = self.boot_mode[power_action.target]
         {
-            self.agenda.push((self.now + span, Plan::Boots(deed.target)));
+            self.agenda.push((self.now + span, HostEvent::Boots(power_action.target)));
         }
     }
 
@@ -398,51 +401,51 @@ impl Cluster {
     fn freeze(&mut self, at: usize, span: Duration) {
         self.hosts[at].frozen_until = self.now + span;
         if self.has_fencing && span > TOKEN && self.hosts[at].life.is_some() {
-            let mut islands = self.islands();
-            islands[at] = Some(self.hosts.len() + at);
-            self.regroup(islands);
-            self.agenda.push((self.now + span, Plan::Thaws(at)));
+            let mut partitions = self.partitions();
+            partitions[at] = Some(self.hosts.len() + at);
+            self.repartition(partitions);
+            self.agenda.push((self.now + span, HostEvent::Thaws(at)));
         }
     }
 
-    fn follow(&mut self, plan: Plan) {
+    fn on_host_event(&mut self, plan: HostEvent) {
         match plan {
             // A host that rejoined before the agent's result would receive its own fencing
             // notification and shut down permanently.
-            Plan::Boots(at) if self.is_being_fenced(at) => {
-                self.agenda.push((self.now + AGAIN, Plan::Boots(at)));
+            HostEvent::Boots(at) if self.is_being_fenced(at) => {
+                self.agenda.push((self.now + BOOT_POLL, HostEvent::Boots(at)));
             }
-            Plan::Boots(at) if self.supplies[at].contains(&true) => self.boot(at),
-            Plan::Thaws(at)
+            HostEvent::Boots(at) if self.supplies[at].contains(&true) => self.boot(at),
+            HostEvent::Thaws(at)
                 if self.hosts[at].life.is_some() && self.hosts[at].frozen_until <= self.now =>
             {
-                let mut islands = self.islands();
-                islands[at] = Some(self.sides[at]);
-                self.regroup(islands);
+                let mut partitions = self.partitions();
+                partitions[at] = Some(self.sides[at]);
+                self.repartition(partitions);
             }
-            Plan::Boots(_) | Plan::Thaws(_) => {}
+            HostEvent::Boots(_) | HostEvent::Thaws(_) => {}
         }
     }
 
     /// Partitions the network; `side` has each host's partition.
-    fn part(&mut self, side: &[usize]) {
+    fn split_network(&mut self, side: &[usize]) {
         self.say(format!("islands: {side:?}"));
         self.sides = side.to_vec();
-        let islands = self.islands();
+        let partitions = self.partitions();
         // A frozen host stays isolated.
-        let stands_still = |island: usize| island >= self.hosts.len();
-        let parted = islands
+        let is_frozen = |partition: usize| partition >= self.hosts.len();
+        let assigned = partitions
             .iter()
             .zip(side)
-            .map(|(old, side)| old.map(|old| if stands_still(old) { old } else { *side }))
+            .map(|(old, side)| old.map(|old| if is_frozen(old) { old } else { *side }))
             .collect();
-        self.regroup(parted);
+        self.repartition(assigned);
     }
 
     // --- event loop ----------------------------------------------------------------------------
 
     /// Keeps the guest node's power in sync with its virtual machine.
-    fn guest_follows(&mut self) {
+    fn sync_guest_power(&mut self) {
         let runs = |host: &Host| host.running.resources().contains(MACHINE);
         let is_on = self.hosts.iter().any(runs);
         if is_on == self.remotes.is_on(GUEST) {
@@ -458,12 +461,12 @@ impl Cluster {
     /// Handles one event, or advances the time to the next. Returns false if none is due by
     /// `until`.
     fn step(&mut self, until: Time) -> bool {
-        self.watch.is_now(self.now);
+        self.invariants.set_time(self.now);
         if self.has_guest {
-            self.guest_follows();
+            self.sync_guest_power();
         }
         enum Choice {
-            Plan(usize),
+            HostEvent(usize),
             Order,
             Mail(usize, Port),
             Due(usize),
@@ -471,7 +474,7 @@ impl Cluster {
         }
         let mut choices = Vec::new();
         let due = self.agenda.iter().position(|(at, _)| *at <= self.now);
-        choices.extend(due.map(Choice::Plan));
+        choices.extend(due.map(Choice::HostEvent));
         if self.engine.has_posts() {
             choices.push(Choice::Order);
         }
@@ -502,26 +505,26 @@ impl Cluster {
         }
         let pick = self.random.random_range(0..choices.len());
         let mark = match choices.swap_remove(pick) {
-            Choice::Plan(at) => {
+            Choice::HostEvent(at) => {
                 let (_, plan) = self.agenda.swap_remove(at);
-                self.follow(plan);
+                self.on_host_event(plan);
                 3000
             }
             Choice::Order => {
-                let told = self.engine.order(&mut self.random);
-                let mark = told.len() as u64;
-                self.tell(told);
+                let notice = self.engine.order(&mut self.random);
+                let mark = notice.len() as u64;
+                self.deliver(notice);
                 mark
             }
             Choice::Mail(at, port) => {
                 if port == Port::ToScheduler {
-                    self.watch.planned(self.now, &self.hosts[at].name);
+                    self.invariants.planned(self.now, &self.hosts[at].name);
                 }
                 self.with_host(at, |host, env| host.handle(env, port));
                 1000 + at as u64
             }
             Choice::Due(at) => {
-                self.with_host(at, Host::time_passes);
+                self.with_host(at, Host::handle_timeout);
                 2000 + at as u64
             }
             Choice::Remote => {
@@ -535,7 +538,7 @@ impl Cluster {
         self.trace.0 += 1;
         self.trace.1 =
             (self.trace.1 ^ mark ^ self.now.as_nanos()).wrapping_mul(0x0000_0100_0000_01b3);
-        self.look();
+        self.check_invariants();
         true
     }
 

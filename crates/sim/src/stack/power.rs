@@ -19,7 +19,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Deed {
+pub(super) struct PowerAction {
     pub(super) target: usize,
     /// Which of its supplies; `None` is both.
     pub(super) supply: Option<usize>,
@@ -28,8 +28,8 @@ pub(super) struct Deed {
 
 /// The actions and result of an agent run. Times are relative to its start.
 #[derive(Debug)]
-pub(super) struct Course {
-    pub(super) deeds: Vec<(Duration, Deed)>,
+pub(super) struct AgentRun {
+    pub(super) power_actions: Vec<(Duration, PowerAction)>,
     pub(super) end: (Duration, Ended),
     pub(super) stdout: String,
     /// The host that it was asked to fence.
@@ -55,13 +55,13 @@ pub(super) fn host_of(name: &str) -> Option<usize> {
 }
 
 /// Simulates an agent on a host that cannot reach the switches in `broken`.
-pub(super) fn course(
+pub(super) fn agent_run(
     input: &str,
     timeout: Duration,
     broken: &BTreeSet<String>,
     hosts: usize,
     random: &mut StdRng,
-) -> Course {
+) -> AgentRun {
     let words: BTreeMap<&str, &str> =
         input.lines().filter_map(|line| line.split_once('=')).collect();
     let get = |name: &str| words.get(name).copied().unwrap_or_default();
@@ -70,16 +70,16 @@ pub(super) fn course(
     let action = get("action");
     let target = host_of(get("port"));
     let supply = get("supply").parse::<usize>().ok().and_then(|n| n.checked_sub(1));
-    let mut deeds = Vec::new();
+    let mut power_actions = Vec::new();
     let mut stdout = String::new();
     let short = Duration::from_millis(random.random_range(50..500));
     let is_broken = broken.contains(get("ip"));
-    let fences = matches!(action, "off" | "reboot" | "on");
-    let mood = match get("mood") {
+    let is_fencing = matches!(action, "off" | "reboot" | "on");
+    let fault = match get("mood") {
         "flaky" if random.random_bool(0.4) => "fails",
-        mood => mood,
+        fault => fault,
     };
-    let mut end = match (is_broken, fences, mood) {
+    let mut end = match (is_broken, is_fencing, fault) {
         (true, ..) => (short * 4, Ended::Exited(1)),
         (false, true, "hangs") => (Duration::MAX, Ended::Exited(1)),
         (false, true, "fails") => (millis("takes", 300), Ended::Exited(1)),
@@ -87,13 +87,13 @@ pub(super) fn course(
             let mut at = millis("takes", 300);
             let mut ended = Ended::Exited(0);
             let mut switch = |at, on| {
-                deeds.extend(target.map(|target| (at, Deed { target, supply, on })));
+                power_actions.extend(target.map(|target| (at, PowerAction { target, supply, on })));
             };
             if action != "on" {
                 switch(at, false);
             }
             if action != "off" {
-                match mood {
+                match fault {
                     "off-only" if action == "on" => ended = Ended::Exited(1),
                     "off-only" => {}
                     _ => {
@@ -113,9 +113,9 @@ pub(super) fn course(
     };
     if end.0 > timeout {
         // The agent is killed at the timeout, so later actions never happen.
-        deeds.retain(|(at, _)| *at <= timeout);
+        power_actions.retain(|(at, _)| *at <= timeout);
         end = (timeout, Ended::TimedOut);
     }
     let target = target.filter(|_| matches!(action, "off" | "reboot"));
-    Course { deeds, end, stdout, target }
+    AgentRun { power_actions, end, stdout, target }
 }

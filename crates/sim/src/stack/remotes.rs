@@ -60,7 +60,7 @@ pub(super) struct Remotes {
     off: Vec<String>,
 }
 
-fn moment(now: Time) -> Now {
+fn clocks(now: Time) -> Now {
     Now { mono: now, epoch: i64::try_from(epoch_at(now)).unwrap_or(i64::MAX) }
 }
 
@@ -72,7 +72,7 @@ impl Remote {
 
     fn ask(&mut self, now: Time, client: u64, tag: u64, request: &Element, random: &mut StdRng) {
         let Some(executor) = &mut self.executor else { return };
-        executor.handle_input(moment(now), Input::Request { client, request });
+        executor.handle_input(clocks(now), Input::Request { client, request });
         self.drain(now, tag, random);
     }
 
@@ -110,7 +110,7 @@ impl Remote {
         let client = self.n_links;
         let came = Input::ControllerConnected { client, uuid: format!("remote-{client}") };
         let executor = self.executor.get_or_insert_with(|| Executor::of_remote_node(now, None));
-        executor.handle_input(moment(now), came);
+        executor.handle_input(clocks(now), came);
         self.drain(now, 0, random);
         let hello = Element::new("lrmd_command")
             .with("t", "lrmd")
@@ -134,9 +134,9 @@ impl Remote {
 
     fn left(&mut self, now: Time, client: u64) {
         let Some(executor) = &mut self.executor else { return };
-        executor.handle_input(moment(now), Input::Disconnected { client });
+        executor.handle_input(clocks(now), Input::Disconnected { client });
         if self.links.is_empty() {
-            executor.handle_input(moment(now), Input::Deserted);
+            executor.handle_input(clocks(now), Input::Deserted);
         }
     }
 }
@@ -155,8 +155,8 @@ impl Remotes {
         let remote = self.hosts.entry(node.to_owned()).or_default();
         match order {
             Order::Open(Attempt { link: number, .. }) if is_off => {
-                let nobody = Err(Failure::Unreachable("no route to host".to_owned()));
-                let heard = Mail::Heard(Link { host, number }, Heard::Opened(nobody));
+                let unreachable = Err(Failure::Unreachable("no route to host".to_owned()));
+                let heard = Mail::Heard(Link { host, number }, Heard::Opened(unreachable));
                 remote.put(now + Duration::from_millis(3), heard);
             }
             Order::Open(Attempt { link: number, .. }) => {
@@ -252,7 +252,7 @@ impl Remotes {
             let deadline = remote.executor.as_ref().and_then(Executor::next_deadline);
             if deadline.is_some_and(|at| at <= now) {
                 if let Some(executor) = &mut remote.executor {
-                    executor.handle_timeout(moment(now));
+                    executor.handle_timeout(clocks(now));
                 }
                 remote.drain(now, 0, random);
                 return None;
@@ -268,7 +268,7 @@ impl Remotes {
                     let outcome = remote.running.act(&call);
                     let ended = Input::Ended { job, outcome, output: String::new() };
                     if let Some(executor) = &mut remote.executor {
-                        executor.handle_input(moment(now), ended);
+                        executor.handle_input(clocks(now), ended);
                     }
                     remote.drain(now, 0, random);
                     return None;

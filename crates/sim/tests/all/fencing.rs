@@ -2,63 +2,63 @@
 
 use std::time::Duration;
 
-use sim::stack::{Device, Fencing, Return, Stage};
+use sim::stack::{BootMode, Device, Fencing, Scenario};
 
 /// A healthy cluster with these devices and topology levels.
-fn stage(hosts: usize, devices: Vec<Device>, levels: &[&[&str]]) -> Stage {
+fn scenario(hosts: usize, devices: Vec<Device>, levels: &[&[&str]]) -> Scenario {
     let owned = |level: &&[&str]| level.iter().map(|id| (*id).to_owned()).collect();
     let levels = levels.iter().map(owned).collect();
     let fencing = Fencing { devices, levels, ..Fencing::default() };
-    Stage::new(1, hosts, fencing).unwrap_or_else(|wrong| panic!("no cluster: {wrong:#?}"))
+    Scenario::new(1, hosts, fencing).unwrap_or_else(|problems| panic!("no cluster: {problems:#?}"))
 }
 
 /// Asserts that the cluster recovers without violations, and how often the host was fenced.
-fn ends_well(mut stage: Stage, host: usize, shots: u32) {
-    let wrong = stage.settle();
-    assert!(wrong.is_empty(), "{wrong:#?}");
-    assert_eq!(stage.shots(host), shots, "times that n{} was switched off", host + 1);
+fn assert_recovers(mut scenario: Scenario, host: usize, fencings: u32) {
+    let problems = scenario.settle();
+    assert!(problems.is_empty(), "{problems:#?}");
+    assert_eq!(scenario.fencings(host), fencings, "times that n{} was switched off", host + 1);
 }
 
-fn dc(stage: &mut Stage) -> usize {
-    stage.dc().expect("a healthy cluster has a DC")
+fn dc(scenario: &mut Scenario) -> usize {
+    scenario.dc().expect("a healthy cluster has a DC")
 }
 
 #[test]
 fn the_second_level_is_tried_when_the_first_fails_and_the_target_leads() {
     let devices = vec![Device::new("bad").with("mood", "fails"), Device::new("good")];
-    let mut stage = stage(3, devices, &[&["bad"], &["good"]]);
-    let dc = dc(&mut stage);
-    stage.reboot(dc, dc);
-    ends_well(stage, dc, 1);
+    let mut scenario = scenario(3, devices, &[&["bad"], &["good"]]);
+    let dc = dc(&mut scenario);
+    scenario.reboot(dc, dc);
+    assert_recovers(scenario, dc, 1);
 }
 
 #[test]
 fn a_dc_whose_stop_fails_is_fenced_by_the_second_level() {
     let devices = vec![Device::new("bad").with("mood", "fails"), Device::new("good")];
-    let mut stage = stage(3, devices, &[&["bad"], &["good"]]);
-    let dc = dc(&mut stage);
+    let mut scenario = scenario(3, devices, &[&["bad"], &["good"]]);
+    let dc = dc(&mut scenario);
     // The clone's instance runs there in any case.
-    stage.breaks(dc, "e", "stop");
-    stage.kill(dc, "e");
-    ends_well(stage, dc, 1);
+    scenario.fail_action(dc, "e", "stop");
+    scenario.kill(dc, "e");
+    assert_recovers(scenario, dc, 1);
 }
 
 #[test]
 fn a_dc_with_a_slow_switch_is_switched_off_once() {
-    let mut stage = stage(3, vec![Device::new("slow").with("takes", 8000)], &[]);
-    let dc = dc(&mut stage);
-    stage.breaks(dc, "e", "stop");
-    stage.kill(dc, "e");
-    ends_well(stage, dc, 1);
+    let mut scenario = scenario(3, vec![Device::new("slow").with("takes", 8000)], &[]);
+    let dc = dc(&mut scenario);
+    scenario.fail_action(dc, "e", "stop");
+    scenario.kill(dc, "e");
+    assert_recovers(scenario, dc, 1);
 }
 
 #[test]
 fn a_dc_that_asks_for_its_own_reboot_is_switched_off_once() {
     for takes in [100, 8000] {
-        let mut stage = stage(3, vec![Device::new("f").with("takes", takes)], &[]);
-        let dc = dc(&mut stage);
-        stage.reboot(dc, dc);
-        ends_well(stage, dc, 1);
+        let mut scenario = scenario(3, vec![Device::new("f").with("takes", takes)], &[]);
+        let dc = dc(&mut scenario);
+        scenario.reboot(dc, dc);
+        assert_recovers(scenario, dc, 1);
     }
 }
 
@@ -66,10 +66,10 @@ fn a_dc_that_asks_for_its_own_reboot_is_switched_off_once() {
 fn a_node_that_is_back_at_once_is_not_switched_off_again() {
     for target in 0..3 {
         for millis in [1, 50, 400, 1500] {
-            let mut stage = stage(3, vec![Device::new("f")], &[]);
-            stage.returns(target, Return::After(Duration::from_millis(millis)));
-            stage.reboot((target + 1) % 3, target);
-            ends_well(stage, target, 1);
+            let mut scenario = scenario(3, vec![Device::new("f")], &[]);
+            scenario.boot_mode(target, BootMode::After(Duration::from_millis(millis)));
+            scenario.reboot((target + 1) % 3, target);
+            assert_recovers(scenario, target, 1);
         }
     }
 }
@@ -77,53 +77,53 @@ fn a_node_that_is_back_at_once_is_not_switched_off_again() {
 #[test]
 fn an_agent_with_a_longer_timeout_than_the_clusters_is_waited_for() {
     let slow = Device::new("slow").with("takes", 200_000).with("pcmk_reboot_timeout", 300);
-    let mut stage = stage(3, vec![slow], &[]);
-    let dc = dc(&mut stage);
+    let mut scenario = scenario(3, vec![slow], &[]);
+    let dc = dc(&mut scenario);
     let target = (dc + 1) % 3;
-    stage.crash(target);
-    stage.run_for(Duration::from_secs(240));
-    ends_well(stage, target, 1);
+    scenario.crash(target);
+    scenario.run_for(Duration::from_secs(240));
+    assert_recovers(scenario, target, 1);
 }
 
 #[test]
 fn one_of_two_nodes_that_lose_each_other_survives() {
     let device = Device::new("f").with("pcmk_delay_base", "n1:5s;n2:0s");
-    let mut stage = stage(2, vec![device], &[]);
-    stage.part(&[0, 1]);
-    stage.run_for(Duration::from_secs(40));
-    assert_eq!((stage.shots(0), stage.shots(1)), (0, 1));
-    assert_eq!(stage.places("a"), [0]);
-    stage.part(&[0, 0]);
-    ends_well(stage, 1, 1);
+    let mut scenario = scenario(2, vec![device], &[]);
+    scenario.split_network(&[0, 1]);
+    scenario.run_for(Duration::from_secs(40));
+    assert_eq!((scenario.fencings(0), scenario.fencings(1)), (0, 1));
+    assert_eq!(scenario.places("a"), [0]);
+    scenario.split_network(&[0, 0]);
+    assert_recovers(scenario, 1, 1);
 }
 
 /// The next DC has never been DC, so the CIB is its only source of node history.
 #[test]
 fn a_node_that_is_lost_with_the_dc_is_fenced_too() {
-    let mut stage = stage(5, vec![Device::new("f")], &[]);
-    let dc = dc(&mut stage);
+    let mut scenario = scenario(5, vec![Device::new("f")], &[]);
+    let dc = dc(&mut scenario);
     let other = (dc + 1) % 5;
-    stage.crash(dc);
-    stage.crash(other);
-    stage.run_for(Duration::from_secs(20));
-    assert_eq!((stage.shots(dc), stage.shots(other)), (1, 1));
-    ends_well(stage, other, 1);
+    scenario.crash(dc);
+    scenario.crash(other);
+    scenario.run_for(Duration::from_secs(20));
+    assert_eq!((scenario.fencings(dc), scenario.fencings(other)), (1, 1));
+    assert_recovers(scenario, other, 1);
 }
 
 /// The next DC must not assume that a node shut down cleanly just because it has no other record.
 #[test]
 fn a_node_that_was_lost_with_the_dc_stays_unclean_when_the_membership_changes() {
-    let mut stage = stage(5, vec![Device::new("f")], &[]);
-    let dc = dc(&mut stage);
+    let mut scenario = scenario(5, vec![Device::new("f")], &[]);
+    let dc = dc(&mut scenario);
     let other = (dc + 1) % 5;
-    stage.reaches("f", false);
-    stage.crash(dc);
-    stage.crash(other);
-    stage.run_for(Duration::from_secs(5));
-    stage.boot(dc);
-    stage.run_for(Duration::from_secs(20));
-    stage.reaches("f", true);
-    ends_well(stage, other, 1);
+    scenario.set_reachable("f", false);
+    scenario.crash(dc);
+    scenario.crash(other);
+    scenario.run_for(Duration::from_secs(5));
+    scenario.boot(dc);
+    scenario.run_for(Duration::from_secs(20));
+    scenario.set_reachable("f", true);
+    assert_recovers(scenario, other, 1);
 }
 
 /// Non-fatal start failures must not keep the cluster busy.
@@ -135,15 +135,16 @@ fn a_start_that_fails_everywhere_is_tried_ever_less_often() {
         options: vec![("start-failure-is-fatal", "false".into())],
         ..Fencing::default()
     };
-    let mut stage = Stage::new(1, 3, fencing).unwrap_or_else(|wrong| panic!("{wrong:#?}"));
+    let mut scenario =
+        Scenario::new(1, 3, fencing).unwrap_or_else(|problems| panic!("{problems:#?}"));
     for host in 0..3 {
-        stage.breaks(host, "a", "start");
+        scenario.fail_action(host, "a", "start");
     }
-    let place = stage.places("a")[0];
-    stage.kill(place, "a");
-    let before = stage.plans();
-    stage.run_for(Duration::from_secs(300));
-    let plans = stage.plans() - before;
+    let place = scenario.places("a")[0];
+    scenario.kill(place, "a");
+    let before = scenario.plans();
+    scenario.run_for(Duration::from_secs(300));
+    let plans = scenario.plans() - before;
     assert!(plans < 100, "{plans} plans in five minutes");
 }
 
@@ -151,13 +152,13 @@ fn a_start_that_fails_everywhere_is_tried_ever_less_often() {
 /// only once.
 #[test]
 fn a_node_that_is_back_before_a_delayed_fencing_is_switched_off_once() {
-    let mut stage = stage(3, vec![Device::new("f").with("pcmk_delay_base", "5s")], &[]);
-    let dc = dc(&mut stage);
+    let mut scenario = scenario(3, vec![Device::new("f").with("pcmk_delay_base", "5s")], &[]);
+    let dc = dc(&mut scenario);
     let target = (dc + 1) % 3;
-    stage.crash(target);
-    stage.run_for(Duration::from_secs(3));
-    stage.boot(target);
-    ends_well(stage, target, 1);
+    scenario.crash(target);
+    scenario.run_for(Duration::from_secs(3));
+    scenario.boot(target);
+    assert_recovers(scenario, target, 1);
 }
 
 /// The failure has passed `failure-timeout` before the cluster can handle it, and the monitor
@@ -165,12 +166,12 @@ fn a_node_that_is_back_before_a_delayed_fencing_is_switched_off_once() {
 #[test]
 fn a_resource_that_dies_during_a_long_fencing_is_recovered_after_it() {
     let slow = Device::new("slow").with("takes", 50_000).with("pcmk_reboot_timeout", 100);
-    let mut stage = stage(3, vec![slow], &[]);
-    let dc = dc(&mut stage);
-    stage.crash((dc + 1) % 3);
-    stage.run_for(Duration::from_secs(5));
-    stage.kill((dc + 2) % 3, "e");
-    stage.run_for(Duration::from_secs(300));
-    assert_eq!(stage.places("e"), [0, 1, 2]);
-    ends_well(stage, (dc + 1) % 3, 1);
+    let mut scenario = scenario(3, vec![slow], &[]);
+    let dc = dc(&mut scenario);
+    scenario.crash((dc + 1) % 3);
+    scenario.run_for(Duration::from_secs(5));
+    scenario.kill((dc + 2) % 3, "e");
+    scenario.run_for(Duration::from_secs(300));
+    assert_eq!(scenario.places("e"), [0, 1, 2]);
+    assert_recovers(scenario, (dc + 1) % 3, 1);
 }

@@ -51,7 +51,7 @@ fn noise_is_counted_and_changes_nothing() {
         .map(|srp| srp.stats(world.now()).rx_msg_dropped)
         .sum();
     assert_eq!(dropped, noise);
-    assert_eq!(sim::check(&world.lives()), []);
+    assert_eq!(sim::check(&world.incarnations()), []);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use scheduler::Input;
 use scheduler::whatif::{Events, Play, apply, settle};
-use sim::stack::{Device, Fencing, Stage};
+use sim::stack::{Device, Fencing, Scenario};
 use xml::Element;
 
 /// A random configuration change: operation, section and XML.
@@ -61,23 +61,23 @@ fn random_change(random: &mut StdRng, hosts: usize, serial: usize) -> (Op, &'sta
     }
 }
 
-type Deeds = Vec<(String, String, String)>;
+type Actions = Vec<(String, String, String)>;
 
 /// The actions predicted for the changed CIB.
-fn planned(now: &Element, changed: Element, epoch: i64) -> Deeds {
+fn planned(now: &Element, changed: Element, epoch: i64) -> Actions {
     let mut cib = Arc::new(now.clone());
     let input = Input { now: epoch, ..Input::default() };
     let before = scheduler::status(&cib, input);
     let events = Events { configuration: Some(Arc::new(changed)), ..Events::default() };
     apply(&mut cib, &events, &before, epoch).unwrap_or_else(|error| panic!("{error}"));
     let end = settle(&cib, Play { input, ..Play::default() });
-    let deeds = end.deeds.into_iter().map(|deed| {
+    let actions = end.deeds.into_iter().map(|action| {
         // An agent does not know the number of its instance.
-        let resource = deed.resource.split(':').next().unwrap_or_default().to_owned();
-        (deed.node.to_string(), deed.task.to_string(), resource)
+        let resource = action.resource.split(':').next().unwrap_or_default().to_owned();
+        (action.node.to_string(), action.task.to_string(), resource)
     });
     // Starting a fence device involves no resource agent.
-    deeds.filter(|(_, _, resource)| resource != "f").collect()
+    actions.filter(|(_, _, resource)| resource != "f").collect()
 }
 
 #[test]
@@ -87,21 +87,21 @@ fn the_cluster_does_what_the_plan_says() {
         let mut random = StdRng::seed_from_u64(seed);
         let hosts = random.random_range(2..=5);
         let fencing = Fencing { devices: vec![Device::new("f")], ..Fencing::default() };
-        let mut stage =
-            Stage::new(seed, hosts, fencing).unwrap_or_else(|wrong| panic!("{wrong:#?}"));
+        let mut scenario =
+            Scenario::new(seed, hosts, fencing).unwrap_or_else(|problems| panic!("{problems:#?}"));
         for serial in 0..10 {
             let (op, section, text) = random_change(&mut random, hosts, serial);
             let data = xml::parse(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
-            let now = stage.document().unwrap_or_else(|| panic!("no document"));
+            let now = scenario.document().unwrap_or_else(|| panic!("no document"));
             let options = call::CAN_CREATE;
             let request = Request { section, input: Some(&data), options, ..Request::default() };
             let changed = perform(&Arc::new(now.clone()), op, &request).document;
             let changed = changed.map_or_else(|| now.clone(), |changed| (*changed).clone());
-            let mut plan = planned(&now, changed, stage.epoch());
-            stage.deeds();
-            stage.configure(op, section, data);
-            stage.run_for(std::time::Duration::from_secs(30));
-            let mut done = stage.deeds();
+            let mut plan = planned(&now, changed, scenario.epoch());
+            scenario.actions();
+            scenario.configure(op, section, data);
+            scenario.run_for(std::time::Duration::from_secs(30));
+            let mut done = scenario.actions();
             plan.sort();
             done.sort();
             assert_eq!(done, plan, "seed {seed}, change {serial}: {text}");

@@ -3,54 +3,54 @@
 use std::time::Duration;
 
 use cib::Op;
-use sim::stack::{Device, Fencing, Stage};
+use sim::stack::{Device, Fencing, Scenario};
 use xml::Element;
 
-fn stage(seed: u64) -> Stage {
+fn scenario(seed: u64) -> Scenario {
     let fencing = Fencing { devices: vec![Device::new("f")], ..Fencing::default() };
-    Stage::new(seed, 3, fencing).unwrap_or_else(|wrong| panic!("no cluster: {wrong:#?}"))
+    Scenario::new(seed, 3, fencing).unwrap_or_else(|problems| panic!("no cluster: {problems:#?}"))
 }
 
 /// Changes a cluster option that affects no resource.
-fn change_something_else(stage: &mut Stage, delay: u32) {
+fn change_something_else(scenario: &mut Scenario, delay: u32) {
     let pair = Element::new("nvpair")
         .with("id", "o-delay")
         .with("name", "cluster-delay")
         .with("value", format!("{delay}s"));
     let set = Element::new("cluster_property_set").with("id", "cib-bootstrap-options");
-    stage.configure(Op::Modify, "crm_config", set.with_child(pair));
-    stage.run_for(Duration::from_secs(15));
+    scenario.configure(Op::Modify, "crm_config", set.with_child(pair));
+    scenario.run_for(Duration::from_secs(15));
 }
 
 #[test]
 fn a_change_of_something_else_touches_no_resource() {
     for seed in 0..20 {
-        let mut stage = stage(seed);
-        stage.deeds();
+        let mut scenario = scenario(seed);
+        scenario.actions();
         for delay in [40, 50] {
-            change_something_else(&mut stage, delay);
+            change_something_else(&mut scenario, delay);
         }
-        assert_eq!(stage.deeds(), [], "seed {seed}");
+        assert_eq!(scenario.actions(), [], "seed {seed}");
     }
 }
 
 #[test]
 fn attributes_end_with_a_reset_that_the_ring_did_not_notice() {
     for seed in 0..5 {
-        let mut stage = stage(seed);
-        let dc = stage.dc().expect("a healthy cluster has a DC");
+        let mut scenario = scenario(seed);
+        let dc = scenario.dc().expect("a healthy cluster has a DC");
         for host in [(dc + 1) % 3, dc] {
             for at in 0..3 {
-                stage.set_attribute(at, "note", "old");
+                scenario.set_attribute(at, "note", "old");
             }
-            stage.run_for(Duration::from_secs(5));
-            assert_eq!(stage.attribute(0, "note").len(), 3);
-            stage.reset(host);
-            let wrong = stage.settle();
-            assert!(wrong.is_empty(), "{wrong:#?}");
+            scenario.run_for(Duration::from_secs(5));
+            assert_eq!(scenario.attribute(0, "note").len(), 3);
+            scenario.reset(host);
+            let problems = scenario.settle();
+            assert!(problems.is_empty(), "{problems:#?}");
             let name = format!("n{}", host + 1);
             for at in 0..3 {
-                let left = stage.attribute(at, "note");
+                let left = scenario.attribute(at, "note");
                 assert!(!left.contains_key(&name), "seed {seed}: n{} has {left:?}", at + 1);
                 assert_eq!(left.len(), 2, "the others keep theirs: {left:?}");
             }

@@ -6,31 +6,31 @@ use std::time::Duration;
 use cib::Op;
 use xml::Element;
 
-use super::agents::Mood;
+use super::agents::AgentFault;
 use super::clock::epoch_at;
-use super::{Cluster, Fencing, Return};
+use super::{BootMode, Cluster, Fencing};
 
 /// A cluster with fencing. Hosts are indexed from 0 and named `n1`, `n2`, and so on.
-pub struct Stage {
+pub struct Scenario {
     cluster: Cluster,
 }
 
-impl Stage {
+impl Scenario {
     /// Boots the hosts and waits until the cluster is healthy.
     ///
     /// # Errors
     /// The problems of a cluster that did not become healthy.
-    pub fn new(seed: u64, hosts: usize, fencing: Fencing) -> Result<Stage, Vec<String>> {
-        let talk = std::env::var_os("QUORATE_SIM_TALK").is_some();
-        let mut cluster = Cluster::of(seed, hosts, Some(fencing), talk)
+    pub fn new(seed: u64, hosts: usize, fencing: Fencing) -> Result<Scenario, Vec<String>> {
+        let verbose = std::env::var_os("QUORATE_SIM_TALK").is_some();
+        let mut cluster = Cluster::of(seed, hosts, Some(fencing), verbose)
             .map_err(|error| vec![format!("the configuration is no XML: {error}")])?;
         for at in 0..hosts {
             cluster.boot(at);
         }
-        let mut stage = Stage { cluster };
-        match stage.settle() {
-            wrong if wrong.is_empty() => Ok(stage),
-            wrong => Err(wrong),
+        let mut scenario = Scenario { cluster };
+        match scenario.settle() {
+            problems if problems.is_empty() => Ok(scenario),
+            problems => Err(problems),
         }
     }
 
@@ -41,9 +41,9 @@ impl Stage {
     /// Runs until the cluster is healthy, for at most 15 minutes. Returns the remaining problems
     /// and all invariant violations.
     pub fn settle(&mut self) -> Vec<String> {
-        let mut wrong = self.cluster.settle();
-        wrong.splice(0..0, self.cluster.watch.take().iter().map(ToString::to_string));
-        wrong
+        let mut problems = self.cluster.settle();
+        problems.splice(0..0, self.cluster.invariants.take().iter().map(ToString::to_string));
+        problems
     }
 
     /// The index of the DC.
@@ -57,7 +57,7 @@ impl Stage {
     }
 
     /// Sets whether the hosts can reach a device.
-    pub fn reaches(&mut self, device: &str, works: bool) {
+    pub fn set_reachable(&mut self, device: &str, works: bool) {
         for host in &mut self.cluster.hosts {
             if works {
                 host.broken.remove(device);
@@ -73,13 +73,13 @@ impl Stage {
     }
 
     /// Partitions the network. Hosts with the same number can communicate.
-    pub fn part(&mut self, sides: &[usize]) {
-        self.cluster.part(sides);
+    pub fn split_network(&mut self, sides: &[usize]) {
+        self.cluster.split_network(sides);
     }
 
     /// What a host does when a device has switched it on again.
-    pub fn returns(&mut self, host: usize, how: Return) {
-        self.cluster.returns[host] = how;
+    pub fn boot_mode(&mut self, host: usize, how: BootMode) {
+        self.cluster.boot_mode[host] = how;
     }
 
     /// `stonith_admin --reboot TARGET` on a host.
@@ -88,8 +88,8 @@ impl Stage {
     }
 
     /// An action of a resource fails on a host from now on.
-    pub fn breaks(&mut self, host: usize, resource: &str, action: &str) {
-        self.cluster.hosts[host].running.set_mood(resource, action, Some(Mood::Fails));
+    pub fn fail_action(&mut self, host: usize, resource: &str, action: &str) {
+        self.cluster.hosts[host].running.set_fault(resource, action, Some(AgentFault::Fails));
     }
 
     /// Crashes a resource.
@@ -111,13 +111,13 @@ impl Stage {
 
     /// An administrator changes a section of the configuration.
     pub fn configure(&mut self, op: Op, section: &str, data: Element) {
-        self.cluster.watch.happened();
+        self.cluster.invariants.on_external_event();
         self.cluster.administrate(0, op, section, data);
     }
 
     /// Takes the agent calls since the last call, as (host, action, resource).
-    pub fn deeds(&mut self) -> Vec<(String, String, String)> {
-        self.cluster.take_deeds()
+    pub fn actions(&mut self) -> Vec<(String, String, String)> {
+        self.cluster.take_actions()
     }
 
     /// Resets a host so quickly that the membership does not change.
@@ -141,12 +141,12 @@ impl Stage {
     }
 
     /// How often a host was fenced.
-    pub fn shots(&self, host: usize) -> u32 {
-        self.cluster.watch.shots(host)
+    pub fn fencings(&self, host: usize) -> u32 {
+        self.cluster.invariants.fencings(host)
     }
 
     /// The number of scheduler runs.
     pub fn plans(&self) -> u32 {
-        self.cluster.watch.plans_in_all()
+        self.cluster.invariants.plans_in_all()
     }
 }

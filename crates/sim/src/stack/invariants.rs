@@ -59,7 +59,7 @@ impl fmt::Display for Violation {
 /// How long after the last fault a node without quorum may run resources. It covers an action in
 /// flight (its timeout plus 60 s of `cluster-delay`), an election, a join, scheduling and slow
 /// stops.
-const STOPPING: Duration = Duration::from_secs(135);
+const STOP_TIMEOUT: Duration = Duration::from_secs(135);
 /// Limit on scheduler runs per external event.
 const PLANS_MAX: u32 = 60;
 
@@ -67,7 +67,7 @@ const PLANS_MAX: u32 = 60;
 const RECENT: Duration = Duration::from_secs(60);
 
 /// The longest delay between a host's join and an agent start that takes the join into account.
-const NEWS: Duration = Duration::from_secs(1);
+const JOIN_LATENCY: Duration = Duration::from_secs(1);
 
 /// One node's view of a lost peer.
 #[derive(Clone, Debug, Default)]
@@ -80,7 +80,7 @@ struct Loss {
 
 /// A device powered a host off.
 #[derive(Clone, Debug)]
-struct Shot {
+struct FenceRecord {
     at: Time,
     /// Where the agent ran.
     by: usize,
@@ -91,7 +91,7 @@ struct Shot {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Watch {
+pub(super) struct Invariants {
     /// Some rules only hold with fencing.
     fencing: bool,
     /// Keyed by observer and lost host.
@@ -99,26 +99,26 @@ pub(super) struct Watch {
     /// Per host, the times of faults for which it has not been fenced yet.
     reasons: BTreeMap<usize, Vec<Time>>,
     now: Time,
-    shots: BTreeMap<usize, Shot>,
+    fencings: BTreeMap<usize, FenceRecord>,
     /// When each host was last disturbed.
     quiet: BTreeMap<usize, Time>,
     /// When two hosts last joined the same partition.
     met: BTreeMap<(usize, usize), Time>,
     /// Hosts whose CIB manager died with the only copy of the status. They cannot pass earlier
     /// fencing results on to nodes that join.
-    forgetful: BTreeSet<usize>,
+    without_status: BTreeSet<usize>,
     /// Acknowledged changes that a majority has held ever since.
     changes: BTreeSet<String>,
     plans: u32,
     plans_in_all: u32,
-    n_shots: BTreeMap<usize, u32>,
+    n_fencings: BTreeMap<usize, u32>,
     broken: Vec<Violation>,
-    said: BTreeSet<(Rule, String)>,
+    reported_rules: BTreeSet<(Rule, String)>,
 }
 
-impl Watch {
-    pub(super) fn new(fencing: bool) -> Watch {
-        Watch { fencing, ..Watch::default() }
+impl Invariants {
+    pub(super) fn new(fencing: bool) -> Invariants {
+        Invariants { fencing, ..Invariants::default() }
     }
 
     /// Takes the violations found so far.
@@ -126,15 +126,15 @@ impl Watch {
         std::mem::take(&mut self.broken)
     }
 
-    fn breaks(&mut self, rule: Rule, at: Time, subject: &str, what: String) {
+    fn report_violation(&mut self, rule: Rule, at: Time, subject: &str, what: String) {
         // Report a persistent violation only once.
-        if self.said.insert((rule, subject.to_owned())) {
+        if self.reported_rules.insert((rule, subject.to_owned())) {
             self.broken.push(Violation { rule, at, what });
         }
     }
 
     /// Records an external event, which resets the transition count.
-    pub(super) fn happened(&mut self) {
+    pub(super) fn on_external_event(&mut self) {
         self.plans = 0;
     }
 
@@ -145,28 +145,28 @@ impl Watch {
         if self.plans > PLANS_MAX {
             let what =
                 format!("{host} plans for the {}th time since something happened", self.plans);
-            self.breaks(Rule::TransitionStorm, at, "", what);
+            self.report_violation(Rule::TransitionStorm, at, "", what);
         }
     }
 
     /// Records a resource action after an unrelated change.
-    pub(super) fn touched(&mut self, host: &str, action: &str, resource: &str) {
+    pub(super) fn on_needless_action(&mut self, host: &str, action: &str, resource: &str) {
         let what = format!("{host}: {action} of {resource}, and nothing about it was changed");
-        self.breaks(Rule::RestartedForNothing, self.now, resource, what);
+        self.report_violation(Rule::RestartedForNothing, self.now, resource, what);
     }
 
     /// Records a fault that justifies fencing the host once.
-    pub(super) fn has_reason(&mut self, host: usize) {
+    pub(super) fn allow_fencing(&mut self, host: usize) {
         self.reasons.entry(host).or_default().push(self.now);
     }
 
-    pub(super) fn is_now(&mut self, now: Time) {
+    pub(super) fn set_time(&mut self, now: Time) {
         self.now = now;
     }
 
     /// How often a host was fenced.
-    pub(super) fn shots(&self, host: usize) -> u32 {
-        self.n_shots.get(&host).copied().unwrap_or_default()
+    pub(super) fn fencings(&self, host: usize) -> u32 {
+        self.n_fencings.get(&host).copied().unwrap_or_default()
     }
 
     /// The total number of scheduler runs.
@@ -176,12 +176,12 @@ impl Watch {
 }
 
 /// The hosts in the same partition as `host`, including itself.
-fn neighbours(islands: &[Option<usize>], host: usize) -> BTreeSet<usize> {
-    (0..islands.len()).filter(|other| islands[*other] == islands[host]).collect()
+fn neighbours(partitions: &[Option<usize>], host: usize) -> BTreeSet<usize> {
+    (0..partitions.len()).filter(|other| partitions[*other] == partitions[host]).collect()
 }
 
 /// The hosts' partitions before and after a change.
-pub(super) struct Regrouping<'a> {
+pub(super) struct Repartition<'a> {
     pub(super) before: &'a [Option<usize>],
     pub(super) after: &'a [Option<usize>],
     /// What ran on each host before.
@@ -189,16 +189,16 @@ pub(super) struct Regrouping<'a> {
     /// Whether each host's fencer is busy.
     pub(super) fencing: &'a [bool],
     /// The host whose fencing caused the change.
-    pub(super) shot: Option<usize>,
+    pub(super) fenced: Option<usize>,
 }
 
-impl Watch {
+impl Invariants {
     /// Records a split or merge of partitions.
-    pub(super) fn regrouped(&mut self, now: Time, change: &Regrouping<'_>) {
-        let Regrouping { before, after, running, fencing, shot } = change;
+    pub(super) fn on_repartition(&mut self, now: Time, change: &Repartition<'_>) {
+        let Repartition { before, after, running, fencing, fenced } = change;
         let hosts = before.len();
-        let together = |islands: &[Option<usize>], a: usize, b: usize| {
-            islands[a].is_some() && islands[a] == islands[b]
+        let together = |partitions: &[Option<usize>], a: usize, b: usize| {
+            partitions[a].is_some() && partitions[a] == partitions[b]
         };
         let old = self.losses.clone();
         for observer in (0..hosts).filter(|host| after[*host].is_some()) {
@@ -214,13 +214,13 @@ impl Watch {
                     self.losses.insert(key, Loss { resources, is_confirmed: false });
                 }
                 // Nodes that merge share their fencing results.
-                let is_told = (0..hosts).any(|other| {
+                let is_known = (0..hosts).any(|other| {
                     together(after, observer, other)
                         && !together(before, observer, other)
                         && !together(before, other, lost)
                         && old.get(&(other, lost)).is_some_and(|loss| loss.is_confirmed)
                 });
-                if is_told && let Some(loss) = self.losses.get_mut(&key) {
+                if is_known && let Some(loss) = self.losses.get_mut(&key) {
                     loss.is_confirmed = true;
                 }
             }
@@ -231,10 +231,10 @@ impl Watch {
             self.met.extend((0..hosts).filter(meets).map(|other| ((host, other), now)));
             let alone =
                 |other: usize| together(before, host, other) && !together(after, host, other);
-            if (0..hosts).any(|other| other != host && alone(other) && Some(other) != *shot)
-                && Some(host) != *shot
+            if (0..hosts).any(|other| other != host && alone(other) && Some(other) != *fenced)
+                && Some(host) != *fenced
             {
-                self.has_reason(host);
+                self.allow_fencing(host);
             }
             let changed = (0..hosts)
                 .any(|other| together(before, host, other) != together(after, host, other));
@@ -248,29 +248,36 @@ impl Watch {
             self.orders_lost();
         }
         // A partition of newly started hosts has no record of earlier fencing.
-        for island in after.iter().flatten() {
-            let members = || (0..hosts).filter(|host| after[*host] == Some(*island));
+        for partition in after.iter().flatten() {
+            let members = || (0..hosts).filter(|host| after[*host] == Some(*partition));
             let has_come = members().any(|host| before[host].is_none());
-            if has_come && members().all(|h| before[h].is_none() || self.forgetful.remove(&h)) {
-                for host in (0..hosts).filter(|host| after[*host] != Some(*island)) {
-                    self.has_reason(host);
+            if has_come && members().all(|h| before[h].is_none() || self.without_status.remove(&h))
+            {
+                for host in (0..hosts).filter(|host| after[*host] != Some(*partition)) {
+                    self.allow_fencing(host);
                 }
             }
         }
     }
 
     /// Records that an agent, started on `by` at `begun`, turned off the host's last power supply.
-    pub(super) fn shot(&mut self, islands: &[Option<usize>], by: usize, begun: Time, host: usize) {
+    pub(super) fn on_fenced(
+        &mut self,
+        partitions: &[Option<usize>],
+        by: usize,
+        begun: Time,
+        host: usize,
+    ) {
         let now = self.now;
-        let here = neighbours(islands, by);
+        let here = neighbours(partitions, by);
         let reasons = self.reasons.entry(host).or_default();
-        let has_reason = !reasons.is_empty();
-        if has_reason {
+        let allow_fencing = !reasons.is_empty();
+        if allow_fencing {
             reasons.remove(0);
         }
         // A node that missed the first fencing may request another.
-        if let Some(last) = self.shots.get(&host)
-            && !has_reason
+        if let Some(last) = self.fencings.get(&host)
+            && !allow_fencing
             && here.iter().all(|other| *other == host || last.known_to.contains(other))
         {
             let how = if last.is_reported { "" } else { " (whose result is not known yet)" };
@@ -279,34 +286,34 @@ impl Watch {
                 host + 1,
                 last.at.as_millis() as f64 / 1000.0,
             );
-            self.breaks(Rule::ShotTwice, now, &host.to_string(), what);
+            self.report_violation(Rule::ShotTwice, now, &host.to_string(), what);
         }
         // The result does not show whether the power was cut before or after the host rejoined. The
         // lost host could therefore be alive, and must be fenced again.
-        if self.met.get(&(by, host)).is_some_and(|at| *at + NEWS > begun) {
-            self.has_reason(host);
+        if self.met.get(&(by, host)).is_some_and(|at| *at + JOIN_LATENCY > begun) {
+            self.allow_fencing(host);
         }
-        *self.n_shots.entry(host).or_default() += 1;
-        self.shots.insert(host, Shot { at: now, by, known_to: here, is_reported: false });
+        *self.n_fencings.entry(host).or_default() += 1;
+        self.fencings.insert(host, FenceRecord { at: now, by, known_to: here, is_reported: false });
     }
 
     /// The results of this host's fence agents are lost, so other nodes may repeat their actions.
-    pub(super) fn agents_unheard(&mut self, host: usize, leads: bool) {
-        let unheard = |(target, shot): (&usize, &mut Shot)| {
-            let is_unheard = shot.by == host && !std::mem::replace(&mut shot.is_reported, true);
+    pub(super) fn agent_results_lost(&mut self, host: usize, leads: bool) {
+        let unheard = |(target, fenced): (&usize, &mut FenceRecord)| {
+            let is_unheard = fenced.by == host && !std::mem::replace(&mut fenced.is_reported, true);
             is_unheard.then_some(*target)
         };
-        let targets: Vec<usize> = self.shots.iter_mut().filter_map(unheard).collect();
-        targets.into_iter().for_each(|target| self.has_reason(target));
+        let targets: Vec<usize> = self.fencings.iter_mut().filter_map(unheard).collect();
+        targets.into_iter().for_each(|target| self.allow_fencing(target));
         if leads {
             self.orders_lost();
         }
     }
 
     /// A host's CIB manager dies.
-    pub(super) fn status_lost(&mut self, islands: &[Option<usize>], host: usize) {
-        if neighbours(islands, host).len() == 1 {
-            self.forgetful.insert(host);
+    pub(super) fn status_lost(&mut self, partitions: &[Option<usize>], host: usize) {
+        if neighbours(partitions, host).len() == 1 {
+            self.without_status.insert(host);
         }
     }
 
@@ -314,31 +321,32 @@ impl Watch {
     /// another peer repeats it, so each lost node may be fenced once more.
     fn orders_lost(&mut self) {
         let lost: BTreeSet<usize> = self.losses.keys().map(|(_, lost)| *lost).collect();
-        lost.into_iter().for_each(|host| self.has_reason(host));
+        lost.into_iter().for_each(|host| self.allow_fencing(host));
     }
 
     /// An agent has ended on `host`.
-    pub(super) fn reported(&mut self, islands: &[Option<usize>], host: usize, report: Report) {
-        let shot = self.shots.get_mut(&report.target);
-        if let Some(shot) = shot.filter(|shot| shot.by == host && shot.at >= report.begun) {
-            shot.is_reported = true;
-            shot.known_to = neighbours(islands, host);
+    pub(super) fn reported(&mut self, partitions: &[Option<usize>], host: usize, report: Report) {
+        let fenced = self.fencings.get_mut(&report.target);
+        if let Some(fenced) = fenced.filter(|fenced| fenced.by == host && fenced.at >= report.begun)
+        {
+            fenced.is_reported = true;
+            fenced.known_to = neighbours(partitions, host);
         }
         if report.is_good {
             // The fencing resolves older faults. For recent ones, a node that lost its originator
             // may have requested another.
             let reasons = self.reasons.entry(report.target).or_default();
             reasons.retain(|since| report.begun.since(*since) < RECENT);
-            self.confirmed(islands, host, report.target);
+            self.confirmed(partitions, host, report.target);
         } else {
-            self.has_reason(report.target);
+            self.allow_fencing(report.target);
         }
     }
 
     /// Records that the partition of `host` knows that `target` is off.
-    pub(super) fn confirmed(&mut self, islands: &[Option<usize>], host: usize, target: usize) {
+    pub(super) fn confirmed(&mut self, partitions: &[Option<usize>], host: usize, target: usize) {
         for ((observer, lost), loss) in &mut self.losses {
-            if *lost == target && islands[*observer] == islands[host] {
+            if *lost == target && partitions[*observer] == partitions[host] {
                 loss.is_confirmed = true;
             }
         }
@@ -359,7 +367,7 @@ impl Watch {
                 host + 1,
                 lost + 1
             );
-            self.breaks(Rule::StartedUnfenced, now, resource, what);
+            self.report_violation(Rule::StartedUnfenced, now, resource, what);
         }
     }
 }
@@ -372,8 +380,8 @@ fn has_change(cib: &Element, id: &str) -> bool {
 
 impl Cluster {
     /// Checks the invariants that depend on the current state.
-    pub(super) fn look(&mut self) {
-        self.look_for_twins();
+    pub(super) fn check_invariants(&mut self) {
+        self.check_active_twice();
         for at in 0..self.hosts.len() {
             let host = &self.hosts[at];
             if host.life.is_none()
@@ -382,22 +390,27 @@ impl Cluster {
             {
                 continue;
             }
-            let quiet = self.watch.quiet.get(&at).copied().unwrap_or(Time::ZERO);
+            let quiet = self.invariants.quiet.get(&at).copied().unwrap_or(Time::ZERO);
             let quiet = quiet.max(host.frozen_until);
-            if self.now.since(quiet) > STOPPING && !host.running.has_moods() {
+            if self.now.since(quiet) > STOP_TIMEOUT && !host.running.has_faults() {
                 let what = format!(
                     "{} has had no quorum for {} s and still runs {:?}",
                     host.name,
                     self.now.since(quiet).as_secs(),
                     host.running.resources()
                 );
-                self.watch.breaks(Rule::RunsWithoutQuorum, self.now, &at.to_string(), what);
+                self.invariants.report_violation(
+                    Rule::RunsWithoutQuorum,
+                    self.now,
+                    &at.to_string(),
+                    what,
+                );
             }
         }
     }
 
-    fn look_for_twins(&mut self) {
-        if !self.watch.fencing {
+    fn check_active_twice(&mut self) {
+        if !self.invariants.fencing {
             return;
         }
         for (at, host) in self.hosts.iter().enumerate() {
@@ -410,7 +423,7 @@ impl Cluster {
                     .next();
                 if let Some(twin) = twin {
                     let what = format!("{resource} runs on {} and on {twin}", host.name);
-                    self.watch.breaks(Rule::ActiveTwice, self.now, resource, what);
+                    self.invariants.report_violation(Rule::ActiveTwice, self.now, resource, what);
                 }
             }
         }
@@ -418,7 +431,7 @@ impl Cluster {
             let places: Vec<&str> = self.remotes.runs(resource).collect();
             if places.len() > 1 {
                 let what = format!("{resource} runs on {}", places.join(" and on "));
-                self.watch.breaks(Rule::ActiveTwice, self.now, resource, what);
+                self.invariants.report_violation(Rule::ActiveTwice, self.now, resource, what);
             }
         }
     }
@@ -431,23 +444,23 @@ impl Cluster {
             .filter(|host| host.document().is_some_and(|cib| has_change(cib, &id)))
             .count();
         if holders * 2 > self.hosts.len() {
-            self.watch.changes.insert(id);
+            self.invariants.changes.insert(id);
         }
     }
 
     /// Reports acknowledged changes that no host has. Stops tracking those that only a minority
     /// will hold once `dying` is down.
-    pub(super) fn look_for_changes(&mut self, dying: Option<usize>) {
-        let changes = std::mem::take(&mut self.watch.changes);
+    pub(super) fn check_changes(&mut self, dying: Option<usize>) {
+        let changes = std::mem::take(&mut self.invariants.changes);
         for id in changes {
             let has = |at: usize| self.hosts[at].document().is_some_and(|cib| has_change(cib, &id));
             let holders = (0..self.hosts.len()).filter(|at| Some(*at) != dying && has(*at)).count();
             let was_there = holders > 0 || dying.is_some_and(has);
             if !was_there {
                 let what = format!("the acknowledged change {id} is gone from every node");
-                self.watch.breaks(Rule::ChangeLost, self.now, &id, what);
+                self.invariants.report_violation(Rule::ChangeLost, self.now, &id, what);
             } else if dying.is_none() || holders * 2 > self.hosts.len() {
-                self.watch.changes.insert(id);
+                self.invariants.changes.insert(id);
             }
         }
     }
@@ -455,7 +468,7 @@ impl Cluster {
     /// The final check that every host has all tracked changes.
     pub(super) fn changes_missing(&self) -> Vec<String> {
         let mut missing = Vec::new();
-        for id in &self.watch.changes {
+        for id in &self.invariants.changes {
             for host in &self.hosts {
                 if !host.document().is_some_and(|cib| has_change(cib, id)) {
                     missing.push(format!("{} lacks the acknowledged change {id}", host.name));

@@ -1,7 +1,7 @@
 //! A simulation run of the ring: random faults and load, after which all nodes must form one ring.
 
-use crate::cable::Links;
 use crate::check::{Violation, check};
+use crate::transport::Links;
 use crate::world::{Network, World};
 use rand::RngExt;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use totem::{Config, State};
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
-pub struct Storm {
+pub struct RunConfig {
     pub seed: u64,
     pub nodes: usize,
     /// How many faults, 50 to 1500 ms apart.
@@ -17,17 +17,17 @@ pub struct Storm {
     /// Whether messages long enough to be fragmented are sent.
     pub long_messages: bool,
     /// Whether clients send each message as soon as their previous one is delivered.
-    pub dialogues: bool,
+    pub ping_pong: bool,
     /// Whether slow clients make their nodes delay the token.
-    pub laggards: bool,
+    pub slow_clients: bool,
     /// Whether packets may also be lost, duplicated and reordered.
     pub bad_network: bool,
     /// The fixed packet latency of the healthy network, if it has no jitter.
-    pub steady: Option<Duration>,
+    pub fixed_latency: Option<Duration>,
     /// knet's links between the nodes, or the bare network.
     pub links: Option<Links>,
     /// Whether to print Totem's log.
-    pub talk: bool,
+    pub verbose: bool,
 }
 
 /// How a run ended.
@@ -46,21 +46,21 @@ pub struct Outcome {
 }
 
 /// The time allowed to form one ring after the last fault.
-const CALM: Duration = Duration::from_secs(20);
+const RECOVERY_TIME: Duration = Duration::from_secs(20);
 
 /// The network between faults.
-fn good_network(storm: &Storm) -> Network {
-    let good = Network::good(storm.nodes);
-    match storm.steady.map(|delay| delay.as_micros() as u64) {
+fn good_network(run_config: &RunConfig) -> Network {
+    let good = Network::good(run_config.nodes);
+    match run_config.fixed_latency.map(|delay| delay.as_micros() as u64) {
         Some(delay) => Network { delay_min: delay, delay_max: delay, ..good },
         None => good,
     }
 }
 
-fn fault(world: &mut World, storm: &Storm) {
-    let count = storm.nodes;
+fn fault(world: &mut World, run_config: &RunConfig) {
+    let count = run_config.nodes;
     let pick = world.random.random_range(0..count);
-    match world.random.random_range(0..if storm.links.is_some() { 13 } else { 11 }) {
+    match world.random.random_range(0..if run_config.links.is_some() { 13 } else { 11 }) {
         0 => world.crash(pick),
         1 => world.leave(pick),
         2 | 3 => (0..count).for_each(|index| world.start(index)),
@@ -78,15 +78,16 @@ fn fault(world: &mut World, storm: &Storm) {
             let other = world.random.random_range(0..count);
             world.network.blocked[pick][other] = true;
         }
-        8 if storm.bad_network => {
+        8 if run_config.bad_network => {
             world.network.loss = world.random.random_range(0..200);
             world.network.duplicates = world.random.random_range(0..50);
         }
-        9 if storm.bad_network => {
+        9 if run_config.bad_network => {
             world.network.delay_max = world.network.delay_min + world.random.random_range(0..9000);
         }
-        10 | 11 if storm.links.is_some() => {
-            let link = world.random.random_range(0..storm.links.map_or(1, |links| links.count));
+        10 | 11 if run_config.links.is_some() => {
+            let link =
+                world.random.random_range(0..run_config.links.map_or(1, |links| links.count));
             let everywhere = world.random.random_bool(0.5);
             let ends = &mut world.network.unplugged[usize::from(link)];
             let is_cut = !ends[pick];
@@ -96,28 +97,28 @@ fn fault(world: &mut World, storm: &Storm) {
                 }
             }
         }
-        _ => world.network = good_network(storm),
+        _ => world.network = good_network(run_config),
     }
 }
 
-fn load(world: &mut World, storm: &Storm, span: Duration) {
+fn load(world: &mut World, run_config: &RunConfig, span: Duration) {
     let mut left = span;
     while !left.is_zero() {
         let step = Duration::from_millis(world.random.random_range(1..60)).min(left);
         world.run(step);
         left -= step;
-        let index = world.random.random_range(0..storm.nodes);
-        if storm.dialogues && world.random.random_bool(0.2) {
-            let words = world.random.random_range(1..60);
-            world.converse(index, words);
+        let index = world.random.random_range(0..run_config.nodes);
+        if run_config.ping_pong && world.random.random_bool(0.2) {
+            let remaining_pings = world.random.random_range(1..60);
+            world.ping_pong(index, remaining_pings);
         }
-        if storm.laggards && world.random.random_bool(0.1) {
+        if run_config.slow_clients && world.random.random_bool(0.1) {
             let millis = [0, 0, 8, 25, 500][world.random.random_range(0..5)];
             world.slow_down(index, Duration::from_millis(millis));
         }
         for _ in 0..world.random.random_range(0..6) {
             let size = match world.random.random_range(0..10) {
-                0 if storm.long_messages => world.random.random_range(1001..20_000),
+                0 if run_config.long_messages => world.random.random_range(1001..20_000),
                 1 => 900,
                 _ => world.random.random_range(16..200),
             };
@@ -127,43 +128,47 @@ fn load(world: &mut World, storm: &Storm, span: Duration) {
 }
 
 /// Performs one run and checks its invariants.
-pub fn run_storm(storm: &Storm) -> Outcome {
-    let mut world = World::new(storm.seed, storm.nodes, Config::with_token(1000));
-    if let Some(links) = storm.links {
+pub fn run_ring(run_config: &RunConfig) -> Outcome {
+    let mut world = World::new(run_config.seed, run_config.nodes, Config::with_token(1000));
+    if let Some(links) = run_config.links {
         world.link(links);
     }
-    if storm.talk {
-        world.talk();
+    if run_config.verbose {
+        world.verbose();
     }
-    world.network = match storm.steady {
-        Some(_) => good_network(storm),
-        None => Network { delay_min: 500, delay_max: 2000, ..good_network(storm) },
+    world.network = match run_config.fixed_latency {
+        Some(_) => good_network(run_config),
+        None => Network { delay_min: 500, delay_max: 2000, ..good_network(run_config) },
     };
-    for index in 0..storm.nodes {
+    for index in 0..run_config.nodes {
         world.start(index);
     }
-    load(&mut world, storm, Duration::from_millis(500));
-    for _ in 0..storm.faults {
-        fault(&mut world, storm);
+    load(&mut world, run_config, Duration::from_millis(500));
+    for _ in 0..run_config.faults {
+        fault(&mut world, run_config);
         let span = Duration::from_millis(world.random.random_range(50..1500));
-        load(&mut world, storm, span);
+        load(&mut world, run_config, span);
     }
-    world.network = good_network(storm);
-    for index in 0..storm.nodes {
+    world.network = good_network(run_config);
+    for index in 0..run_config.nodes {
         world.thaw(index);
         world.start(index);
     }
-    world.run(CALM);
+    world.run(RECOVERY_TIME);
     let mut violations = converged(&world);
     // One message each, to see that the ring works.
-    for index in 0..storm.nodes {
+    for index in 0..run_config.nodes {
         world.send(index, 100);
     }
     world.run(Duration::from_secs(2));
-    let lives = world.lives();
-    violations.extend(check(&lives));
+    let incarnations = world.incarnations();
+    violations.extend(check(&incarnations));
     let seen = |wanted: fn(&crate::node::Seen) -> bool| {
-        lives.iter().flat_map(|life| &life.seen).filter(|seen| wanted(seen)).count()
+        incarnations
+            .iter()
+            .flat_map(|incarnation| &incarnation.seen)
+            .filter(|seen| wanted(seen))
+            .count()
     };
     Outcome {
         violations,

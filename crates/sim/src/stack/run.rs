@@ -8,16 +8,16 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::Element;
 
-use super::agents::Mood;
+use super::agents::AgentFault;
 use super::check::check;
 use super::document::{FAR, Fencing, GUEST, MACHINE, REMOTE, WITHIN};
 use super::engine::Party;
 use super::host::{ADMIN, Mail, Port, WAITING};
-use super::{Cluster, Return};
+use super::{BootMode, Cluster};
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
-pub struct StackStorm {
+pub struct StackConfig {
     pub seed: u64,
     pub nodes: usize,
     /// How many faults, 20 ms to 12 s apart.
@@ -27,14 +27,14 @@ pub struct StackStorm {
     /// Always adds a remote node and a guest node; otherwise the seed decides.
     pub remotes: bool,
     /// Whether to print what the daemons log.
-    pub talk: bool,
+    pub verbose: bool,
 }
 
 /// How a run ended.
 #[derive(Clone, Debug)]
 pub struct StackOutcome {
     /// Empty if the run passed.
-    pub wrong: Vec<String>,
+    pub problems: Vec<String>,
     /// Events and checksum: equal for equal seeds.
     pub trace: (u64, u64),
     /// Virtual time that passed.
@@ -43,9 +43,9 @@ pub struct StackOutcome {
 
 /// The time allowed for recovery. It is well below the election timeout (2 minutes) and the join
 /// timeout (3 minutes), so recovery cannot rely on them.
-const CALM: Duration = Duration::from_secs(60);
+const RECOVERY_TIME: Duration = Duration::from_secs(60);
 /// With fencing, recovery must also outlast slow agents, retries and failure timeouts.
-const CALM_FENCING: Duration = Duration::from_secs(900);
+const RECOVERY_TIME_FENCING: Duration = Duration::from_secs(900);
 
 /// Long enough for failures to expire (30 s) and the resulting transitions to finish.
 const EXPIRY: Duration = Duration::from_secs(60);
@@ -98,7 +98,7 @@ impl Cluster {
     ) {
         let what = if is_confirmed { "confirms that it is off:" } else { action };
         self.say(format!("n{}: stonith_admin {what} n{}", at + 1, target + 1));
-        self.watch.happened();
+        self.invariants.on_external_event();
         let bits = if is_confirmed { options::MANUAL_ACK } else { options::ALLOW_SELF };
         let fence = Element::new("st_fence")
             .with("st_target", format!("n{}", target + 1))
@@ -126,10 +126,10 @@ impl Cluster {
             true
         });
         if is_asked && is_confirmed {
-            let islands = self.islands();
-            self.watch.confirmed(&islands, at, target);
+            let partitions = self.partitions();
+            self.invariants.confirmed(&partitions, at, target);
         } else if is_asked {
-            self.watch.has_reason(target);
+            self.invariants.allow_fencing(target);
         }
     }
 
@@ -159,14 +159,14 @@ impl Cluster {
     }
 
     /// Takes the agent calls since the last call, as (host, action, resource).
-    pub(super) fn take_deeds(&mut self) -> Vec<(String, String, String)> {
+    pub(super) fn take_actions(&mut self) -> Vec<(String, String, String)> {
         let hosts = self.hosts.iter_mut().map(|host| (host.name.clone(), &mut host.running));
         let remotes = self.remotes.hosts.iter_mut();
         let remotes = remotes.map(|(name, remote)| (name.clone(), &mut remote.running));
         hosts
             .chain(remotes)
             .flat_map(|(name, running)| {
-                let done = running.take_deeds().into_iter();
+                let done = running.take_actions().into_iter();
                 done.map(move |(action, resource)| (name.clone(), action, resource))
             })
             .collect()
@@ -174,10 +174,10 @@ impl Cluster {
 
     /// Makes changes that concern no resource, and checks that none is restarted.
     fn change_other_things(&mut self) {
-        self.take_deeds();
+        self.take_actions();
         for number in 0..3 {
             let at = self.random.random_range(0..self.hosts.len());
-            self.watch.happened();
+            self.invariants.on_external_event();
             match number {
                 0 => self.set_delay(at),
                 1 => self.change(at, OTHER_CHANGES),
@@ -185,8 +185,8 @@ impl Cluster {
             }
             self.run_for(Duration::from_secs(15));
         }
-        for (host, action, resource) in self.take_deeds() {
-            self.watch.touched(&host, &action, &resource);
+        for (host, action, resource) in self.take_actions() {
+            self.invariants.on_needless_action(&host, &action, &resource);
         }
     }
 
@@ -205,7 +205,7 @@ impl Cluster {
     fn fault(&mut self, number: u64) {
         let count = self.hosts.len();
         let pick = self.random.random_range(0..count);
-        self.watch.happened();
+        self.invariants.on_external_event();
         if self.has_fencing && self.random.random_bool(0.4) {
             return self.fault_of_fencing(pick, number);
         }
@@ -217,9 +217,9 @@ impl Cluster {
             5..=7 => {
                 let side: Vec<usize> =
                     (0..count).map(|_| usize::from(self.random.random_bool(0.4))).collect();
-                self.part(&side);
+                self.split_network(&side);
             }
-            8 | 9 => self.part(&vec![0; count]),
+            8 | 9 => self.split_network(&vec![0; count]),
             10 => {
                 let millis = self.random.random_range(100..8000);
                 self.say(format!("n{} freezes for {millis} ms", pick + 1));
@@ -236,17 +236,19 @@ impl Cluster {
                 });
                 if is_up {
                     self.say(format!("n{}: {party:?} is killed", pick + 1));
-                    self.watch.has_reason(pick);
+                    self.invariants.allow_fencing(pick);
                     if party == Party::Based {
-                        let islands = self.islands();
-                        self.watch.status_lost(&islands, pick);
+                        let partitions = self.partitions();
+                        self.invariants.status_lost(&partitions, pick);
                     }
                     if party == Party::Fenced {
-                        let leads = self.hosts[pick].fences();
-                        self.watch.agents_unheard(pick, leads);
+                        let leads = self.hosts[pick].is_fencing();
+                        self.invariants.agent_results_lost(pick, leads);
                         // Its agents keep running, while another peer repeats their actions.
                         let targets = self.hosts[pick].targets();
-                        targets.into_iter().for_each(|target| self.watch.has_reason(target));
+                        targets
+                            .into_iter()
+                            .for_each(|target| self.invariants.allow_fencing(target));
                     }
                     self.with_host(pick, |host, env| host.die(env, party));
                 }
@@ -320,20 +322,20 @@ impl Cluster {
             9 | 10 => {
                 let resource = ["a", "b", "c", "d", "e"][self.random.random_range(0..5)];
                 let action = ["start", "stop", "stop"][self.random.random_range(0..3)];
-                let mood = match self.random.random_range(0..3) {
-                    0 => Mood::Hangs,
-                    1 => Mood::Slow(Duration::from_secs(self.random.random_range(2..18))),
-                    _ => Mood::Fails,
+                let fault = match self.random.random_range(0..3) {
+                    0 => AgentFault::Hangs,
+                    1 => AgentFault::Slow(Duration::from_secs(self.random.random_range(2..18))),
+                    _ => AgentFault::Fails,
                 };
-                self.say(format!("n{}: {action} of {resource}: {mood:?}", pick + 1));
-                self.hosts[pick].running.set_mood(resource, action, Some(mood));
+                self.say(format!("n{}: {action} of {resource}: {fault:?}", pick + 1));
+                self.hosts[pick].running.set_fault(resource, action, Some(fault));
             }
             11 => {
                 // Vary the boot time, from manual start to almost immediate.
-                self.returns[pick] = match self.random.random_range(0..3) {
-                    0 => Return::ByHand,
-                    1 => Return::After(Duration::from_millis(self.random.random_range(1..900))),
-                    _ => Return::After(Duration::from_secs(self.random.random_range(5..60))),
+                self.boot_mode[pick] = match self.random.random_range(0..3) {
+                    0 => BootMode::Manual,
+                    1 => BootMode::After(Duration::from_millis(self.random.random_range(1..900))),
+                    _ => BootMode::After(Duration::from_secs(self.random.random_range(5..60))),
                 };
             }
             _ => self.change(pick, number),
@@ -388,8 +390,8 @@ impl Cluster {
         let off = (0..self.hosts.len()).find(|at| self.hosts[*at].life.is_none());
         if let Some(target) = off.filter(|target| *target != by) {
             self.supplies[target] = [false; 2];
-            self.touched[target] = self.now;
-            self.agenda.retain(|(_, plan)| *plan != super::Plan::Boots(target));
+            self.last_switched[target] = self.now;
+            self.agenda.retain(|(_, plan)| *plan != super::HostEvent::Boots(target));
             self.ask_fencing(by, target, "off", true);
         }
     }
@@ -405,15 +407,15 @@ impl Cluster {
     }
 
     /// Clears all injected faults and powers all hosts on.
-    fn calm(&mut self) {
+    fn clear_faults(&mut self) {
         self.say("calm");
-        self.part(&vec![0; self.hosts.len()]);
+        self.split_network(&vec![0; self.hosts.len()]);
         self.remotes.restore(REMOTE);
         for at in 0..self.hosts.len() {
             self.hosts[at].broken.clear();
-            self.hosts[at].running.mend();
-            if self.returns[at] == Return::ByHand {
-                self.returns[at] = Return::After(Duration::from_secs(5));
+            self.hosts[at].running.clear_faults();
+            if self.boot_mode[at] == BootMode::Manual {
+                self.boot_mode[at] = BootMode::After(Duration::from_secs(5));
             }
             self.switch_on(at);
         }
@@ -422,10 +424,10 @@ impl Cluster {
     /// Runs until the cluster is healthy or the time is up. Returns the remaining problems.
     pub(super) fn settle(&mut self) -> Vec<String> {
         if !self.has_fencing {
-            self.run_for(CALM);
+            self.run_for(RECOVERY_TIME);
             return check(self);
         }
-        let end = self.now + CALM_FENCING;
+        let end = self.now + RECOVERY_TIME_FENCING;
         let mut troubles = Vec::new();
         loop {
             self.run_for(Duration::from_secs(15));
@@ -437,15 +439,15 @@ impl Cluster {
             for host in &mut self.hosts {
                 troubles.append(&mut host.troubles);
             }
-            let mut wrong = check(self);
-            wrong.extend(
+            let mut problems = check(self);
+            problems.extend(
                 self.hosts
                     .iter()
-                    .filter(|host| host.fences())
+                    .filter(|host| host.is_fencing())
                     .map(|host| format!("{}: its fencer is still at work", host.name)),
             );
-            if wrong.is_empty() || self.now >= end {
-                troubles.extend(wrong);
+            if problems.is_empty() || self.now >= end {
+                troubles.extend(problems);
                 return troubles;
             }
         }
@@ -453,21 +455,23 @@ impl Cluster {
 }
 
 /// Performs one run.
-pub fn run_stack_storm(storm: &StackStorm) -> StackOutcome {
-    let mut dice = StdRng::seed_from_u64(storm.seed ^ 0x0066_656e_6365);
-    let fencing = storm.fencing.then(|| Fencing {
-        has_remote: storm.remotes || storm.seed.is_multiple_of(3),
-        has_guest: storm.remotes || storm.seed.is_multiple_of(4),
-        ..Fencing::random(&mut dice, storm.nodes)
+pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
+    let mut rng = StdRng::seed_from_u64(run_config.seed ^ 0x0066_656e_6365);
+    let fencing = run_config.fencing.then(|| Fencing {
+        has_remote: run_config.remotes || run_config.seed.is_multiple_of(3),
+        has_guest: run_config.remotes || run_config.seed.is_multiple_of(4),
+        ..Fencing::random(&mut rng, run_config.nodes)
     });
-    let Ok(mut cluster) = Cluster::of(storm.seed, storm.nodes, fencing, storm.talk) else {
+    let Ok(mut cluster) =
+        Cluster::of(run_config.seed, run_config.nodes, fencing, run_config.verbose)
+    else {
         return StackOutcome {
-            wrong: vec!["the document of the simulation is no XML".into()],
+            problems: vec!["the document of the simulation is no XML".into()],
             trace: (0, 0),
             lasted: Duration::ZERO,
         };
     };
-    for at in 0..storm.nodes {
+    for at in 0..run_config.nodes {
         cluster.boot(at);
         let pause = cluster.random.random_range(0..3000);
         cluster.run_for(Duration::from_millis(pause));
@@ -475,7 +479,7 @@ pub fn run_stack_storm(storm: &StackStorm) -> StackOutcome {
     if cluster.random.random_bool(0.7) {
         cluster.run_for(Duration::from_secs(10));
     }
-    for number in 0..storm.faults {
+    for number in 0..run_config.faults {
         cluster.fault(number as u64);
         let pause = match cluster.random.random_range(0..4) {
             0 => cluster.random.random_range(20..300),
@@ -484,50 +488,50 @@ pub fn run_stack_storm(storm: &StackStorm) -> StackOutcome {
         };
         cluster.run_for(Duration::from_millis(pause));
     }
-    cluster.calm();
+    cluster.clear_faults();
     // Recover first, since a request to a killed daemon would be lost.
-    let mut wrong = cluster.settle();
-    for wrong in &mut wrong {
-        wrong.insert_str(0, "early: ");
+    let mut problems = cluster.settle();
+    for problems in &mut problems {
+        problems.insert_str(0, "early: ");
     }
-    for node in 0..storm.nodes {
+    for node in 0..run_config.nodes {
         cluster.standby(0, node, false);
     }
     let mut wanted = Vec::new();
-    for at in 0..storm.nodes {
+    for at in 0..run_config.nodes {
         let value = format!("last-{at}");
         if cluster.set_attribute(at, "x", &value) {
             wanted.push((at, format!("n{}", at + 1), value));
         }
     }
     let set = cluster.now;
-    wrong.append(&mut cluster.settle());
+    problems.append(&mut cluster.settle());
     // An agent that outlived its fencer may have cut the power only now.
-    wanted.retain(|(at, ..)| cluster.touched[*at] <= set);
-    for at in 0..storm.nodes {
+    wanted.retain(|(at, ..)| cluster.last_switched[*at] <= set);
+    for at in 0..run_config.nodes {
         let found = cluster.attribute(at, "x");
         for (_, node, value) in &wanted {
             if found.get(node) != Some(value) {
                 let found = found.get(node).map_or("nothing", String::as_str);
-                wrong.push(format!("n{}: x of {node} is {found}, not {value}", at + 1));
+                problems.push(format!("n{}: x of {node} is {found}, not {value}", at + 1));
             }
         }
     }
-    if wrong.is_empty() {
+    if problems.is_empty() {
         // Wait for failures to expire, since that may move resources.
         cluster.run_for(EXPIRY);
         cluster.change_other_things();
     }
-    wrong.append(&mut cluster.changes_missing());
-    let broken = cluster.watch.take();
-    wrong.splice(0..0, broken.iter().map(ToString::to_string));
-    if storm.talk
+    problems.append(&mut cluster.changes_missing());
+    let broken = cluster.invariants.take();
+    problems.splice(0..0, broken.iter().map(ToString::to_string));
+    if run_config.verbose
         && let Some(cib) = cluster.hosts[0].document()
     {
         println!("{}", cib.to_pretty());
     }
     StackOutcome {
-        wrong,
+        problems,
         trace: cluster.trace,
         lasted: cluster.now.since(base::Time::from_millis(1000)),
     }

@@ -23,7 +23,7 @@ pub struct Links {
 
 /// A packet to send; `to` is a node index.
 #[derive(Debug)]
-pub(crate) struct Posted {
+pub(crate) struct Datagram {
     pub to: usize,
     pub link: u8,
     pub packet: Bytes,
@@ -31,7 +31,7 @@ pub(crate) struct Posted {
 
 /// One node's transport.
 #[derive(Debug)]
-pub(crate) enum Cable {
+pub(crate) enum Transport {
     /// Packets are sent unchanged.
     Bare { me: usize, nodes: usize },
     /// Links, heartbeats, fragments.
@@ -47,15 +47,15 @@ fn source(position: usize, link: u8) -> IpAddr {
     address(position as u32 + 1, link).ip()
 }
 
-impl Cable {
+impl Transport {
     pub(crate) fn new(
         now: Time,
         me: usize,
         nodes: usize,
         links: Option<Links>,
         seed: u64,
-    ) -> Cable {
-        let Some(links) = links else { return Cable::Bare { me, nodes } };
+    ) -> Transport {
+        let Some(links) = links else { return Transport::Bare { me, nodes } };
         let mut random = StdRng::seed_from_u64(seed);
         let mut knet = Knet::new(Config {
             me: me as u16 + 1,
@@ -90,7 +90,7 @@ impl Cable {
                 knet.add_link(now, peer as u16 + 1, link, &config);
             }
         }
-        Cable::Knet(Box::new(knet))
+        Transport::Knet(Box::new(knet))
     }
 
     /// Sends a Totem packet to one node or to all.
@@ -99,21 +99,21 @@ impl Cable {
         now: Time,
         to: Option<NodeId>,
         packet: &Bytes,
-        out: &mut Vec<Posted>,
+        out: &mut Vec<Datagram>,
     ) {
         match self {
-            Cable::Bare { me, nodes } => match to {
-                None => out.extend((0..*nodes).filter(|to| to != me).map(|to| Posted {
+            Transport::Bare { me, nodes } => match to {
+                None => out.extend((0..*nodes).filter(|to| to != me).map(|to| Datagram {
                     to,
                     link: 0,
                     packet: packet.clone(),
                 })),
                 Some(to) => {
                     let to = to.0 as usize - 1;
-                    out.push(Posted { to, link: 0, packet: packet.clone() });
+                    out.push(Datagram { to, link: 0, packet: packet.clone() });
                 }
             },
-            Cable::Knet(knet) => {
+            Transport::Knet(knet) => {
                 let to = to.map_or(To::All, |to| To::Host(to.0 as u16));
                 // Ignore unreachable destinations, as a real network does.
                 knet.send(now, to, 0, packet);
@@ -129,9 +129,9 @@ impl Cable {
         from: usize,
         link: u8,
         packet: &[u8],
-        out: &mut Vec<Posted>,
+        out: &mut Vec<Datagram>,
     ) -> Option<Vec<u8>> {
-        let Cable::Knet(knet) = self else { return Some(packet.to_vec()) };
+        let Transport::Knet(knet) = self else { return Some(packet.to_vec()) };
         let message = knet.handle_packet(now, source(from, link), packet);
         let message = message.map(|message| message.data.to_vec());
         self.drain(out);
@@ -140,27 +140,27 @@ impl Cable {
 
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         match self {
-            Cable::Bare { .. } => None,
-            Cable::Knet(knet) => knet.next_deadline(),
+            Transport::Bare { .. } => None,
+            Transport::Knet(knet) => knet.next_deadline(),
         }
     }
 
-    pub(crate) fn handle_timeout(&mut self, now: Time, out: &mut Vec<Posted>) {
-        if let Cable::Knet(knet) = self {
+    pub(crate) fn handle_timeout(&mut self, now: Time, out: &mut Vec<Datagram>) {
+        if let Transport::Knet(knet) = self {
             knet.handle_timeout(now);
             self.drain(out);
         }
     }
 
-    fn drain(&mut self, out: &mut Vec<Posted>) {
-        let Cable::Knet(knet) = self else { return };
+    fn drain(&mut self, out: &mut Vec<Datagram>) {
+        let Transport::Knet(knet) = self else { return };
         while let Some(output) = knet.poll_output() {
             match output {
                 Output::Transmit { host, link, packet, .. }
                 | Output::Probe { host, link, packet, .. } => {
                     let packet: &Packet = &packet;
                     let bytes = Bytes::from(packet.as_ref().to_vec());
-                    out.push(Posted { to: usize::from(host) - 1, link, packet: bytes });
+                    out.push(Datagram { to: usize::from(host) - 1, link, packet: bytes });
                 }
                 Output::Own { .. } | Output::Event(_) => {}
             }
