@@ -24,11 +24,11 @@ fuzz_target!(|data: &[u8]| {
     for piece in bytes.chunks(1 + usize::from(first >> 1)) {
         sessions.handle_input(now, Input::Received(1, piece));
         while sessions.next_request().is_some() {
-            assert!(is_client, "a stranger's request was heard");
+            assert!(is_client, "request before authentication");
         }
         while let Some(output) = sessions.poll_output() {
             let is_authenticated = matches!(output, Output::Authenticated { .. });
-            assert!(is_client || !is_authenticated, "nobody judged the password");
+            assert!(is_client || !is_authenticated, "authenticated without a password check");
         }
     }
 });

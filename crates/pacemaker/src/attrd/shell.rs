@@ -63,7 +63,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(exit) => exit.code(),
         Err(error) => {
-            base::error!("Cannot go on: {error}");
+            base::error!("Exiting after a fatal error: {error}");
             CrmExit::Fatal.code()
         }
     }
@@ -79,10 +79,10 @@ fn connect_cib() -> Option<Live> {
     };
     // Newer CIB managers do not support refresh notifications.
     if let Err(error) = cib.notify("cib_refresh_notify", true) {
-        base::debug!("No notifications of refreshes: {error}");
+        base::debug!("Cannot subscribe to CIB refresh notifications: {error}");
     }
     if let Err(error) = cib.subscribe() {
-        base::debug!("No notifications of changes: {error}");
+        base::debug!("Cannot subscribe to CIB change notifications: {error}");
     }
     Some(cib)
 }
@@ -131,7 +131,9 @@ fn run() -> io::Result<CrmExit> {
         std::thread::sleep(CIB_RETRY);
     }
     let Some(mut cib) = cib else {
-        return Err(io::Error::other("the CIB manager does not run"));
+        return Err(io::Error::other(
+            "the CIB manager is not running; check the log of pacemaker-based",
+        ));
     };
     let (mut wire, group) = Wire::connect("attrd", true)
         .map_err(|error| io::Error::other(format!("cannot connect to the cluster: {error}")))?;
@@ -150,7 +152,9 @@ fn run() -> io::Result<CrmExit> {
             base::warning!("Could not erase our transient attributes: {error}");
         }
     }
-    wire.join().map_err(|error| io::Error::other(format!("cannot join the group: {error}")))?;
+    wire.join().map_err(|error| {
+        io::Error::other(format!("cannot join the corosync process group: {error}"))
+    })?;
     let service = Service::bind(Door::Attributes)?;
     let lp = Loop::new()?;
     lp.add(service.fd(), IPC, Interest::READ)?;
@@ -161,7 +165,7 @@ fn run() -> io::Result<CrmExit> {
     core.handle_input(now(), Input::Peers(group.peers()));
     core.handle_input(now(), Input::Started);
     if let Some(known) = known {
-        base::notice!("Taking up our node's attributes where a killed manager left them");
+        base::notice!("Restoring this node's attributes from the CIB after a respawn");
         core.handle_input(now(), Input::Restore(&known));
     }
     let mut shell = Shell {
@@ -290,7 +294,7 @@ impl Shell {
         };
         match self.cib.connection().map(|cib| cib.send(Op::Query, &query)) {
             Some(Ok(call)) => self.alerts_query = Some(call),
-            Some(Err(error)) => base::warning!("Could not ask for the alerts: {error}"),
+            Some(Err(error)) => base::warning!("Could not query the alert configuration: {error}"),
             None => {}
         }
     }
@@ -332,7 +336,7 @@ impl Shell {
                 Ok(Some(_)) => {}
                 Ok(None) => return,
                 Err(error) if error.is_disconnect() => return self.lose_executor(),
-                Err(error) => base::debug!("Odd message of the executor: {error}"),
+                Err(error) => base::debug!("Invalid message from the executor: {error}"),
             }
         }
     }
@@ -386,7 +390,7 @@ impl Shell {
                 Ok(Some(_)) => {}
                 Ok(None) => return,
                 Err(error) if error.is_disconnect() => return self.lose_cib(),
-                Err(error) => base::warning!("Odd message of the CIB manager: {error}"),
+                Err(error) => base::warning!("Invalid message from the CIB manager: {error}"),
             }
         }
     }

@@ -267,7 +267,7 @@ fn invalid_requests_never_panic() {
         "<u task='update'/>",
         "<u task='update' attr_regex='('/>",
         "<u task='peer-remove'/>",
-        "<u task='update-delay' attr_name='nobody'/>",
+        "<u task='update-delay' attr_name='unknown'/>",
         "<u task='update-both' attr_name='a' attr_dampening='never'/>",
     ] {
         cluster.ask(0, text);

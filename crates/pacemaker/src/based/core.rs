@@ -339,7 +339,8 @@ impl Based {
             return self.log(Priority::Error, format!("Ignoring unknown operation `{op}`"));
         };
         if messages::number(&request, "cib_callopt") & call::TRANSACTION != 0 {
-            let text = format!("Ignoring a {} that belongs into a transaction", op.as_str());
+            let text =
+                format!("Ignoring a {} that is only valid inside a transaction", op.as_str());
             return self.log(Priority::Error, text);
         }
         let Some(state) = self.clients.get_mut(&client) else { return };

@@ -51,7 +51,9 @@ impl Disk {
         if let Some(queue) = &self.queue
             && queue.send(document).is_err()
         {
-            base::error!("The CIB is not written to disk any more");
+            base::error!(
+                "Cannot write the CIB to disk: the writer thread has exited. Restart pacemaker-based"
+            );
         }
     }
 }
@@ -63,7 +65,7 @@ impl Drop for Disk {
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            base::error!("The writer of the CIB ended badly");
+            base::error!("The CIB writer thread panicked; recent changes may not be on disk");
         }
     }
 }

@@ -340,7 +340,7 @@ impl Based {
         }
         if self.exit_at.is_some_and(|at| at <= now.mono) {
             self.exit_at = None;
-            self.log(Priority::Warning, "Exiting without a peer's goodbye");
+            self.log(Priority::Warning, "Exiting although no peer acknowledged the shutdown");
             self.push(Output::Exit(CrmExit::Error.code()));
         }
     }

@@ -101,7 +101,7 @@ pub fn main(args: &[String]) -> i32 {
     match run(&args) {
         Ok(exit) => exit,
         Err(error) => {
-            base::crit!("Cannot go on: {error}");
+            base::crit!("Exiting after a fatal error: {error}");
             CrmExit::Fatal.code()
         }
     }
@@ -158,12 +158,15 @@ fn run(args: &Args) -> io::Result<i32> {
         Source::Backup(path) => base::warning!("Using the backup {}", path.display()),
         Source::Nothing => base::warning!("Continuing with an empty configuration."),
     }
-    let cluster = if args.stand_alone {
-        None
-    } else {
-        let connected = Wire::connect("cib", true);
-        Some(connected.map_err(|error| io::Error::other(format!("no cluster: {error}")))?)
-    };
+    let cluster =
+        if args.stand_alone {
+            None
+        } else {
+            let connected = Wire::connect("cib", true);
+            Some(connected.map_err(|error| {
+                io::Error::other(format!("cannot connect to the cluster: {error}"))
+            })?)
+        };
     let node = cluster.as_ref().map_or_else(host_name, |(_, group)| group.own_name().to_owned());
     let disk = Disk::new(store, Arc::new(loaded.document.clone()))?;
     let mut core = Based::new(&node, loaded.document, account::groups_of_user, format_date);
@@ -183,7 +186,9 @@ fn run(args: &Args) -> io::Result<i32> {
         exit: None,
     };
     if let Some((wire, _)) = &mut shell.cluster {
-        wire.join().map_err(|error| io::Error::other(format!("cannot join the group: {error}")))?;
+        wire.join().map_err(|error| {
+            io::Error::other(format!("cannot join the corosync process group: {error}"))
+        })?;
         shell.lp.add(wire.fd(), CLUSTER, Interest::READ)?;
     }
     for (at, door) in SERVICES.into_iter().enumerate() {

@@ -152,7 +152,7 @@ pub fn decode(
         return Err(DropReason::NotForUs);
     }
     if get(bytes, 16) != HEADER_OK as u32 {
-        return Err(DropReason::Malformed("error mark in the header"));
+        return Err(DropReason::Malformed("the header has an error code"));
     }
     let payload = &bytes[HEADER_SIZE..];
     let (size, compressed_size) = (get(bytes, 584) as usize, get(bytes, 588) as usize);
@@ -170,7 +170,7 @@ pub fn decode(
         payload
     };
     let Some((0, text)) = text.split_last() else {
-        return Err(DropReason::Malformed("text without its end mark"));
+        return Err(DropReason::Malformed("the text is not NUL-terminated"));
     };
     if text.last().is_none_or(|byte| *byte == 0) {
         return Err(DropReason::Malformed("empty text"));

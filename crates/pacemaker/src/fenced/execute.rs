@@ -231,7 +231,7 @@ impl Core {
             }
             if job.until <= now.mono {
                 let outcome = Outcome::new(1, ExecStatus::Error)
-                    .because("The device was at work for others all the time");
+                    .because("Timed out while the device was busy with other actions");
                 if let Some(job) = self.jobs.remove(&number) {
                     self.job_done(now, job, &outcome, "");
                 }

@@ -123,7 +123,7 @@ impl Core {
         }
         if self.has_unread_result(to, request, &op) {
             let text = format!(
-                "{target} was fenced ({action}) just now: {} has yet to hear it",
+                "{target} was fenced ({action}) already; not repeating it for {}",
                 op.requester.client_name
             );
             self.log(Priority::Notice, text);

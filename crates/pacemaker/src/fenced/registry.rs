@@ -146,7 +146,7 @@ impl Core {
                 if device.host_check() == HostCheck::Unknown {
                     let word = device.params.get("pcmk_host_check").map_or("", String::as_str);
                     let text = format!(
-                        "{id} fences nobody: pcmk_host_check is '{word}', expected dynamic-list, \
+                        "{id} cannot fence any node: pcmk_host_check is '{word}', expected dynamic-list, \
                          static-list, status or none"
                     );
                     self.log(Priority::Error, text);

@@ -91,7 +91,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(exit) => exit.code(),
         Err(error) => {
-            base::error!("Cannot go on: {error}");
+            base::error!("Exiting after a fatal error: {error}");
             CrmExit::Fatal.code()
         }
     }
@@ -101,7 +101,9 @@ fn run() -> io::Result<CrmExit> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
     let (mut wire, group) = Wire::connect("stonith-ng", true)
         .map_err(|error| io::Error::other(format!("cannot connect to the cluster: {error}")))?;
-    wire.join().map_err(|error| io::Error::other(format!("cannot join the group: {error}")))?;
+    wire.join().map_err(|error| {
+        io::Error::other(format!("cannot join the corosync process group: {error}"))
+    })?;
     let service = Service::bind(Door::Fencer)?;
     let lp = Loop::new()?;
     lp.add(service.fd(), IPC, Interest::READ)?;

@@ -138,7 +138,7 @@ impl Core {
         self.watchdog = watchdog;
         if !self.watchdog.guards(&self.own) {
             if self.devices.remove(DEVICE).is_some() {
-                self.log(Priority::Notice, "This node is no longer fenced by its watchdog");
+                self.log(Priority::Notice, "Watchdog fencing is disabled for this node");
             }
         } else if !self.devices.contains_key(DEVICE) {
             let params = [("pcmk_host_list".to_owned(), self.own.clone())].into();
@@ -146,7 +146,7 @@ impl Core {
             device.abilities = Some(ABILITIES);
             device.by_cib = true;
             self.devices.insert(DEVICE.to_owned(), device);
-            self.log(Priority::Notice, "This node is fenced by its watchdog if nothing else can");
+            self.log(Priority::Notice, "Watchdog fencing is enabled for this node");
         }
     }
 

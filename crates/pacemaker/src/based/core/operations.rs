@@ -252,7 +252,10 @@ impl Based {
         match pending {
             Some((id, flags)) => self.push(Output::Respond { client, id, flags, xml: reply }),
             None if sync && !is_remote => {
-                self.log(Priority::Debug, "No request waits for this answer".to_owned());
+                self.log(
+                    Priority::Debug,
+                    "Discarding a reply without a pending request".to_owned(),
+                );
             }
             None => self.push(Output::Notify { clients: vec![client], xml: reply }),
         }

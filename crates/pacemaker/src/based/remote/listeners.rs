@@ -326,7 +326,9 @@ impl RemoteListeners {
                             self.checks.insert(conn, check);
                         }
                         Err(error) => {
-                            base::error!("Cannot judge a password: {error}");
+                            base::error!(
+                                "Cannot start the password check for a remote CIB client: {error}"
+                            );
                             self.sessions
                                 .handle_input(now, Input::Checked(conn, AuthResult::Unavailable));
                         }
@@ -414,7 +416,8 @@ impl Port {
 
 fn open(port: &str, is_tls: bool) -> io::Result<TcpListener> {
     let number: Option<u16> = port.trim().parse().ok().filter(|number| *number != 0);
-    let number = number.ok_or_else(|| io::Error::other("this is no port"))?;
+    let number =
+        number.ok_or_else(|| io::Error::other("invalid port; use a number from 1 to 65535"))?;
     if is_tls {
         // Report missing TLS credentials now, not at the first connection.
         credentials()?;

@@ -121,7 +121,7 @@ struct Answers {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PamError {
     /// PAM is missing or failed to start.
-    #[error("cannot ask PAM: {0}")]
+    #[error("PAM is unavailable: {0}")]
     Unavailable(String),
     /// PAM rejected the login with this message.
     #[error("{0}")]
@@ -134,7 +134,9 @@ pub enum PamError {
 /// The login was rejected, or PAM is unavailable.
 pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> {
     let text = |text: &str| {
-        CString::new(text).map_err(|_| PamError::Refused("a NUL in a name or password".to_owned()))
+        CString::new(text).map_err(|_| {
+            PamError::Refused("the user name or password contains a NUL byte".to_owned())
+        })
     };
     let f = load().map_err(|error| PamError::Unavailable(error.to_string()))?;
     let service = text(service)?;
@@ -173,7 +175,7 @@ mod tests {
 
     #[test]
     fn only_prompts_get_responses() {
-        let answers = Answers { user: c"ann".into(), password: c"geheim".into() };
+        let answers = Answers { user: c"ann".into(), password: c"s3cret".into() };
         let data = ptr::from_ref(&answers).cast_mut().cast::<c_void>();
         let ask = |styles: &[c_int]| {
             let messages: Vec<Message> =
@@ -199,10 +201,10 @@ mod tests {
             }
         };
         let some = |text: &str| Some(text.to_owned());
-        assert_eq!(ask(&[PAM_PROMPT_ECHO_OFF]), [some("geheim")]);
+        assert_eq!(ask(&[PAM_PROMPT_ECHO_OFF]), [some("s3cret")]);
         assert_eq!(
             ask(&[PAM_PROMPT_ECHO_ON, 3, 4, PAM_PROMPT_ECHO_OFF]),
-            [some("ann"), None, None, some("geheim")]
+            [some("ann"), None, None, some("s3cret")]
         );
         let mut buffer = ptr::null_mut();
         for n in [-1, 0, 33] {

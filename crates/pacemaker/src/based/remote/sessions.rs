@@ -214,7 +214,7 @@ impl RemoteSessions {
         if n_suppressed > 0 {
             self.log(
                 Priority::Warning,
-                format!("{n_suppressed} lines like the next were left out"),
+                format!("{n_suppressed} messages about remote CIB clients were suppressed"),
             );
         }
         self.log(priority, text);
@@ -233,8 +233,8 @@ impl RemoteSessions {
             || !self.accept_limit.take(now)
         {
             let text = format!(
-                "Refusing remote CIB client from {address}: there are {n_clients}, and \
-                 {n_pending} pending authentication ({n_from_there} from there)"
+                "Refusing remote CIB client from {address}: connection limit reached with {n_clients} clients and \
+                 {n_pending} pending authentication ({n_from_there} from this address)"
             );
             self.log_limited(now, Priority::Warning, text);
             return false;

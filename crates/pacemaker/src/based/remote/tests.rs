@@ -9,7 +9,7 @@ use xml::Element;
 use super::sessions::{AuthResult, Input, Output, RemoteSessions};
 
 const LOGIN: &str =
-    "<cib_command op='authenticate' user='hacluster' password='geheim' hidden='password'/>";
+    "<cib_command op='authenticate' user='hacluster' password='s3cret' hidden='password'/>";
 
 fn t(millis: u64) -> Time {
     Time::from_millis(1_000_000 + millis)
@@ -27,7 +27,7 @@ fn sessions() -> RemoteSessions {
 fn outputs(sessions: &mut RemoteSessions) -> Vec<String> {
     let mut words = Vec::new();
     while let Some(output) = sessions.poll_output() {
-        assert!(!format!("{output:?}").contains("geheim"), "{output:?}");
+        assert!(!format!("{output:?}").contains("s3cret"), "{output:?}");
         match output {
             Output::Check { conn, user, password } => {
                 words.push(format!("check {conn} {user} {}", password.reveal()));
@@ -77,7 +77,7 @@ fn a_correct_password_is_accepted() {
     sessions.handle_input(t(1), Input::Received(7, first));
     assert_eq!(outputs(&mut sessions), [""; 0]);
     sessions.handle_input(t(2), Input::Received(7, second));
-    assert_eq!(outputs(&mut sessions), ["check 7 hacluster geheim"]);
+    assert_eq!(outputs(&mut sessions), ["check 7 hacluster s3cret"]);
     assert!(!sessions.wants_bytes(7) && sessions.to_write(7).is_none());
     sessions.handle_input(t(3), Input::Checked(7, AuthResult::Accepted));
     assert_eq!(outputs(&mut sessions), ["admitted 7 uuid7 hacluster"]);
@@ -95,12 +95,12 @@ fn a_correct_password_is_accepted() {
 fn invalid_logins_are_rejected() {
     let messages = [
         "<cib_command op='authenticate' user='hacluster'/>",
-        "<cib_command op='authenticate' user='' password='geheim'/>",
-        "<cib_command op='authenticate' user='bob' password='geheim'/>",
-        "<cib_command op='register' user='hacluster' password='geheim'/>",
-        "<other op='authenticate' user='hacluster' password='geheim'/>",
+        "<cib_command op='authenticate' user='' password='s3cret'/>",
+        "<cib_command op='authenticate' user='bob' password='s3cret'/>",
+        "<cib_command op='register' user='hacluster' password='s3cret'/>",
+        "<other op='authenticate' user='hacluster' password='s3cret'/>",
         "<cib_command t='cib' cib_op='cib_query'/>",
-        "no XML at all: geheim",
+        "no XML at all: s3cret",
         "",
     ];
     for message in messages {
@@ -121,7 +121,7 @@ fn invalid_logins_are_rejected() {
     // An oversized login is rejected as soon as its header arrives.
     let mut sessions = sessions();
     accept(&mut sessions, 1);
-    let long = encode(1, &LOGIN.replace("geheim", &"x".repeat(5000)));
+    let long = encode(1, &LOGIN.replace("s3cret", &"x".repeat(5000)));
     sessions.handle_input(t(1), Input::Received(1, &long[..HEADER_LEN]));
     assert_eq!(outputs(&mut sessions), ["close 1 false"]);
 }
@@ -224,7 +224,7 @@ fn clients_take_turns_and_wait_while_they_do_not_read() {
     let request = |id: u32| encode(1, &format!("<r id='{id}'/>"));
     sessions.handle_input(t(5), Input::Received(1, &[request(1), request(2), request(3)].concat()));
     sessions.handle_input(t(5), Input::Received(2, &request(4)));
-    assert!(!sessions.wants_bytes(1), "what is held comes first");
+    assert!(!sessions.wants_bytes(1), "buffered requests come first");
     let mut order = Vec::new();
     while let Some((conn, request)) = sessions.next_request() {
         order.push((conn, request.get("id").unwrap().to_owned()));
@@ -272,7 +272,7 @@ fn corrupt_input_neither_authenticates_nor_panics() {
         for part in bytes.chunks(1 + (next() % 60) as usize) {
             sessions.handle_input(t(2), Input::Received(1, part));
             while sessions.next_request().is_some() {
-                assert_eq!(round % 3, 0, "a stranger was heard");
+                assert_eq!(round % 3, 0, "request before authentication");
             }
         }
         sessions.handle_timeout(t(60_000));

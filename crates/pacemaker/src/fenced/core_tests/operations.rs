@@ -173,7 +173,7 @@ fn results_count_after_the_originator_is_lost() {
     net.wait(2);
     net.kill("n2");
     net.wait(3);
-    assert_eq!(net.history("n3"), ["off n1 0 - controller.101"], "nobody knows yet");
+    assert_eq!(net.history("n3"), ["off n1 0 - controller.101"], "the result is still pending");
     net.client_messages.clear();
     net.wait(30);
     assert_eq!(net.history("n3"), ["off n1 2 n3 controller.101"]);
@@ -220,7 +220,7 @@ fn unfencing_runs_on_the_node_that_is_unfenced() {
     net.device(&ALL, "u2", "fence_reserve", ANY);
     net.fence(("n1", 1), 5, "on", "n2");
     net.wait(60);
-    assert_eq!(net.answer(("n1", 1), 5).unwrap().1, "4/1", "no other device stands in for one");
+    assert_eq!(net.answer(("n1", 1), 5).unwrap().1, "4/1", "a required device has no fallback");
 }
 
 /// All devices of a level are turned off, then on, except for those with automatic unfencing.
@@ -533,7 +533,7 @@ fn a_restarted_controller_does_not_fence_again() {
             };
             assert_eq!(ask(6), n_fencings, "{has_fencer} {meanwhile:?} {was_notified}");
             if n_fencings == 1 {
-                assert_eq!(ask(7), 2, "it knows now, and wants it all the same");
+                assert_eq!(ask(7), 2, "a request after the notification is executed");
             }
         }
     }

@@ -98,9 +98,9 @@ impl Core {
         for number in orders {
             let Some(job) = self.jobs.remove(&number) else { continue };
             let text = format!(
-                "Not beginning '{}' targeting {} using {}: who leads it is lost",
+                "Not starting '{}' targeting {} using {}: its originator left the cluster",
                 job.action,
-                job.target.as_deref().unwrap_or("nobody"),
+                job.target.as_deref().unwrap_or("no node"),
                 job.device
             );
             self.log(Priority::Notice, text);

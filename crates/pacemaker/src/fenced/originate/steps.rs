@@ -203,13 +203,13 @@ impl Core {
         let Some(plan) = op.plan() else {
             // The relayed request got no result.
             let outcome = Outcome::new(1, ExecStatus::Timeout)
-                .because("No peer reported the end of this node's fencing");
+                .because("No peer reported a result for this node's fencing");
             return self.finish(now, id, &outcome, None);
         };
         match plan.step_state.clone() {
             StepState::Watchdog { until, .. } if until <= now.mono => {
                 let text = format!(
-                    "Target {} is reset by its watchdog by now: taken as fenced | id={id}",
+                    "Target {} is considered fenced: its watchdog timeout has expired | id={id}",
                     op.target
                 );
                 self.log(Priority::Notice, text);
