@@ -168,13 +168,13 @@ impl Args {
             }
         }
         if settings.knet && settings.stack {
-            return Err("--stack has a perfect ring: --knet does not go with it".into());
+            return Err("--knet cannot be combined with --stack".into());
         }
         if settings.fencing && !settings.stack {
-            return Err("--fencing is for whole clusters: it needs --stack".into());
+            return Err("--fencing requires --stack".into());
         }
         if settings.remotes && !settings.fencing {
-            return Err("--remotes is for clusters that fence: it needs --fencing".into());
+            return Err("--remotes requires --fencing".into());
         }
         Ok(Some(settings))
     }
@@ -355,7 +355,7 @@ mod tests {
             );
             delivered += outcome.delivered;
         }
-        assert!(delivered > 1000, "a storm without messages tests nothing");
+        assert!(delivered > 1000, "a run without messages tests nothing");
     }
 
     // CI runs many more seeds with `quorate sim` (`.ci/parts.sh`).
@@ -384,7 +384,7 @@ mod tests {
             );
             delivered += outcome.delivered;
         }
-        assert!(delivered > 1000, "a storm without messages tests nothing");
+        assert!(delivered > 1000, "a run without messages tests nothing");
     }
 
     /// Regression test: two large rings that formed concurrently kept disrupting each other.

@@ -140,7 +140,7 @@ impl Host {
                     self.attrd_input(env, Input::PeerChanged(&change));
                 }
                 GroupEvent::Refused { why, .. } => {
-                    self.troubles.push(format!("{}: attrd refuses a message: {why}", self.name));
+                    self.troubles.push(format!("{}: attrd rejected a message: {why}", self.name));
                 }
                 GroupEvent::Evicted => self.die(env, Party::Attrd),
                 GroupEvent::Membership { .. } => {}

@@ -209,7 +209,7 @@ impl Host {
                 }
                 GroupEvent::Membership { .. } => has_changed = true,
                 GroupEvent::Refused { why, .. } => {
-                    self.troubles.push(format!("{}: fenced refuses a message: {why}", self.name));
+                    self.troubles.push(format!("{}: fenced rejected a message: {why}", self.name));
                 }
                 GroupEvent::Evicted => self.die(env, Party::Fenced),
             }

@@ -589,7 +589,7 @@ impl Host {
                     self.based_input(env, BasedInput::Peer(&name, xml));
                 }
                 GroupEvent::Refused { why, .. } => {
-                    self.troubles.push(format!("{}: based refuses a message: {why}", self.name));
+                    self.troubles.push(format!("{}: based rejected a message: {why}", self.name));
                 }
                 GroupEvent::Evicted => self.die(env, Party::Based),
                 GroupEvent::Peer(_) | GroupEvent::Membership { .. } => {}

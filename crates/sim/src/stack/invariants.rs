@@ -363,7 +363,7 @@ impl Invariants {
         });
         if let Some(((_, lost), _)) = of {
             let what = format!(
-                "n{} starts {resource}, which n{} had when it was lost; nobody knows it to be off",
+                "n{} starts {resource}, which n{} had when it was lost; its fencing is not confirmed",
                 host + 1,
                 lost + 1
             );

@@ -429,7 +429,7 @@ impl Cluster {
 
     /// Partitions the network; `side` has each host's partition.
     fn split_network(&mut self, side: &[usize]) {
-        self.say(format!("islands: {side:?}"));
+        self.say(format!("partitions: {side:?}"));
         self.sides = side.to_vec();
         let partitions = self.partitions();
         // A frozen host stays isolated.

@@ -408,7 +408,7 @@ impl Cluster {
 
     /// Clears all injected faults and powers all hosts on.
     fn clear_faults(&mut self) {
-        self.say("calm");
+        self.say("all faults are cleared");
         self.split_network(&vec![0; self.hosts.len()]);
         self.remotes.restore(REMOTE);
         for at in 0..self.hosts.len() {
@@ -444,7 +444,7 @@ impl Cluster {
                 self.hosts
                     .iter()
                     .filter(|host| host.is_fencing())
-                    .map(|host| format!("{}: its fencer is still at work", host.name)),
+                    .map(|host| format!("{}: its fencer is still busy", host.name)),
             );
             if problems.is_empty() || self.now >= end {
                 troubles.extend(problems);
@@ -466,7 +466,7 @@ pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
         Cluster::of(run_config.seed, run_config.nodes, fencing, run_config.verbose)
     else {
         return StackOutcome {
-            problems: vec!["the document of the simulation is no XML".into()],
+            problems: vec!["the document of the simulation is not valid XML".into()],
             trace: (0, 0),
             lasted: Duration::ZERO,
         };

@@ -23,7 +23,7 @@ impl Scenario {
     pub fn new(seed: u64, hosts: usize, fencing: Fencing) -> Result<Scenario, Vec<String>> {
         let verbose = std::env::var_os("QUORATE_SIM_TALK").is_some();
         let mut cluster = Cluster::of(seed, hosts, Some(fencing), verbose)
-            .map_err(|error| vec![format!("the configuration is no XML: {error}")])?;
+            .map_err(|error| vec![format!("the configuration is not valid XML: {error}")])?;
         for at in 0..hosts {
             cluster.boot(at);
         }

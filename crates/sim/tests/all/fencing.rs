@@ -9,7 +9,8 @@ fn scenario(hosts: usize, devices: Vec<Device>, levels: &[&[&str]]) -> Scenario 
     let owned = |level: &&[&str]| level.iter().map(|id| (*id).to_owned()).collect();
     let levels = levels.iter().map(owned).collect();
     let fencing = Fencing { devices, levels, ..Fencing::default() };
-    Scenario::new(1, hosts, fencing).unwrap_or_else(|problems| panic!("no cluster: {problems:#?}"))
+    Scenario::new(1, hosts, fencing)
+        .unwrap_or_else(|problems| panic!("cannot connect to the cluster: {problems:#?}"))
 }
 
 /// Asserts that the cluster recovers without violations, and how often the host was fenced.

@@ -77,7 +77,7 @@ fn a_ring_survives_tampering() {
         world.run(Duration::from_secs(30));
         let expected = world.nodes()[0].srp().map(|srp| srp.ring_id());
         for node in world.nodes() {
-            let srp = node.srp().expect("nobody was switched off");
+            let srp = node.srp().expect("all nodes are running");
             let known = (srp.state(), Some(srp.ring_id()), srp.members().len());
             // Invented node ids may have joined the lists, but not the ring.
             assert_eq!(known, (State::Operational, expected, 3), "seed {seed}");

@@ -8,7 +8,8 @@ use xml::Element;
 
 fn scenario(seed: u64) -> Scenario {
     let fencing = Fencing { devices: vec![Device::new("f")], ..Fencing::default() };
-    Scenario::new(seed, 3, fencing).unwrap_or_else(|problems| panic!("no cluster: {problems:#?}"))
+    Scenario::new(seed, 3, fencing)
+        .unwrap_or_else(|problems| panic!("cannot connect to the cluster: {problems:#?}"))
 }
 
 /// Changes a cluster option that affects no resource.
