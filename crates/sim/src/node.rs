@@ -1,22 +1,20 @@
-//! One simulated node: the ring's machine, a stable store for the ring number, and above it the
-//! smallest service that behaves like the engine's: after each regular configuration the members
-//! exchange barriers, and only then application messages flow again.
+//! A simulated node: the Totem state machine, persistent storage for the ring number, and a minimal
+//! service. As in corosync, the members exchange barriers after each regular configuration before
+//! application messages flow again.
 
-use crate::cable::{Cable, Links, Posted};
+use crate::transport::{Datagram, Links, Transport};
 use base::{NodeId, Time};
 use std::collections::BTreeSet;
 use totem::{
     Admission, Config, ConfigChange, ConfigKind, Delivery, Guarantee, Output, RingId, Srp,
 };
 
-/// Names a message: sender, the sender's life, a counter.
+/// Identifies a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct MessageId {
-    /// Who sent it.
     pub sender: u32,
-    /// In which of its lives.
-    pub life: u32,
-    /// Counts from 0 in each life.
+    pub incarnation: u32,
+    /// Counts from 0 in each incarnation.
     pub count: u32,
     /// Whether it was long enough to be cut into fragments.
     pub long: bool,
@@ -25,7 +23,7 @@ pub struct MessageId {
 impl MessageId {
     fn encode(self, size: usize) -> Vec<u8> {
         let mut body = Vec::with_capacity(size.max(16));
-        for word in [self.sender, self.life, self.count, u32::from(self.long)] {
+        for word in [self.sender, self.incarnation, self.count, u32::from(self.long)] {
             body.extend(word.to_le_bytes());
         }
         while body.len() < size {
@@ -38,60 +36,61 @@ impl MessageId {
         let word = |at: usize| {
             body.get(at..at + 4).and_then(|b| b.try_into().ok()).map(u32::from_le_bytes)
         };
-        let id =
-            MessageId { sender: word(0)?, life: word(4)?, count: word(8)?, long: word(12)? != 0 };
+        let id = MessageId {
+            sender: word(0)?,
+            incarnation: word(4)?,
+            count: word(8)?,
+            long: word(12)? != 0,
+        };
         let intact =
             body.iter().enumerate().skip(16).all(|(i, b)| *b == (i as u32 ^ id.count) as u8);
         intact.then_some(id)
     }
 }
 
-/// What a node saw, in its order.
+/// An entry in a node's delivery log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Seen {
-    /// A message.
     Message(MessageId),
-    /// A message that is not what its sender sent.
+    /// A corrupted message.
     Garbled,
-    /// A configuration change.
     Config(ConfigChange),
 }
 
-/// One life of a node, from start to crash.
+/// The record of a node from one start to the next crash.
 #[derive(Clone, Debug, Default)]
-pub struct Life {
-    /// The node.
+pub struct Incarnation {
     pub node: u32,
-    /// Which of its lives.
+    /// Increases with each restart.
     pub number: u32,
     /// Messages the ring accepted from it.
     pub sent: u32,
     /// What it delivered.
     pub seen: Vec<Seen>,
-    /// Whether it lived to the end of the run.
+    /// Whether it was still running at the end of the run.
     pub survived: bool,
 }
 
-/// The node.
 #[derive(Debug)]
 pub struct Node {
     pub(crate) id: NodeId,
     pub(crate) srp: Option<Srp>,
-    pub(crate) cable: Option<Cable>,
+    pub(crate) transport: Option<Transport>,
     pub(crate) frozen: bool,
     /// What arrived while frozen.
     pub(crate) inbox: Vec<(usize, u8, totem::Bytes)>,
     /// The wakeup that is scheduled, so that stale ones are recognised.
     pub(crate) wakeup: Option<Time>,
     stored_seq: u64,
-    /// What a program here still has to say, each thing when the one before came back.
-    pub(crate) words: u32,
-    /// It came back.
-    pub(crate) goes_on: bool,
-    /// Whether to print what the machine says of itself.
-    pub(crate) talkative: bool,
-    life: Life,
-    past: Vec<Life>,
+    /// Messages that the ping-pong client has yet to send, each after the previous one is
+    /// delivered.
+    pub(crate) remaining_pings: u32,
+    /// The ping-pong client's last message was delivered.
+    pub(crate) is_ping_delivered: bool,
+    /// Whether to print Totem's log.
+    pub(crate) verbose: bool,
+    incarnation: Incarnation,
+    past: Vec<Incarnation>,
     sync_ring: RingId,
     sync_members: Vec<NodeId>,
     sync_seen: BTreeSet<NodeId>,
@@ -102,15 +101,15 @@ impl Node {
         Node {
             id: NodeId(id),
             srp: None,
-            cable: None,
+            transport: None,
             frozen: false,
             inbox: Vec::new(),
             wakeup: None,
             stored_seq: 0,
-            words: 0,
-            goes_on: false,
-            talkative: false,
-            life: Life { node: id, ..Life::default() },
+            remaining_pings: 0,
+            is_ping_delivered: false,
+            verbose: false,
+            incarnation: Incarnation { node: id, ..Incarnation::default() },
             past: Vec::new(),
             sync_ring: RingId::default(),
             sync_members: Vec::new(),
@@ -126,7 +125,7 @@ impl Node {
         nodes: usize,
         links: Option<Links>,
     ) {
-        self.cable = Some(Cable::new(now, self.id.0 as usize - 1, nodes, links, seed));
+        self.transport = Some(Transport::new(now, self.id.0 as usize - 1, nodes, links, seed));
         let mut srp = Srp::new(config, self.id, self.stored_seq, seed);
         srp.interface_changed(now);
         self.srp = Some(srp);
@@ -136,31 +135,30 @@ impl Node {
         if self.srp.take().is_none() {
             return;
         }
-        self.cable = None;
+        self.transport = None;
         self.frozen = false;
         self.inbox.clear();
         self.wakeup = None;
-        self.words = 0;
-        let number = self.life.number + 1;
-        let next = Life { node: self.id.0, number, ..Life::default() };
-        self.past.push(std::mem::replace(&mut self.life, next));
+        self.remaining_pings = 0;
+        let number = self.incarnation.number + 1;
+        let next = Incarnation { node: self.id.0, number, ..Incarnation::default() };
+        self.past.push(std::mem::replace(&mut self.incarnation, next));
     }
 
-    /// The machine, while the node is powered on.
+    /// The Totem state machine, while the node is powered on.
     pub fn srp(&self) -> Option<&Srp> {
         self.srp.as_ref()
     }
 
-    /// All its lives.
-    pub fn lives(&self) -> Vec<Life> {
+    pub fn incarnations(&self) -> Vec<Incarnation> {
         let mut all = self.past.clone();
         if self.srp.is_some() {
-            all.push(Life { survived: true, ..self.life.clone() });
+            all.push(Incarnation { survived: true, ..self.incarnation.clone() });
         }
         all
     }
 
-    /// Whether the services of the present ring are in step.
+    /// Whether service synchronization has finished in the current ring.
     pub fn synced(&self) -> bool {
         self.srp.as_ref().is_some_and(|srp| !srp.waiting_trans_ack())
     }
@@ -168,21 +166,25 @@ impl Node {
     /// Multicasts one message of about `size` bytes, if the ring takes it.
     pub(crate) fn send(&mut self, now: Time, size: usize) {
         let Some(srp) = &mut self.srp else { return };
-        // As the engine: applications wait while services synchronise.
+        // As in corosync, applications wait while services synchronize.
         if srp.waiting_trans_ack() {
             return;
         }
         let long = size > 1000;
-        let id =
-            MessageId { sender: self.id.0, life: self.life.number, count: self.life.sent, long };
+        let id = MessageId {
+            sender: self.id.0,
+            incarnation: self.incarnation.number,
+            count: self.incarnation.sent,
+            long,
+        };
         let mut body = id.encode(size);
         if let Admission::Room(_) = srp.multicast(now, Guarantee::Agreed, b"a", &mut body) {
-            self.life.sent += 1;
+            self.incarnation.sent += 1;
         }
     }
 
-    /// Acts on everything the machine puts out; returns what goes on the network.
-    pub(crate) fn drain(&mut self, now: Time) -> Vec<Posted> {
+    /// Performs Totem's outputs, and returns the packets to send.
+    pub(crate) fn drain(&mut self, now: Time) -> Vec<Datagram> {
         let mut packets = Vec::new();
         while let Some(output) = self.srp.as_mut().and_then(Srp::poll_output) {
             match output {
@@ -194,9 +196,9 @@ impl Node {
                     if change.kind == ConfigKind::Regular {
                         self.begin_sync(now, &change);
                     }
-                    self.life.seen.push(Seen::Config(change));
+                    self.incarnation.seen.push(Seen::Config(change));
                 }
-                Output::Event(event) if self.talkative => {
+                Output::Event(event) if self.verbose => {
                     let micros = now.as_nanos() / 1000;
                     let (seconds, micros) = (micros / 1_000_000, micros % 1_000_000);
                     println!("{seconds:3}.{micros:06} node {}: {event}", self.id);
@@ -212,43 +214,42 @@ impl Node {
         now: Time,
         to: Option<NodeId>,
         packet: &totem::Bytes,
-        out: &mut Vec<Posted>,
+        out: &mut Vec<Datagram>,
     ) {
-        if let Some(cable) = &mut self.cable {
-            cable.send(now, to, packet, out);
+        if let Some(transport) = &mut self.transport {
+            transport.send(now, to, packet, out);
         }
     }
 
-    /// Something came over a link: packets to send at once.
+    /// Handles a received packet, and returns the packets to send.
     pub(crate) fn receive(
         &mut self,
         now: Time,
         from: usize,
         link: u8,
         packet: &[u8],
-    ) -> Vec<Posted> {
+    ) -> Vec<Datagram> {
         let mut out = Vec::new();
-        let Some(cable) = &mut self.cable else { return out };
-        let message = cable.receive(now, from, link, packet, &mut out);
+        let Some(transport) = &mut self.transport else { return out };
+        let message = transport.receive(now, from, link, packet, &mut out);
         if let (Some(srp), Some(message)) = (&mut self.srp, message) {
-            // What is no packet of the ring was injected; the machine has counted it.
+            // Only injected packets are invalid, and Totem counts them.
             let _ = srp.handle_packet(now, &message);
         }
         out
     }
 
-    /// When it wants to be woken.
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         let ring = self.srp.as_ref().and_then(Srp::next_deadline);
-        let cable = self.cable.as_ref().and_then(Cable::next_deadline);
-        [ring, cable].into_iter().flatten().min()
+        let transport = self.transport.as_ref().and_then(Transport::next_deadline);
+        [ring, transport].into_iter().flatten().min()
     }
 
-    /// Lets time pass: packets to send at once.
-    pub(crate) fn handle_timeout(&mut self, now: Time) -> Vec<Posted> {
+    /// Runs due timers, and returns the packets to send.
+    pub(crate) fn handle_timeout(&mut self, now: Time) -> Vec<Datagram> {
         let mut out = Vec::new();
-        if let Some(cable) = &mut self.cable {
-            cable.handle_timeout(now, &mut out);
+        if let Some(transport) = &mut self.transport {
+            transport.handle_timeout(now, &mut out);
         }
         if let Some(srp) = &mut self.srp {
             srp.handle_timeout(now);
@@ -268,12 +269,12 @@ impl Node {
 
     fn deliver(&mut self, now: Time, delivery: &Delivery) {
         if delivery.groups.contains(b"a") {
-            if delivery.from == self.id && self.words > 0 {
-                self.words -= 1;
-                self.goes_on = true;
+            if delivery.from == self.id && self.remaining_pings > 0 {
+                self.remaining_pings -= 1;
+                self.is_ping_delivered = true;
             }
             let seen = MessageId::decode(&delivery.payload).map_or(Seen::Garbled, Seen::Message);
-            self.life.seen.push(seen);
+            self.incarnation.seen.push(seen);
             return;
         }
         if *delivery.payload != *self.sync_ring.to_string().as_bytes() {

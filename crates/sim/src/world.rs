@@ -1,7 +1,7 @@
-//! Virtual time and a bad network.
+//! The event queue, virtual time and faulty network of a ring simulation.
 
-use crate::cable::{Links, Posted};
-use crate::node::{Life, Node};
+use crate::node::{Incarnation, Node};
+use crate::transport::{Datagram, Links};
 use base::Time;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -9,36 +9,35 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use totem::{Bytes, Config};
 
-/// What a frozen node's socket buffer holds.
+/// The capacity of a frozen node's socket buffer, in packets.
 const INBOX: usize = 500;
 /// Packets remembered for tampering.
 const RECENT: usize = 64;
-/// Links between two nodes at most.
+/// Limit on the links between two nodes.
 const LINKS: usize = knet::LINKS as usize;
-/// A run with more events than this a second of its time feeds itself; it is stopped, and will not
-/// have converged.
+/// More events per virtual second indicate a livelock. The run then stops, and fails to converge.
 const MOST_EVENTS_A_SECOND: u64 = 2_000_000;
 /// The longest UDP payload that paths between linked nodes carry.
 const PATH: usize = 1472;
-/// So long after its message came back a program says the next thing.
-const ANSWER: Duration = Duration::from_micros(15);
-/// A machine that wants to run at once does so after this much virtual time.
+/// The delay between a delivery and the ping-pong client's next message.
+const PING_DELAY: Duration = Duration::from_micros(15);
+/// The latency of an immediate wakeup.
 const SCHEDULING: Duration = Duration::from_micros(20);
 
 /// How the network behaves.
 #[derive(Clone, Debug)]
 pub struct Network {
-    /// Packets lost, of a thousand.
+    /// Lost packets per thousand.
     pub loss: u32,
-    /// Packets that arrive twice, of a thousand.
+    /// Duplicated packets per thousand.
     pub duplicates: u32,
-    /// Shortest way, in microseconds.
+    /// The minimum latency in microseconds.
     pub delay_min: u64,
-    /// Longest way, in microseconds. More than the shortest means reordering.
+    /// The maximum latency in microseconds. A value above the minimum causes reordering.
     pub delay_max: u64,
     /// `blocked[a][b]`: nothing gets from a to b.
     pub blocked: Vec<Vec<bool>>,
-    /// `unplugged[link][node]`: that node's end of that link carries nothing.
+    /// `unplugged[link][node]`: the node is disconnected from that link.
     pub unplugged: Vec<Vec<bool>>,
 }
 
@@ -67,8 +66,8 @@ enum Event {
     Wakeup {
         node: usize,
     },
-    /// A program goes on.
-    Word {
+    /// The ping-pong client sends its next message.
+    NextPing {
         node: usize,
     },
 }
@@ -76,7 +75,7 @@ enum Event {
 /// The simulated cluster.
 #[derive(Debug)]
 pub struct World {
-    /// The network, to be made better or worse at will.
+    /// May be changed at any time.
     pub network: Network,
     pub(crate) random: StdRng,
     now: Time,
@@ -87,7 +86,7 @@ pub struct World {
     links: Option<Links>,
     /// Events handled, and a running checksum of what they were: equal for equal seeds.
     trace: (u64, u64),
-    /// The last packets sent, for those who want to tamper with them.
+    /// The latest packets, for tests that corrupt them.
     recent: VecDeque<Bytes>,
 }
 
@@ -108,13 +107,11 @@ impl World {
         }
     }
 
-    /// Lays knet's links between the nodes, instead of the bare network. To be called before the
-    /// first node starts.
+    /// Uses knet instead of the plain network. Call this before the first node starts.
     pub fn link(&mut self, links: Links) {
         self.links = Some(Links { count: links.count.clamp(1, knet::LINKS), ..links });
     }
 
-    /// The time.
     pub fn now(&self) -> Time {
         self.now
     }
@@ -129,14 +126,14 @@ impl World {
         &self.nodes
     }
 
-    /// All lives of all nodes.
-    pub fn lives(&self) -> Vec<Life> {
-        self.nodes.iter().flat_map(Node::lives).collect()
+    /// The records of all incarnations of all nodes.
+    pub fn incarnations(&self) -> Vec<Incarnation> {
+        self.nodes.iter().flat_map(Node::incarnations).collect()
     }
 
-    /// Prints what every machine says of itself, with the time, as it happens.
-    pub fn talk(&mut self) {
-        self.nodes.iter_mut().for_each(|node| node.talkative = true);
+    /// Prints every node's log with time stamps.
+    pub fn verbose(&mut self) {
+        self.nodes.iter_mut().for_each(|node| node.verbose = true);
     }
 
     /// Powers a node on.
@@ -149,12 +146,12 @@ impl World {
         }
     }
 
-    /// Takes a node's power.
+    /// Cuts a node's power.
     pub fn crash(&mut self, index: usize) {
         self.nodes[index].crash();
     }
 
-    /// A node leaves in order, then is off.
+    /// Shuts a node down cleanly.
     pub fn leave(&mut self, index: usize) {
         let now = self.now;
         if !self.nodes[index].frozen
@@ -173,12 +170,12 @@ impl World {
         }
     }
 
-    /// Lets it run again: it finds its timers expired and its socket full.
+    /// Resumes a frozen node, which then handles expired timers and buffered packets.
     pub fn thaw(&mut self, index: usize) {
         if !std::mem::take(&mut self.nodes[index].frozen) {
             return;
         }
-        // The wakeup it had slept through is gone.
+        // Its wakeup was discarded while it was frozen.
         self.nodes[index].wakeup = None;
         if self.random.random_bool(0.5) {
             self.wake(index);
@@ -198,26 +195,26 @@ impl World {
         }
     }
 
-    /// A program on a node says so many things, each as soon as the one before came back.
-    pub fn converse(&mut self, index: usize, words: u32) {
-        self.nodes[index].words = words;
+    /// Sends a series of messages, each as soon as the previous one is delivered.
+    pub fn ping_pong(&mut self, index: usize, remaining_pings: u32) {
+        self.nodes[index].remaining_pings = remaining_pings;
         self.send(index, 100);
     }
 
-    /// Programs of a node lag behind: the token leaves it at most once in `brake`, or 0 when they have
-    /// caught up.
-    pub fn slow_down(&mut self, index: usize, brake: Duration) {
+    /// Simulates slow clients by setting the minimum interval between a node's token sends. Zero
+    /// removes the delay.
+    pub fn slow_down(&mut self, index: usize, interval: Duration) {
         if let Some(srp) = &mut self.nodes[index].srp {
-            srp.set_brake(brake);
+            srp.set_brake(interval);
         }
     }
 
-    /// A packet from nowhere reaches a node, as if the next one had sent it.
+    /// Delivers a forged packet that appears to come from the next node.
     pub fn inject(&mut self, index: usize, packet: &[u8]) {
         self.arrive((index + 1) % self.nodes.len(), index, 0, packet);
     }
 
-    /// A node's timers: what is due happens.
+    /// Runs a node's due timers.
     fn wake(&mut self, index: usize) {
         let now = self.now;
         for posted in self.nodes[index].handle_timeout(now) {
@@ -226,12 +223,11 @@ impl World {
         self.settle(index);
     }
 
-    /// The last packets sent by anybody.
+    /// The latest packets of all nodes.
     pub fn recent(&self) -> &VecDeque<Bytes> {
         &self.recent
     }
 
-    /// Runs for a while.
     pub fn run(&mut self, span: Duration) {
         let end = self.now + span;
         let most = MOST_EVENTS_A_SECOND * (1 + end.as_nanos() / 1_000_000_000);
@@ -250,7 +246,7 @@ impl World {
         let mark = match &event {
             Event::Arrival { to, packet, .. } => (*to as u64) << 32 | packet.len() as u64,
             Event::Wakeup { node } => *node as u64,
-            Event::Word { node } => !(*node as u64),
+            Event::NextPing { node } => !(*node as u64),
         };
         let mixed = self.trace.1.rotate_left(7) ^ mark ^ self.now.as_nanos();
         self.trace = (self.trace.0 + 1, mixed.wrapping_mul(0x9E37_79B9_7F4A_7C15));
@@ -262,7 +258,7 @@ impl World {
                 }
             }
             Event::Arrival { from, to, link, packet } => self.arrive(from, to, link, &packet),
-            Event::Word { node } => self.send(node, 100),
+            Event::NextPing { node } => self.send(node, 100),
             Event::Wakeup { node } => {
                 let due = self.nodes[node].wakeup.is_some_and(|at| at <= self.now);
                 if due && !self.nodes[node].frozen {
@@ -288,8 +284,8 @@ impl World {
             self.post(index, posted);
         }
         let node = &mut self.nodes[index];
-        if std::mem::take(&mut node.goes_on) {
-            self.schedule(now + ANSWER, Event::Word { node: index });
+        if std::mem::take(&mut node.is_ping_delivered) {
+            self.schedule(now + PING_DELAY, Event::NextPing { node: index });
         }
         let node = &mut self.nodes[index];
         let Some(at) = node.next_deadline() else { return };
@@ -300,8 +296,8 @@ impl World {
         }
     }
 
-    fn post(&mut self, from: usize, posted: Posted) {
-        let Posted { to, link, packet } = posted;
+    fn post(&mut self, from: usize, posted: Datagram) {
+        let Datagram { to, link, packet } = posted;
         if to >= self.nodes.len() || (self.links.is_some() && packet.len() > PATH) {
             return;
         }

@@ -1,60 +1,56 @@
-//! Full copies, and the changes that overtake them.
+//! Synchronizes full copies of the CIB while it keeps changing.
 //!
-//! Who is asked for a copy sends the document as it was when the request came. Changes that the group
-//! delivers between the request and the copy are not in it; those who get it have noted them, and make
-//! them again upon it. Without that, nobody could take a copy while the document changes all the time,
-//! and no node could join.
+//! A copy contains the CIB as it was when the sync request was delivered. Receivers record the
+//! changes that are delivered between the request and the copy, and replay them on the copy.
+//! Otherwise no node could join while the CIB changes continuously.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use base::Time;
+use base::{Now, Time};
 use cib::{CibVersion, Op, diff, digest};
 use xml::{Element, Node};
 
-use super::core::{Based, Ctx};
+use super::core::Based;
 use super::messages;
 
-/// A copy that takes longer does not come.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// So many changes are noted for a copy. Beyond them it is taken or refused as it is.
+/// A copy that has not arrived by then is no longer expected.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(60);
+/// Limit on the changes recorded per copy. Above it, the copy is handled without replay.
 const CHANGES_MAX: usize = 10_000;
-/// Copies that are awaited at once.
-const AWAITED_MAX: usize = 8;
+/// Limit on concurrent sync requests.
+const PENDING_MAX: usize = 8;
 
-/// Who asked, and with which call.
 #[derive(Debug, PartialEq, Eq)]
-struct Question {
+struct SyncRequestId {
     node: String,
     client: String,
     call: String,
 }
 
-impl Question {
-    fn new(node: &str, message: &Element) -> Question {
+impl SyncRequestId {
+    fn new(node: &str, message: &Element) -> SyncRequestId {
         let text = |name: &str| message.get(name).unwrap_or("").to_owned();
         let node = node.to_ascii_lowercase();
-        Question { node, client: text("cib_clientid"), call: text("cib_callid") }
+        SyncRequestId { node, client: text("cib_clientid"), call: text("cib_callid") }
     }
 }
 
-/// A copy that somebody asked for and that has not come yet.
+/// A copy that was requested and has not arrived yet.
 #[derive(Debug)]
-struct Awaited {
-    question: Question,
+struct PendingSync {
+    request_id: SyncRequestId,
     until: Time,
-    /// The document when the question came.
+    /// The CIB at the time of the request.
     document: Arc<Element>,
-    /// What the group delivered since.
+    /// Changes delivered since the request.
     changes: Vec<(Op, Element)>,
 }
 
-/// The copies that are awaited.
 #[derive(Debug, Default)]
-pub(super) struct Copies(Vec<Awaited>);
+pub(super) struct PendingSyncs(Vec<PendingSync>);
 
-impl Copies {
-    /// A change was delivered.
+impl PendingSyncs {
     pub(super) fn note(&mut self, now: Time, op: Op, message: &Element) {
         self.0.retain(|copy| copy.until > now && copy.changes.len() < CHANGES_MAX);
         for copy in &mut self.0 {
@@ -63,32 +59,32 @@ impl Copies {
     }
 }
 
-/// Whether a copy is what its sender had. One that is not is refused like any other replacement.
+/// Checks the digest. A corrupt copy is rejected like any other invalid replacement.
 fn is_intact(message: &Element, copy: &Element) -> bool {
     message.get("digest").is_none_or(|wanted| digest::is_v2(copy, wanted))
 }
 
 impl Based {
-    /// A request for a copy was delivered, which a node made.
+    /// Starts recording changes for a sync request from `node`.
     pub(super) fn await_copy(&mut self, now: Time, node: &str, request: &Element) {
         let copies = &mut self.copies.0;
         copies.retain(|copy| copy.until > now);
-        if copies.len() >= AWAITED_MAX {
+        if copies.len() >= PENDING_MAX {
             copies.remove(0);
         }
-        copies.push(Awaited {
-            question: Question::new(node, request),
-            until: now + PATIENCE,
+        copies.push(PendingSync {
+            request_id: SyncRequestId::new(node, request),
+            until: now + SYNC_TIMEOUT,
             document: Arc::clone(&self.cib),
             changes: Vec::new(),
         });
     }
 
-    /// A copy came; `answer` says whether one of our clients asked for it.
-    pub(super) fn take_copy(&mut self, ctx: Ctx<'_>, mut message: Element, answer: bool) {
+    /// Applies a copy; `answer` is true if a local client requested it.
+    pub(super) fn on_copy(&mut self, now: Now, mut message: Element, answer: bool) {
         let node = message.get("cib_isreplyto").unwrap_or("");
-        let question = Question::new(node, &message);
-        let awaited = self.copies.0.iter().position(|copy| copy.question == question);
+        let request_id = SyncRequestId::new(node, &message);
+        let awaited = self.copies.0.iter().position(|copy| copy.request_id == request_id);
         let awaited = awaited.map(|at| self.copies.0.remove(at));
         let copy = messages::field(&message, "cib_calldata").cloned();
         if let (Some(awaited), Some(copy)) = (awaited, copy)
@@ -96,23 +92,23 @@ impl Based {
             && CibVersion::of(&copy) >= CibVersion::of(&awaited.document)
             && is_intact(&message, &copy)
         {
-            // Who had all of it already makes nothing again.
+            // No replay is needed if our CIB already matched the copy.
             let document = if diff::same(&copy, &awaited.document) {
                 Arc::clone(&self.cib)
             } else {
                 awaited.changes.iter().fold(copy, |document, (op, change)| {
                     let input = messages::field(change, "cib_calldata");
-                    let outcome = self.outcome(ctx, *op, change, input, &document, false);
+                    let outcome = self.outcome(now, *op, change, input, &document, false);
                     outcome.document.unwrap_or(document)
                 })
             };
-            // The digest was that of the copy as it was sent.
+            // The digest does not cover the replayed changes.
             message.unset("digest");
             if let Some(data) = message.child_mut("cib_calldata") {
                 *data.nodes_mut() = vec![Node::Element(document)];
             }
         }
-        self.copies.note(ctx.now, Op::Replace, &message);
-        self.execute(ctx, Op::Replace, &message, answer);
+        self.copies.note(now.mono, Op::Replace, &message);
+        self.execute(now, Op::Replace, &message, answer);
     }
 }

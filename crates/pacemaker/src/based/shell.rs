@@ -1,11 +1,12 @@
-//! The CIB manager's daemon: one loop around the core.
+//! The event loop of `pacemaker-based`.
 //!
-//! Descriptors in the loop: the endpoints `cib_ro`, `cib_rw` and `cib_shm`, the CPG group `cib`,
-//! signals, and what [remote access](super::remote) has.
+//! It polls the IPC endpoints `cib_ro`, `cib_rw` and `cib_shm`, the CPG group `cib`, signals, and
+//! the descriptors of [remote access](super::remote).
 
 use std::io;
 use std::sync::Arc;
 
+use base::options::{self, Opt, Parsed, UsageError, flag, value};
 use base::{CrmExit, Time};
 use cib::store::{DIRECTORY, Source, Store};
 use cib::{CibVersion, Rc};
@@ -14,35 +15,29 @@ use pacemaker_client::cib::kept::Question;
 use qb::access::Door;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 
-use super::core::{Based, Ctx, NewClient, Output};
-use super::disk::Disk;
+use super::core::{Based, Input, NewClient, Output};
+use super::disk::{Disk, format_date};
 use super::messages;
-use super::remote::doors::{Change, Doors, FIRST_TOKEN};
+use super::remote::listeners::{ClientEvent, FIRST_TOKEN, RemoteListeners};
 use super::remote::login;
 use crate::cluster::group::{Event as GroupEvent, Group};
-use crate::cluster::message::{Kind, To};
-use crate::cluster::wire::{Wire, host_name};
+use crate::cluster::message::Kind;
+use crate::cluster::wire::{self, Wire, host_name};
 use crate::daemon;
 use crate::service::{Event, Service};
 use cib::settings::Daemon;
 
 const SERVICES: [Door; 3] = [Door::CibRo, Door::CibRw, Door::CibShm];
-/// Ways in: the endpoints and, last, TCP. A client's number is its connection's times their
-/// number, plus which it is.
-const N_WAYS: u64 = SERVICES.len() as u64 + 1;
+/// The IPC endpoints plus TCP. A client's number is `connection * N_ENDPOINTS + endpoint`.
+const N_ENDPOINTS: u64 = SERVICES.len() as u64 + 1;
 const REMOTE: u64 = SERVICES.len() as u64;
-/// Requests of remote clients before others have their turn.
-const REMOTE_TURNS: usize = 64;
+/// Limit on remote requests per pass of the event loop.
+const REMOTE_BATCH: usize = 64;
 const CLUSTER: Token = Token(10);
 const SIGNALS: Token = Token(11);
 
-/// Local time as `cib-last-written` has it.
-pub fn date() -> String {
-    jiff::Zoned::now().strftime("%a %b %e %H:%M:%S %Y").to_string()
-}
-
-/// What this node kept of its past, as a request asks for it.
-fn kept(request: &xml::Element) -> Result<xml::Element, Rc> {
+/// Reads the requested logs or scheduler inputs of this node.
+fn read_history(request: &xml::Element) -> Result<xml::Element, Rc> {
     let question = messages::field(request, "cib_calldata").and_then(|data| Question::read(data));
     let log = std::env::var("PCMK_logfile").ok().map(|log| base::paths::named(&log));
     let answer = question.ok_or(Rc::EINVAL)?.answer(base::paths::root(), log.as_deref());
@@ -52,55 +47,61 @@ fn kept(request: &xml::Element) -> Result<xml::Element, Rc> {
     })
 }
 
-/// What the command line asks for beside what all daemons know.
-struct Wishes {
+const OPTIONS: &[Opt] = &[
+    flag("stand-alone", 's', "", "Run without a cluster"),
+    flag("disk-writes", 'w', "", "Write the CIB to disk (the default)"),
+    value("cib-root", 'r', "DIR", "", "Directory of the CIB"),
+    flag("verbose", 'V', "common", ""),
+    value("logfile", 'l', "FILE", "common", ""),
+];
+
+struct Args {
     stand_alone: bool,
     directory: String,
+    /// The remaining command line, for [`daemon::start`].
     rest: Vec<String>,
 }
 
-fn wishes(args: &[String]) -> Wishes {
-    let mut wishes =
-        Wishes { stand_alone: false, directory: DIRECTORY.to_owned(), rest: Vec::new() };
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        match word.as_str() {
-            "-s" | "--stand-alone" => wishes.stand_alone = true,
-            // Writes are on unless the disk refuses.
-            "-w" | "--disk-writes" => {}
-            "-r" | "--cib-root" => {
-                if let Some(directory) = words.next() {
-                    wishes.directory.clone_from(directory);
-                }
-            }
-            other => match other.strip_prefix("--cib-root=") {
-                Some(directory) => wishes.directory = directory.to_owned(),
-                None => wishes.rest.push(other.to_owned()),
-            },
+fn parse_args(args: &[String]) -> Args {
+    let words = args.get(1..).unwrap_or_default();
+    let parsed = match options::parse(OPTIONS, words) {
+        Ok(parsed) => parsed,
+        // A final option that lacks its value is ignored.
+        Err(UsageError::MissingArgument(_)) => return parse_args(&args[..words.len()]),
+        // `daemon::start` handles `--help` and `--version`, and rejects other options.
+        Err(UsageError::Unknown(option) | UsageError::UnexpectedArgument(option)) => {
+            let command = words.first().filter(|word| !word.starts_with('-')).cloned();
+            let typed = words.iter().find(|word| word.starts_with(&format!("{option}=")));
+            let rest = command.into_iter().chain([typed.cloned().unwrap_or(option)]).collect();
+            Parsed { items: Vec::new(), rest }
         }
-    }
-    wishes
+    };
+    let mut rest: Vec<String> = args.iter().take(1).chain(&parsed.rest).cloned().collect();
+    rest.extend(std::iter::repeat_n("-V".to_owned(), parsed.count("verbose")));
+    rest.extend(parsed.value("logfile").map(|file| format!("--logfile={file}")));
+    let directory = parsed.value("cib-root").map_or_else(|| DIRECTORY.to_owned(), str::to_owned);
+    Args { stand_alone: parsed.has("stand-alone"), directory, rest }
 }
 
 /// `pacemaker-based`.
 pub fn main(args: &[String]) -> i32 {
-    let wishes = wishes(args);
-    if wishes.rest.get(1).is_some_and(|word| word == "metadata") {
+    let args = parse_args(args);
+    if args.rest.get(1).is_some_and(|word| word == "metadata") {
         print!("{}", daemon::metadata(Daemon::Based));
         return CrmExit::Ok.code();
     }
-    // Not for people: the daemon runs itself so, to have a password judged.
-    if wishes.rest.get(1).is_some_and(|word| word == login::WORD) {
+    // Internal: the daemon re-executes itself to check a password.
+    if args.rest.get(1).is_some_and(|word| word == login::SUBCOMMAND) {
         return login::main();
     }
-    if let Err(exit) = daemon::start("pacemaker-based", &wishes.rest) {
+    if let Err(exit) = daemon::start("pacemaker-based", &args.rest) {
         return exit;
     }
     base::notice!("Starting Pacemaker CIB manager");
-    match run(&wishes) {
+    match run(&args) {
         Ok(exit) => exit,
         Err(error) => {
-            base::crit!("Cannot go on: {error}");
+            base::crit!("Exiting after a fatal error: {error}");
             CrmExit::Fatal.code()
         }
     }
@@ -112,38 +113,38 @@ struct Shell {
     cluster: Option<(Wire, Group)>,
     core: Based,
     disk: Disk,
-    doors: Doors,
-    length: Length,
+    listeners: RemoteListeners,
+    length: CachedSize,
     exit: Option<i32>,
 }
 
-/// How long the document is as text: measured now and then, as that takes longer than a change.
+/// The size of the serialized CIB. It is cached because measuring costs more than a change.
 #[derive(Debug, Default)]
-struct Length {
+struct CachedSize {
     bytes: usize,
     version: Option<CibVersion>,
     not_before: Time,
 }
 
-/// The share of the time that may go into measuring, as its inverse.
-const MEASURING: u32 = 500;
+/// After measuring, wait for this multiple of the time it took.
+const MEASURE_PAUSE_FACTOR: u32 = 500;
 
-impl Length {
+impl CachedSize {
     fn of(&mut self, document: &xml::Element) -> usize {
         let (now, version) = (qb::mainloop::now(), Some(CibVersion::of(document)));
         if self.version != version && now >= self.not_before {
             self.bytes = document.to_text().len();
             self.version = version;
             let end = qb::mainloop::now();
-            self.not_before = end + end.since(now) * MEASURING;
+            self.not_before = end + end.since(now) * MEASURE_PAUSE_FACTOR;
         }
         self.bytes
     }
 }
 
-fn run(wishes: &Wishes) -> io::Result<i32> {
+fn run(args: &Args) -> io::Result<i32> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
-    let store = Store::new(&wishes.directory, account::daemon_ids());
+    let store = Store::new(&args.directory, account::daemon_ids());
     let loaded = store.load().map_err(|error| {
         io::Error::new(error.kind(), format!("{}: {error}", store.path().display()))
     })?;
@@ -157,16 +158,19 @@ fn run(wishes: &Wishes) -> io::Result<i32> {
         Source::Backup(path) => base::warning!("Using the backup {}", path.display()),
         Source::Nothing => base::warning!("Continuing with an empty configuration."),
     }
-    let cluster = if wishes.stand_alone {
-        None
-    } else {
-        let connected = Wire::connect("cib", true);
-        Some(connected.map_err(|error| io::Error::other(format!("no cluster: {error}")))?)
-    };
+    let cluster =
+        if args.stand_alone {
+            None
+        } else {
+            let connected = Wire::connect("cib", true);
+            Some(connected.map_err(|error| {
+                io::Error::other(format!("cannot connect to the cluster: {error}"))
+            })?)
+        };
     let node = cluster.as_ref().map_or_else(host_name, |(_, group)| group.own_name().to_owned());
     let disk = Disk::new(store, Arc::new(loaded.document.clone()))?;
-    let mut core = Based::new(&node, loaded.document, account::groups_of_user);
-    if wishes.stand_alone {
+    let mut core = Based::new(&node, loaded.document, account::groups_of_user, format_date);
+    if args.stand_alone {
         core.set_stand_alone();
     }
     let lp = Loop::new()?;
@@ -177,12 +181,14 @@ fn run(wishes: &Wishes) -> io::Result<i32> {
         cluster,
         core,
         disk,
-        doors: Doors::default(),
-        length: Length::default(),
+        listeners: RemoteListeners::default(),
+        length: CachedSize::default(),
         exit: None,
     };
     if let Some((wire, _)) = &mut shell.cluster {
-        wire.join().map_err(|error| io::Error::other(format!("cannot join the group: {error}")))?;
+        wire.join().map_err(|error| {
+            io::Error::other(format!("cannot join the corosync process group: {error}"))
+        })?;
         shell.lp.add(wire.fd(), CLUSTER, Interest::READ)?;
     }
     for (at, door) in SERVICES.into_iter().enumerate() {
@@ -200,7 +206,7 @@ impl Shell {
         let mut events = Vec::new();
         loop {
             let group = self.cluster.as_ref().and_then(|(_, group)| group.next_deadline());
-            let remote = self.doors.next_deadline(qb::mainloop::now());
+            let remote = self.listeners.next_deadline(qb::mainloop::now());
             let deadline = self.core.next_deadline().into_iter().chain(group).chain(remote).min();
             self.lp.wait(deadline, &mut events)?;
             for event in &events {
@@ -208,12 +214,13 @@ impl Shell {
                     CLUSTER => self.on_cluster(),
                     SIGNALS => self.on_signals(signals),
                     token if token.0 >= FIRST_TOKEN => {
-                        self.doors.on_event(&self.lp, qb::mainloop::now(), event);
+                        self.listeners.on_event(&self.lp, qb::mainloop::now(), event);
                     }
                     Token(at) => self.on_ipc(at as usize),
                 }
             }
-            self.with_core(Based::timed_out);
+            self.core.handle_timeout(wire::now());
+            self.drain();
             self.on_remote();
             if let Some(exit) = self.exit {
                 if let Some((wire, _)) = &mut self.cluster {
@@ -235,49 +242,54 @@ impl Shell {
                 for service in &mut self.services {
                     service.refuse_new_clients();
                 }
-                self.doors.shut(&self.lp);
-                self.with_core(Based::shut_down);
+                self.listeners.shut_down(&self.lp);
+                self.handle_input(Input::Shutdown);
             }
         }
     }
 
-    /// Serves who came over TCP, and sends what there is for them.
+    /// Handles the requests of TCP clients and flushes their output.
     fn on_remote(&mut self) {
-        let number = |conn: u64| conn * N_WAYS + REMOTE;
+        let number = |conn: u64| conn * N_ENDPOINTS + REMOTE;
         let now = qb::mainloop::now();
-        self.doors.follow(&self.lp, now, self.core.document());
-        self.doors.timed_out(&self.lp, now);
-        let mut turns = REMOTE_TURNS;
+        self.listeners.configure(&self.lp, now, self.core.document());
+        self.listeners.handle_timeout(&self.lp, now);
+        let mut turns = REMOTE_BATCH;
         loop {
-            let changes = self.doors.changes();
+            let changes = self.listeners.changes();
             let nothing_new = changes.is_empty();
             for change in changes {
                 match change {
-                    Change::Came { conn, uuid, user } => {
+                    ClientEvent::Connected { conn, uuid, user } => {
                         let privileged = account::is_privileged(&user);
                         let new = NewClient { uuid, user, pid: 0, privileged, is_remote: true };
-                        self.core.client_connected(number(conn), new);
+                        self.handle_input(Input::Connected(number(conn), new));
                     }
-                    Change::Went(conn) => {
-                        self.with_core(|core, ctx| core.client_gone(ctx, number(conn)));
+                    ClientEvent::Disconnected(conn) => {
+                        self.handle_input(Input::Disconnected(number(conn)));
                     }
                 }
             }
-            let request = if turns > 0 { self.doors.next_request() } else { None };
+            let request = if turns > 0 { self.listeners.next_request() } else { None };
             let Some((conn, xml)) = request else {
-                self.doors.settle(&self.lp, now);
+                self.listeners.flush(&self.lp, now);
                 if nothing_new {
                     return;
                 }
                 continue;
             };
             turns -= 1;
-            self.with_core(|core, ctx| core.client_request(ctx, number(conn), 0, 0, Some(xml)));
+            self.handle_input(Input::Request {
+                client: number(conn),
+                id: 0,
+                flags: 0,
+                xml: Some(xml),
+            });
         }
     }
 
     fn on_ipc(&mut self, at: usize) {
-        let number = |conn: u64| conn * N_WAYS + at as u64;
+        let number = |conn: u64| conn * N_ENDPOINTS + at as u64;
         let length = self.length.of(self.core.document());
         if let Some(service) = self.services.get_mut(at) {
             service.expect_documents(length);
@@ -295,14 +307,17 @@ impl Shell {
                             privileged: client.privileged,
                             is_remote: false,
                         };
-                        self.core.client_connected(number(conn), new);
+                        self.handle_input(Input::Connected(number(conn), new));
                     }
                 }
-                Event::Request(conn, request) => self.with_core(|core, ctx| {
-                    core.client_request(ctx, number(conn), request.id, request.flags, request.xml);
+                Event::Request(conn, request) => self.handle_input(Input::Request {
+                    client: number(conn),
+                    id: request.id,
+                    flags: request.flags,
+                    xml: request.xml,
                 }),
                 Event::Disconnected(conn) => {
-                    self.with_core(|core, ctx| core.client_gone(ctx, number(conn)));
+                    self.handle_input(Input::Disconnected(number(conn)));
                 }
             }
         }
@@ -317,10 +332,11 @@ impl Shell {
                 return;
             }
         };
+        self.core.handle_input(wire::now(), Input::ActivePeers(group.peers().n_active()));
         for event in events {
             match event {
                 GroupEvent::Message { name, xml, .. } => {
-                    self.with_core(|core, ctx| core.peer_message(ctx, &name, xml));
+                    self.handle_input(Input::Peer(&name, xml));
                 }
                 GroupEvent::Refused { from, why } => {
                     base::error!("Dropping a message of node {from}: {why}");
@@ -336,24 +352,21 @@ impl Shell {
         self.drain();
     }
 
-    fn with_core(&mut self, call: impl FnOnce(&mut Based, Ctx<'_>)) {
-        let date = date();
-        let n_active = self.cluster.as_ref().map_or(1, |(_, group)| group.peers().n_active());
-        let ctx = Ctx { now: qb::mainloop::now(), date: &date, n_active };
-        call(&mut self.core, ctx);
+    fn handle_input(&mut self, input: Input<'_>) {
+        self.core.handle_input(wire::now(), input);
         self.drain();
     }
 
     fn service_of(&mut self, client: u64) -> Option<(&mut Service, u64)> {
-        let service = self.services.get_mut((client % N_WAYS) as usize)?;
-        Some((service, client / N_WAYS))
+        let service = self.services.get_mut((client % N_ENDPOINTS) as usize)?;
+        Some((service, client / N_ENDPOINTS))
     }
 
     fn drain(&mut self) {
         while let Some(output) = self.core.poll_output() {
             match output {
-                Output::Respond { client, xml, .. } if client % N_WAYS == REMOTE => {
-                    self.doors.send(client / N_WAYS, &xml);
+                Output::Respond { client, xml, .. } if client % N_ENDPOINTS == REMOTE => {
+                    self.listeners.send(client / N_ENDPOINTS, &xml);
                 }
                 Output::Respond { client, id, flags, xml } => {
                     if let Some((service, conn)) = self.service_of(client)
@@ -362,15 +375,15 @@ impl Shell {
                         service.respond(conn, id, flags, &messages::shortened(&xml));
                     }
                 }
-                Output::Event { clients, xml } => {
-                    for client in clients.iter().filter(|client| **client % N_WAYS == REMOTE) {
-                        self.doors.send(client / N_WAYS, &xml);
+                Output::Notify { clients, xml } => {
+                    for client in clients.iter().filter(|client| **client % N_ENDPOINTS == REMOTE) {
+                        self.listeners.send(client / N_ENDPOINTS, &xml);
                     }
                     for (at, service) in self.services.iter_mut().enumerate() {
                         let own: Vec<u64> = clients
                             .iter()
-                            .filter(|client| **client % N_WAYS == at as u64)
-                            .map(|client| client / N_WAYS)
+                            .filter(|client| **client % N_ENDPOINTS == at as u64)
+                            .map(|client| client / N_ENDPOINTS)
                             .collect();
                         if own.is_empty() {
                             continue;
@@ -386,40 +399,47 @@ impl Shell {
                         service.set_backlog_limit(conn, limit);
                     }
                 }
-                Output::Disconnect(client) if client % N_WAYS == REMOTE => {
-                    self.doors.disconnect(client / N_WAYS);
+                Output::Disconnect(client) if client % N_ENDPOINTS == REMOTE => {
+                    self.listeners.disconnect(client / N_ENDPOINTS);
                 }
                 Output::Disconnect(client) => {
                     if let Some((service, conn)) = self.service_of(client) {
                         service.disconnect(conn);
                     }
                 }
-                Output::Peer { to, xml } => self.send(to.as_deref(), &xml),
+                Output::Send { to, xml } => {
+                    if let Some((_, group)) = &mut self.cluster {
+                        group.send_to(to.as_deref(), Kind::Cib, &xml);
+                    }
+                }
                 Output::Persist(document) => self.disk.write(document),
-                Output::Kept { to, request } => {
-                    let found = kept(&request);
-                    self.core.kept(to.as_deref(), &request, found);
+                Output::ReadHistory { to, request } => {
+                    let result = read_history(&request);
+                    self.core.handle_input(wire::now(), Input::HistoryRead { to, request, result });
                 }
                 Output::Exit(code) => self.exit = Some(code),
-                Output::Note(priority, text) => base::log!(priority, "{text}"),
+                Output::Log(priority, text) => base::log!(priority, "{text}"),
             }
         }
         if let Some((wire, group)) = &mut self.cluster {
             wire.flush(group);
         }
     }
+}
 
-    fn send(&mut self, to: Option<&str>, xml: &xml::Element) {
-        let Some((_, group)) = &mut self.cluster else { return };
-        let to = match to {
-            None => To::All,
-            Some(name) => match group.peers().by_name(name) {
-                Some(peer) => To::Node { id: peer.id, name: name.to_owned() },
-                // Its id is not known before its daemon has spoken: id 0 on the wire leaves it to
-                // the name, which every receiver compares with its own.
-                None => To::Node { id: base::NodeId(0), name: name.to_owned() },
-            },
-        };
-        group.send(&to, Kind::Cib, xml);
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn common_options_are_passed_on() {
+        for (line, rest) in [
+            ("d -s -VV -r x -l y", "d -V -V --logfile=y"),
+            ("d -w metadata", "d metadata"),
+            ("d -s --help", "d --help"),
+            ("d --verbose=1", "d --verbose=1"),
+            ("d -r", "d"),
+        ] {
+            let args: Vec<String> = line.split(' ').map(str::to_owned).collect();
+            assert_eq!(super::parse_args(&args).rest.join(" "), rest);
+        }
     }
 }

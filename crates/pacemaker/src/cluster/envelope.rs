@@ -21,7 +21,7 @@ impl References {
     }
 }
 
-/// What a request says besides its reference.
+/// The header fields of a request, except for its reference.
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
     /// The operation (`crm_task`).
@@ -32,11 +32,11 @@ pub struct Request<'a> {
     pub sys_to: &'a str,
     /// Sending subsystem.
     pub sys_from: &'a str,
-    /// The feature set that we speak.
+    /// The sender's feature set.
     pub version: FeatureSet,
 }
 
-/// Builds a request. `origin` is only for people who read captures.
+/// Builds a request. `origin` is only a debugging aid.
 pub fn request(
     origin: &str,
     what: &Request<'_>,
@@ -61,7 +61,7 @@ pub fn request(
     message
 }
 
-/// Builds the reply to `to`: same version, task and reference, ends swapped.
+/// Builds the reply to `to`: same version, task and reference, with sender and recipient swapped.
 pub fn reply(origin: &str, to: &Element, data: Option<Element>) -> Element {
     let mut message = Element::new("create_reply_adv")
         .with("origin", origin)
@@ -111,11 +111,11 @@ mod tests {
         let mut asked = request("f", &what, "ping-x-1-0", Some(Element::new("d")));
         assert_eq!(data(&asked).unwrap().name(), "d");
         asked.set("src", "n1");
-        let told = reply("g", &asked, None);
-        assert_eq!(told.get("crm_host_to"), Some("n1"));
-        assert_eq!(told.get("crm_sys_to"), Some("x"));
-        assert_eq!(told.get("crm_sys_from"), Some("crmd"));
-        assert_eq!(told.get("reference"), Some("ping-x-1-0"));
-        assert_eq!(told.get("version"), Some("3.20.5"));
+        let claimed = reply("g", &asked, None);
+        assert_eq!(claimed.get("crm_host_to"), Some("n1"));
+        assert_eq!(claimed.get("crm_sys_to"), Some("x"));
+        assert_eq!(claimed.get("crm_sys_from"), Some("crmd"));
+        assert_eq!(claimed.get("reference"), Some("ping-x-1-0"));
+        assert_eq!(claimed.get("version"), Some("3.20.5"));
     }
 }

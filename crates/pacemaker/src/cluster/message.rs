@@ -1,8 +1,8 @@
 //! The message that Pacemaker's daemons send each other through a CPG group: a packed header of
 //! 592 bytes and the text of an XML element, compressed when it is large.
 //!
-//! Source: `spec/pacemaker-cluster.md` §1.2–1.4. A receiver acts on the header only to tell
-//! whether the message is for it; the origin is what CPG says, never what the header says.
+//! Source: `spec/pacemaker-cluster.md` §1.2–1.4. The header only selects the recipient. The
+//! sender's node id always comes from CPG.
 
 use base::NodeId;
 use base::limits::TEXT_MAX;
@@ -22,7 +22,6 @@ const NAME_SIZE: usize = 256;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u32)]
 pub enum Kind {
-    /// Nothing in particular.
     None = 0,
     /// pacemakerd.
     Ais = 1,
@@ -63,29 +62,26 @@ impl Kind {
 /// Where a message goes: to every member of the group or to one node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum To {
-    /// Everybody, the sender too.
+    /// All members, including the sender.
     All,
     /// One node; the others drop it.
     Node {
         /// Its id; 0 while only its name is known.
         id: NodeId,
-        /// Its name.
         name: String,
     },
 }
 
-/// What a decoded message says.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Decoded {
-    /// Name of the sender as it calls itself; empty if it did not say.
+    /// The sender's name from the header; may be empty.
     pub sender_name: String,
-    /// The element.
     pub xml: Element,
 }
 
-/// Why a delivered message is not handed on.
+/// Why a delivered message is dropped.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum Drop {
+pub enum DropReason {
     /// It is for another node; nothing is wrong.
     #[error("message is for another node")]
     NotForUs,
@@ -97,18 +93,16 @@ pub enum Drop {
         /// Id CPG reports.
         actual: NodeId,
     },
-    /// Sizes or marks contradict each other.
+    /// The header is inconsistent, or the text is not terminated.
     #[error("invalid message: {0}")]
     Malformed(&'static str),
-    /// The compressed text cannot be restored.
     #[error("could not decompress message")]
     Compression,
-    /// The text is no XML.
     #[error("invalid XML in message: {0}")]
     Xml(String),
 }
 
-/// Makes the bytes of a message. `seq` counts the messages of this process from 1.
+/// Serializes a message. `seq` counts the messages of this process from 1.
 pub fn encode(seq: u32, pid: u32, own_name: &str, kind: Kind, to: &To, xml: &Element) -> Vec<u8> {
     let mut text = xml.to_text().into_bytes();
     text.push(0);
@@ -135,49 +129,54 @@ pub fn encode(seq: u32, pid: u32, own_name: &str, kind: Kind, to: &To, xml: &Ele
 }
 
 /// Reads a message that CPG delivered from `from`, if it is meant for this node.
-pub fn decode(bytes: &[u8], from: NodeId, own_id: NodeId, own_name: &str) -> Result<Decoded, Drop> {
+pub fn decode(
+    bytes: &[u8],
+    from: NodeId,
+    own_id: NodeId,
+    own_name: &str,
+) -> Result<Decoded, DropReason> {
     if bytes.len() <= HEADER_SIZE {
-        return Err(Drop::Malformed("shorter than its header"));
+        return Err(DropReason::Malformed("shorter than its header"));
     }
     let claimed = get(bytes, SENDER_OFF);
     if claimed != 0 && claimed != from.0 {
-        return Err(Drop::Forged { claimed, actual: from });
+        return Err(DropReason::Forged { claimed, actual: from });
     }
     let host_id = get(bytes, HOST_OFF);
     if host_id != 0 && host_id != own_id.0 {
-        return Err(Drop::NotForUs);
+        return Err(DropReason::NotForUs);
     }
     if get(bytes, HOST_OFF + 16) != 0
         && !get_name(bytes, HOST_OFF).eq_ignore_ascii_case(own_name.as_bytes())
     {
-        return Err(Drop::NotForUs);
+        return Err(DropReason::NotForUs);
     }
     if get(bytes, 16) != HEADER_OK as u32 {
-        return Err(Drop::Malformed("error mark in the header"));
+        return Err(DropReason::Malformed("the header has an error code"));
     }
     let payload = &bytes[HEADER_SIZE..];
     let (size, compressed_size) = (get(bytes, 584) as usize, get(bytes, 588) as usize);
     let compressed = get(bytes, 28) != 0;
     let expected = if compressed { compressed_size } else { size };
     if get(bytes, 8) as usize != HEADER_SIZE + expected || payload.len() < expected {
-        return Err(Drop::Malformed("sizes do not match"));
+        return Err(DropReason::Malformed("sizes do not match"));
     }
     let payload = &payload[..expected];
     let restored;
     let text = if compressed {
-        restored = decompress(payload, size).ok_or(Drop::Compression)?;
+        restored = decompress(payload, size).ok_or(DropReason::Compression)?;
         restored.as_slice()
     } else {
         payload
     };
     let Some((0, text)) = text.split_last() else {
-        return Err(Drop::Malformed("text without its end mark"));
+        return Err(DropReason::Malformed("the text is not NUL-terminated"));
     };
     if text.last().is_none_or(|byte| *byte == 0) {
-        return Err(Drop::Malformed("empty text"));
+        return Err(DropReason::Malformed("empty text"));
     }
     let text = String::from_utf8_lossy(text);
-    let xml = xml::parse(&text).map_err(|error| Drop::Xml(error.to_string()))?;
+    let xml = xml::parse(&text).map_err(|error| DropReason::Xml(error.to_string()))?;
     let sender_name = String::from_utf8_lossy(get_name(bytes, SENDER_OFF)).into_owned();
     Ok(Decoded { sender_name, xml })
 }
@@ -192,8 +191,8 @@ fn get(bytes: &[u8], at: usize) -> u32 {
     u32::from_le_bytes(word)
 }
 
-/// Writes the size and the name of a host struct. Names longer than the field are cut: corosync
-/// refuses them long before.
+/// Writes the size and name fields of a host struct. Overlong names are truncated; corosync rejects
+/// them anyway.
 fn put_name(out: &mut [u8], host: usize, name: &str) {
     let name = &name.as_bytes()[..name.len().min(NAME_SIZE - 1)];
     put(out, host + 16, name.len() as u32);
@@ -262,17 +261,17 @@ mod tests {
         let bytes = encode(1, 9, "node1", Kind::Cib, &to, &sample());
         let got = decode(&bytes, PEER, US, "NODE2").unwrap();
         assert_eq!((got.sender_name.as_str(), &got.xml), ("node1", &sample()));
-        assert_eq!(decode(&bytes, PEER, NodeId(3), "node2"), Err(Drop::NotForUs));
-        assert_eq!(decode(&bytes, PEER, US, "other"), Err(Drop::NotForUs));
+        assert_eq!(decode(&bytes, PEER, NodeId(3), "node2"), Err(DropReason::NotForUs));
+        assert_eq!(decode(&bytes, PEER, US, "other"), Err(DropReason::NotForUs));
     }
 
-    /// At start a daemon may have to address a peer of which it has heard nothing but the name.
+    /// At startup a daemon may know a peer's name but not its id.
     #[test]
     fn a_name_alone_finds_its_node() {
         let to = To::Node { id: NodeId(0), name: "node2".into() };
         let bytes = encode(1, 9, "node1", Kind::Cib, &to, &sample());
         assert_eq!(decode(&bytes, PEER, US, "node2").unwrap().xml, sample());
-        assert_eq!(decode(&bytes, PEER, NodeId(3), "node3"), Err(Drop::NotForUs));
+        assert_eq!(decode(&bytes, PEER, NodeId(3), "node3"), Err(DropReason::NotForUs));
     }
 
     #[test]
@@ -290,7 +289,7 @@ mod tests {
         put(&mut bytes, SENDER_OFF, 5);
         assert_eq!(
             decode(&bytes, PEER, US, "node2"),
-            Err(Drop::Forged { claimed: 5, actual: PEER })
+            Err(DropReason::Forged { claimed: 5, actual: PEER })
         );
     }
 

@@ -1,4 +1,4 @@
-//! The fencing history: who was fenced when, shared by all fencers.
+//! The fencing history, and its synchronization between fencers.
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.7, `spec/pacemaker-ipc.md` §9.7.
 
@@ -7,10 +7,10 @@ use base::Now;
 use xml::Element;
 
 use super::core::{Core, ReplyTo};
-use super::operation::{Asker, Operation, State};
+use super::operation::{Operation, Requester, State};
 use super::wire::{self, options};
 
-/// Entries kept, and how many are left after tidying up.
+/// Above `ENTRIES_MAX`, the history is trimmed to `ENTRIES_KEPT`.
 const ENTRIES_MAX: usize = 500;
 const ENTRIES_KEPT: usize = 250;
 
@@ -29,11 +29,11 @@ impl Core {
                 data.set("st_target", target.as_str());
             }
             let options = options::CLEANUP | options::DISCARD_REPLY;
-            self.peer(None, history_message(options, data));
+            self.send(None, history_message(options, data));
             return self.answer(to, request, &wire::done(), None);
         }
         if callopt & options::BROADCAST != 0 {
-            self.tell("st_notify_history_synced", &wire::done(), None);
+            self.notify("st_notify_history_synced", &wire::done(), None);
             self.share_history(None);
             return self.answer(to, request, &wire::done(), None);
         }
@@ -54,7 +54,7 @@ impl Core {
         known.map_or_else(|| target.to_owned(), |(name, _)| name.clone())
     }
 
-    /// Tells all fencers what is known here, or only these operations as a difference.
+    /// Broadcasts the whole history, or the given operations as a differential update.
     pub(super) fn share_history(&mut self, only: Option<&[String]>) {
         let mut list = Element::new("st_history");
         if only.is_some() {
@@ -67,10 +67,10 @@ impl Core {
         }
         let data = Element::new("stonith_send_broadcast_history").with_child(list);
         let options = options::BROADCAST | options::DISCARD_REPLY;
-        self.peer(None, history_message(options, data));
+        self.send(None, history_message(options, data));
     }
 
-    /// A fencer tells its history, or wants some of it deleted.
+    /// Handles a peer's history or cleanup request.
     pub(super) fn on_history_message(&mut self, now: Now, from: &str, message: &Element) {
         if wire::number(message, "st_callopt") & options::CLEANUP != 0 {
             let target = message.descendants().skip(1).find_map(|element| element.get("st_target"));
@@ -80,7 +80,7 @@ impl Core {
                     || target.is_some_and(|target| !target.eq_ignore_ascii_case(&op.target))
             });
             if self.operations.len() != before {
-                self.tell("st_notify_history", &wire::done(), None);
+                self.notify("st_notify_history", &wire::done(), None);
             }
             return;
         }
@@ -99,7 +99,8 @@ impl Core {
                     changed = true;
                     let mut theirs = theirs;
                     if !theirs.state.is_final() && theirs.originator == self.own {
-                        // We are said to lead it and know nothing of it: an earlier life of ours.
+                        // An unknown operation with this node as originator belongs to an earlier
+                        // process.
                         theirs.state = State::Failed;
                         theirs.completed = now.epoch;
                         theirs.outcome = wire::invalid(
@@ -119,10 +120,10 @@ impl Core {
                 Some(_) => {}
             }
         }
-        // The end was told while this node heard nobody.
+        // This node missed the result during a partition.
         changed |= !ended.is_empty();
         for theirs in ended {
-            self.was_over(&theirs);
+            self.finish_from_history(&theirs);
         }
         if !is_difference {
             let missing = self.operations.values().filter(|op| !known_there.contains(&op.id));
@@ -133,7 +134,7 @@ impl Core {
         }
         if changed {
             self.trim_history();
-            self.tell("st_notify_history", &wire::done(), None);
+            self.notify("st_notify_history", &wire::done(), None);
         }
     }
 
@@ -169,13 +170,14 @@ fn history_message(options: u32, data: Element) -> Element {
 fn read_entry(entry: &Element) -> Option<Operation> {
     let id = entry.get("st_remote_op").filter(|id| !id.is_empty())?;
     let get = |name: &str| entry.get(name).unwrap_or_default();
-    let asker = Asker { client_name: get("st_clientname").to_owned(), ..Asker::default() };
+    let requester =
+        Requester { client_name: get("st_clientname").to_owned(), ..Requester::default() };
     let mut op = Operation::new(
         id.to_owned(),
         get("st_target"),
         get("st_device_action"),
         get("st_origin"),
-        asker,
+        requester,
     );
     op.unseen = true;
     op.state = State::from_code(wire::number(entry, "st_state"));

@@ -1,4 +1,4 @@
-//! What the fencer has: devices, by clients and by the CIB, and topology levels.
+//! Stores the devices and topology levels that come from clients and from the CIB.
 //!
 //! Source: `spec/pacemaker-ipc.md` §9.3, `spec/pacemaker-cluster.md` §15.4, §15.6.
 
@@ -33,12 +33,12 @@ impl Core {
         }
     }
 
-    /// Puts a device in place of what was there under its id, keeping who else registered it.
+    /// Adds or replaces a device, keeping its other registration sources.
     fn insert_device(&mut self, mut device: Device) {
         device.abilities = self.abilities.get(&device.agent).copied();
         if let Some(known) = self.devices.get(&device.id) {
             if !device.by_cib {
-                // A client that registers it says nothing of that.
+                // Client registrations carry no priority.
                 device.priority = known.priority;
             }
             device.by_api |= known.by_api;
@@ -47,7 +47,7 @@ impl Core {
         }
         if device.abilities.is_none() {
             let agent = device.agent.clone();
-            self.learn(&agent);
+            self.read_metadata(&agent);
         }
         self.devices.insert(device.id.clone(), device);
     }
@@ -69,32 +69,39 @@ impl Core {
         let data = Element::new(kind)
             .with("st_device_id", id)
             .with("st_active", self.devices.len().to_string());
-        self.tell(kind, outcome, Some(data));
+        self.notify(kind, outcome, Some(data));
     }
 
-    pub(super) fn learn(&mut self, agent: &str) {
-        if self.learning.insert(agent.to_owned()) {
-            self.outputs.push_back(Output::Learn { agent: agent.to_owned() });
+    pub(super) fn read_metadata(&mut self, agent: &str) {
+        if self.reading_metadata.insert(agent.to_owned()) {
+            self.outputs.push_back(Output::ReadMetadata { agent: agent.to_owned() });
         }
     }
 
-    pub(super) fn on_learned(&mut self, now: base::Now, agent: &str, abilities: Option<Abilities>) {
-        self.learning.remove(agent);
+    pub(super) fn on_metadata(
+        &mut self,
+        now: base::Now,
+        agent: &str,
+        abilities: Option<Abilities>,
+    ) {
+        self.reading_metadata.remove(agent);
         match abilities {
             Some(abilities) => {
-                self.relearn.remove(agent);
+                self.metadata_retries.remove(agent);
                 self.abilities.insert(agent.to_owned(), abilities);
                 for device in self.devices.values_mut().filter(|device| device.agent == agent) {
                     device.abilities = Some(abilities);
                 }
             }
             None => {
-                // Tried again later, ever less often.
-                let wait =
-                    self.relearn.get(agent).map_or(Duration::from_secs(10), |(_, last)| *last);
+                // Retry with back-off.
+                let wait = self
+                    .metadata_retries
+                    .get(agent)
+                    .map_or(Duration::from_secs(10), |(_, last)| *last);
                 let next = (wait * 2).min(Duration::from_secs(160));
-                self.relearn.insert(agent.to_owned(), (now.mono + wait, next));
-                self.note(
+                self.metadata_retries.insert(agent.to_owned(), (now.mono + wait, next));
+                self.log(
                     Priority::Warning,
                     format!("Could not get metadata of fence agent {agent}"),
                 );
@@ -106,11 +113,11 @@ impl Core {
         self.registering = waiting;
         let ready: Vec<(String, ReplyTo, Element)> = ready;
         for (id, to, request) in ready {
-            // Without metadata the device is there, only it cannot be used yet.
+            // Registration succeeds without metadata, but the device is not usable yet.
             self.device_changed("st_device_register", &id, &wire::done());
             self.answer(&to, &request, &wire::done(), None);
         }
-        self.searches_learned(now);
+        self.resume_searches(now);
     }
 
     pub(super) fn on_config(&mut self, config: Config) {
@@ -124,7 +131,7 @@ impl Core {
             .collect();
         for id in gone {
             self.remove_device(&id, false);
-            self.note(Priority::Info, format!("Removed '{id}' from device list"));
+            self.log(Priority::Info, format!("Removed '{id}' from device list"));
         }
         for (id, device) in config.devices {
             let same = self.devices.get(&id).is_some_and(|known| {
@@ -135,14 +142,14 @@ impl Core {
                     && known.provides_unfencing == device.provides_unfencing
             });
             if !same {
-                self.note(Priority::Info, format!("Added '{id}' to device list"));
+                self.log(Priority::Info, format!("Added '{id}' to device list"));
                 if device.host_check() == HostCheck::Unknown {
                     let word = device.params.get("pcmk_host_check").map_or("", String::as_str);
                     let text = format!(
-                        "{id} fences nobody: pcmk_host_check is '{word}', expected dynamic-list, \
+                        "{id} cannot fence any node: pcmk_host_check is '{word}', expected dynamic-list, \
                          static-list, status or none"
                     );
-                    self.note(Priority::Error, text);
+                    self.log(Priority::Error, text);
                 }
                 self.insert_device(device);
             }
@@ -181,7 +188,7 @@ impl Core {
         let data = Element::new(kind)
             .with("st_device_id", format!("{}[{index}]", selector.describe()))
             .with("st_active", self.api_levels.len().to_string());
-        self.tell(kind, &wire::done(), Some(data));
+        self.notify(kind, &wire::done(), Some(data));
         wire::done()
     }
 
@@ -190,7 +197,8 @@ impl Core {
         let mut levels: BTreeMap<u32, Vec<String>> = BTreeMap::new();
         let all = || self.cib_levels.iter().chain(&self.api_levels);
         let matching = all().filter(|level| level.selector.selects(target, &self.node_attributes));
-        // By name goes before by pattern goes before by attribute; one of them decides.
+        // Only one selector applies. Names take precedence over patterns, and patterns over
+        // attributes.
         let Some(first) = matching.map(|level| &level.selector).min() else { return levels };
         for level in all().filter(|level| level.selector == *first) {
             levels.entry(level.index).or_default().extend(level.devices.iter().cloned());
@@ -199,8 +207,8 @@ impl Core {
         levels
     }
 
-    /// A number below `limit`, not the same on all nodes.
-    pub(super) fn roll(&mut self, limit: u64) -> u64 {
+    /// A pseudo-random number below `limit`.
+    pub(super) fn random_below(&mut self, limit: u64) -> u64 {
         self.random ^= self.random << 13;
         self.random ^= self.random >> 7;
         self.random ^= self.random << 17;
@@ -216,7 +224,7 @@ mod tests {
 
     const NOW: Now = Now { mono: Time::from_millis(1000), epoch: 1000 };
 
-    /// As the configuration has it.
+    /// The device as read from the CIB.
     fn configured(priority: i64, params: &[(&str, &str)]) -> Config {
         let params = params.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         let mut device = Device::new("d", "fence_x", params);
@@ -232,14 +240,14 @@ mod tests {
     fn notes(core: &mut Core) -> Vec<String> {
         std::iter::from_fn(|| core.poll_output())
             .filter_map(|output| match output {
-                Output::Note(_, text) => Some(text),
+                Output::Log(_, text) => Some(text),
                 _ => None,
             })
             .collect()
     }
 
     #[test]
-    fn a_device_is_one_whoever_names_it() {
+    fn cib_and_client_registrations_share_a_device() {
         let mut core = Core::new("n1", 1);
         core.handle_input(NOW, Input::Configured(configured(7, &[("ip", "1")])));
         assert_eq!(notes(&mut core), ["Added 'd' to device list"]);
@@ -252,7 +260,7 @@ mod tests {
         assert_eq!(notes(&mut core), [""; 0], "nothing has changed");
         core.handle_input(NOW, Input::Configured(configured(8, &[("ip", "1")])));
         assert_eq!(core.devices["d"].priority, 8);
-        // Disabled: known as long as it runs.
+        // A disabled device stays registered until its resource stops.
         core.handle_input(NOW, Input::Configured(Config::default()));
         assert!(core.devices.contains_key("d"));
         core.remove_device("d", true);

@@ -1,10 +1,12 @@
-//! The attribute manager of a simulated host, wired as its shell wires it.
+//! Runs the attribute manager's core on a simulated host, in place of its shell.
+
+use std::time::Duration;
 
 use base::Time;
-use pacemaker::attrd::core::{Attrd, Ctx, Output};
-use pacemaker::attrd::shell::erased_nodes;
+use pacemaker::attrd::core::{Attrd, Caller, Input, Output};
+use pacemaker::attrd::shell::{erased_nodes, message_kind};
+use pacemaker::cluster::cib_link::CibLink;
 use pacemaker::cluster::group::{Event as GroupEvent, Group};
-use pacemaker::cluster::message::Kind;
 use pacemaker_client::cib::calls::{Calls, Event, read_event};
 use pacemaker_client::cib::{Op, Request, call};
 use xml::Element;
@@ -12,12 +14,11 @@ use xml::Element;
 use super::engine::{Party, Post, Told, id_of};
 use super::host::{ATTRD, Env, Host, Mail, Port};
 
-/// The manager, its group, its connection to the CIB manager.
 pub(super) struct AttrdSide {
     pub(super) core: Attrd,
     pub(super) group: Group,
     pid: u32,
-    cib: Option<Calls>,
+    cib: CibLink<Calls>,
     writes: Vec<(u32, u64)>,
 }
 
@@ -37,8 +38,11 @@ impl Host {
     pub(super) fn start_attrd(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
         let mut core = Attrd::new(&self.name, id_of(self.at));
         let cib = self.connect_cib(env, ATTRD, "attrd", &KINDS);
-        core.started();
+        core.handle_input(env.clocks(), Input::Peers(group.peers()));
+        core.handle_input(env.clocks(), Input::Started);
         let is_connected = cib.is_some();
+        // The random latency of the queue serves as the retry delay.
+        let cib = CibLink::new(cib, Duration::ZERO);
         let mine = format!("//node_state[@uname='{}']/transient_attributes", self.name);
         if let Some(life) = &mut self.life {
             life.attrd = Some(AttrdSide { core, group, pid, cib, writes: Vec::new() });
@@ -49,50 +53,43 @@ impl Host {
                 options: call::XPATH | call::QUORUM_OVERRIDE | call::DISCARD_REPLY,
                 ..Request::default()
             };
-            self.attrd_asks(env, Op::Delete, &erase);
+            self.attrd_send_cib(env, Op::Delete, &erase);
         } else {
-            self.put(env, Port::Look, Mail::Nothing);
+            self.put(env, Port::AttrdReconnect, Mail::Nothing);
         }
         self.posts.push((Party::Attrd, pid, Post::Join));
         self.drain_attrd(env);
     }
 
-    fn attrd_asks(&mut self, env: &mut Env<'_>, op: Op, request: &Request<'_>) -> Option<u32> {
-        let cib = self.attrd()?.cib.as_mut()?;
+    fn attrd_send_cib(&mut self, env: &mut Env<'_>, op: Op, request: &Request<'_>) -> Option<u32> {
+        let cib = self.attrd()?.cib.connection()?;
         let (number, command) = cib.command(op, request, request.options & !call::SYNC);
         self.put(env, Port::ToCib(ATTRD), Mail::Xml(command));
         Some(number)
     }
 
-    fn with_attrd<T>(
-        &mut self,
-        env: &mut Env<'_>,
-        call: impl FnOnce(&mut Attrd, Ctx<'_>) -> T,
-    ) -> Option<T> {
+    /// Returns false if the attribute manager is not running.
+    fn attrd_input(&mut self, env: &mut Env<'_>, input: Input<'_>) -> bool {
         let age = self.age();
-        let epoch = env.epoch();
-        let now = env.now;
-        let side = self.attrd()?;
-        let ctx = Ctx { now, epoch, age, peers: side.group.peers() };
-        let result = call(&mut side.core, ctx);
+        let Some(side) = self.attrd() else { return false };
+        side.core.handle_input(env.clocks(), Input::CpuTime(age));
+        side.core.handle_input(env.clocks(), input);
         self.drain_attrd(env);
-        Some(result)
+        true
     }
 
     fn drain_attrd(&mut self, env: &mut Env<'_>) {
         while let Some(output) = self.attrd().and_then(|side| side.core.poll_output()) {
             match output {
-                Output::Peer { to, xml } => {
+                Output::Send { to, xml } => {
                     let Some(side) = self.attrd() else { return };
-                    let kind = if xml.has("crm_task") { Kind::Crmd } else { Kind::Attrd };
-                    let to = super::addressed(&side.group, to.as_deref());
-                    side.group.send(&to, kind, &xml);
+                    side.group.send_to(to.as_deref(), message_kind(&xml), &xml);
                 }
                 Output::Write { tag, user, update } => {
                     let (op, section, data, options) = update.request();
                     let user = user.as_deref();
                     let request = Request { section, data: Some(data), options, user, host: None };
-                    if let Some(number) = self.attrd_asks(env, op, &request)
+                    if let Some(number) = self.attrd_send_cib(env, op, &request)
                         && let Some(side) = self.attrd()
                     {
                         side.writes.push((number, tag));
@@ -105,10 +102,10 @@ impl Host {
                         options: call::XPATH | call::MULTIPLE | call::DISCARD_REPLY,
                         ..Request::default()
                     };
-                    self.attrd_asks(env, Op::Delete, &erase);
+                    self.attrd_send_cib(env, Op::Delete, &erase);
                 }
-                Output::Alert(_) | Output::Acknowledge { .. } => {}
-                Output::Note(_, text) => self.say(env, format!("attrd: {text}")),
+                Output::Alert(_) | Output::Respond(..) => {}
+                Output::Log(_, text) => self.say(env, format!("attrd: {text}")),
             }
         }
         let now = env.now;
@@ -123,25 +120,27 @@ impl Host {
         self.posts.extend(posts);
     }
 
-    /// A client's update. False if nobody takes it.
+    /// Sends a client's update. Returns false if the attribute manager is not running.
     pub(super) fn update_attribute(&mut self, env: &mut Env<'_>, update: &Element) -> bool {
         let update = update.clone().with("attr_user", "root").with("acl_target", "root");
-        self.with_attrd(env, |core, ctx| core.client(ctx, &update)).is_some()
+        self.attrd_input(env, Input::Request(Caller::default(), &update))
     }
 
-    pub(super) fn attrd_hears(&mut self, env: &mut Env<'_>, told: Told) {
+    pub(super) fn attrd_on_group(&mut self, env: &mut Env<'_>, notice: Told) {
         let now = env.now;
         let Some(side) = self.attrd() else { return };
-        for event in super::taken_in(&mut side.group, now, told) {
+        let events = super::taken_in(&mut side.group, now, notice);
+        side.core.handle_input(env.clocks(), Input::Peers(side.group.peers()));
+        for event in events {
             match event {
                 GroupEvent::Message { xml, .. } => {
-                    self.with_attrd(env, |core, ctx| core.peer_message(ctx, &xml));
+                    self.attrd_input(env, Input::Peer(&xml));
                 }
                 GroupEvent::Peer(change) => {
-                    self.with_attrd(env, |core, ctx| core.peer_changed(ctx, &change));
+                    self.attrd_input(env, Input::PeerChanged(&change));
                 }
                 GroupEvent::Refused { why, .. } => {
-                    self.troubles.push(format!("{}: attrd refuses a message: {why}", self.name));
+                    self.troubles.push(format!("{}: attrd rejected a message: {why}", self.name));
                 }
                 GroupEvent::Evicted => self.die(env, Party::Attrd),
                 GroupEvent::Membership { .. } => {}
@@ -149,7 +148,7 @@ impl Host {
         }
     }
 
-    pub(super) fn attrd_reads_cib(&mut self, env: &mut Env<'_>, xml: Element) {
+    pub(super) fn attrd_on_cib(&mut self, env: &mut Env<'_>, xml: Element) {
         match read_event(xml) {
             Event::Reply { call, rc, .. } => {
                 let Some(side) = self.attrd() else { return };
@@ -157,15 +156,15 @@ impl Host {
                     return;
                 };
                 let (_, tag) = side.writes.swap_remove(at);
-                self.with_attrd(env, |core, ctx| core.written(ctx, tag, rc.wire()));
+                self.attrd_input(env, Input::Written { tag, rc: rc.wire() });
             }
             Event::Diff { rc, patch: Some(patch), .. } if rc.is_ok() => {
                 for node in erased_nodes(&patch) {
-                    self.with_attrd(env, |core, ctx| core.erased(ctx, &node));
+                    self.attrd_input(env, Input::Erased(&node));
                 }
             }
             Event::Refresh { .. } => {
-                self.with_attrd(env, |core, ctx| core.cib_refreshed(ctx));
+                self.attrd_input(env, Input::CibReplaced);
             }
             Event::Diff { .. } | Event::Other(_) => {}
         }
@@ -173,28 +172,29 @@ impl Host {
 
     pub(super) fn attrd_lost_cib(&mut self, env: &mut Env<'_>) {
         let Some(side) = self.attrd() else { return };
-        side.cib = None;
+        side.cib.disconnect(env.now);
         side.writes.clear();
-        side.core.cib_lost();
-        self.put(env, Port::Look, Mail::Nothing);
+        side.core.handle_input(env.clocks(), Input::CibLost);
+        self.put(env, Port::AttrdReconnect, Mail::Nothing);
     }
 
-    pub(super) fn attrd_looks_for_cib(&mut self, env: &mut Env<'_>) {
-        if self.attrd().is_none_or(|side| side.cib.is_some()) {
+    pub(super) fn attrd_connect_cib(&mut self, env: &mut Env<'_>) {
+        if self.attrd().is_none_or(|side| !side.cib.is_retry_due(env.now)) {
             return;
         }
-        match self.connect_cib(env, ATTRD, "attrd", &KINDS) {
-            None => self.put(env, Port::Look, Mail::Nothing),
-            Some(calls) => {
-                if let Some(side) = self.attrd() {
-                    side.cib = Some(calls);
-                }
-                self.with_attrd(env, |core, ctx| core.cib_back(ctx));
-            }
+        let calls = self.connect_cib(env, ATTRD, "attrd", &KINDS);
+        if self.attrd().is_some_and(|side| side.cib.record_attempt(env.now, calls)) {
+            self.attrd_input(env, Input::CibReconnected);
+        } else {
+            self.put(env, Port::AttrdReconnect, Mail::Nothing);
         }
     }
 
-    pub(super) fn attrd_time_passes(&mut self, env: &mut Env<'_>) {
-        self.with_attrd(env, |core, ctx| core.timed_out(ctx));
+    pub(super) fn attrd_timeout(&mut self, env: &mut Env<'_>) {
+        let age = self.age();
+        let Some(side) = self.attrd() else { return };
+        side.core.handle_input(env.clocks(), Input::CpuTime(age));
+        side.core.handle_timeout(env.clocks());
+        self.drain_attrd(env);
     }
 }

@@ -1,9 +1,8 @@
-//! The engine as the daemons above see it: groups, agreed order, membership, quorum.
+//! A model of corosync as the daemons see it: groups, agreed order, membership and quorum.
 //!
-//! The ring itself is proven elsewhere ([`crate::world`]); here it is perfect and quick, so that
-//! what goes wrong is the daemons' fault. What it promises is what Corosync promises: messages of
-//! all members in one order; a change of the membership at one point of that order, told to the
-//! quorum service's clients before any message that was sent afterwards.
+//! [`crate::world`] tests the real ring. This one is ideal, so any failure is a bug in the daemons.
+//! It gives corosync's guarantees: messages and membership changes are totally ordered, and quorum
+//! clients are notified of a change before any message sent after it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -13,7 +12,7 @@ use pacemaker::cluster::group::Address;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-/// A group: one for each daemon that has peers.
+/// A daemon that has a CPG group.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Party {
     Based,
@@ -26,7 +25,7 @@ impl Party {
     pub(super) const ALL: [Party; 4] = [Party::Based, Party::Attrd, Party::Controld, Party::Fenced];
 }
 
-/// What a daemon asks of its group.
+/// A daemon's request to CPG.
 #[derive(Debug)]
 pub(super) enum Post {
     Join,
@@ -34,11 +33,13 @@ pub(super) enum Post {
     Message(Vec<u8>),
 }
 
-/// What the engine tells.
+/// An event from corosync.
 #[derive(Clone, Debug)]
 pub(super) enum Told {
-    /// A message of the group.
-    Message { from: NodeId, bytes: Rc<[u8]> },
+    Message {
+        from: NodeId,
+        bytes: Rc<[u8]>,
+    },
     /// The group changed.
     Group {
         members: Vec<Address>,
@@ -47,21 +48,25 @@ pub(super) enum Told {
         down: Vec<NodeId>,
     },
     /// The membership changed.
-    Quorum { quorate: bool, ring: u64, members: Vec<NodeId> },
+    Quorum {
+        quorate: bool,
+        ring: u64,
+        members: Vec<NodeId>,
+    },
 }
 
-/// To whom: a host's daemon.
+/// A host index and a daemon on that host.
 pub(super) type Listener = (usize, Party);
 
-/// All hosts' engines.
+/// The corosync state of all hosts.
 pub(super) struct Engine {
-    /// Which hosts hear each other; `None` is switched off.
-    island: Vec<Option<usize>>,
+    /// Each host's partition; `None` if it is powered off.
+    partition: Vec<Option<usize>>,
     ring: Vec<u64>,
     next_ring: u64,
     /// Process ids of the members.
     joined: BTreeMap<Listener, u32>,
-    /// What each member was told last.
+    /// The member list last delivered to each daemon.
     seen: BTreeMap<Listener, Vec<Address>>,
     posts: BTreeMap<Listener, VecDeque<(u32, Post)>>,
     /// Either of two nodes has quorum alone, once it has seen the other (`two_node`, which brings
@@ -79,7 +84,7 @@ pub(super) fn id_of(host: usize) -> NodeId {
 impl Engine {
     pub(super) fn new(hosts: usize, two_node: bool) -> Engine {
         Engine {
-            island: vec![None; hosts],
+            partition: vec![None; hosts],
             ring: vec![0; hosts],
             next_ring: 4,
             joined: BTreeMap::new(),
@@ -91,22 +96,22 @@ impl Engine {
     }
 
     pub(super) fn is_on(&self, host: usize) -> bool {
-        self.island[host].is_some()
+        self.partition[host].is_some()
     }
 
-    /// Which hosts hear each other; `None` is switched off.
-    pub(super) fn island_of(&self, host: usize) -> Option<usize> {
-        self.island[host]
+    /// The host's partition; `None` if it is powered off.
+    pub(super) fn partition_of(&self, host: usize) -> Option<usize> {
+        self.partition[host]
     }
 
-    /// Hosts in one island with `host`, itself included.
+    /// The hosts in the same partition as `host`, including itself.
     fn members(&self, host: usize) -> Vec<usize> {
-        (0..self.island.len())
-            .filter(|other| self.is_on(*other) && self.island[*other] == self.island[host])
+        (0..self.partition.len())
+            .filter(|other| self.is_on(*other) && self.partition[*other] == self.partition[host])
             .collect()
     }
 
-    /// The state of the membership as the host's quorum service has it.
+    /// The current quorum notification for a host.
     pub(super) fn quorum(&self, host: usize) -> Told {
         Told::Quorum {
             quorate: self.is_quorate(host),
@@ -115,14 +120,15 @@ impl Engine {
         }
     }
 
-    /// Whether the host's side has quorum.
+    /// Whether the host's partition has quorum.
     pub(super) fn is_quorate(&self, host: usize) -> bool {
         if self.two_node {
             self.has_seen_all[host]
         } else {
-            let island = self.island[host];
-            let members = self.island.iter().filter(|other| island.is_some() && **other == island);
-            members.count() * 2 > self.island.len()
+            let partition = self.partition[host];
+            let members =
+                self.partition.iter().filter(|other| partition.is_some() && **other == partition);
+            members.count() * 2 > self.partition.len()
         }
     }
 
@@ -134,7 +140,7 @@ impl Engine {
         self.posts.values().any(|queue| !queue.is_empty())
     }
 
-    /// Orders one post of somebody and tells whom it concerns.
+    /// Processes the next request of a random daemon, and returns the resulting events.
     pub(super) fn order(&mut self, random: &mut StdRng) -> Vec<(Listener, Told)> {
         let waiting: Vec<Listener> = self
             .posts
@@ -152,11 +158,11 @@ impl Engine {
         match post {
             Post::Join => {
                 self.joined.insert(who, pid);
-                self.tell_groups(None)
+                self.group_changes(None)
             }
             Post::Leave => {
                 self.forget(who);
-                self.tell_groups(None)
+                self.group_changes(None)
             }
             Post::Message(_) if self.joined.get(&who) != Some(&pid) => Vec::new(),
             Post::Message(bytes) => {
@@ -177,42 +183,42 @@ impl Engine {
         self.seen.remove(&who);
     }
 
-    /// A daemon died: its group hears of it in order with everything else.
+    /// Removes a dead daemon from its group.
     pub(super) fn died(&mut self, who: Listener) -> Vec<(Listener, Told)> {
         self.posts.remove(&who);
         self.forget(who);
-        self.tell_groups(None)
+        self.group_changes(None)
     }
 
-    /// A host was reset and is back before the ring missed it: the membership is the same, in a new
-    /// ring, and its daemons have left their groups.
+    /// Resets a host within the token timeout. A new ring forms with the same members, but the
+    /// host's daemons have left their groups.
     pub(super) fn reset(&mut self, host: usize, tracking: &[bool]) -> Vec<(Listener, Told)> {
         for party in Party::ALL {
             self.posts.remove(&(host, party));
             self.forget((host, party));
         }
-        let mut told = self.tell_groups(Some(host));
+        let mut events = self.group_changes(Some(host));
         self.next_ring += 4;
         for other in self.members(host) {
             self.ring[other] = self.next_ring;
             if other != host && tracking[other] {
-                told.push(((other, Party::Controld), self.quorum(other)));
+                events.push(((other, Party::Controld), self.quorum(other)));
             }
         }
-        told
+        events
     }
 
-    /// New islands; `None` is switched off. `tracking` hosts follow the quorum service.
-    pub(super) fn regroup(
+    /// Assigns new partitions; `None` means powered off. `tracking` hosts get quorum notifications.
+    pub(super) fn repartition(
         &mut self,
-        island: Vec<Option<usize>>,
+        partition: Vec<Option<usize>>,
         tracking: &[bool],
     ) -> Vec<(Listener, Told)> {
-        let before: Vec<Vec<usize>> = (0..island.len()).map(|host| self.members(host)).collect();
-        let was_on: Vec<bool> = (0..island.len()).map(|host| self.is_on(host)).collect();
-        self.island = island;
-        for host in 0..self.island.len() {
-            let sees_all = self.members(host).len() == self.island.len();
+        let before: Vec<Vec<usize>> = (0..partition.len()).map(|host| self.members(host)).collect();
+        let was_on: Vec<bool> = (0..partition.len()).map(|host| self.is_on(host)).collect();
+        self.partition = partition;
+        for host in 0..self.partition.len() {
+            let sees_all = self.members(host).len() == self.partition.len();
             self.has_seen_all[host] = self.is_on(host) && (self.has_seen_all[host] || sees_all);
             if !self.is_on(host) {
                 for party in Party::ALL {
@@ -222,8 +228,8 @@ impl Engine {
             }
         }
         let mut rings: BTreeMap<Vec<usize>, u64> = BTreeMap::new();
-        let mut told = self.tell_groups(None);
-        for host in 0..self.island.len() {
+        let mut events = self.group_changes(None);
+        for host in 0..self.partition.len() {
             let members = self.members(host);
             if !self.is_on(host) || was_on[host] && members == before[host] {
                 continue;
@@ -234,16 +240,16 @@ impl Engine {
                 *next
             });
             if tracking[host] {
-                told.push(((host, Party::Controld), self.quorum(host)));
+                events.push(((host, Party::Controld), self.quorum(host)));
             }
         }
-        told
+        events
     }
 
-    /// Tells every member of a group what changed since it heard of its group last: first who
-    /// left, then who is there. `reset` is a host that left the ring and is in it again.
-    fn tell_groups(&mut self, reset: Option<usize>) -> Vec<(Listener, Told)> {
-        let mut told = Vec::new();
+    /// Returns the pending configuration changes for all group members, leaves before joins.
+    /// `reset` is a host that left the ring and has rejoined.
+    fn group_changes(&mut self, reset: Option<usize>) -> Vec<(Listener, Told)> {
+        let mut events = Vec::new();
         let listeners: Vec<Listener> = self.joined.keys().copied().collect();
         for listener in listeners {
             let members: Vec<Address> = self
@@ -267,13 +273,13 @@ impl Engine {
                     .collect();
                 let nodes = left.iter().map(|member| member.node);
                 let down = nodes.filter(|node| !here.contains(node)).collect();
-                told.push((listener, Told::Group { members: stay.clone(), left, down }));
+                events.push((listener, Told::Group { members: stay.clone(), left, down }));
             }
             if stay.len() < members.len() {
                 let (left, down) = (Vec::new(), Vec::new());
-                told.push((listener, Told::Group { members, left, down }));
+                events.push((listener, Told::Group { members, left, down }));
             }
         }
-        told
+        events
     }
 }

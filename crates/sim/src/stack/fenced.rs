@@ -1,37 +1,37 @@
-//! The fencer of a simulated host, wired as its shell wires it.
+//! Runs the fencer's core on a simulated host, in place of its shell.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use agents::judge::Ended;
-use base::{Now, Time};
+use base::Time;
+use pacemaker::cluster::cib_link::CibLink;
 use pacemaker::cluster::group::{Event as GroupEvent, Group};
 use pacemaker::cluster::message::Kind;
 use pacemaker::cluster::peers::Change;
 use pacemaker::fenced::config;
 use pacemaker::fenced::core::{Core, Input, Output};
-use pacemaker_client::cib::calls::{Event, read_event};
+use pacemaker_client::cib::calls::{Calls, Event, read_event};
 use pacemaker_client::fenced::options;
 use rand::RngExt;
 use xml::Element;
 
 use super::engine::{Party, Post, Told};
 use super::host::{ADMIN, Env, FENCER, Host, Mail, Port};
-use super::power::{self, Deed};
+use super::power::{self, PowerAction};
 
-/// How long the fencer waits before it looks for the CIB manager again.
+/// The delay between attempts to connect to the CIB manager.
 const CIB_RETRY: Duration = Duration::from_millis(200);
 
-/// The fencer, its group, its connection to the CIB manager.
 pub(super) struct FencedSide {
     core: Core,
     group: Group,
     pid: u32,
-    has_cib: bool,
+    cib: CibLink<Calls>,
     last_request: u64,
 }
 
-/// The end of a fence agent, on its way to the fencer that started it.
+/// A fence agent's result, queued for the fencer that started it.
 pub(super) struct AgentEnd {
     pid: u32,
     job: u64,
@@ -41,12 +41,12 @@ pub(super) struct AgentEnd {
     begun: Time,
 }
 
-/// A fencer was told that a host is off, or that it could not be switched off.
+/// The result of an attempt to fence a host, for the invariant checker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Report {
     pub(super) target: usize,
     pub(super) is_good: bool,
-    /// When the agent that says so began.
+    /// When the agent started.
     pub(super) begun: Time,
 }
 
@@ -61,26 +61,26 @@ impl Host {
         self.life.as_mut()?.fenced.as_mut()
     }
 
-    /// Whether the fencer leads an operation or has an agent at work for one.
-    pub(super) fn fences(&self) -> bool {
+    /// Whether the fencer has a pending operation or agent job.
+    pub(super) fn is_fencing(&self) -> bool {
         let side = self.life.as_ref().and_then(|life| life.fenced.as_ref());
         side.is_some_and(|side| side.core.is_busy())
     }
 
     pub(super) fn start_fenced(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
-        let core = Core::new(&self.name, env.random.random()).with_life(self.fresh_id());
-        let side = FencedSide { core, group, pid, has_cib: false, last_request: 0 };
+        let core = Core::new(&self.name, env.random.random()).with_incarnation(self.fresh_id());
+        let side =
+            FencedSide { core, group, pid, cib: CibLink::new(None, CIB_RETRY), last_request: 0 };
         if let Some(life) = &mut self.life {
             life.fenced = Some(side);
         }
         self.posts.push((Party::Fenced, pid, Post::Join));
-        self.fenced_looks_for_cib(env);
-        self.fenced_counts_peers(env);
+        self.fenced_connect_cib(env);
+        self.fenced_update_peers(env);
     }
 
-    /// Calls into the fencer and does what it wants.
-    fn with_fenced(&mut self, env: &mut Env<'_>, input: Input<'_>) {
-        let now = fencer_now(env);
+    fn fenced_input(&mut self, env: &mut Env<'_>, input: Input<'_>) {
+        let now = env.clocks();
         if let Some(side) = self.fenced() {
             side.core.handle_input(now, input);
         }
@@ -94,23 +94,24 @@ impl Host {
                 Output::Respond { message, .. } => {
                     self.put(env, Port::FromFencer(ADMIN), Mail::Xml(message));
                 }
-                Output::Event { client, message } => {
+                Output::Notify { client, message } => {
                     self.put(env, Port::FromFencer(client), Mail::Xml(message));
                 }
-                Output::Peer { to, message } => {
+                Output::Send { to, message } => {
                     let Some(side) = self.fenced() else { return };
-                    let to = super::addressed(&side.group, to.as_deref());
-                    side.group.send(&to, Kind::StonithNg, &message);
+                    side.group.send_to(to.as_deref(), Kind::StonithNg, &message);
                 }
                 Output::Run { job, call, timeout, .. } => {
                     self.run_fence_agent(env, job, &call.input(), timeout);
                 }
-                Output::Learn { agent } => self.put(env, Port::Lesson, Mail::Key(agent)),
+                Output::ReadMetadata { agent } => {
+                    self.put(env, Port::FenceMetadata, Mail::Key(agent))
+                }
                 Output::Panic(why) => {
                     self.say(env, format!("fenced: panic: {why}"));
                     self.panicked = true;
                 }
-                Output::Note(_, text) => self.say(env, format!("fenced: {text}")),
+                Output::Log(_, text) => self.say(env, format!("fenced: {text}")),
             }
         }
         let now = env.now;
@@ -125,8 +126,8 @@ impl Host {
         self.posts.extend(posts);
     }
 
-    pub(super) fn fenced_time_passes(&mut self, env: &mut Env<'_>) {
-        let now = fencer_now(env);
+    pub(super) fn fenced_timeout(&mut self, env: &mut Env<'_>) {
+        let now = env.clocks();
         if let Some(side) = self.fenced() {
             side.core.handle_timeout(now);
         }
@@ -148,41 +149,36 @@ impl Host {
             return false;
         }
         let uuid = format!("{client:08}-1000-4000-{:04}-{pid:012}", 8001 + self.at);
-        self.with_fenced(env, Input::Connected { client, uuid, pid, privileged: true });
+        self.fenced_input(env, Input::Connected { client, uuid, pid, privileged: true });
         let command =
             |op: &str| Element::new("stonith_command").with("t", "stonith-ng").with("st_op", op);
         let hello = command("register").with("st_clientname", name);
-        let wishes = kinds.iter().map(|kind| {
+        let subscriptions = kinds.iter().map(|kind| {
             let options = options::SYNC.to_string();
             command("st_notify").with("st_callopt", options).with("st_notify_activate", *kind)
         });
-        for request in std::iter::once(hello).chain(wishes) {
-            // Nobody looks at the answers.
-            self.fencer_hears_client(env, client, &request);
+        for request in std::iter::once(hello).chain(subscriptions) {
+            // The replies are ignored.
+            self.fenced_on_request(env, client, &request);
         }
         true
     }
 
     pub(super) fn fencer_client_gone(&mut self, env: &mut Env<'_>, client: u64) {
-        self.with_fenced(env, Input::Disconnected { client });
+        self.fenced_input(env, Input::Disconnected { client });
     }
 
-    pub(super) fn fencer_hears_client(
-        &mut self,
-        env: &mut Env<'_>,
-        client: u64,
-        request: &Element,
-    ) {
+    pub(super) fn fenced_on_request(&mut self, env: &mut Env<'_>, client: u64, request: &Element) {
         let fresh_id = self.fresh_id();
         let Some(side) = self.fenced() else { return };
         side.last_request += 1;
         let is_sync = request.get("st_callopt").and_then(|text| text.parse::<u32>().ok());
         let is_sync = is_sync.is_some_and(|bits| bits & options::SYNC != 0);
         let ticket = Some(side.last_request).filter(|_| is_sync);
-        self.with_fenced(env, Input::Request { client, ticket, request, fresh_id });
+        self.fenced_input(env, Input::Request { client, ticket, request, fresh_id });
     }
 
-    /// An id for an operation: unique, and equal in equal runs.
+    /// A unique but deterministic operation id.
     fn fresh_id(&mut self) -> String {
         self.next_id += 1;
         format!("{:08}-2000-4000-8000-{:012}", self.at + 1, self.next_id)
@@ -190,41 +186,40 @@ impl Host {
 
     // --- peers ----------------------------------------------------------------------------------
 
-    pub(super) fn fenced_hears(&mut self, env: &mut Env<'_>, told: Told) {
+    pub(super) fn fenced_on_group(&mut self, env: &mut Env<'_>, notice: Told) {
         let now = env.now;
         let Some(side) = self.fenced() else { return };
         let mut has_changed = false;
-        for event in super::taken_in(&mut side.group, now, told) {
+        for event in super::taken_in(&mut side.group, now, notice) {
             match event {
                 GroupEvent::Message { name, xml, .. } => {
                     if std::mem::take(&mut has_changed) {
-                        self.fenced_counts_peers(env);
+                        self.fenced_update_peers(env);
                     }
                     let fresh_id = self.fresh_id();
-                    self.with_fenced(env, Input::Peer { from: &name, message: &xml, fresh_id });
+                    self.fenced_input(env, Input::Peer { from: &name, message: &xml, fresh_id });
                 }
                 GroupEvent::Peer(change) => {
                     has_changed = true;
                     if !matches!(change.what, Change::Online(_))
                         && let Some(side) = self.fenced()
                     {
-                        let to = super::addressed(&side.group, None);
-                        side.group.send(&to, Kind::StonithNg, &side.core.hello());
+                        side.group.send_to(None, Kind::StonithNg, &side.core.hello());
                     }
                 }
                 GroupEvent::Membership { .. } => has_changed = true,
                 GroupEvent::Refused { why, .. } => {
-                    self.troubles.push(format!("{}: fenced refuses a message: {why}", self.name));
+                    self.troubles.push(format!("{}: fenced rejected a message: {why}", self.name));
                 }
                 GroupEvent::Evicted => self.die(env, Party::Fenced),
             }
         }
         if has_changed {
-            self.fenced_counts_peers(env);
+            self.fenced_update_peers(env);
         }
     }
 
-    fn fenced_counts_peers(&mut self, env: &mut Env<'_>) {
+    fn fenced_update_peers(&mut self, env: &mut Env<'_>) {
         let Some(side) = self.fenced() else { return };
         let active = side
             .group
@@ -233,32 +228,30 @@ impl Host {
             .filter(|peer| peer.is_active())
             .map(|peer| (peer.label().to_owned(), peer.id.0))
             .collect();
-        self.with_fenced(env, Input::Peers(active));
+        self.fenced_input(env, Input::Peers(active));
     }
 
     // --- the CIB --------------------------------------------------------------------------------
 
-    pub(super) fn fenced_looks_for_cib(&mut self, env: &mut Env<'_>) {
-        if self.fenced().is_none_or(|side| side.has_cib) {
+    pub(super) fn fenced_connect_cib(&mut self, env: &mut Env<'_>) {
+        if self.fenced().is_none_or(|side| !side.cib.is_retry_due(env.now)) {
             return;
         }
-        if self.connect_cib(env, FENCER, "stonith-ng", &["cib_diff_notify"]).is_none() {
-            return self.put_after(env.now + CIB_RETRY, Port::FencerLook, Mail::Nothing);
-        }
-        if let Some(side) = self.fenced() {
-            side.has_cib = true;
+        let calls = self.connect_cib(env, FENCER, "stonith-ng", &["cib_diff_notify"]);
+        if !self.fenced().is_some_and(|side| side.cib.record_attempt(env.now, calls)) {
+            return self.put_after(env.now + CIB_RETRY, Port::FencerReconnect, Mail::Nothing);
         }
         self.fenced_reads_config(env);
     }
 
     pub(super) fn fenced_lost_cib(&mut self, env: &mut Env<'_>) {
         if let Some(side) = self.fenced() {
-            side.has_cib = false;
-            self.put_after(env.now + CIB_RETRY, Port::FencerLook, Mail::Nothing);
+            side.cib.disconnect(env.now);
+            self.put_after(env.now + CIB_RETRY, Port::FencerReconnect, Mail::Nothing);
         }
     }
 
-    pub(super) fn fenced_reads_cib(&mut self, env: &mut Env<'_>, xml: Element) {
+    pub(super) fn fenced_on_cib(&mut self, env: &mut Env<'_>, xml: Element) {
         let is_change = match read_event(xml) {
             Event::Diff { patch, .. } => patch.is_some_and(|patch| {
                 patch.descendants().any(|element| {
@@ -275,59 +268,61 @@ impl Host {
 
     fn fenced_reads_config(&mut self, env: &mut Env<'_>) {
         let Some(mut cib) = self.document().cloned() else { return };
-        // It may be many times as large as the rest, and says nothing about devices.
+        // The status is large and irrelevant to devices.
         if let Some(status) = cib.child_mut("status") {
             status.clear_children();
         }
-        let clock = scheduler::Input { now: fencer_now(env).epoch, ..scheduler::Input::default() };
+        let clock = scheduler::Input { now: env.clocks().epoch, ..scheduler::Input::default() };
         let config = config::read(&Arc::new(cib), &self.name, clock);
-        self.with_fenced(env, Input::Configured(config));
+        self.fenced_input(env, Input::Configured(config));
     }
 
     // --- agents ---------------------------------------------------------------------------------
 
     fn run_fence_agent(&mut self, env: &mut Env<'_>, job: u64, input: &str, timeout: Duration) {
         let Some(pid) = self.fenced().map(|side| side.pid) else { return };
-        let course = power::course(input, timeout, &self.broken, self.hosts, env.random);
+        let agent_run = power::agent_run(input, timeout, &self.broken, self.hosts, env.random);
         self.next_id += 1;
         let port = Port::FenceAgent(self.next_id);
-        for (after, deed) in course.deeds {
-            self.put_after(env.now + after, port, Mail::Deed(env.now, deed));
+        for (after, power_action) in agent_run.power_actions {
+            self.put_after(env.now + after, port, Mail::PowerAction(env.now, power_action));
         }
-        let (after, ended) = course.end;
-        let (stdout, target, begun) = (course.stdout, course.target, env.now);
+        let (after, ended) = agent_run.end;
+        let (stdout, target, begun) = (agent_run.stdout, agent_run.target, env.now);
         let end = AgentEnd { pid, job, ended, stdout, target, begun };
         self.put_after(env.now + after, port, Mail::AgentEnd(Box::new(end)));
     }
 
-    /// A switch is thrown by an agent that began then: the world has to see to it.
-    pub(super) fn throws_switch(&mut self, env: &mut Env<'_>, begun: Time, deed: Deed) {
-        let what = if deed.on { "on" } else { "off" };
-        let supply = deed.supply.map(|supply| format!(" at supply {}", supply + 1));
-        let text = format!("switches n{} {what}{}", deed.target + 1, supply.unwrap_or_default());
+    /// Queues a power action for the cluster to apply. `begun` is when its agent started.
+    pub(super) fn queue_power_action(
+        &mut self,
+        env: &mut Env<'_>,
+        begun: Time,
+        power_action: PowerAction,
+    ) {
+        let what = if power_action.on { "on" } else { "off" };
+        let supply = power_action.supply.map(|supply| format!(" at supply {}", supply + 1));
+        let text =
+            format!("switches n{} {what}{}", power_action.target + 1, supply.unwrap_or_default());
         self.say(env, text);
-        self.deeds.push((begun, deed));
+        self.power_actions.push((begun, power_action));
     }
 
     pub(super) fn fence_agent_ended(&mut self, env: &mut Env<'_>, end: AgentEnd) {
-        // One that was started by a fencer that has died since tells nobody.
-        let is_heard = self.fenced().is_some_and(|side| side.pid == end.pid);
+        // The result is lost if the fencer has died since it started the agent.
+        let is_delivered = self.fenced().is_some_and(|side| side.pid == end.pid);
         if let Some(target) = end.target {
-            let is_good = is_heard && end.ended == Ended::Exited(0);
+            let is_good = is_delivered && end.ended == Ended::Exited(0);
             self.reports.push(Report { target, is_good, begun: end.begun });
         }
-        if is_heard {
+        if is_delivered {
             let AgentEnd { job, ended, stdout, .. } = end;
-            self.with_fenced(env, Input::Ended { job, ended, stdout, stderr: String::new() });
+            self.fenced_input(env, Input::Ended { job, ended, stdout, stderr: String::new() });
         }
     }
 
-    pub(super) fn fencer_learns(&mut self, env: &mut Env<'_>, agent: String) {
+    pub(super) fn fenced_on_metadata(&mut self, env: &mut Env<'_>, agent: String) {
         let abilities = Some(power::ABILITIES);
-        self.with_fenced(env, Input::Learned { agent, abilities });
+        self.fenced_input(env, Input::MetadataRead { agent, abilities });
     }
-}
-
-fn fencer_now(env: &Env<'_>) -> Now {
-    Now { mono: env.now, epoch: i64::try_from(env.epoch()).unwrap_or(i64::MAX) }
 }

@@ -1,16 +1,10 @@
-//! Operations on the document: performed here, or sent to who decides.
+//! Applies operations to the local CIB, and sends replies and notifications.
 
 use super::*;
 
 impl Based {
-    /// Performs an operation here; `answer` says whether one of our clients gets the result.
-    pub(in crate::based) fn execute(
-        &mut self,
-        ctx: Ctx<'_>,
-        op: Op,
-        request: &Element,
-        answer: bool,
-    ) {
+    /// Performs an operation locally. With `answer`, a local client receives the result.
+    pub(in crate::based) fn execute(&mut self, now: Now, op: Op, request: &Element, answer: bool) {
         let (rc, output) = match op {
             Op::Primary => {
                 self.set_primary(true);
@@ -27,33 +21,37 @@ impl Based {
                 None => (Rc::EINVAL, None),
             },
             Op::Sync | Op::SyncOne if !self.stand_alone => {
-                // The answer is the copy, when it comes back.
+                // The client gets its reply when the group delivers the copy.
                 return self.send_copy(request, op == Op::Sync);
             }
             Op::Sync | Op::SyncOne | Op::Shutdown | Op::Noop => (Rc::OK, None),
-            Op::Kept => return self.look_up_kept(None, request),
-            _ => self.perform(ctx, op, request),
+            Op::Kept => return self.read_history(None, request),
+            _ => self.perform(now, op, request),
         };
         if answer {
             self.answer_client(request, rc, output);
         }
     }
 
-    /// Logs and inputs hold what roles may not let a user read: with access control they are for root
-    /// and the cluster's user. Nor are they for other hosts' tools.
-    pub(in crate::based) fn look_up_kept(&mut self, to: Option<&str>, request: &Element) {
+    /// Logs and scheduler inputs may contain data that ACLs hide, so with ACLs enabled only root
+    /// and the cluster user may read them. TCP clients never may.
+    pub(in crate::based) fn read_history(&mut self, to: Option<&str>, request: &Element) {
         let user = request.get("cib_user").unwrap_or("");
         let client = request.get("cib_clientid").unwrap_or("");
         let is_remote = to.is_none()
             && self.clients.values().any(|state| state.uuid == client && state.is_remote);
         if is_remote || cib::acl::applies(&self.cib, user) {
-            return self.kept(to, request, Err(Rc::EACCES));
+            return self.on_history_read(to, request, Err(Rc::EACCES));
         }
-        self.push(Output::Kept { to: to.map(str::to_owned), request: request.clone() });
+        self.push(Output::ReadHistory { to: to.map(str::to_owned), request: request.clone() });
     }
 
-    /// What [`Output::Kept`] asked for.
-    pub fn kept(&mut self, to: Option<&str>, request: &Element, found: Result<Element, Rc>) {
+    pub(super) fn on_history_read(
+        &mut self,
+        to: Option<&str>,
+        request: &Element,
+        found: Result<Element, Rc>,
+    ) {
         let (rc, output) = match found {
             Ok(found) => (Rc::OK, Some(Arc::new(found))),
             Err(rc) => (rc, None),
@@ -67,44 +65,45 @@ impl Based {
     pub(super) fn set_primary(&mut self, primary: bool) {
         if self.primary != primary {
             let role = if primary { "primary" } else { "secondary" };
-            self.note(Priority::Info, format!("This CIB instance is now {role}"));
+            self.log(Priority::Info, format!("This CIB instance is now {role}"));
         }
         self.primary = primary;
     }
 
-    /// Performs an operation on the document, tells the world, and returns what to answer.
+    /// Applies an operation, notifies subscribers, and returns the result for the reply.
     pub(in crate::based) fn perform(
         &mut self,
-        ctx: Ctx<'_>,
+        now: Now,
         op: Op,
         message: &Element,
     ) -> (Rc, Option<Arc<Element>>) {
-        let mends = matches!(op, Op::Replace | Op::Erase | Op::Upgrade);
-        if !self.status.is_ok() && !mends && op != Op::Noop {
+        let repairs = matches!(op, Op::Replace | Op::Erase | Op::Upgrade);
+        if !self.status.is_ok() && !repairs && op != Op::Noop {
             return (self.status, Some(Arc::clone(&self.cib)));
         }
         let input = messages::field(message, "cib_calldata").cloned();
-        let want_digest = self.last_digest.is_none_or(|last| ctx.now.since(last) >= DIGEST_EVERY);
-        let outcome = self.outcome(ctx, op, message, input.as_ref(), &self.cib, want_digest);
+        let want_digest = self.last_digest.is_none_or(|last| now.mono.since(last) >= DIGEST_EVERY);
+        let outcome = self.outcome(now, op, message, input.as_ref(), &self.cib, want_digest);
         let (rc, output) = (outcome.rc, outcome.output.clone());
         if op.modifies() {
-            self.settle(ctx, op, message, input, outcome, want_digest);
+            self.commit(now, op, message, input, outcome, want_digest);
         }
         let is_dry = messages::number(message, "cib_callopt") & call::DRYRUN != 0;
         if rc.is_ok() && is_dry && output.is_none() { (rc, None) } else { (rc, output) }
     }
 
-    /// What an operation makes of a document.
+    /// Computes the result of an operation without committing it.
     pub(in crate::based) fn outcome(
         &self,
-        ctx: Ctx<'_>,
+        now: Now,
         op: Op,
         message: &Element,
         input: Option<&Arc<Element>>,
         document: &Arc<Element>,
         want_digest: bool,
     ) -> Outcome {
-        // What another manager sends to make documents equal is nobody's change, whoever asked.
+        let date = (self.format_date)(now.epoch);
+        // A sync between managers is not attributed to the user who requested it.
         let is_copy = op == Op::Replace && message.get("cib_update") == Some("true");
         let user = if is_copy { "" } else { message.get("cib_user").unwrap_or("") };
         let request = Request {
@@ -116,19 +115,19 @@ impl Based {
             schema_max: message.get("cib_schema_max"),
             digest: message.get("digest"),
             counters_given: is_copy,
-            as_in: Some(messages::spoken_set(document)),
+            as_in: Some(messages::cluster_feature_set(document)),
             origin: message.get("src"),
             client: message.get("cib_clientname"),
-            now: ctx.date,
+            now: &date,
             want_digest,
         };
         perform(document, op, &request)
     }
 
-    /// Takes over a new document, writes it, notifies.
-    pub(super) fn settle(
+    /// Adopts the new CIB, persists it, and notifies subscribers.
+    pub(super) fn commit(
         &mut self,
-        ctx: Ctx<'_>,
+        now: Now,
         op: Op,
         message: &Element,
         input: Option<Arc<Element>>,
@@ -148,13 +147,13 @@ impl Based {
             if outcome.persist {
                 self.push(Output::Persist(Arc::clone(&self.cib)));
             }
-            self.ping.document_changed(ctx.now);
+            self.ping.document_changed(now.mono);
         }
         if outcome.diff.is_some() && had_digest {
-            self.last_digest = Some(ctx.now);
+            self.last_digest = Some(now.mono);
         }
         for problem in outcome.problems.iter().take(PROBLEMS_MAX) {
-            self.note(Priority::Error, format!("The update is refused: {problem}"));
+            self.log(Priority::Error, format!("The update is refused: {problem}"));
         }
         for message in outcome.upgrade_steps.iter().flat_map(|step| &step.messages) {
             let priority = match message.level {
@@ -162,7 +161,7 @@ impl Based {
                 cib::upgrade::Level::Info => Priority::Info,
                 cib::upgrade::Level::Debug => Priority::Debug,
             };
-            self.note(priority, format!("CIB upgrade: {}", message.text));
+            self.log(priority, format!("CIB upgrade: {}", message.text));
         }
         let section = message.get("cib_section").filter(|section| !section.is_empty());
         let priority = if outcome.rc.is_ok() || outcome.rc == Rc::SCHEMA_UNCHANGED {
@@ -170,7 +169,7 @@ impl Based {
         } else {
             Priority::Warning
         };
-        self.note(
+        self.log(
             priority,
             format!(
                 "Completed {} operation for section {}: {} (rc={}, origin={origin}/{client}/{}, \
@@ -187,14 +186,14 @@ impl Based {
             && let Some(diff) = &outcome.diff
         {
             let clients = self.subscribers("cib_diff_notify");
-            let (veiled, clients): (Vec<u64>, Vec<u64>) =
-                clients.into_iter().partition(|client| self.sees_little(*client, &before));
-            if !veiled.is_empty() {
-                let xml = messages::veiled_notification(op.as_str(), outcome.rc, &self.cib);
-                self.push(Output::Event { clients: veiled, xml });
+            let (redacted, clients): (Vec<u64>, Vec<u64>) =
+                clients.into_iter().partition(|client| self.is_restricted(*client, &before));
+            if !redacted.is_empty() {
+                let xml = messages::redacted_notification(op.as_str(), outcome.rc, &self.cib);
+                self.push(Output::Notify { clients: redacted, xml });
             }
             if !clients.is_empty() {
-                // A transaction's parts say less than what they led to.
+                // For a transaction, the resulting patch is more useful than the input.
                 let input = input.as_ref().filter(|_| op != Op::Transaction);
                 let xml = messages::diff_notification(
                     message,
@@ -204,7 +203,7 @@ impl Based {
                     &self.cib,
                     diff,
                 );
-                self.push(Output::Event { clients, xml });
+                self.push(Output::Notify { clients, xml });
             }
         }
         let replaced = matches!(op, Op::Replace | Op::Erase) && outcome.rc.is_ok();
@@ -214,13 +213,13 @@ impl Based {
             if !clients.is_empty() && (sections != 0 || op == Op::Erase) {
                 let sections = if op == Op::Erase { 7 } else { sections };
                 let xml = messages::refresh_notification(&self.cib, sections);
-                self.push(Output::Event { clients, xml });
+                self.push(Output::Notify { clients, xml });
             }
         }
     }
 
     /// Whether access control applies to a client, before a change or after it.
-    fn sees_little(&self, client: u64, before: &Element) -> bool {
+    fn is_restricted(&self, client: u64, before: &Element) -> bool {
         self.clients.get(&client).is_some_and(|state| {
             cib::acl::applies(before, &state.user) || cib::acl::applies(&self.cib, &state.user)
         })
@@ -240,7 +239,7 @@ impl Based {
         self.deliver(reply);
     }
 
-    /// Hands a reply to the local client it is for.
+    /// Sends a reply to the local client named in `cib_clientid`.
     pub(in crate::based) fn deliver(&mut self, reply: Element) {
         let uuid = reply.get("cib_clientid").unwrap_or("");
         let Some((client, state)) = self.clients.iter_mut().find(|(_, state)| state.uuid == uuid)
@@ -253,9 +252,12 @@ impl Based {
         match pending {
             Some((id, flags)) => self.push(Output::Respond { client, id, flags, xml: reply }),
             None if sync && !is_remote => {
-                self.note(Priority::Debug, "No request waits for this answer".to_owned());
+                self.log(
+                    Priority::Debug,
+                    "Discarding a reply without a pending request".to_owned(),
+                );
             }
-            None => self.push(Output::Event { clients: vec![client], xml: reply }),
+            None => self.push(Output::Notify { clients: vec![client], xml: reply }),
         }
     }
 }

@@ -1,8 +1,7 @@
-//! The gate: who comes in, what is asked of them, and how much of everything there may be.
+//! The state machine for remote CIB connections: authentication, framing and resource limits.
 //!
-//! Bytes and the time go in; what is to be written, asked, closed or logged comes out. Requests of
-//! those inside are handed out one at a time ([`Gate::next_request`]), and not while a client
-//! leaves its answers unread, so that nobody can make the daemon pile them up.
+//! [`RemoteSessions::next_request`] returns the requests of authenticated clients one at a time. It
+//! skips clients with too many unread replies, which bounds the daemon's memory use.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -14,84 +13,82 @@ use pacemaker_client::cib::remote::Password;
 use pacemaker_client::remote::frame::{Decoder, HEADER_LEN, encode};
 use xml::Element;
 
-/// The largest message of a stranger: a login with the longest name and password there are.
+/// Message size limit before authentication; fits the longest user name and password.
 const LOGIN_LEN_MAX: usize = 4096;
-/// How long a stranger may take to log in.
-const LOGIN_TIME: Duration = Duration::from_secs(10);
-/// How long the judgement of a password may take. Systems delay the refusal of a wrong one.
-const CHECK_TIME: Duration = Duration::from_secs(30);
-/// Strangers at a time, and how many of them from one address.
-const STRANGERS_MAX: usize = 64;
-const STRANGERS_OF_ADDRESS_MAX: usize = 16;
-/// Passwords judged at a time.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout of a password check. PAM delays its answer to a wrong password.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
+/// Limits on unauthenticated connections, in total and per address.
+const PENDING_MAX: usize = 64;
+const PENDING_PER_ADDRESS_MAX: usize = 16;
+/// Limit on concurrent password checks.
 const CHECKS_MAX: usize = 4;
-/// Clients at a time.
+/// Limit on authenticated clients.
 const CLIENTS_MAX: usize = 500;
-/// Strangers that may come at once, and how many more each second. An agreement on TLS costs the
-/// daemon milliseconds that its other clients want.
-const ARRIVALS_AT_ONCE: u32 = 64;
-const ARRIVALS_PER_SECOND: u32 = 32;
-/// Lines about strangers that are logged at once, and how many more each second: they are what a
-/// flood is made of.
-const LINES_AT_ONCE: u32 = 100;
+/// Rate limit for new connections. Each TLS handshake delays other clients by milliseconds.
+const ACCEPT_BURST: u32 = 64;
+const ACCEPTS_PER_SECOND: u32 = 32;
+/// Rate limit for log lines about unauthenticated connections, which could flood the log.
+const LOG_BURST: u32 = 100;
 const LINES_PER_SECOND: u32 = 2;
-/// Unread bytes from which on a client's requests have to wait.
+/// A client's requests are paused while it has this many unread bytes.
 const UNREAD_HIGH: usize = 1024 * 1024;
-/// Unread bytes with which a client is sent away: it follows changes and does not read of them.
+/// A client with more unread bytes, typically notifications, is evicted.
 const UNREAD_MAX: usize = 64 * 1024 * 1024;
 
-/// What the gate wants done.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Output {
-    /// Find out whether the password is right, and call [`Gate::checked`].
-    Check {
-        /// The connection.
-        conn: u64,
-        /// The user it wants to be.
-        user: String,
-        /// What it gave as the password.
-        password: Password,
-    },
-    /// A stranger became a client.
-    Admitted {
-        /// The connection.
-        conn: u64,
-        /// The token it is known by from now on.
-        uuid: String,
-        /// The user it is.
-        user: String,
-    },
-    /// Close the connection; if it was a client, it is gone.
-    Close {
-        /// The connection.
-        conn: u64,
-        /// Whether it had been let in.
-        was_client: bool,
-    },
-    /// Something to log.
-    Note(Priority, String),
+/// An event on the connection with the given number.
+#[derive(Clone, Copy)]
+pub enum Input<'a> {
+    Received(u64, &'a [u8]),
+    /// The result of [`Output::Check`].
+    Checked(u64, AuthResult),
+    /// An I/O or TLS error, with its text.
+    Failed(u64, &'a str),
+    Disconnected(u64),
 }
 
-/// How the judgement of a password ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Output {
+    /// Check the password and report [`Input::Checked`].
+    Check {
+        conn: u64,
+        user: String,
+        password: Password,
+    },
+    /// Authentication succeeded.
+    Authenticated {
+        conn: u64,
+        /// The new client's id.
+        uuid: String,
+        user: String,
+    },
+    /// Close the connection.
+    Close {
+        conn: u64,
+        /// Whether it was authenticated.
+        was_client: bool,
+    },
+    Log(Priority, String),
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
-    /// It is right, and the account may be used.
-    Right,
-    /// It is not.
-    Wrong,
-    /// Nobody could be asked.
-    Unable,
+pub enum AuthResult {
+    /// The password is correct and the account is usable.
+    Accepted,
+    Rejected,
+    /// The check could not be performed.
+    Unavailable,
 }
 
 #[derive(Debug)]
 enum State {
-    /// TLS is agreed on, or the login is being sent.
-    Stranger,
-    /// The login waits until others were judged.
+    /// The TLS handshake or the login message is incomplete.
+    Unauthenticated,
+    /// Queued for a password check.
     Waiting { user: String, password: Password },
-    /// The password is being judged.
+    /// The password check is running.
     Checking { user: String },
-    /// Inside.
+    /// Authenticated.
     Client,
 }
 
@@ -102,49 +99,49 @@ struct Conn {
     state: State,
     deadline: Option<Time>,
     decoder: Decoder,
-    /// Bytes came since the decoder last had nothing to give.
-    fresh: bool,
-    /// What is to be written; a header and its body are pieces of their own, because upstream's
-    /// clients want them in TLS records of their own.
+    /// The decoder may hold a complete message.
+    has_input: bool,
+    /// The send queue. Header and body are separate entries, because upstream's clients expect them
+    /// in separate TLS records.
     out: VecDeque<Vec<u8>>,
-    /// Bytes of the first piece that are written.
+    /// Bytes already written from the first entry.
     written: usize,
     unread: usize,
     sent: u64,
 }
 
 impl Conn {
-    /// Whether a request of it may be looked for.
+    /// Whether to try decoding a request.
     fn is_ready(&self) -> bool {
-        matches!(self.state, State::Client) && self.fresh && self.unread < UNREAD_HIGH
+        matches!(self.state, State::Client) && self.has_input && self.unread < UNREAD_HIGH
     }
 }
 
-/// Something that may happen so often at once, and so much more often each second.
+/// A rate limiter.
 #[derive(Debug)]
-struct Budget {
-    most: u32,
+struct TokenBucket {
+    burst: u32,
     per_second: u32,
-    /// How much is left, in thousandths.
+    /// Available tokens, in thousandths.
     left: u64,
-    /// When that was.
-    then: Option<Time>,
+    refilled_at: Option<Time>,
 }
 
-impl Budget {
-    fn new(most: u32, per_second: u32) -> Budget {
-        Budget { most, per_second, left: u64::from(most) * 1000, then: None }
+impl TokenBucket {
+    fn new(burst: u32, per_second: u32) -> TokenBucket {
+        TokenBucket { burst, per_second, left: u64::from(burst) * 1000, refilled_at: None }
     }
 
-    /// Whether it may happen now; then it does.
+    /// Takes a token if one is available.
     fn take(&mut self, now: Time) -> bool {
-        // Whole milliseconds only, so that many small steps do not lose what they are worth.
-        let millis = self.then.map_or(0, |then| now.since(then).as_millis());
+        // Refill only after a whole millisecond, or frequent calls would round every refill to
+        // zero.
+        let millis = self.refilled_at.map_or(0, |refilled_at| now.since(refilled_at).as_millis());
         let millis = u64::try_from(millis).unwrap_or(u64::MAX);
-        if millis > 0 || self.then.is_none() {
+        if millis > 0 || self.refilled_at.is_none() {
             let gained = millis.saturating_mul(u64::from(self.per_second));
-            self.left = self.left.saturating_add(gained).min(u64::from(self.most) * 1000);
-            self.then = Some(now);
+            self.left = self.left.saturating_add(gained).min(u64::from(self.burst) * 1000);
+            self.refilled_at = Some(now);
         }
         match self.left.checked_sub(1000) {
             Some(left) => {
@@ -156,90 +153,101 @@ impl Budget {
     }
 }
 
-/// All connections.
 #[derive(Debug)]
-pub struct Gate {
+pub struct RemoteSessions {
     conns: BTreeMap<u64, Conn>,
     /// Whether a user may administer the cluster at all.
-    may_enter: fn(&str) -> bool,
+    is_authorized: fn(&str) -> bool,
     waiting: VecDeque<u64>,
-    /// The connection whose request was handed out last; the others are before it.
+    /// The round-robin position of `next_request`.
     last_served: u64,
-    arrivals: Budget,
-    lines: Budget,
-    n_untold: u64,
+    accept_limit: TokenBucket,
+    log_limit: TokenBucket,
+    n_suppressed: u64,
     out: VecDeque<Output>,
 }
 
-/// A stranger's words, fit for a log.
+/// Truncates and escapes untrusted text for the log.
 fn printable(text: &str) -> String {
     text.chars().take(64).flat_map(char::escape_debug).collect()
 }
 
-impl Gate {
-    /// A gate without anybody. `may_enter` says which users may come in with their password.
-    pub fn new(may_enter: fn(&str) -> bool) -> Gate {
-        Gate {
+impl RemoteSessions {
+    /// `is_authorized` decides which users may log in.
+    pub fn new(is_authorized: fn(&str) -> bool) -> RemoteSessions {
+        RemoteSessions {
             conns: BTreeMap::new(),
-            may_enter,
+            is_authorized,
             waiting: VecDeque::new(),
             last_served: 0,
-            arrivals: Budget::new(ARRIVALS_AT_ONCE, ARRIVALS_PER_SECOND),
-            lines: Budget::new(LINES_AT_ONCE, LINES_PER_SECOND),
-            n_untold: 0,
+            accept_limit: TokenBucket::new(ACCEPT_BURST, ACCEPTS_PER_SECOND),
+            log_limit: TokenBucket::new(LOG_BURST, LINES_PER_SECOND),
+            n_suppressed: 0,
             out: VecDeque::new(),
         }
     }
 
-    /// What is to be done next.
+    pub fn handle_input(&mut self, now: Time, input: Input<'_>) {
+        match input {
+            Input::Received(conn, bytes) => self.on_received(now, conn, bytes),
+            Input::Checked(conn, auth_result) => self.on_checked(now, conn, auth_result),
+            Input::Failed(conn, why) => self.on_failed(now, conn, why),
+            Input::Disconnected(conn) => self.on_disconnected(now, conn),
+        }
+    }
+
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
 
-    fn note(&mut self, priority: Priority, text: String) {
-        self.out.push_back(Output::Note(priority, text));
+    fn log(&mut self, priority: Priority, text: String) {
+        self.out.push_back(Output::Log(priority, text));
     }
 
-    /// Logs something about a stranger, unless there was too much of that.
-    fn tell(&mut self, now: Time, priority: Priority, text: String) {
-        if !self.lines.take(now) {
-            self.n_untold += 1;
+    /// Logs a line about an unauthenticated connection, subject to the rate limit.
+    fn log_limited(&mut self, now: Time, priority: Priority, text: String) {
+        if !self.log_limit.take(now) {
+            self.n_suppressed += 1;
             return;
         }
-        let n_untold = std::mem::take(&mut self.n_untold);
-        if n_untold > 0 {
-            self.note(Priority::Warning, format!("{n_untold} lines like the next were left out"));
+        let n_suppressed = std::mem::take(&mut self.n_suppressed);
+        if n_suppressed > 0 {
+            self.log(
+                Priority::Warning,
+                format!("{n_suppressed} messages about remote CIB clients were suppressed"),
+            );
         }
-        self.note(priority, text);
+        self.log(priority, text);
     }
 
-    /// Somebody connected. False: there are too many already, close it.
+    /// Registers a new connection. Returns false if a limit is reached; the caller must then close
+    /// it.
     pub fn accept(&mut self, now: Time, conn: u64, uuid: String, address: IpAddr) -> bool {
-        let strangers = || self.conns.values().filter(|conn| !matches!(conn.state, State::Client));
-        let n_strangers = strangers().count();
-        let n_from_there = strangers().filter(|other| other.address == address).count();
-        let n_clients = self.conns.len() - n_strangers;
-        if n_strangers >= STRANGERS_MAX
-            || n_from_there >= STRANGERS_OF_ADDRESS_MAX
+        let pending = || self.conns.values().filter(|conn| !matches!(conn.state, State::Client));
+        let n_pending = pending().count();
+        let n_from_there = pending().filter(|other| other.address == address).count();
+        let n_clients = self.conns.len() - n_pending;
+        if n_pending >= PENDING_MAX
+            || n_from_there >= PENDING_PER_ADDRESS_MAX
             || n_clients >= CLIENTS_MAX
-            || !self.arrivals.take(now)
+            || !self.accept_limit.take(now)
         {
             let text = format!(
-                "Refusing remote CIB client from {address}: there are {n_clients}, and \
-                 {n_strangers} pending authentication ({n_from_there} from there)"
+                "Refusing remote CIB client from {address}: connection limit reached with {n_clients} clients and \
+                 {n_pending} pending authentication ({n_from_there} from this address)"
             );
-            self.tell(now, Priority::Warning, text);
+            self.log_limited(now, Priority::Warning, text);
             return false;
         }
         let text = format!("Remote CIB client pending authentication | {address} id: {uuid}");
-        self.tell(now, Priority::Info, text);
+        self.log_limited(now, Priority::Info, text);
         let state = Conn {
             uuid,
             address,
-            state: State::Stranger,
-            deadline: Some(now + LOGIN_TIME),
+            state: State::Unauthenticated,
+            deadline: Some(now + LOGIN_TIMEOUT),
             decoder: Decoder::strict(LOGIN_LEN_MAX),
-            fresh: false,
+            has_input: false,
             out: VecDeque::new(),
             written: 0,
             unread: 0,
@@ -249,36 +257,35 @@ impl Gate {
         true
     }
 
-    /// Whether more bytes of this connection are welcome.
+    /// Whether the caller should read from this connection.
     pub fn wants_bytes(&self, conn: u64) -> bool {
         self.conns.get(&conn).is_some_and(|conn| match conn.state {
-            State::Stranger => true,
+            State::Unauthenticated => true,
             State::Waiting { .. } | State::Checking { .. } => false,
-            // What is held already comes first.
-            State::Client => conn.unread < UNREAD_HIGH && !conn.fresh,
+            // Process buffered requests first.
+            State::Client => conn.unread < UNREAD_HIGH && !conn.has_input,
         })
     }
 
-    /// Bytes came.
-    pub fn bytes(&mut self, now: Time, number: u64, bytes: &[u8]) {
+    fn on_received(&mut self, now: Time, number: u64, bytes: &[u8]) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         conn.decoder.push(bytes);
-        conn.fresh = true;
-        if matches!(conn.state, State::Stranger) {
-            self.listen_to_stranger(now, number);
+        conn.has_input = true;
+        if matches!(conn.state, State::Unauthenticated) {
+            self.read_login(now, number);
         }
     }
 
-    fn listen_to_stranger(&mut self, now: Time, number: u64) {
+    fn read_login(&mut self, now: Time, number: u64) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         let text = match conn.decoder.next() {
             Ok(Some(text)) => text,
             Ok(None) => {
-                conn.fresh = false;
+                conn.has_input = false;
                 return;
             }
             Err(error) => {
-                return self.failed(now, number, &error.to_string());
+                return self.on_failed(now, number, &error.to_string());
             }
         };
         let login = xml::parse(&text).ok().filter(|login| {
@@ -289,23 +296,23 @@ impl Gate {
             (!value.is_empty() && !value.contains('\0')).then(|| value.to_owned())
         };
         let (Some(user), Some(password)) = (given("user"), given("password")) else {
-            return self.failed(now, number, "missing auth credentials");
+            return self.on_failed(now, number, "missing auth credentials");
         };
-        if !(self.may_enter)(&user) {
+        if !(self.is_authorized)(&user) {
             let why = format!("user '{}' is not in the group haclient", printable(&user));
-            return self.failed(now, number, &why);
+            return self.on_failed(now, number, &why);
         }
         conn.state = State::Waiting { user, password: Password::new(password) };
-        conn.deadline = Some(now + CHECK_TIME);
+        conn.deadline = Some(now + CHECK_TIMEOUT);
         self.waiting.push_back(number);
-        self.judge_next(now);
+        self.start_checks(now);
     }
 
-    /// Has as many passwords judged as may be at a time.
-    fn judge_next(&mut self, now: Time) {
-        let judged =
+    /// Starts queued password checks, up to [`CHECKS_MAX`].
+    fn start_checks(&mut self, now: Time) {
+        let checking =
             self.conns.values().filter(|conn| matches!(conn.state, State::Checking { .. }));
-        let mut free = CHECKS_MAX.saturating_sub(judged.count());
+        let mut free = CHECKS_MAX.saturating_sub(checking.count());
         while free > 0
             && let Some(number) = self.waiting.pop_front()
         {
@@ -313,50 +320,49 @@ impl Gate {
             if let State::Waiting { user, password } = &conn.state {
                 let (user, password) = (user.clone(), password.clone());
                 conn.state = State::Checking { user: user.clone() };
-                conn.deadline = Some(now + CHECK_TIME);
+                conn.deadline = Some(now + CHECK_TIMEOUT);
                 self.out.push_back(Output::Check { conn: number, user, password });
                 free -= 1;
             }
         }
     }
 
-    /// A password was judged.
-    pub fn checked(&mut self, now: Time, number: u64, verdict: Verdict) {
+    fn on_checked(&mut self, now: Time, number: u64, auth_result: AuthResult) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         let State::Checking { user } = &conn.state else { return };
         let (user, address, uuid) = (user.clone(), conn.address, conn.uuid.clone());
-        match verdict {
-            Verdict::Right => {
+        match auth_result {
+            AuthResult::Accepted => {
                 conn.state = State::Client;
                 conn.deadline = None;
                 conn.decoder.trust();
                 let welcome = Element::new("cib_result")
                     .with("cib_op", "register")
                     .with("cib_clientid", uuid.as_str());
-                self.note(
+                self.log(
                     Priority::Notice,
                     format!(
                         "Remote CIB client connection accepted | {address} user: {} id: {uuid}",
                         printable(&user)
                     ),
                 );
-                self.out.push_back(Output::Admitted { conn: number, uuid, user });
+                self.out.push_back(Output::Authenticated { conn: number, uuid, user });
                 self.send(number, &welcome);
             }
-            Verdict::Wrong | Verdict::Unable => {
+            AuthResult::Rejected | AuthResult::Unavailable => {
                 let why = format!("authentication of user '{}' failed", printable(&user));
-                self.failed(now, number, &why);
+                self.on_failed(now, number, &why);
             }
         }
-        self.judge_next(now);
+        self.start_checks(now);
     }
 
-    /// Whether [`next_request`](Self::next_request) has something to look at.
+    /// Whether [`next_request`](Self::next_request) may return a request.
     pub fn has_request(&self) -> bool {
         self.conns.values().any(Conn::is_ready)
     }
 
-    /// The next request of a client, in turn.
+    /// Returns the next request, serving clients round-robin.
     pub fn next_request(&mut self) -> Option<(u64, Element)> {
         loop {
             let after = self.conns.range(self.last_served.saturating_add(1)..);
@@ -369,18 +375,17 @@ impl Gate {
                     Err(error) => error.to_string(),
                 },
                 Ok(None) => {
-                    conn.fresh = false;
+                    conn.has_input = false;
                     continue;
                 }
                 Err(error) => error.to_string(),
             };
             let uuid = conn.uuid.clone();
-            self.note(Priority::Warning, format!("Remote CIB client {uuid}: {problem}"));
+            self.log(Priority::Warning, format!("Remote CIB client {uuid}: {problem}"));
             self.close(number);
         }
     }
 
-    /// Something for a client.
     pub fn send(&mut self, number: u64, message: &Element) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         conn.sent += 1;
@@ -388,24 +393,24 @@ impl Gate {
         let body = header.split_off(HEADER_LEN.min(header.len()));
         conn.unread += header.len() + body.len();
         conn.out.extend([header, body]);
-        // One answer may be as large as the document is; a heap of anything may not.
+        // A single reply may exceed the limit, since it can contain the whole CIB.
         if conn.unread > UNREAD_MAX && conn.out.len() > 2 {
             let text = format!(
                 "Evicting remote CIB client {} due to {} bytes that it did not read",
                 conn.uuid, conn.unread
             );
-            self.note(Priority::Warning, text);
+            self.log(Priority::Warning, text);
             self.close(number);
         }
     }
 
-    /// What is to be written next on this connection.
+    /// The bytes to write next.
     pub fn to_write(&self, conn: u64) -> Option<&[u8]> {
         let conn = self.conns.get(&conn)?;
         conn.out.front()?.get(conn.written..)
     }
 
-    /// That much of it was.
+    /// Consumes `n` bytes of [`to_write`](Self::to_write).
     pub fn wrote(&mut self, conn: u64, n: usize) {
         let Some(conn) = self.conns.get_mut(&conn) else { return };
         conn.written += n;
@@ -416,7 +421,6 @@ impl Gate {
         }
     }
 
-    /// Ends a connection.
     pub fn close(&mut self, number: u64) {
         if let Some(conn) = self.conns.remove(&number) {
             let was_client = matches!(conn.state, State::Client);
@@ -424,32 +428,29 @@ impl Gate {
         }
     }
 
-    /// A connection cannot go on.
-    pub fn failed(&mut self, now: Time, number: u64, why: &str) {
+    fn on_failed(&mut self, now: Time, number: u64, why: &str) {
         if let Some(conn) = self.conns.get(&number) {
             let text = format!("Remote CIB client from {}: {why}", conn.address);
             match conn.state {
-                // That tools break off is everyday life.
-                State::Client => self.note(Priority::Info, text),
-                _ => self.tell(now, Priority::Error, text),
+                // Tools often disconnect abruptly.
+                State::Client => self.log(Priority::Info, text),
+                _ => self.log_limited(now, Priority::Error, text),
             }
         }
-        self.lost(now, number);
+        self.on_disconnected(now, number);
     }
 
-    /// The peer is gone.
-    pub fn lost(&mut self, now: Time, number: u64) {
+    fn on_disconnected(&mut self, now: Time, number: u64) {
         self.close(number);
-        self.judge_next(now);
+        self.start_checks(now);
     }
 
-    /// When [`timed_out`](Self::timed_out) is to be called.
     pub fn next_deadline(&self) -> Option<Time> {
         self.conns.values().filter_map(|conn| conn.deadline).min()
     }
 
-    /// Sends those away whose time is over.
-    pub fn timed_out(&mut self, now: Time) {
+    /// Closes connections that did not authenticate in time.
+    pub fn handle_timeout(&mut self, now: Time) {
         let late: Vec<(u64, IpAddr)> = self
             .conns
             .iter()
@@ -458,8 +459,8 @@ impl Gate {
             .collect();
         for (number, address) in &late {
             let text = format!("Remote client authentication timed out | {address}");
-            self.tell(now, Priority::Error, text);
-            self.lost(now, *number);
+            self.log_limited(now, Priority::Error, text);
+            self.on_disconnected(now, *number);
         }
     }
 }

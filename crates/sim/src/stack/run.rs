@@ -1,5 +1,4 @@
-//! A storm over a whole cluster: a random course of faults and of administrators' wishes, then
-//! calm.
+//! A simulation run of a whole cluster: random faults and administrator actions, then recovery.
 
 use std::time::Duration;
 
@@ -9,59 +8,56 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::Element;
 
-use super::agents::Mood;
+use super::agents::AgentFault;
 use super::check::check;
 use super::document::{FAR, Fencing, GUEST, MACHINE, REMOTE, WITHIN};
 use super::engine::Party;
 use super::host::{ADMIN, Mail, Port, WAITING};
-use super::{Cluster, Return};
+use super::{BootMode, Cluster};
 
-/// What a run is made of.
+/// The parameters of a run.
 #[derive(Clone, Debug)]
-pub struct StackStorm {
-    /// The seed of everything random.
+pub struct StackConfig {
     pub seed: u64,
-    /// Hosts.
     pub nodes: usize,
     /// How many faults, 20 ms to 12 s apart.
     pub faults: usize,
-    /// With fence devices and all that goes wrong with them.
+    /// Adds fence devices and their faults.
     pub fencing: bool,
-    /// With a remote node and a guest node in any case; otherwise the seed decides.
+    /// Always adds a remote node and a guest node; otherwise the seed decides.
     pub remotes: bool,
     /// Whether to print what the daemons log.
-    pub talk: bool,
+    pub verbose: bool,
 }
 
 /// How a run ended.
 #[derive(Clone, Debug)]
 pub struct StackOutcome {
-    /// What was wrong in the end; nothing is the aim.
-    pub wrong: Vec<String>,
+    /// Empty if the run passed.
+    pub problems: Vec<String>,
     /// Events and checksum: equal for equal seeds.
     pub trace: (u64, u64),
     /// Virtual time that passed.
     pub lasted: Duration,
 }
 
-/// Time given to become one cluster again: far less than the timers that give up on an election
-/// (two minutes) or a join (three).
-const CALM: Duration = Duration::from_secs(60);
-/// Time given to a cluster that fences: agents that are slow or hang, tried again, and failures
-/// that have to expire.
-const CALM_FENCING: Duration = Duration::from_secs(900);
+/// The time allowed for recovery. It is well below the election timeout (2 minutes) and the join
+/// timeout (3 minutes), so recovery cannot rely on them.
+const RECOVERY_TIME: Duration = Duration::from_secs(60);
+/// With fencing, recovery must also outlast slow agents, retries and failure timeouts.
+const RECOVERY_TIME_FENCING: Duration = Duration::from_secs(900);
 
-/// Until failures have expired (after 30 s), and what follows from it is done.
+/// Long enough for failures to expire (30 s) and the resulting transitions to finish.
 const EXPIRY: Duration = Duration::from_secs(60);
 
-/// The number of a change that is made when all is well; faults have lower ones.
+/// The number of the change made after recovery. Changes during faults have lower numbers.
 const OTHER_CHANGES: u64 = 1_000_000;
 
-/// Resources whose death is noticed.
+/// The resources that have a recurring monitor.
 const MONITORED: [&str; 3] = ["a", "d", "e"];
 
 impl Cluster {
-    /// An administrator asks a host's CIB manager.
+    /// Sends an administrator's request to a host's CIB manager.
     pub(super) fn administrate(&mut self, at: usize, op: Op, section: &str, data: Element) {
         self.administrate_as(ADMIN, at, op, section, data);
     }
@@ -102,7 +98,7 @@ impl Cluster {
     ) {
         let what = if is_confirmed { "confirms that it is off:" } else { action };
         self.say(format!("n{}: stonith_admin {what} n{}", at + 1, target + 1));
-        self.watch.happened();
+        self.invariants.on_external_event();
         let bits = if is_confirmed { options::MANUAL_ACK } else { options::ALLOW_SELF };
         let fence = Element::new("st_fence")
             .with("st_target", format!("n{}", target + 1))
@@ -130,10 +126,10 @@ impl Cluster {
             true
         });
         if is_asked && is_confirmed {
-            let islands = self.islands();
-            self.watch.confirmed(&islands, at, target);
+            let partitions = self.partitions();
+            self.invariants.confirmed(&partitions, at, target);
         } else if is_asked {
-            self.watch.has_reason(target);
+            self.invariants.allow_fencing(target);
         }
     }
 
@@ -162,26 +158,26 @@ impl Cluster {
         }
     }
 
-    /// What agents did since this was asked last: host, action, resource.
-    pub(super) fn take_deeds(&mut self) -> Vec<(String, String, String)> {
+    /// Takes the agent calls since the last call, as (host, action, resource).
+    pub(super) fn take_actions(&mut self) -> Vec<(String, String, String)> {
         let hosts = self.hosts.iter_mut().map(|host| (host.name.clone(), &mut host.running));
         let remotes = self.remotes.hosts.iter_mut();
         let remotes = remotes.map(|(name, remote)| (name.clone(), &mut remote.running));
         hosts
             .chain(remotes)
             .flat_map(|(name, running)| {
-                let done = running.take_deeds().into_iter();
+                let done = running.take_actions().into_iter();
                 done.map(move |(action, resource)| (name.clone(), action, resource))
             })
             .collect()
     }
 
-    /// Changes of a healthy cluster that are about no resource: none may be touched.
+    /// Makes changes that concern no resource, and checks that none is restarted.
     fn change_other_things(&mut self) {
-        self.take_deeds();
+        self.take_actions();
         for number in 0..3 {
             let at = self.random.random_range(0..self.hosts.len());
-            self.watch.happened();
+            self.invariants.on_external_event();
             match number {
                 0 => self.set_delay(at),
                 1 => self.change(at, OTHER_CHANGES),
@@ -189,8 +185,8 @@ impl Cluster {
             }
             self.run_for(Duration::from_secs(15));
         }
-        for (host, action, resource) in self.take_deeds() {
-            self.watch.touched(&host, &action, &resource);
+        for (host, action, resource) in self.take_actions() {
+            self.invariants.on_needless_action(&host, &action, &resource);
         }
     }
 
@@ -209,20 +205,21 @@ impl Cluster {
     fn fault(&mut self, number: u64) {
         let count = self.hosts.len();
         let pick = self.random.random_range(0..count);
-        self.watch.happened();
+        self.invariants.on_external_event();
         if self.has_fencing && self.random.random_bool(0.4) {
             return self.fault_of_fencing(pick, number);
         }
-        match self.random.random_range(0..16) {
+        match self.random.random_range(0..17) {
             0 | 1 => self.crash(pick),
+            16 => self.reset(pick),
             2 | 3 => (0..count).for_each(|at| self.switch_on(at)),
             4 => self.switch_on(pick),
             5..=7 => {
                 let side: Vec<usize> =
                     (0..count).map(|_| usize::from(self.random.random_bool(0.4))).collect();
-                self.part(&side);
+                self.split_network(&side);
             }
-            8 | 9 => self.part(&vec![0; count]),
+            8 | 9 => self.split_network(&vec![0; count]),
             10 => {
                 let millis = self.random.random_range(100..8000);
                 self.say(format!("n{} freezes for {millis} ms", pick + 1));
@@ -239,17 +236,19 @@ impl Cluster {
                 });
                 if is_up {
                     self.say(format!("n{}: {party:?} is killed", pick + 1));
-                    self.watch.has_reason(pick);
+                    self.invariants.allow_fencing(pick);
                     if party == Party::Based {
-                        let islands = self.islands();
-                        self.watch.status_lost(&islands, pick);
+                        let partitions = self.partitions();
+                        self.invariants.status_lost(&partitions, pick);
                     }
                     if party == Party::Fenced {
-                        let leads = self.hosts[pick].fences();
-                        self.watch.agents_unheard(pick, leads);
-                        // Its agents go on, and whoever is asked instead begins anew.
+                        let leads = self.hosts[pick].is_fencing();
+                        self.invariants.agent_results_lost(pick, leads);
+                        // Its agents keep running, while another peer repeats their actions.
                         let targets = self.hosts[pick].targets();
-                        targets.into_iter().for_each(|target| self.watch.has_reason(target));
+                        targets
+                            .into_iter()
+                            .for_each(|target| self.invariants.allow_fencing(target));
                     }
                     self.with_host(pick, |host, env| host.die(env, party));
                 }
@@ -277,7 +276,7 @@ impl Cluster {
 }
 
 impl Cluster {
-    /// What goes wrong only where there is fencing, or needs it to be put right.
+    /// Injects a fault that involves or requires fencing.
     fn fault_of_fencing(&mut self, pick: usize, number: u64) {
         let count = self.hosts.len();
         let other = self.random.random_range(0..count);
@@ -291,7 +290,7 @@ impl Cluster {
             0 => self.ask_fencing(other, pick, "reboot", false),
             1 => self.ask_fencing(other, pick, "off", false),
             2 => self.confirm(other),
-            // The one who leads is the one who is missed most.
+            // Losing the DC is the hardest case.
             3 | 4 => {
                 if let Some(dc) = self.dc() {
                     self.crash(dc);
@@ -323,27 +322,27 @@ impl Cluster {
             9 | 10 => {
                 let resource = ["a", "b", "c", "d", "e"][self.random.random_range(0..5)];
                 let action = ["start", "stop", "stop"][self.random.random_range(0..3)];
-                let mood = match self.random.random_range(0..3) {
-                    0 => Mood::Hangs,
-                    1 => Mood::Slow(Duration::from_secs(self.random.random_range(2..18))),
-                    _ => Mood::Fails,
+                let fault = match self.random.random_range(0..3) {
+                    0 => AgentFault::Hangs,
+                    1 => AgentFault::Slow(Duration::from_secs(self.random.random_range(2..18))),
+                    _ => AgentFault::Fails,
                 };
-                self.say(format!("n{}: {action} of {resource}: {mood:?}", pick + 1));
-                self.hosts[pick].running.set_mood(resource, action, Some(mood));
+                self.say(format!("n{}: {action} of {resource}: {fault:?}", pick + 1));
+                self.hosts[pick].running.set_fault(resource, action, Some(fault));
             }
             11 => {
-                // Off for a while, or back before anybody has noticed.
-                self.returns[pick] = match self.random.random_range(0..3) {
-                    0 => Return::ByHand,
-                    1 => Return::After(Duration::from_millis(self.random.random_range(1..900))),
-                    _ => Return::After(Duration::from_secs(self.random.random_range(5..60))),
+                // Vary the boot time, from manual start to almost immediate.
+                self.boot_mode[pick] = match self.random.random_range(0..3) {
+                    0 => BootMode::Manual,
+                    1 => BootMode::After(Duration::from_millis(self.random.random_range(1..900))),
+                    _ => BootMode::After(Duration::from_secs(self.random.random_range(5..60))),
                 };
             }
             _ => self.change(pick, number),
         }
     }
 
-    /// What goes wrong with a node behind a connection.
+    /// Injects a fault on the remote node.
     fn fault_of_remote(&mut self) {
         match self.random.random_range(0..4) {
             0 => {
@@ -366,7 +365,7 @@ impl Cluster {
         }
     }
 
-    /// What goes wrong with a node inside of a virtual machine.
+    /// Injects a fault on the guest node.
     fn fault_of_guest(&mut self) {
         match self.random.random_range(0..3) {
             0 => {
@@ -386,13 +385,13 @@ impl Cluster {
         }
     }
 
-    /// An administrator who has seen a host to be off, and that it stays so, says it.
+    /// An administrator confirms that a powered-off host is down.
     fn confirm(&mut self, by: usize) {
         let off = (0..self.hosts.len()).find(|at| self.hosts[*at].life.is_none());
         if let Some(target) = off.filter(|target| *target != by) {
             self.supplies[target] = [false; 2];
-            self.touched[target] = self.now;
-            self.agenda.retain(|(_, plan)| *plan != super::Plan::Boots(target));
+            self.last_switched[target] = self.now;
+            self.agenda.retain(|(_, plan)| *plan != super::HostEvent::Boots(target));
             self.ask_fencing(by, target, "off", true);
         }
     }
@@ -407,32 +406,32 @@ impl Cluster {
         self.devices.iter().map(|device| device.id.clone()).collect()
     }
 
-    /// Everything that was broken from outside is mended, everybody is switched on.
-    fn calm(&mut self) {
-        self.say("calm");
-        self.part(&vec![0; self.hosts.len()]);
+    /// Clears all injected faults and powers all hosts on.
+    fn clear_faults(&mut self) {
+        self.say("all faults are cleared");
+        self.split_network(&vec![0; self.hosts.len()]);
         self.remotes.restore(REMOTE);
         for at in 0..self.hosts.len() {
             self.hosts[at].broken.clear();
-            self.hosts[at].running.mend();
-            if self.returns[at] == Return::ByHand {
-                self.returns[at] = Return::After(Duration::from_secs(5));
+            self.hosts[at].running.clear_faults();
+            if self.boot_mode[at] == BootMode::Manual {
+                self.boot_mode[at] = BootMode::After(Duration::from_secs(5));
             }
             self.switch_on(at);
         }
     }
 
-    /// Lets time pass until all is well; what is wrong when it is over.
+    /// Runs until the cluster is healthy or the time is up. Returns the remaining problems.
     pub(super) fn settle(&mut self) -> Vec<String> {
         if !self.has_fencing {
-            self.run_for(CALM);
+            self.run_for(RECOVERY_TIME);
             return check(self);
         }
-        let end = self.now + CALM_FENCING;
+        let end = self.now + RECOVERY_TIME_FENCING;
         let mut troubles = Vec::new();
         loop {
             self.run_for(Duration::from_secs(15));
-            // A host that was switched off by hand, or by an agent that cannot switch on.
+            // Restart hosts that an administrator or an off-only device left powered off.
             for at in 0..self.hosts.len() {
                 self.switch_on(at);
             }
@@ -440,37 +439,39 @@ impl Cluster {
             for host in &mut self.hosts {
                 troubles.append(&mut host.troubles);
             }
-            let mut wrong = check(self);
-            wrong.extend(
+            let mut problems = check(self);
+            problems.extend(
                 self.hosts
                     .iter()
-                    .filter(|host| host.fences())
-                    .map(|host| format!("{}: its fencer is still at work", host.name)),
+                    .filter(|host| host.is_fencing())
+                    .map(|host| format!("{}: its fencer is still busy", host.name)),
             );
-            if wrong.is_empty() || self.now >= end {
-                troubles.extend(wrong);
+            if problems.is_empty() || self.now >= end {
+                troubles.extend(problems);
                 return troubles;
             }
         }
     }
 }
 
-/// Runs a storm to its end.
-pub fn run_stack_storm(storm: &StackStorm) -> StackOutcome {
-    let mut dice = StdRng::seed_from_u64(storm.seed ^ 0x0066_656e_6365);
-    let fencing = storm.fencing.then(|| Fencing {
-        has_remote: storm.remotes || storm.seed.is_multiple_of(3),
-        has_guest: storm.remotes || storm.seed.is_multiple_of(4),
-        ..Fencing::random(&mut dice, storm.nodes)
+/// Performs one run.
+pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
+    let mut rng = StdRng::seed_from_u64(run_config.seed ^ 0x0066_656e_6365);
+    let fencing = run_config.fencing.then(|| Fencing {
+        has_remote: run_config.remotes || run_config.seed.is_multiple_of(3),
+        has_guest: run_config.remotes || run_config.seed.is_multiple_of(4),
+        ..Fencing::random(&mut rng, run_config.nodes)
     });
-    let Ok(mut cluster) = Cluster::of(storm.seed, storm.nodes, fencing, storm.talk) else {
+    let Ok(mut cluster) =
+        Cluster::of(run_config.seed, run_config.nodes, fencing, run_config.verbose)
+    else {
         return StackOutcome {
-            wrong: vec!["the document of the simulation is no XML".into()],
+            problems: vec!["the document of the simulation is not valid XML".into()],
             trace: (0, 0),
             lasted: Duration::ZERO,
         };
     };
-    for at in 0..storm.nodes {
+    for at in 0..run_config.nodes {
         cluster.boot(at);
         let pause = cluster.random.random_range(0..3000);
         cluster.run_for(Duration::from_millis(pause));
@@ -478,7 +479,7 @@ pub fn run_stack_storm(storm: &StackStorm) -> StackOutcome {
     if cluster.random.random_bool(0.7) {
         cluster.run_for(Duration::from_secs(10));
     }
-    for number in 0..storm.faults {
+    for number in 0..run_config.faults {
         cluster.fault(number as u64);
         let pause = match cluster.random.random_range(0..4) {
             0 => cluster.random.random_range(20..300),
@@ -487,50 +488,50 @@ pub fn run_stack_storm(storm: &StackStorm) -> StackOutcome {
         };
         cluster.run_for(Duration::from_millis(pause));
     }
-    cluster.calm();
-    // What daemons that were just killed do not hear is the administrator's to repeat.
-    let mut wrong = cluster.settle();
-    for wrong in &mut wrong {
-        wrong.insert_str(0, "early: ");
+    cluster.clear_faults();
+    // Recover first, since a request to a killed daemon would be lost.
+    let mut problems = cluster.settle();
+    for problems in &mut problems {
+        problems.insert_str(0, "early: ");
     }
-    for node in 0..storm.nodes {
+    for node in 0..run_config.nodes {
         cluster.standby(0, node, false);
     }
     let mut wanted = Vec::new();
-    for at in 0..storm.nodes {
+    for at in 0..run_config.nodes {
         let value = format!("last-{at}");
         if cluster.set_attribute(at, "x", &value) {
             wanted.push((at, format!("n{}", at + 1), value));
         }
     }
     let set = cluster.now;
-    wrong.append(&mut cluster.settle());
-    // An agent that outlived its fencer may only now have come to the switch.
-    wanted.retain(|(at, ..)| cluster.touched[*at] <= set);
-    for at in 0..storm.nodes {
+    problems.append(&mut cluster.settle());
+    // An agent that outlived its fencer may have cut the power only now.
+    wanted.retain(|(at, ..)| cluster.last_switched[*at] <= set);
+    for at in 0..run_config.nodes {
         let found = cluster.attribute(at, "x");
         for (_, node, value) in &wanted {
             if found.get(node) != Some(value) {
                 let found = found.get(node).map_or("nothing", String::as_str);
-                wrong.push(format!("n{}: x of {node} is {found}, not {value}", at + 1));
+                problems.push(format!("n{}: x of {node} is {found}, not {value}", at + 1));
             }
         }
     }
-    if wrong.is_empty() {
-        // Until failures have expired; what had to avoid a node may go back then.
+    if problems.is_empty() {
+        // Wait for failures to expire, since that may move resources.
         cluster.run_for(EXPIRY);
         cluster.change_other_things();
     }
-    wrong.append(&mut cluster.changes_missing());
-    let broken = cluster.watch.take();
-    wrong.splice(0..0, broken.iter().map(ToString::to_string));
-    if storm.talk
+    problems.append(&mut cluster.changes_missing());
+    let broken = cluster.invariants.take();
+    problems.splice(0..0, broken.iter().map(ToString::to_string));
+    if run_config.verbose
         && let Some(cib) = cluster.hosts[0].document()
     {
         println!("{}", cib.to_pretty());
     }
     StackOutcome {
-        wrong,
+        problems,
         trace: cluster.trace,
         lasted: cluster.now.since(base::Time::from_millis(1000)),
     }

@@ -1,0 +1,60 @@
+//! Distinguishes a peer that restarted from one that was only partitioned away.
+//!
+//! Each fencer process has a unique id, its incarnation, and broadcasts it when peers join or
+//! leave. A peer that rejoins with the same id has not been powered off. Upstream's fencers send no
+//! id, so they may always have been.
+
+use std::collections::BTreeMap;
+
+use xml::Element;
+
+/// The incarnation ids of this fencer and its peers.
+#[derive(Debug, Default)]
+pub struct PeerIncarnations {
+    own: String,
+    peers: BTreeMap<String, String>,
+}
+
+impl PeerIncarnations {
+    /// `own` must be unique to this process.
+    pub fn new(own: String) -> PeerIncarnations {
+        PeerIncarnations { own, peers: BTreeMap::new() }
+    }
+
+    /// Upstream's `poke` message, which announces the node name, extended with our id.
+    pub fn hello(&self) -> Element {
+        let hello = Element::new("stonith_command")
+            .with("__name__", "stonith_command")
+            .with("t", "stonith-ng")
+            .with("st_op", "poke");
+        if self.own.is_empty() { hello } else { hello.with("st_life", self.own.as_str()) }
+    }
+
+    pub fn record(&mut self, peer: &str, hello: &Element) {
+        match hello.get("st_life") {
+            Some(incarnation) => self.peers.insert(peer.to_owned(), incarnation.to_owned()),
+            None => self.peers.remove(peer),
+        };
+    }
+
+    /// The id in a peer's latest hello.
+    pub fn of(&self, peer: &str) -> Option<&String> {
+        let found = self.peers.iter().find(|(name, _)| name.eq_ignore_ascii_case(peer));
+        found.map(|(_, incarnation)| incarnation)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_peer_is_known_by_its_last_hello() {
+        let mut incarnations = PeerIncarnations::new("a".into());
+        assert_eq!(incarnations.hello().get("st_life"), Some("a"));
+        incarnations.record("n2", &PeerIncarnations::new("b".into()).hello());
+        assert_eq!(incarnations.of("N2").map(String::as_str), Some("b"));
+        incarnations.record("n2", &PeerIncarnations::default().hello());
+        assert_eq!(incarnations.of("n2"), None);
+    }
+}
