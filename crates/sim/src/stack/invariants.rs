@@ -310,6 +310,15 @@ impl Invariants {
         }
     }
 
+    /// A host restarts without a membership change. If it was alone, the record of earlier fencing
+    /// is lost, and it must fence the absent nodes as after any other start.
+    pub(super) fn on_reset(&mut self, partitions: &[Option<usize>], host: usize) {
+        let is_alone = neighbours(partitions, host).len() == 1;
+        for target in (0..partitions.len()).filter(|target| is_alone || *target == host) {
+            self.allow_fencing(target);
+        }
+    }
+
     /// A host's CIB manager dies.
     pub(super) fn status_lost(&mut self, partitions: &[Option<usize>], host: usize) {
         if neighbours(partitions, host).len() == 1 {

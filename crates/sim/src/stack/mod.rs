@@ -327,7 +327,7 @@ impl Cluster {
         let leads = self.hosts[at].is_fencing();
         self.invariants.agent_results_lost(at, leads);
         self.invariants.on_external_event();
-        self.invariants.allow_fencing(at);
+        self.invariants.on_reset(&self.partitions(), at);
         self.hosts[at].crash();
         self.remotes.lose_host(self.now, at);
         let tracking: Vec<bool> = (0..self.hosts.len()).map(|at| self.tracks(at)).collect();
